@@ -45,12 +45,12 @@ pub struct LandmarkResult {
 pub enum CheckOutcome {
     /// It holds in every run within the bounds, and some run put it to the test.
     Exhausted {
-        /// What would have put it to a harder test, if a bound had allowed any of it.
+        /// The events that would have put it to a harder test, if a bound had allowed any.
         untried: Vec<&'static str>,
     },
     /// No run within the bounds put it to the test, so that none could break it.
     NotExercised {
-        /// What did not happen, in the words of its monitor.
+        /// The reason, in the words of its monitor.
         reason: String,
     },
     /// It breaks.

@@ -55,7 +55,7 @@ impl Bound {
 }
 
 impl Bound {
-    /// What never happens within these bounds, because this one allows none of it at all; `None` if
+    /// Returns the events that never happen, because this bound allows none of them at all; `None` if
     /// it allows some, or is about how much there is at once.
     fn untried(self, bounds: &Bounds) -> Option<&'static str> {
         let (allowed, what) = match self {
@@ -81,8 +81,8 @@ impl Bound {
     }
 }
 
-/// What would have happened in a search, and put a guarantee to a harder test, if a bound had allowed
-/// any of it.
+/// Returns the events that would have put a guarantee to a harder test in a search, if a bound had
+/// allowed any of them.
 pub(crate) fn untried(
     cuts: &[(Bound, u64)],
     bounds: &Bounds,

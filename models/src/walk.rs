@@ -125,7 +125,7 @@ pub fn walk<P: Protocol>(
     WalkReport { cuts: left.cuts, missed: left.missed, not_exercised: left.idle, ..walked }
 }
 
-/// What no walk has come by so far.
+/// The cuts so far, and the goals and guarantees that no walk has covered.
 struct NotYetCovered {
     cuts: u64,
     missed: Vec<Goal>,

@@ -29,8 +29,8 @@ pub trait Family: Sized + 'static {
         &[]
     }
 
-    /// What one has to run to have this lock of the family, by the names that people type: any one of these. None for a
-    /// lock that is no product's.
+    /// Returns the products that this lock of the family runs on, by the names that people type: any one will do.
+    /// None for a lock that is no product's.
     fn runs_on(_: &Self::Protocol) -> &'static [&'static str] {
         &[]
     }
@@ -145,7 +145,7 @@ pub struct Description {
     pub about: &'static str,
     /// Products and libraries that behave like it, by the names that people type.
     pub also_called: Vec<&'static str>,
-    /// What one has to run to have it: any one of these. None if it is no product's.
+    /// The products that it runs on: any one will do. None if it is no product's.
     pub runs_on: &'static [&'static str],
     /// The settings that a scenario may set.
     pub settings: Vec<Setting>,

@@ -5,7 +5,11 @@
 //! family's page (`page.md`), the scenarios that are about it alone (`scenarios/`), the guarantees
 //! that it is known to break elsewhere (`exceptions.toml`) and the golden text of its tests.
 
+#[cfg(feature = "shelf")]
+use crate::contract::Protocol;
 use crate::family::{Description, Family, describe};
+#[cfg(feature = "shelf")]
+use std::any::{Any, TypeId};
 
 /// An operation on every family, whatever its types.
 pub trait Visitor {
@@ -73,6 +77,27 @@ pub fn descriptions() -> Vec<Description> {
     }
 
     let mut all = Describe(Vec::new());
+    visit(&mut all);
+    all.0
+}
+
+/// Returns the locks on the shelf that are of this protocol type, whatever their folders.
+#[cfg(feature = "shelf")]
+pub(crate) fn of_type<P: Protocol>() -> Vec<P> {
+    struct OfType<P>(Vec<P>);
+
+    impl<P: Protocol> Visitor for OfType<P> {
+        fn visit<F: Family>(&mut self, _: &'static str) {
+            if TypeId::of::<F::Protocol>() != TypeId::of::<P>() {
+                return;
+            }
+            for lock in F::locks() {
+                self.0.extend((&lock.usual as &dyn Any).downcast_ref::<P>().cloned());
+            }
+        }
+    }
+
+    let mut all = OfType(Vec::new());
     visit(&mut all);
     all.0
 }

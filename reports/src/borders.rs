@@ -4,7 +4,7 @@
 //! for each margin, clock rate and pause. What the settings of a lock cover stands beside what was
 //! found, and each must agree with the other.
 
-use crate::cli::Exit;
+use crate::exit::Exit;
 use crate::terminal::{Terminal, TextStyle};
 use locklab_models::StoryStep;
 use locklab_models::timed::Violation;

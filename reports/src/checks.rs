@@ -21,7 +21,7 @@ mod words;
 pub use page::page;
 pub use read::ModelReportError;
 
-use crate::cli::Exit;
+use crate::exit::Exit;
 use crate::terminal::many;
 use locklab_models::{CheckOutcome, LandmarkResult, ModelCheck, StoryStep};
 use locklab_protocols::contract::Guarantee;
@@ -109,7 +109,7 @@ pub struct CheckedGuarantee {
     pub verdict: CheckVerdict,
     /// The expected verdict.
     pub expected: CheckVerdict,
-    /// What would have put it to a harder test, if a bound had allowed any of it.
+    /// The events that would have put it to a harder test, if a bound had allowed any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub untried: Vec<String>,
     /// The reason of the break, or of its never being put to the test, in the words of its monitor.
@@ -286,7 +286,7 @@ mod tests {
         assert_eq!(checked(&EXHAUSTED, &known).exit(), Exit::Broken);
     }
 
-    /// What is watched is demanded: a search that never came to try it has not shown it.
+    /// A watched guarantee is demanded: a search that never came to try it has not shown it.
     #[test]
     fn what_no_run_put_to_the_test_is_not_exhausted() {
         let idle = CheckOutcome::NotExercised { reason: "nobody asked".to_owned() };

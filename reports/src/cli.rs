@@ -13,7 +13,6 @@ mod compare;
 mod envelope;
 mod error;
 mod examples;
-mod exit;
 mod explore;
 mod gate;
 #[cfg(unix)]
@@ -44,7 +43,7 @@ mod shrink;
 mod stop;
 mod trial;
 
-pub use exit::Exit;
+pub use crate::exit::Exit;
 
 use crate::terminal::{Terminal, TextStyle};
 use crate::visible::{visible, visible_path};
@@ -92,10 +91,10 @@ Try first:
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Let locks meet scenarios on the same seeds, and show what held, what broke and what it cost
+    /// Compare locks in the same scenarios, on the same seeds: what held, what broke, what it cost
     #[command(after_help = examples::COMPARE)]
     Compare(compare::Compare),
-    /// Find the lock that fits: a few questions, and runs of those that there are
+    /// Find the lock that fits: a few questions, answered by simulated runs
     #[command(after_help = examples::CHOOSE)]
     Choose(choose::Choose),
     /// Play one scenario with one lock and tell what happened
@@ -104,13 +103,13 @@ enum Command {
     /// Show a report that was written before, or make other files of it
     #[command(after_help = examples::REPORT)]
     Report(report::Report),
-    /// Look for promises that do not hold, in scenarios that nobody wrote
+    /// Search randomly drawn scenarios for broken promises
     #[command(after_help = examples::SEARCH)]
     Search(search::Search),
-    /// Play a failure that was found again
+    /// Replay a recorded failure
     #[command(after_help = examples::REPLAY)]
     Replay(replay::Replay),
-    /// Make a failure that was found small
+    /// Shrink a recorded failure to what matters
     #[command(after_help = examples::SHRINK)]
     Shrink(shrink::Shrink),
     /// Find how much of a fault each lock tolerates, beside what it promises
@@ -122,7 +121,7 @@ enum Command {
     /// Find how many locks a second each lock serves, and how long they take, near and far
     #[command(after_help = examples::LOAD)]
     Load(load::Load),
-    /// Compare with what is known to come out, and fail where something got worse
+    /// Compare results with a baseline, and fail if anything got worse
     #[command(after_help = examples::GATE)]
     Gate(gate::Gate),
     /// Plant known mistakes in the locks, and see whether they are caught
@@ -137,7 +136,7 @@ enum Command {
     /// Check every interleaving of a small system, within bounds
     #[command(after_help = examples::CHECK)]
     Check(check::Check),
-    /// Look around in the states of a small system, in a browser
+    /// Explore the states of a small system in a browser
     #[command(after_help = examples::EXPLORE)]
     Explore(explore::Explore),
     /// Run a lock as processes of this machine, with real sockets, files, stops and kills
@@ -155,7 +154,7 @@ enum Command {
     /// Judge a history that was recorded elsewhere
     #[command(after_help = examples::JUDGE)]
     Judge(judge::Judge),
-    /// Be one server of a lock service on this machine, to see how it works
+    /// Run one server of a lock service on this machine, to see how it works
     #[cfg(unix)]
     #[command(after_help = examples::SERVE)]
     Serve(interactive::Serve),
@@ -178,7 +177,7 @@ enum Command {
     #[cfg(unix)]
     #[command(after_help = examples::ABOUT)]
     About(about::About),
-    /// List what there is
+    /// List locks, scenarios, guarantees, faults, goals or settings
     #[command(after_help = examples::LIST)]
     List(list::List),
     /// Print completions for a shell

@@ -100,7 +100,7 @@ pub enum ArrowFate {
     Undelivered,
 }
 
-/// That a client believed to hold a lock, or was its owner by the account of the servers.
+/// A span in which a client believed that it held a lock, or owned it by the servers' account.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Bar {
@@ -119,7 +119,7 @@ pub struct Bar {
     pub end: String,
 }
 
-/// That something was wrong.
+/// A span in which something was wrong.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Band {
@@ -152,7 +152,7 @@ pub struct TokenLabel {
     pub what: String,
 }
 
-/// That a server led the others, by its own belief.
+/// A span in which a server led the others, by its own belief.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LeaderBar {
@@ -164,7 +164,7 @@ pub struct LeaderBar {
     pub to: u64,
 }
 
-/// That a server ended the lease or the session of an owner.
+/// The moment at which a server ended the lease or the session of an owner.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LeaseEnding {

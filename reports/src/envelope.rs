@@ -190,7 +190,7 @@ impl EnvelopeReport {
         self.rows.chunk_by(|one, other| (&one.over, &one.measure) == (&other.over, &other.measure))
     }
 
-    /// What is missing, if it was stopped.
+    /// Says how much is missing, if it was stopped.
     pub fn progress(&self) -> Option<String> {
         let (missing, found) = (self.missing?, self.rows.len());
         Some(format!("PARTIAL: it was stopped after {found} of {} borders.", found + missing))

@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 /// So many states are searched for a way to a break.
 const MOST_STATES: usize = 2_000_000;
 
-/// What the program answers to the page, as JSON: none to an address that leads nowhere.
+/// Returns the program's answer to the page, as JSON: none to an address that leads nowhere.
 ///
 /// - `state`, with the numbers of the choices behind it (`state/3/0/2`): the state to which they lead.
 /// - `break/GUARANTEE`: the choices that lead to a break of it, or `null`.

@@ -53,7 +53,7 @@ const CHARTS: &str = include_str!("html/charts.js");
 const REPORT: &str = include_str!("html/report.js");
 const RUN: &str = include_str!("html/run.js");
 
-/// Whom a page may ask for something.
+/// The permitted recipient of a page's requests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum ConnectPolicy {
     /// Nobody: it has all that it shows.
@@ -62,7 +62,7 @@ enum ConnectPolicy {
     ItsProgram,
 }
 
-/// What a page may do: load nothing, run this script and no other, and make no markup of texts.
+/// Returns the policy of a page: load nothing, run this script and no other, and make no markup of texts.
 fn policy(script: &str, connect: ConnectPolicy) -> String {
     let hash = |text: &str| BASE64_STANDARD.encode(hmac_sha256::Hash::hash(text.as_bytes()));
     let (style, script) = (hash(STYLE), hash(script));

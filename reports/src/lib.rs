@@ -85,6 +85,8 @@ pub mod diagram;
 #[cfg(feature = "cli")]
 pub mod envelope;
 #[cfg(feature = "cli")]
+mod exit;
+#[cfg(feature = "cli")]
 pub mod explorer;
 #[cfg(feature = "cli")]
 pub mod gate;

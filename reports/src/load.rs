@@ -89,7 +89,7 @@ pub struct ReportPoint {
 }
 
 impl ReportCurve {
-    /// What the curve is of: the lock, the place of its clients, and its groups of servers.
+    /// Returns the title of the curve: the lock, the place of its clients, and its groups of servers.
     pub fn title(&self) -> String {
         let place = self.clients_in.as_ref().map(|place| format!(" from {place}"));
         let groups = self.groups.map(|groups| format!(" x {groups}"));

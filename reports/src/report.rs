@@ -188,7 +188,7 @@ impl Report {
         self.cells.iter().any(|cell| cell.source == CellSource::Live)
     }
 
-    /// That each pair of a lock and a scenario stands in it once, with its measures.
+    /// Checks that each pair of a lock and a scenario stands in it once, with its measures.
     fn pairs_are_sound(&self) -> Result<(), ReportError> {
         let wrong = |what: &str, why: &str| {
             Err(ReportError(format!("it contradicts itself: {what} {why}")))
@@ -213,7 +213,7 @@ impl Report {
         Ok(())
     }
 
-    /// That what it says of its runs is what they add up to.
+    /// Checks that what it says of its runs is what they add up to.
     fn runs_are_sound(&self) -> Result<(), ReportError> {
         self.sampled().try_for_each(ReportCell::is_sound)?;
         let pairs = self.by_pair();
@@ -237,7 +237,7 @@ impl Report {
         }
     }
 
-    /// That the pictures of its failures can be drawn.
+    /// Checks that the pictures of its failures can be drawn.
     fn diagrams_are_sound(&self) -> Result<(), ReportError> {
         let is_wrong = |failure: &&ReportFailure| {
             let diagram = failure.diagram.as_ref();

@@ -9,7 +9,7 @@ mod merge;
 
 pub use merge::{SummaryPart, merge};
 
-use crate::cli::Exit;
+use crate::exit::Exit;
 use crate::merge::Shard;
 use crate::terminal::{Terminal, many};
 use locklab_protocols::spec::Goal;
@@ -148,7 +148,7 @@ const OF_WALL_CLOCKS: [&str; 3] = ["clock-jump", "clock-strobe", "clock-freeze"]
 /// Among so many runs there is one in which each kind of fault was felt that can be.
 const ENOUGH_RUNS: u64 = 200;
 
-/// What happens only with locks of some kinds: those that have leases, ask over a network, or give tokens.
+/// The goals that only locks of some kinds reach: those that have leases, ask over a network, or give tokens.
 const OF_SOME_LOCKS: [Goal; 7] = [
     Goal::LeaseExpired,
     Goal::LeaseExpiredUnderHolder,
@@ -278,7 +278,7 @@ impl Summary {
         self
     }
 
-    /// What should have been looked at and never was: then nothing found says nothing of it.
+    /// Lists what should have been looked at and never was: then nothing found says nothing of it.
     pub fn never(&self) -> Vec<String> {
         let mut never = Vec::new();
         if self.runs == 0 {
@@ -290,6 +290,8 @@ impl Summary {
             self.runs < ENOUGH_RUNS_FOR_GOALS
                 || !OF_SOME_LOCKS.iter().any(|goal| goal.name() == row.goal)
         };
+        let idle = self.protocols.iter().filter(|row| row.runs == 0 && self.runs > 0);
+        never.extend(idle.map(|row| row.protocol.clone()));
         let goals = self.goals.iter().filter(|row| row.runs == 0).filter(can_be_reached);
         never.extend(goals.map(|row| row.goal.clone()));
         // A search draws no fault that none of its locks can feel; and locks that felt none of some in so many runs have

@@ -102,7 +102,7 @@ impl Artifact {
             _ => String::new(),
         };
         let lock = entry.build(&scenario);
-        let promised = crate::search::promised(lock.as_ref(), &scenario).contains(&guarantee);
+        let promised = crate::promise::promised(lock.as_ref(), &scenario).contains(&guarantee);
         let finding = FailureRecord {
             schema: SCHEMA.to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),

@@ -265,7 +265,7 @@ fn complaint(cells: &[Cell]) -> Option<Complaint> {
     (!text.is_empty()).then(|| Complaint { text: text.join("\n"), seed: seed.unwrap_or_default() })
 }
 
-/// What the faults are known to break must hold without them, or it was not they who broke it.
+/// Complains if a guarantee that the faults break does not hold without them: then they did not break it.
 fn complaint_without_faults(cells: &[Cell], breaks: &[Guarantee]) -> Option<Complaint> {
     let wrong = cells.iter().filter(|cell| {
         let by_story = breaks.contains(&cell.guarantee) && cell.verdict != Judgement::Held;

@@ -51,8 +51,8 @@ pub fn locks() -> &'static Registry {
     LOCKS.get_or_init(Registry::shelf)
 }
 
-/// What scenario files may speak of: those of the catalogue speak of the shelf, whatever locks the
-/// program knows.
+/// Returns the locks that scenario files may name: the program's own, and those on the shelf, which
+/// the catalogue names.
 pub fn known_locks() -> KnownLocks<'static> {
     KnownLocks::borrowed(&DESCRIPTIONS)
 }

@@ -13,7 +13,7 @@ mod tests;
 
 use crate::any_lock::AnyLock;
 use crate::scenario::Scenario;
-use locklab_protocols::contract::{Assumption, Fencing, OperatorAct, Promise};
+use locklab_protocols::contract::{Assumption, Fencing, Guarantee, OperatorAct, Promise};
 use locklab_sim::fault::{DiskLoss, Fault, Lasting, Target};
 use locklab_sim::network::{Delay, Topology};
 pub(crate) use pace::needed as time_needed;
@@ -33,6 +33,16 @@ pub fn inside(promise: &Promise, scenario: &Scenario) -> Result<(), Mistake> {
             keeps(*assumption, scenario).map_err(|by| format!("{assumption}: {by}").into())
         })
     })
+}
+
+/// The guarantees that a lock promises in a scenario.
+pub fn promised(lock: &dyn AnyLock, scenario: &Scenario) -> Vec<Guarantee> {
+    let promises = lock.promises();
+    let inside = promises.iter().filter(|promise| inside(promise, scenario).is_ok());
+    let mut guarantees: Vec<Guarantee> = inside.map(|promise| promise.guarantee).collect();
+    guarantees.sort_unstable();
+    guarantees.dedup();
+    guarantees
 }
 
 /// The parts of the system that a fault of nodes can strike: `clients`, `servers`, `storage`. None
@@ -124,6 +134,7 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), String> {
             clients => Err(format!("there are {clients}")),
         },
         Assumption::TimeFor(pace) => pace::fits(pace, scenario),
+        Assumption::TimeForQuestions(every) => pace::keeps_up(every, scenario),
         Assumption::NoSessionEnded => {
             none(scenario, |fault| fault.kind.harm().operator == Some(OperatorAct::EndSession))
         }

@@ -92,7 +92,7 @@ pub struct RealRun {
     pub outcomes: Vec<(Scenario, RunOutcome)>,
     /// The time for which this machine was too busy for the run, if that may matter: everybody stood still.
     pub stood_still: Option<Duration>,
-    /// What the adapter says of itself.
+    /// The adapter's description of itself.
     pub abilities: AdapterDescription,
     /// The programs of the servers, with their versions.
     pub versions: Vec<String>,
@@ -116,7 +116,7 @@ pub enum RealError {
     Server {
         /// The server.
         name: String,
-        /// What is wrong, and its last words.
+        /// The problem, and its last words.
         how: String,
     },
     /// A scenario cannot be played for real.
@@ -132,7 +132,7 @@ pub enum RealError {
     Adapter {
         /// The adapter.
         name: String,
-        /// What is wrong, and its last words.
+        /// The problem, and its last words.
         how: String,
     },
 }

@@ -15,7 +15,7 @@ pub const MOST_KEPT: usize = 24 << 20;
 
 /// A run whose events can be heard in order, as often as one likes.
 pub trait RecordedRun {
-    /// What came out of it.
+    /// Returns its outcome.
     fn outcome(&self) -> &RunOutcome;
 
     /// Tells everything that happened in it.

@@ -279,7 +279,7 @@ impl Registry {
         KnownLocks::of(self.descriptions())
     }
 
-    /// What is known of them without building them, in the order of reports.
+    /// Returns the descriptions of the locks, without building any, in the order of reports.
     pub fn descriptions(&self) -> Vec<Description> {
         self.entries.iter().map(|entry| entry.description.clone()).collect()
     }

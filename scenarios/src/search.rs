@@ -27,8 +27,7 @@ pub use draw::{draw, draw_anything, mutate, plans};
 pub use first::first_finding;
 pub use sure::{chance_still_there, failure_rate_at_most};
 
-use crate::any_lock::AnyLock;
-use crate::promise;
+use crate::promise::promised;
 use crate::registry::{RegisteredLock, Registry};
 use crate::scenario::Scenario;
 use locklab_protocols::contract::Guarantee;
@@ -128,6 +127,12 @@ pub fn search(
         on_block(&found, &added);
         next = end;
     }
+    if found.runs > 0 {
+        // A lock whose turn never came has no run, and that is said.
+        for entry in entries {
+            found.coverage.runs.entry(entry.name().to_owned()).or_default();
+        }
+    }
     found
 }
 
@@ -190,16 +195,6 @@ fn look(entry: &RegisteredLock, seed: u64, scenario: Scenario) -> Option<Searche
     let promised = promised(lock.as_ref(), &scenario);
     let protocol = entry.name().to_owned();
     (!runs_are_stopped()).then_some(SearchedRun { protocol, seed, scenario, outcome, promised })
-}
-
-/// The guarantees that a lock promises in a scenario.
-pub fn promised(lock: &dyn AnyLock, scenario: &Scenario) -> Vec<Guarantee> {
-    let promises = lock.promises();
-    let inside = promises.iter().filter(|promise| promise::inside(promise, scenario).is_ok());
-    let mut guarantees: Vec<Guarantee> = inside.map(|promise| promise.guarantee).collect();
-    guarantees.sort_unstable();
-    guarantees.dedup();
-    guarantees
 }
 
 impl SearchFindings {

@@ -20,11 +20,9 @@ mod faults;
 mod passes;
 mod schedule;
 
-pub(crate) use faults::lasts;
-
+use crate::promise::promised;
 use crate::registry::RegisteredLock;
 use crate::scenario::{KnownLocks, Scenario};
-use crate::search::promised;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Verdict;
 use locklab_sim::schedule::Schedule;

@@ -2,9 +2,9 @@
 
 use crate::any_lock::AnyLock;
 use crate::artifact::story;
+use crate::promise::promised;
 use crate::recorded_run::RepeatableRun;
 use crate::scenario::Scenario;
-use crate::search::promised;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Verdict;
 use locklab_sim::{Recording, RunOutcome};
@@ -43,7 +43,7 @@ impl SingleRun<'_> {
         self.verdicts.get(&guarantee).is_some_and(Verdict::is_broken)
     }
 
-    /// What happened, as far as it matters, in lines of text. The run is played once more for it.
+    /// Tells what happened, as far as it matters, in lines of text. The run is played once more for it.
     pub fn story(&self) -> String {
         let seed = self.outcome.seed;
         story(&RepeatableRun::new(|record| self.lock.run(self.scenario, seed, record)))

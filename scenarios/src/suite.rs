@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-/// What people look at first is run with so many seeds where a lock holds it without a promise.
+/// The number of seeds for what people look at first, where a lock holds it without a promise.
 const CLOSELY: u64 = 10;
 
 /// A lock that holds what it does not promise is looked at with all seeds in so many scenarios.

@@ -93,7 +93,7 @@ pub(crate) fn spent_at_start(plan: &Plan, nodes: usize, waiting: usize) -> Optio
     is_spent.then_some(EarlyEnd::Memory(plan.most_memory))
 }
 
-/// What a run may use up, and what it has used so far.
+/// The resources that a run may use up, and those that it has used so far.
 #[derive(Debug)]
 pub(crate) struct Budget {
     most: u64,

@@ -31,6 +31,7 @@ pub use strike_time::StrikeTime;
 pub use target::{NAMES as TARGET_NAMES, Target, Targets};
 
 use serde::{Deserialize, Serialize};
+use std::time::Duration;
 
 /// One fault of a plan.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -40,4 +41,14 @@ pub struct Fault {
     pub when: StrikeTime,
     /// Its kind.
     pub kind: FaultSpec,
+}
+
+impl Fault {
+    /// Returns the same fault for this long.
+    #[must_use]
+    pub fn lasting(&self, time: Duration) -> Self {
+        let mut fault = self.clone();
+        *fault.kind.lasting_mut() = Lasting::For(time);
+        fault
+    }
 }

@@ -1,4 +1,4 @@
-//! What happens at the servers together and no node reports: a server begins to lead, a session is opened or ended.
+//! Events of the servers together that no node reports: a server begins to lead, a session is opened or ended.
 //!
 //! Such an event would be one more in the stream of every run, and change its hash. So a host looks at the states of
 //! the servers after each of their steps, and only while a fault waits for something of the kind.

@@ -16,7 +16,7 @@ const WAITING: usize = 4;
 /// The trace of a run in the making.
 #[derive(Debug)]
 pub struct Trace {
-    /// What is not handed on yet, or everything.
+    /// The events that are not handed on yet, or all.
     events: Vec<Traced>,
     listener: Option<SyncSender<Vec<Traced>>>,
 }

@@ -44,7 +44,7 @@ enum Next<P: Protocol> {
     Arrival { from: usize, to: usize, body: PacketOf<P>, sent: Time, cut: bool },
     /// A timer is due, if it is still the one that was armed then.
     Due { slot: usize, timer: TimerOf<P>, generation: u64 },
-    /// What a node waits for is over, if it still waits for that.
+    /// The wait of a node is over, if it is still the same one.
     Wake { slot: usize, generation: u64 },
     /// Something that has to do with faults is due.
     Fault(Due),

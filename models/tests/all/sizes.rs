@@ -1,6 +1,6 @@
 //! Systems of every size that can be asked for.
 
-use locklab_models::{Limits, MOST_NODES, model_checks};
+use locklab_models::{CheckOutcome, Limits, MOST_NODES, model_checks};
 use locklab_protocols::locks::descriptions;
 use locklab_protocols::model::ModelSize;
 use std::collections::BTreeSet;
@@ -30,4 +30,25 @@ fn every_model_begins_at_every_size() {
             assert_eq!(again, None, "{servers:?}");
         }
     }
+}
+
+/// What is watched must be able to happen: two owners who follow each other, say. Else "exhausted" would say nothing.
+/// Searches that are longer than this are looked at by whoever runs them.
+#[test]
+fn small_searches_try_what_they_watch() {
+    const SHORT: Limits = Limits { threads: 2, breadth: 100_000, states: 100_000 };
+    let mut finished = 0;
+    for check in model_checks(&descriptions(), ModelSize::default()) {
+        let found = check.check(SHORT, &mut |_| true);
+        if found.outcomes.iter().any(|(_, outcome)| *outcome == CheckOutcome::Stopped) {
+            continue;
+        }
+        finished += 1;
+        let idle = |(_, outcome): &&(_, CheckOutcome)| {
+            matches!(outcome, CheckOutcome::NotExercised { .. })
+        };
+        let idle: Vec<_> = found.outcomes.iter().filter(idle).collect();
+        assert_eq!((&idle[..], &found.missed[..]), (&[][..], &[][..]), "{}", check.about());
+    }
+    assert!(finished > 10, "only {finished} came to their end");
 }

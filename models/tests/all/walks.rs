@@ -38,7 +38,7 @@ fn what_holds_within_the_bounds_holds_beyond() {
     assert!(walked.longest > 60, "{} moves", walked.longest);
 }
 
-/// Whoever asks walks to stop is heard before the next one.
+/// A request to stop is heard before the next walk.
 #[test]
 fn walks_stop_when_they_are_told_to() {
     let configuration = beyond(&locks::ttl::models::ttl(2, 2, Fencing::ReadsAndWrites).erased());

@@ -9,7 +9,7 @@ use std::io::Read;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-/// What a child is called with, before the number of its case.
+/// The first argument of a child; the second is the number of its case.
 pub(crate) const ARGUMENT: &str = "--ask-stateright";
 
 /// How long a child may take.
@@ -31,7 +31,7 @@ pub(crate) enum Ended {
     Answered {
         /// How long the tester took.
         took: Duration,
-        /// What it says.
+        /// True if the tester found that the history fits.
         fits: bool,
     },
     /// Without one; what stopped it, for the table.
@@ -82,7 +82,7 @@ pub(crate) fn ask(number: usize) -> Result<Ended, String> {
     }
 }
 
-/// What a child that has ended leaves behind.
+/// Reads the outcome of a child that has ended.
 fn read(child: &mut Child, status: ExitStatus) -> Result<Ended, String> {
     if !status.success() {
         return Ok(Ended::Stopped(format!("died: {status}")));

@@ -54,7 +54,7 @@ impl Case {
         }
     }
 
-    /// What it is called.
+    /// Describes it in a few words.
     pub(crate) fn name(self) -> String {
         match self {
             Self::Legal(count) => format!("a history of {count} operations that fits"),
@@ -96,7 +96,7 @@ fn illegal(unknown: usize) -> History {
     History::new(builder.operations)
 }
 
-/// What a client is at.
+/// The state of a client.
 #[derive(Clone, Copy)]
 enum Phase {
     Thinks,

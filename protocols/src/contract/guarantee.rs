@@ -35,7 +35,7 @@ macro_rules! with_guarantees {
             Agreement: agreement,
             /// The history of lock operations fits a sequential lock.
             Linearizable: linearizable_monitor,
-            /// What is to be done once, a scheduled job or a payment, is not done twice.
+            /// Work that is to be done once, a scheduled job or a payment, is not done twice.
             NoDoubleRun: no_double_run,
         }
     };

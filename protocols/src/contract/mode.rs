@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
-/// What an owner may do with the resource of a lock, and what it leaves to others meanwhile.
+/// The access to a resource that a lock gives its owner, and that it leaves to others meanwhile.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
@@ -84,7 +84,7 @@ impl fmt::Display for Mode {
     }
 }
 
-/// Who may have a lock at once.
+/// The owners that may have a lock at once.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum Sharing {
     /// One owner: a plain lock.

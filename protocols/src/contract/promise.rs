@@ -1,4 +1,4 @@
-//! What a protocol promises, and on what assumptions.
+//! The promises of a protocol, and their assumptions.
 //!
 //! A promise is a guarantee with the assumptions that it needs, in a form that a program can hold
 //! against a fault plan: inside them a break is the protocol's fault (or ours), outside them it is
@@ -12,7 +12,7 @@ use std::time::Duration;
 /// A guarantee, and what must be true of the world for it to hold.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Promise {
-    /// What is promised.
+    /// The guarantee.
     pub guarantee: Guarantee,
     /// Under all of these assumptions; none means always.
     pub assumes: Vec<Assumption>,
@@ -94,6 +94,8 @@ pub enum Assumption {
     ClientsAtMost(u32),
     /// Progress is demanded within no less time than a lock needs that hands over so quickly.
     TimeFor(Pace),
+    /// Servers have time for what clients ask, each at such intervals. Else the line before them only grows.
+    TimeForQuestions(Duration),
     /// No operator ends the session of a client.
     NoSessionEnded,
     /// No operator deletes a lock that is held.
@@ -172,6 +174,9 @@ impl fmt::Display for Assumption {
             Self::ReadsAtMostPercent(most) => write!(f, "at most {most} % of sections only read"),
             Self::ClientsAtMost(most) => write!(f, "at most {most} clients contend"),
             Self::TimeFor(pace) => write!(f, "there is time for {pace}"),
+            Self::TimeForQuestions(every) => {
+                write!(f, "servers have time for a question of each client every {every:?}")
+            }
             Self::NoSessionEnded => f.write_str("no operator ends a session"),
             Self::NoLockDeleted => f.write_str("no operator deletes a lock"),
         }
@@ -187,6 +192,7 @@ impl fmt::Display for Pace {
         )?;
         match (line, poll) {
             (false, Some(poll)) => write!(f, ", by chance every {poll:?} for {patience:?}"),
+            _ if *patience == Duration::MAX => f.write_str(", in a line that nobody leaves"),
             _ => write!(f, ", in a line for {patience:?}"),
         }
     }

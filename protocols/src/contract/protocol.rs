@@ -145,7 +145,7 @@ pub struct Semantics {
     pub reentrant: bool,
     /// True if grants carry tokens that grow.
     pub fenced: bool,
-    /// Who may have the lock at once.
+    /// The owners that may have the lock at once.
     pub sharing: Sharing,
     /// True if applications ask for the lock in all [six modes](Mode), and not only to read or to write.
     pub all_modes: bool,

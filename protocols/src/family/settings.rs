@@ -102,7 +102,7 @@ impl Values {
     }
 }
 
-/// What is said of a setting whose field has no documentation.
+/// The description of a setting whose field has no documentation.
 pub(crate) const UNDOCUMENTED: &str = "(write a comment with `///` above the field)";
 
 fn without_bounds<T>(key: &str) -> String {

@@ -26,7 +26,7 @@ pub(super) struct About {
     pub(super) name: &'static str,
     /// Its meaning, in one sentence.
     pub(super) sentence: &'static str,
-    /// What that means for a lock that several may have at once: by their modes, or as permits.
+    /// Its meaning for a lock that several may have at once: by their modes, or as permits.
     pub(super) shared: &'static str,
     /// The letter that stands for it in tables that have no room for more.
     pub(super) letter: char,

@@ -1,4 +1,4 @@
-//! Who has a lock in which mode, where several may have it at once.
+//! The modes in which clients have a lock, where several may have it at once.
 //!
 //! An application [says](WorkEvent::Chooses) in which mode it asks for a lock, and has it in that mode
 //! once it is granted. The servers [say](Event::Modes) in which modes the owners have it by their

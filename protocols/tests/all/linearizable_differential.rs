@@ -57,7 +57,7 @@ fn agrees_with_an_exhaustive_checker_on_locks_that_are_shared() {
     assert!(sum(|counts| counts.unknown) > 20_000);
 }
 
-/// What is drawn tells a right checker from one with a small mistake.
+/// The drawn histories tell a right checker from one with a small mistake.
 #[test]
 fn a_mistake_about_modes_or_permits_would_be_seen() {
     fn takes_for(history: &mut History, one: Mode, other: Mode) {

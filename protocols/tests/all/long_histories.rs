@@ -37,7 +37,7 @@ struct World {
     now: u64,
     steps: BTreeMap<(u64, u64), (u32, Step)>,
     operations: Vec<LockOperation>,
-    /// What each client does next.
+    /// The next action of each client.
     next: BTreeMap<u32, LockAction>,
     holder: Option<u32>,
     token: u64,

@@ -1,4 +1,4 @@
-//! What is said to somebody who asked: the locks that fit, each with a reason, or why none does.
+//! The answer to somebody who asked: the locks that fit, each with a reason, or why none does.
 
 use super::dangers::{Danger, Needs};
 use super::ranking::{DangerOutcome, RankedLock};
@@ -21,7 +21,7 @@ pub struct Advice {
     pub locks: Vec<AdvisedLock>,
     /// Why there are none, if so.
     pub none: Option<String>,
-    /// What holds for all locks, where that is to be known.
+    /// A remark that holds for all locks, where it matters.
     pub hint: Option<&'static str>,
 }
 
@@ -32,11 +32,11 @@ pub struct AdvisedLock {
     pub name: String,
     /// It, in a few words.
     pub about: String,
-    /// What its runs say for it, and against it.
+    /// The points for it and against it, by its runs.
     pub reason: String,
 }
 
-/// What a lock alone does not do.
+/// The hint that a lock alone is not enough.
 const HINT: &str = "A lock alone does not keep a holder that stood still from writing late. What keeps it is a check where the \
                     data is: a token that grows (try `--fence`), a number of the order that is taken only once, or a row \
                     lock in the very transaction that writes, if the data is in that database.";
@@ -64,7 +64,7 @@ impl Advice {
     }
 }
 
-/// What the runs were, in a sentence.
+/// Describes the runs in a sentence.
 pub fn made_with(needs: Needs, seeds: u64) -> String {
     let fence =
         if needs.fence { "checks the tokens of reads and writes" } else { "checks no token" };

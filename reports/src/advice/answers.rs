@@ -1,4 +1,4 @@
-//! What came of the usual dangers in a comparison, read off its report: for each lock, without a fence and with one.
+//! The outcomes of the usual dangers in a comparison, read off its report: for each lock, without a fence and with one.
 
 use super::dangers::{Danger, Needs, usual_dangers};
 use super::ranking::DangerOutcome;
@@ -8,7 +8,7 @@ use locklab_protocols::contract::Guarantee;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// What came of the usual dangers.
+/// The outcomes of the usual dangers.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Answers {
     /// The dangers that the report has runs of, the most frequent first.
@@ -17,7 +17,7 @@ pub struct Answers {
     pub locks: Vec<AnsweredLock>,
 }
 
-/// What came of them for one lock.
+/// The outcomes for one lock.
 #[derive(Clone, PartialEq, Debug)]
 pub struct AnsweredLock {
     /// Its name.
@@ -28,9 +28,9 @@ pub struct AnsweredLock {
     pub runs_on: Vec<String>,
     /// True if its grants carry tokens, by which a fence can tell a late holder.
     pub has_tokens: bool,
-    /// What each danger did where nothing checks a token.
+    /// The outcome of each danger where nothing checks a token.
     pub unfenced: Vec<MetDanger>,
-    /// What each danger did where what the lock guards refuses old tokens.
+    /// The outcome of each danger where what the lock guards refuses old tokens.
     pub fenced: Vec<MetDanger>,
     /// The wait for a grant when nothing goes wrong, but for the longest of a hundred.
     pub wait: Option<Duration>,
@@ -45,7 +45,7 @@ pub struct AnsweredLock {
 pub struct MetDanger {
     /// The name of its scenario.
     pub scenario: String,
-    /// What it did.
+    /// Its outcome.
     pub outcome: DangerOutcome,
     /// In how many runs it was met.
     pub runs: u64,
@@ -53,15 +53,18 @@ pub struct MetDanger {
     pub seed: Option<u64>,
 }
 
-/// What a report says, by lock and scenario.
+/// The cells and measures of a report, by lock and scenario.
 struct ReportIndex<'a> {
     cells: BTreeMap<(&'a str, &'a str), Vec<&'a ReportCell>>,
     measures: BTreeMap<(&'a str, &'a str), &'a ReportMeasures>,
 }
 
 impl Answers {
-    /// Reads them off a report; none if it has no runs of the dangers.
+    /// Reads them off a report; none if it has no runs of the dangers, or was stopped before it had them all.
     pub fn of(report: &Report) -> Option<Self> {
+        if report.partial.is_some() {
+            return None;
+        }
         let is_there = |name: &str| report.scenarios.iter().any(|known| known.name == name);
         let present = |fence: bool| -> Vec<Danger> {
             let all = usual_dangers(fence).into_iter();

@@ -14,7 +14,7 @@ use locklab_scenarios::sim::network::Network;
 use locklab_scenarios::story::span;
 use std::time::Duration;
 
-/// What somebody needs of a lock, and has to reckon with.
+/// Somebody's demands on a lock, and the conditions to reckon with.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Needs {
     /// True if nothing that was written may be lost; false if work that is done twice is only a waste.

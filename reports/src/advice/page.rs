@@ -47,8 +47,8 @@ fn advice(ranked: &[RankedLock], dangers: &[Danger], needs: Needs, terminal: &Te
 fn legend(dangers: &[Danger], needs: Needs, seeds: u64, terminal: &Terminal) -> String {
     let intro = format!(
         "{} `twice`: two did the work at once. `lost`: an update was lost. `waits`: somebody was not served. `-`: the danger \
-         did not strike this lock. `wait`: 99 of 100 waits for a grant took no more seconds, when nothing went wrong. `msgs`: the \
-         messages that a grant takes.",
+         does not affect this lock. `wait`: the 99th percentile of waits for a grant, in seconds, when nothing goes wrong. \
+         `msgs`: messages for each grant.",
         made_with(needs, seeds)
     );
     let mut text = terminal.wrap(&intro, 0).trim_end().to_owned() + "\n\n";

@@ -13,7 +13,7 @@ pub struct AnsweredQuestion {
     pub answer: String,
     /// True if the answer is that one may.
     pub is_yes: bool,
-    /// What it rests on.
+    /// The reasons for the answer.
     pub reasons: String,
 }
 
@@ -180,6 +180,7 @@ mod tests {
     use super::super::dangers::usual_dangers;
     use super::*;
     use crate::ReplayCommands;
+    use crate::report::ReportPartial;
     use crate::report::{Report, ReportContext, ReportVerdict, Seeds};
     use locklab_protocols::contract::Guarantee;
     use locklab_scenarios::registry::Registry;
@@ -220,6 +221,9 @@ mod tests {
         }
         let questions = Answers::of(&report).expect("it has the dangers").questions();
         assert!(questions[0].is_yes, "{questions:?}");
+        // Some of the dangers may not have been met when somebody stopped it.
+        let stopped = ReportPartial { runs: 1, of_runs: 2, of_pairs: 1 };
+        assert_eq!(Answers::of(&Report { partial: Some(stopped), ..report.clone() }), None);
         report.scenarios.retain(|scenario| !scenario.name.starts_with("danger-"));
         assert_eq!(Answers::of(&report), None);
     }

@@ -1,4 +1,4 @@
-//! What came of the dangers, and which lock comes first.
+//! The ranking of locks by the outcomes of dangers.
 
 use super::dangers::{Danger, Needs};
 use super::tier::Tier;
@@ -8,7 +8,7 @@ use locklab_scenarios::suite::Comparison;
 use std::cmp::Reverse;
 use std::time::Duration;
 
-/// What a danger did to those who used a lock.
+/// The effect of a danger on those who used a lock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum DangerOutcome {
     /// No harm in any run.
@@ -34,7 +34,7 @@ pub struct RankedLock {
     pub has_tokens: bool,
     /// True if it was granted when nothing went wrong, and what was written then was put to the test.
     pub works: bool,
-    /// What each danger did, in their order.
+    /// The outcome of each danger, in their order.
     pub outcomes: Vec<DangerOutcome>,
     /// The wait for a grant in calm weather, but for the longest of a hundred; none if nobody was served.
     pub wait: Option<Duration>,

@@ -17,7 +17,7 @@ pub enum Tier {
     Everyday,
     /// It happens, and nobody plans it.
     Rare,
-    /// What should be there for ever is gone.
+    /// Something that should be there for ever is gone.
     Disaster,
 }
 

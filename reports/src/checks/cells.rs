@@ -137,7 +137,7 @@ impl From<CheckVerdict> for ReportVerdict {
 mod tests {
     use super::*;
     use crate::checks::sample::{check, judged};
-    use crate::cli::Exit;
+    use crate::exit::Exit;
     use CheckVerdict::{Broken, Exhausted, NotExercised, Unknown};
 
     /// The resulting verdict, if the search has looked or not.

@@ -1,8 +1,8 @@
 //! `locklab about`: what a lock is, in the words of its users.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output;
+use crate::exit::Exit;
 use crate::terminal::{Terminal, TextStyle};
 use clap::Args;
 use locklab_protocols::locks;

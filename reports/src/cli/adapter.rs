@@ -1,9 +1,9 @@
 //! `locklab adapter`: what helps to write an adapter for one's own lock.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output;
 use super::stop::end_on_ctrl_c;
+use crate::exit::Exit;
 use crate::terminal::{Terminal, TextStyle, many};
 use clap::{Args, Subcommand};
 use locklab_scenarios::program;

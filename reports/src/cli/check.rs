@@ -5,10 +5,10 @@ mod timed;
 mod walks;
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::note;
 use super::output::{self, Output};
 use crate::checks::{CheckedConfiguration, ModelReport, page};
+use crate::exit::Exit;
 use crate::terminal::{Terminal, is_watched};
 use clap::{Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget};

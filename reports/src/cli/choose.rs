@@ -1,12 +1,12 @@
 //! `locklab choose`: which lock may I use?
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::named;
 use super::output::{self, Output};
-use super::own_numbers::{SystemOptions, in_words};
+use super::own_numbers::{SystemOptions, fits_locks, in_words};
 use super::play::play;
 use crate::advice::{Danger, Needs, dangers, page, rank};
+use crate::exit::Exit;
 use crate::html;
 use crate::report::Seeds;
 use crate::terminal::Terminal;
@@ -27,16 +27,16 @@ const LONGEST: Duration = Duration::from_secs(600);
 /// Finds the lock that fits, by runs of those that there are.
 #[derive(Args, Debug)]
 pub(super) struct Choose {
-    /// What it means if two do the work at once; asked at a terminal, if nothing is given
+    /// The harm if two do the work at once; asked at a terminal, if nothing is given
     #[arg(long, value_enum, value_name = "HARM")]
     harm: Option<Harm>,
-    /// What the lock guards refuses reads and writes with a token that is older than one that it has seen
+    /// The guarded data refuses reads and writes with a token that is older than one that it has seen
     #[arg(long)]
     fence: bool,
     /// How long a process may stand still: a garbage collection, a virtual machine that is moved
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "15s")]
     pause: Duration,
-    /// What you run already, such as `redis` or `postgres`; several are separated by commas [default: anything]
+    /// Products that you run already, such as `redis` or `postgres`, separated by commas [default: anything]
     #[arg(long, value_name = "PRODUCT", value_delimiter = ',')]
     have: Vec<String>,
     /// Number of runs of each lock in each danger
@@ -58,7 +58,7 @@ pub(super) struct Choose {
     system: SystemOptions,
 }
 
-/// What it means if two do the work at once.
+/// The harm if two do the work at once.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
 enum Harm {
     /// Work is done twice, and that is a waste: a cache that is rebuilt, a report that is sent again
@@ -83,6 +83,7 @@ impl Choose {
             pause: self.pause,
         };
         let numbers = self.system.with_lease(self.lease);
+        fits_locks(&numbers, &registry)?;
         let mut dangers = dangers(needs);
         for danger in &mut dangers {
             let scenario = numbers.put_into(danger.scenario.clone());
@@ -159,7 +160,7 @@ fn chosen(question: &str, answers: [&'static str; 2]) -> Result<&'static str, Cl
     }
 }
 
-/// What one can run to have one of the locks.
+/// Returns the products that some of the locks run on.
 fn products() -> BTreeSet<&'static str> {
     let locks = program::locks().entries().iter();
     locks.flat_map(|lock| lock.description().runs_on).copied().collect()

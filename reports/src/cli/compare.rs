@@ -1,7 +1,6 @@
 //! `locklab compare`: every lock in every scenario on the same seeds.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output::{self, Output};
 use super::output_files::OutputFiles;
 use super::own_numbers::OwnNumberOptions;
@@ -9,6 +8,7 @@ use super::play::play;
 use super::report::Format;
 use super::run_budget::BudgetOptions;
 use super::{named, note};
+use crate::exit::Exit;
 use crate::markdown::markdown;
 use crate::merge::Shard;
 use crate::report::{CellAssessment, Report, ReportContext, ReportShard, Seeds};

@@ -3,13 +3,13 @@
 mod store;
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::named;
 use super::output::{self, Output};
-use super::own_numbers::{OwnNumberOptions, conditions, options, yours};
+use super::own_numbers::{OwnNumberOptions, conditions, fits_locks, options, yours};
 use super::stop::stop_runs_on_ctrl_c;
 use crate::ReplayCommands;
 use crate::envelope::{EnvelopeReport, EnvelopeRow, OwnAmount, SCHEMA, chart};
+use crate::exit::Exit;
 use crate::html;
 use crate::terminal::{Terminal, is_watched};
 use clap::builder::PossibleValuesParser;
@@ -83,6 +83,7 @@ fn faults() -> PossibleValuesParser {
 impl Envelope {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let registry = named::protocols(&self.protocols)?;
+        fits_locks(&self.numbers.numbers(), &registry)?;
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let html = self.html.as_deref().map(Output::at).transpose()?;
         let stop = Arc::new(AtomicBool::new(false));

@@ -50,7 +50,7 @@ impl CliError {
     }
 }
 
-/// What the reader of JSON expected, in words that say nothing of the types of this program.
+/// Rewrites a message of the JSON reader in words that say nothing of the types of this program.
 fn without_types(message: &str) -> String {
     let Some((before, expected)) = message.split_once("expected ") else {
         return message.to_owned();

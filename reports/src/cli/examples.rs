@@ -33,7 +33,7 @@ Examples:
       the same as a page with a picture
   locklab run my-scenario.toml --protocol raft --seeds 100
       how often does it break?
-  locklab run delayed-write --protocol ttl --seeds 100 --guarantee no-lost-update
+  locklab run delayed-write-unfenced --protocol ttl --seeds 100 --guarantee no-lost-update
       the story of the first run that loses an update";
 
 pub(super) const REPORT: &str = "\

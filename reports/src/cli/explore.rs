@@ -1,8 +1,8 @@
 //! `locklab explore`: a page to look around in the states of a small system.
 
-use super::exit::Exit;
 use super::{check, note};
 use crate::cli::error::CliError;
+use crate::exit::Exit;
 use crate::{explorer, html};
 use clap::{Args, value_parser};
 use locklab_protocols::contract::Guarantee;

@@ -1,13 +1,13 @@
 //! `locklab gate`: is everything as it was?
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::join::Join;
 use super::output::{self, Output};
 use super::play::play;
 use super::stop::end_on_ctrl_c;
 use super::{heading, load_report, named, note, read_text};
 use crate::ReplayCommands;
+use crate::exit::Exit;
 use crate::gate::{Baseline, BaselineChange, ChangeReason, Tolerances, changes};
 use crate::report::{Report, ReportContext, Seeds};
 use crate::terminal::{Terminal, TextStyle, many};

@@ -1,9 +1,9 @@
 //! `locklab serve` and `locklab client`: a lock service on a few terminals, to see how it works.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::named;
 use super::output;
+use crate::exit::Exit;
 use clap::{Args, value_parser};
 use locklab_protocols::contract::{Erased, Protocol};
 use locklab_protocols::id::{ClientId, ServerId};

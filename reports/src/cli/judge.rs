@@ -1,9 +1,9 @@
 //! `locklab judge`: histories of locks that were recorded elsewhere.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output::{self, Output};
 use super::read_text;
+use crate::exit::Exit;
 use crate::html;
 use crate::report::ReportFailure;
 use crate::tables::painted;

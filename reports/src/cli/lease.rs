@@ -1,12 +1,12 @@
 //! `locklab lease`: what a longer lease buys, and what it costs.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::named;
 use super::output::{self, Output};
 use super::own_numbers::{SystemOptions, options};
 use super::stop::stop_runs_on_ctrl_c;
 use crate::envelope::{LeaseReport, LeaseRow};
+use crate::exit::Exit;
 use crate::html;
 use crate::terminal::Terminal;
 use clap::{Args, value_parser};

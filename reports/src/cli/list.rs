@@ -1,8 +1,8 @@
 //! `locklab list`: what there is.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output;
+use crate::exit::Exit;
 use crate::terminal::{Terminal, TextStyle};
 use clap::{Args, ValueEnum};
 use locklab_protocols::contract::Guarantee;
@@ -19,7 +19,7 @@ use serde::Serialize;
 /// Lists what there is.
 #[derive(Args, Debug)]
 pub(super) struct List {
-    /// What to list
+    /// The list to print
     what: What,
     /// Of settings: the lock whose settings to list, instead of those of all
     lock: Option<String>,
@@ -36,16 +36,16 @@ enum What {
     /// The scenarios of the catalogue
     #[value(alias = "scenario")]
     Scenarios,
-    /// What a lock may guarantee
+    /// The guarantees that a lock may give
     #[value(alias = "guarantee")]
     Guarantees,
-    /// What can go wrong
+    /// The faults that a scenario may have
     #[value(alias = "fault")]
     Faults,
-    /// What must happen sometimes for a run to count
+    /// The events that must happen sometimes for a run to count
     #[value(alias = "goal")]
     Goals,
-    /// What a scenario may set: its numbers, and those of locks, with meaning, values and default
+    /// The settings of scenarios and of locks, with meaning, values and default
     #[value(alias = "setting")]
     Settings,
 }

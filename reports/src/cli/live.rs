@@ -1,10 +1,10 @@
 //! `locklab live`: the same locks as processes of this machine.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output::{self, Output};
 use super::{named, note, on_ctrl_c, run::shown};
 use crate::ReplayCommands;
+use crate::exit::Exit;
 use crate::html;
 use crate::report::{Report, ReportContext, ReportFailure, Seeds};
 use crate::tables::{complaints, live, once, several};

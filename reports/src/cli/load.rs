@@ -1,11 +1,11 @@
 //! `locklab load`: how many locks a second each lock serves, and how long they take.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output::{self, Output};
 use super::stop::stop_runs_on_ctrl_c;
 use super::{named, read_text};
 use crate::ReplayCommands;
+use crate::exit::Exit;
 use crate::load::{LoadReport, ReportCurve, SCHEMA, table, worse};
 use crate::report::ReportScenario;
 use crate::terminal::{Terminal, TextStyle};
@@ -71,7 +71,7 @@ struct Situation<'a> {
     place: Option<&'a str>,
     /// The number of groups of servers.
     groups: u32,
-    /// What one of the groups has to do with.
+    /// The scenario for one of the groups.
     scenario: Scenario,
 }
 

@@ -1,10 +1,10 @@
 //! `locklab merge`: the parts of a comparison or of a search, put together.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output::{self, Output};
 use super::stop::end_on_ctrl_c;
 use super::{load_simulated, read_text};
+use crate::exit::Exit;
 use crate::html;
 use crate::merge::{ReportPart, merge};
 use crate::summary::{self, Summary};

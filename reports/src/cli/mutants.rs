@@ -3,9 +3,9 @@
 mod rows;
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output::{self, Output};
 use super::{note, on_ctrl_c};
+use crate::exit::Exit;
 use crate::mutants::build_folder::BuildFolder;
 use crate::mutants::kept;
 use crate::mutants::patch::{self, Mutant};

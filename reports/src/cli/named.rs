@@ -55,7 +55,7 @@ pub(super) fn scenarios(
     Ok((chosen, calls))
 }
 
-/// That a scenario is for a lock.
+/// Checks that a scenario is for a lock.
 pub(super) fn meets(scenario: &Scenario, lock: &dyn AnyLock) -> Result<(), CliError> {
     let Some(why) = scenario.why_not_for(lock) else { return Ok(()) };
     let (scenario, protocol) = (&scenario.name, lock.name());
@@ -67,7 +67,7 @@ pub(super) fn meets(scenario: &Scenario, lock: &dyn AnyLock) -> Result<(), CliEr
 pub(super) struct Chosen {
     pub(super) registry: Registry,
     pub(super) scenarios: Vec<Scenario>,
-    /// What nobody named and nobody meets, in a sentence.
+    /// The locks and scenarios that are left out, in a sentence.
     pub(super) left_out: Option<String>,
 }
 
@@ -130,7 +130,7 @@ fn budgeted(scenario: Scenario, registry: &Registry) -> Result<Scenario, CliErro
     checked(scenario, registry)
 }
 
-/// What a scenario is read for.
+/// Returns the locks that a scenario is read for.
 fn readers(registry: &Registry) -> KnownLocks<'_> {
     program::known_locks().for_these(&registry.names()).within(registry.budget())
 }

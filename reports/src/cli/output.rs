@@ -15,7 +15,7 @@ pub(super) use folder::{folder_at, write_folder};
 pub(super) use unfinished::end_in_the_middle;
 
 use super::error::CliError;
-use super::exit::Exit;
+use crate::exit::Exit;
 use crate::terminal::Terminal;
 use crate::visible::visible_page;
 use std::io::{self, ErrorKind, Write};
@@ -25,7 +25,7 @@ use std::sync::{Mutex, PoisonError};
 /// True as soon as nobody reads what is printed.
 static UNREAD: AtomicBool = AtomicBool::new(false);
 
-/// What could not be written.
+/// The errors of outputs that could not be written.
 static LOST: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 /// Prints results. What no renderer has made visible and a terminal would obey is shown here.

@@ -84,16 +84,11 @@ impl OwnNumberOptions {
                            in `gc-pause-past-lease` one does";
             return Err(CliError::Asked(message.to_owned()));
         }
-        let has_lease = |lock: &RegisteredLock| {
-            lock.description().settings.iter().any(|setting| setting.key == "lease")
-        };
+        fits_locks(&numbers, registry)?;
         let takes_lease =
             |one: &Scenario| numbers.put_into(one.clone()).lock.lease() == numbers.lease;
-        if numbers.lease.is_some()
-            && !(registry.entries().iter().any(has_lease) && scenarios.iter().any(takes_lease))
-        {
-            let message = "`--lease` says how long a lease lasts, and no lock has one here";
-            return Err(CliError::Asked(message.to_owned()));
+        if numbers.lease.is_some() && !scenarios.iter().any(takes_lease) {
+            return Err(no_lease());
         }
         calls.with_options(&options(&numbers));
         let changed = scenarios.into_iter().map(|scenario| {
@@ -106,6 +101,21 @@ impl OwnNumberOptions {
         });
         changed.collect()
     }
+}
+
+/// Checks that some of these locks can have the numbers.
+pub(super) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<(), CliError> {
+    let has_lease = |lock: &RegisteredLock| {
+        lock.description().settings.iter().any(|setting| setting.key == "lease")
+    };
+    match numbers.lease {
+        Some(_) if !registry.entries().iter().any(has_lease) => Err(no_lease()),
+        _ => Ok(()),
+    }
+}
+
+fn no_lease() -> CliError {
+    CliError::Asked("`--lease` says how long a lease lasts, and no lock has one here".to_owned())
 }
 
 /// Numbers that no scenario can have: what is wrong with them stands in no file.

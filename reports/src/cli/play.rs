@@ -39,7 +39,7 @@ pub(super) fn play(
     Ok(comparison)
 }
 
-/// What the answer at the top of a comparison is made of: whether two worked at once, or something was lost, in a danger.
+/// Returns true for the cells of the answer at the top of a comparison: two at once, or something lost, in a danger.
 fn is_an_answer(cell: &Cell) -> bool {
     cell.scenario.starts_with(DANGER)
         && matches!(cell.guarantee, Guarantee::MutualExclusion | Guarantee::NoLostUpdate)

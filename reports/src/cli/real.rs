@@ -6,11 +6,11 @@ mod results;
 
 use super::adapter::{lease, option};
 use super::error::CliError;
-use super::exit::Exit;
 use super::output::{self, Output};
 use super::output_files::OutputFiles;
 use super::{named, note, on_ctrl_c};
 use crate::ReplayCommands;
+use crate::exit::Exit;
 use crate::terminal::Terminal;
 use clap::{Args, value_parser};
 use locklab_scenarios::program;

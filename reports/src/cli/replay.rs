@@ -1,10 +1,10 @@
 //! `locklab replay`: plays a failure again and says whether it still breaks.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output;
 use super::run_budget::BudgetOptions;
 use super::stop::end_on_ctrl_c;
+use crate::exit::Exit;
 use crate::visible::visible;
 use clap::Args;
 use locklab_protocols::spec::Verdict;

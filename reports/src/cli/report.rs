@@ -1,12 +1,12 @@
 //! `locklab report`: a report in any format, made later from its file.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::join::Join;
 use super::output::Output;
 use super::output_files::OutputFiles;
 use super::stop::end_on_ctrl_c;
 use super::{load_report, output};
+use crate::exit::Exit;
 use crate::markdown;
 use crate::tables::comparison;
 use crate::terminal::Terminal;

@@ -1,7 +1,6 @@
 //! `locklab run`: one lock in one scenario, with its story.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output::{self, Output};
 use super::own_numbers::OwnNumberOptions;
 use super::play::play;
@@ -9,6 +8,7 @@ use super::run_budget::BudgetOptions;
 use super::stop::stop_runs_on_ctrl_c;
 use super::{heading, named, note};
 use crate::ReplayCommands;
+use crate::exit::Exit;
 use crate::html;
 use crate::report::{Report, ReportContext, ReportFailure, Seeds};
 use crate::tables::{complaints, once, progress, several};

@@ -3,10 +3,10 @@
 mod page;
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output::{self, Output};
 use super::stop::{runs_are_made, stop_runs_on_ctrl_c};
 use super::{named, note};
+use crate::exit::Exit;
 use crate::merge::Shard;
 use crate::summary::{CorpusRow, GoneRow, Summary};
 use crate::terminal::{Terminal, is_watched, many};

@@ -2,8 +2,8 @@
 
 use super::command;
 use super::error::CliError;
-use super::exit::Exit;
 use super::output;
+use crate::exit::Exit;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 use clap_complete::Shell;

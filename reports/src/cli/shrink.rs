@@ -1,10 +1,10 @@
 //! `locklab shrink`: makes a failure small.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::on_ctrl_c;
 use super::output;
 use super::run_budget::BudgetOptions;
+use crate::exit::Exit;
 use crate::terminal::{is_watched, many};
 use clap::Args;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};

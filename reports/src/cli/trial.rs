@@ -2,8 +2,8 @@
 //! `locklab mutants`, which runs it in programs with mistakes in them.
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::output;
+use crate::exit::Exit;
 use crate::mutants::trial::TrialTask;
 
 /// Reads a task from standard input, and prints what came out: a line after each part of the trial, with

@@ -1,4 +1,4 @@
-//! What is drawn while a run is heard, and the lanes in which it ends up: nodes have no places before all are known.
+//! Drafts of a diagram while a run is heard, and their lanes in the end: nodes have no places before all are known.
 
 use super::{Arrow, ArrowFate, Band, Bar, LeaderBar, LeaseEnding, TokenLabel};
 use locklab_protocols::id::{ClientId, LockId, NodeId, ServerId, Token};

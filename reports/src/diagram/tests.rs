@@ -85,7 +85,7 @@ fn what_nodes_report_themselves_is_no_band_of_its_own() {
     }
 }
 
-/// Who leads is seen in the lanes, and so is for how long nobody does.
+/// The lanes show who leads, and for how long nobody does.
 #[test]
 fn a_fail_over_is_drawn() {
     let (story, whole, part) = drawn("ttl-replicated", "failover");

@@ -1,4 +1,4 @@
-//! What leases buy and cost, for people and for programs, `locklab/leases/1`.
+//! The benefits and costs of leases, for people and for programs, `locklab/leases/1`.
 
 use crate::terminal::{Terminal, TextStyle};
 use locklab_scenarios::envelope::{LeaseCost, LeaseTradeOff};
@@ -13,7 +13,7 @@ const SCHEMA: &str = "locklab/leases/1";
 /// So many columns are left to a bar, at the most.
 const WIDEST: usize = 24;
 
-/// What each lease buys with each lock, and what it costs.
+/// The benefit of each lease with each lock, and its cost.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LeaseReport {
@@ -31,7 +31,7 @@ pub struct LeaseReport {
     pub rows: Vec<LeaseRow>,
 }
 
-/// What a lease buys with a lock, and what it costs; all times in milliseconds.
+/// The benefit of a lease with a lock, and its cost; all times in milliseconds.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LeaseRow {
@@ -134,7 +134,7 @@ impl LeaseReport {
         times.filter_map(LeaseTime::millis).max().unwrap_or(1).max(1)
     }
 
-    /// What this says to somebody with such pauses, of the rows of one lock.
+    /// Returns the answer for somebody with such pauses, from the rows of one lock.
     pub fn answer(&self, rows: &[LeaseRow]) -> Option<String> {
         let yours = self.yours?;
         let held = |row: &LeaseRow| row.tolerates.millis();

@@ -44,7 +44,7 @@ fn a_way_is_a_story_and_goes_on_past_the_break() {
     assert_eq!(answer(&explorer, &after).expect("a state")["steps"], choices.len() + 1);
 }
 
-/// Whoever looks around may take any step, also one that no search takes because something is broken.
+/// The explorer offers every step, also those that no search takes because something is broken.
 #[test]
 fn every_model_can_be_walked_through() {
     let checks = model_checks(&Registry::shelf().descriptions(), ModelSize::default());

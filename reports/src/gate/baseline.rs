@@ -42,7 +42,7 @@ pub struct Baseline {
     pub models: Vec<BaselineModel>,
 }
 
-/// What every version of the format begins with.
+/// The beginning of every version of the format.
 #[derive(Deserialize)]
 struct Label {
     schema: Option<String>,

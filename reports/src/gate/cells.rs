@@ -63,7 +63,7 @@ pub(super) fn is_by_chance(was: &BaselineCell, is: &ReportCell) -> bool {
     kept && fit(was.broken, is.broken_runs) && fit(was.held, is.held_runs)
 }
 
-/// What is told of a difference that chance explains.
+/// Describes a difference that chance explains.
 pub(super) fn of_chance(
     pair: &BaselinePair,
     was: &BaselineCell,

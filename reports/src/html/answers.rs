@@ -141,7 +141,7 @@ fn half(lock: &AnsweredLock, met: &[MetDanger], shown: &[usize], dangers: &[Dang
     }
 }
 
-/// What a danger did, in words, with its class, and in how many runs.
+/// Returns the outcome of a danger in words, with its class, and in how many runs.
 pub(super) fn said(outcome: DangerOutcome) -> (&'static str, &'static str, u64) {
     match outcome {
         DangerOutcome::Fine => ("good", "ok", 0),

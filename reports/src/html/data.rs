@@ -126,7 +126,7 @@ fn verdict(verdict: ReportVerdict) -> u8 {
     }
 }
 
-/// What came out for a guarantee. A page has few of them, and each is there for many pairs of a lock and a scenario.
+/// Writes an outcome. A page has few of them, and each is there for many pairs of a lock and a scenario.
 fn outcome_row(cell: &ReportCell, texts: &mut Texts) -> String {
     let standing = match cell.standing {
         CellAssessment::AsExpected => 0,

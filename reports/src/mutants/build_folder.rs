@@ -20,7 +20,7 @@ pub struct BuildFolder {
 }
 
 impl BuildFolder {
-    /// That of a tree.
+    /// Returns the build folder of a tree.
     ///
     /// # Errors
     ///

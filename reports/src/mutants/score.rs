@@ -2,7 +2,7 @@
 
 use super::patch::{Mutant, MutantKind};
 use super::trial::{Catch, CutOff, ModelTrial, SearchTrial, Trial};
-use crate::cli::Exit;
+use crate::exit::Exit;
 use crate::tables::painted;
 use crate::terminal::{Terminal, TextStyle};
 use serde::{Deserialize, Serialize};

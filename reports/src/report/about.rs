@@ -96,7 +96,7 @@ pub struct ReportProtocol {
     pub name: String,
     /// The lock in one line.
     pub about: String,
-    /// What one has to run to have it: any one of these products; left out if it is no product's.
+    /// The products that it runs on: any one will do; left out if it is no product's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub runs_on: Vec<String>,
     /// The promises with its usual settings.
@@ -152,7 +152,7 @@ pub struct ReportScenario {
     /// How often one meets what goes wrong in it; left out by an older Locklab.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tier: Option<Tier>,
-    /// What broken guarantees do to the work, in its own words; left out if its purpose is not known.
+    /// The harm that broken guarantees do to the work, in its own words; left out if its purpose is not known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub harms: Vec<ReportHarm>,
     /// The faults.
@@ -163,7 +163,7 @@ pub struct ReportScenario {
     pub settle: u64,
 }
 
-/// What a broken guarantee does to the work that is done under a lock.
+/// The harm that a broken guarantee does to the work under a lock.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportHarm {
@@ -346,6 +346,7 @@ impl From<&Assumption> for ReportAssumption {
             }
             Assumption::ClientsAtMost(most) => ("clients-at-most", Some(u64::from(*most))),
             Assumption::TimeFor(pace) => ("time-for-recovery", Some(nanos(pace.recovery))),
+            Assumption::TimeForQuestions(every) => ("time-for-questions", Some(nanos(*every))),
             Assumption::NoSessionEnded => ("no-session-ended", None),
             Assumption::NoLockDeleted => ("no-lock-deleted", None),
         };

@@ -207,7 +207,7 @@ impl ReportCell {
         Ok((self.guarantee()?, Expectation { expected, promised }))
     }
 
-    /// That it does not contradict itself.
+    /// Checks that it does not contradict itself.
     pub(super) fn is_sound(&self) -> Result<(), ReportError> {
         let parts = [self.held_runs, self.broken_runs, self.unknown_runs, self.not_exercised_runs];
         let sum = parts.iter().fold(0_u64, |sum, part| sum.saturating_add(*part));

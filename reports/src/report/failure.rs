@@ -32,7 +32,7 @@ pub struct ReportFailure {
     pub replay: String,
 }
 
-/// That a guarantee broke in a run.
+/// The break of a guarantee in a run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportBreak {

@@ -48,7 +48,7 @@ pub struct ReportMeasures {
     /// in thousandths; left out if none was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost_updates_permille: Option<Amount>,
-    /// What became of scheduled jobs; left out if there were none.
+    /// The scheduled jobs; left out if there were none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jobs: Option<ReportJobs>,
     /// The time from the heal to the first grant, over the runs; `null` if it never came.
@@ -58,6 +58,9 @@ pub struct ReportMeasures {
     pub recovery_middle_run: Option<(u64, u64)>,
     /// The number of times that the faults of each kind were felt.
     pub bites: BTreeMap<String, u64>,
+    /// The number of runs in which the heal ended faults of a kind before their time was over; left out if none was.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub cut_short: BTreeMap<String, u64>,
     /// The number of grants that took so many nanoseconds, rounded up by at most a thirty-second:
     /// pairs of a time and a count.
     pub latencies: Vec<(u64, u64)>,
@@ -80,7 +83,7 @@ pub struct ReportJobs {
 }
 
 impl ReportJobs {
-    /// That of these counts; `None` if no job was due.
+    /// Reports these counts; `None` if no job was due.
     fn of(jobs: JobCounts) -> Option<Self> {
         let JobCounts { due, run_again, .. } = jobs;
         (due > 0).then_some(Self { due, missed: jobs.missed(), run_again })
@@ -108,13 +111,13 @@ pub struct Quantiles {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Amounts {
-    /// That of the median.
+    /// The range of the median.
     pub p50: (u64, u64),
-    /// That of the 90th percentile.
+    /// The range of the 90th percentile.
     pub p90: (u64, u64),
-    /// That of the 99th percentile.
+    /// The range of the 99th percentile.
     pub p99: (u64, u64),
-    /// That of the longest.
+    /// The range of the longest.
     pub max: (u64, u64),
 }
 
@@ -163,7 +166,7 @@ pub struct ReportRuns {
     /// The number of them that were lost; left out where none was.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost_updates: Vec<u64>,
-    /// What became of scheduled jobs: the moments at which they were due, those at which one ran, and the runs
+    /// The scheduled jobs: the moments at which they were due, those at which one ran, and the runs
     /// that came again for a moment; left out where there were none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub jobs: Vec<(u64, u64, u64)>,
@@ -215,6 +218,7 @@ impl From<&MeasureRow> for ReportMeasures {
             recovery: row.recovery.map(|of| quantiles(of, None)),
             recovery_middle_run: row.recovery_of_runs,
             bites: row.pooled.bites.clone(),
+            cut_short: row.pooled.cut_short.clone(),
             latencies: row.pooled.latencies.iter().map(|(time, count)| (*time, *count)).collect(),
             seconds: ReportSeconds::from(&row.pooled.seconds),
             by_run: ReportRuns::from(&row.pooled.runs),
@@ -272,7 +276,7 @@ fn unless_zero<T: Default + PartialEq>(column: impl Iterator<Item = T>) -> Vec<T
 }
 
 impl ReportMeasures {
-    /// That its numbers are what its runs add up to, with these cells of the same pair.
+    /// Checks that its numbers are what its runs add up to, with these cells of the same pair.
     pub(super) fn is_sound<'a>(
         &self,
         cells: impl Iterator<Item = &'a ReportCell>,
@@ -316,7 +320,8 @@ impl ReportMeasures {
             return self.contradicts("the columns of its seconds differ in length");
         };
         let latencies = self.latencies.iter().copied().collect();
-        let measures = PooledMeasures { runs, latencies, seconds, bites: self.bites.clone() };
+        let (bites, cut_short) = (self.bites.clone(), self.cut_short.clone());
+        let measures = PooledMeasures { runs, latencies, seconds, bites, cut_short };
         let (missing, reached) = (self.missing_runs, goals(&self.reached)?);
         Ok(Totals { missing, guarantees, reached, measures })
     }

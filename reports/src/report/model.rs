@@ -12,7 +12,7 @@ mod tests;
 
 use super::{CellSource, Report, ReportCell, ReportError};
 use crate::checks::{self, CheckedConfiguration, Commands, sound};
-use crate::cli::Exit;
+use crate::exit::Exit;
 use std::collections::BTreeMap;
 
 /// The result of joining checks to a report.
@@ -117,7 +117,7 @@ impl Report {
         Ok(joined)
     }
 
-    /// That its checks can be, that they are of its protocols, and that its cells say what they do.
+    /// Makes sure that its checks can be, that they are of its protocols, and that its cells say what they do.
     pub(super) fn model_is_sound(&self) -> Result<(), ReportError> {
         let wrong = |what: String| Err(ReportError(format!("it contradicts itself: {what}")));
         sound(&self.checks).map_err(ReportError)?;

@@ -3,7 +3,7 @@
 use super::*;
 use crate::ReplayCommands;
 use crate::checked_schema::CheckedSchema;
-use crate::cli::Exit;
+use crate::exit::Exit;
 use crate::gate::{Baseline, Tolerances, changes};
 use crate::merge::merge;
 use crate::tables::comparison as comparison_page;

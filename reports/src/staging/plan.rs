@@ -44,7 +44,7 @@ pub(super) fn plan(play: &StagedRun<'_>, times: &Times) -> Result<(Scenario, Sch
     Ok((scenario.only_for(play.protocol), schedule))
 }
 
-/// What chance decides at each node, in its order.
+/// Collects the random draws of each node, in their order.
 fn draws(route: &[RouteStep]) -> BTreeMap<(NodeId, u32), u32> {
     let mut counts: BTreeMap<NodeId, u32> = BTreeMap::new();
     let mut draws = BTreeMap::new();
@@ -77,8 +77,8 @@ fn wrong_clocks(rates: ClockRates) -> Vec<Fault> {
     wrong.into_iter().flatten().collect()
 }
 
-/// Whoever is late stands still until its time has come; and whoever has taken its last step, for
-/// as long as there is one of its timers that would make it take another.
+/// Pauses late nodes until their time has come; and those that have taken their last step, for
+/// as long as there is one of their timers that would make them take another.
 fn pauses(route: &[RouteStep], times: &Times, end: Duration) -> Vec<Fault> {
     let mut spans: Vec<(NodeId, i64, i64)> = Vec::new();
     for timer in &times.timers {

@@ -32,7 +32,7 @@ pub fn merge(mut parts: Vec<SummaryPart>) -> Result<Summary, Mistake> {
     Ok(whole.with_bounds())
 }
 
-/// That they are searches of the same things, and that none made a run that another made: it would count twice.
+/// Checks that they are searches of the same things, and that none made a run that another made: it would count twice.
 fn differ(searches: &[SummaryPart]) -> Result<(), String> {
     for pair in searches.windows(2) {
         let [(name, one), (other, next)] = pair else { continue };
@@ -55,7 +55,7 @@ fn differ(searches: &[SummaryPart]) -> Result<(), String> {
     Ok(())
 }
 
-/// That they are all the parts of one whole.
+/// Checks that they are all the parts of one whole.
 fn fit(parts: &[SummaryPart]) -> Result<(), String> {
     let Some((name, first)) = parts.first() else { return Err("there are no parts".to_owned()) };
     let mut next = 1;

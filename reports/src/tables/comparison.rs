@@ -8,6 +8,7 @@ use crate::report::{Report, ReportMeasures, ReportNotRun, ReportPartial, ReportV
 use crate::terminal::{Terminal, TextStyle, many, percent};
 use crate::visible::visible_record;
 use locklab_scenarios::search::failure_rate_at_most;
+use std::collections::BTreeMap;
 
 /// In how many scenarios costs are shown: of few all are of interest.
 const FEW: usize = 4;
@@ -48,7 +49,10 @@ pub fn comparison(report: &Report, terminal: &Terminal) -> String {
     for line in not_run(report) {
         page += &format!("\n{}", terminal.wrap(&line, 4));
     }
-    if !report.not_run.is_empty() {
+    for line in cut_short(report) {
+        page += &format!("\n{}", terminal.wrap(&line, 4));
+    }
+    if !report.not_run.is_empty() || !cut_short(report).is_empty() {
         page.push('\n');
     }
     page += &format!("\n{}\n", summary(&table));
@@ -109,6 +113,33 @@ pub(crate) fn not_run(report: &Report) -> Vec<String> {
         format!("Not run in {scenario}: {} ({why}).", protocols.join(", "))
     };
     report.not_run.iter().map(line).collect()
+}
+
+/// The faults that had less than their time, because the heal came first: one line for each scenario, or their
+/// number if they are many.
+pub(crate) fn cut_short(report: &Report) -> Vec<String> {
+    let mut scenarios: BTreeMap<&str, (&str, u64, u64)> = BTreeMap::new();
+    for row in &report.measures {
+        for (kind, runs) in &row.cut_short {
+            let (_, cut, all) = scenarios.entry(&row.scenario).or_insert((kind, 0, 0));
+            *cut += runs;
+            *all += row.runs;
+        }
+    }
+    if scenarios.len() > 2 * FEW {
+        return vec![format!(
+            "In {} scenarios the heal ended faults before their time was over; the record (`--json`) says in how \
+             many runs (`cut_short`).",
+            scenarios.len()
+        )];
+    }
+    let line = |(scenario, (kind, cut, all)): (&str, (&str, u64, u64))| {
+        format!(
+            "In {scenario} the heal ended a fault ({kind}) before its time was over, in {cut} of {all} runs: a later \
+             `heal_at` leaves it its time."
+        )
+    };
+    scenarios.into_iter().map(line).collect()
 }
 
 /// The last lines: how many runs there were, what came out, and how sure that is.

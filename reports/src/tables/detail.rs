@@ -51,7 +51,7 @@ pub fn detail(summary: &SummaryTable<'_>, terminal: &Terminal) -> String {
     page
 }
 
-/// What the table says, before it: in words where there is room for them, or else by letters.
+/// Writes the legend of the table: in words where there is room for them, or else by letters.
 fn legend(summary: &SummaryTable<'_>, terminal: &Terminal, in_words: bool) -> String {
     let letters = summary.tested().into_iter();
     let letters: Vec<String> =
@@ -137,7 +137,7 @@ fn block(
     text(table, 2)
 }
 
-/// What broke for one protocol in one scenario, in words or letters.
+/// Lists what broke for one protocol in one scenario, in words or letters.
 fn breaks(cells: &[&ReportCell], in_words: bool) -> (TextStyle, String) {
     let mut said = Vec::new();
     let mut paint = TextStyle::Notable;

@@ -25,7 +25,7 @@ pub(super) fn harms(report: &Report) -> String {
     page
 }
 
-/// What a broken guarantee did to the work.
+/// Tells the harm that broken guarantees did to the work.
 fn harm(report: &Report, scenario: &ReportScenario, row: &ReportMeasures) -> Vec<String> {
     let of_row = |harm: &ReportHarm| {
         report.sampled().find(|cell| {

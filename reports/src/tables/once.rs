@@ -1,5 +1,6 @@
 //! One protocol in one scenario: the verdicts, the goals, the faults.
 
+use super::comparison::cut_short;
 use super::harms::harms;
 use super::sheet::{cell, sheet, text};
 use super::summary_table::{complaint, reason};
@@ -115,6 +116,9 @@ pub fn several(report: &Report, terminal: &Terminal) -> String {
     for (guarantees, why) in open {
         let line = format!("{}: {why}", guarantees.join(", "));
         page += &format!("{}\n", terminal.wrap(&line, 4));
+    }
+    for line in cut_short(report) {
+        page += &format!("\n{}\n", terminal.wrap(&line, 4));
     }
     page
 }

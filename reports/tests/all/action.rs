@@ -1,4 +1,4 @@
-//! What the action for GitHub does, without GitHub: it gates, leaves the report in every form, and keeps one
+//! The action for GitHub, without GitHub: it gates, leaves the report in every form, and keeps one
 //! comment on a pull request.
 
 use crate::program::locklab_in;

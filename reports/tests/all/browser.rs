@@ -44,7 +44,7 @@ fn makes_a_page(arguments: &[&str]) {
 const PATIENCE: Duration = Duration::from_secs(200);
 const LOOKS_EVERY: Duration = Duration::from_millis(20);
 
-/// What somebody looks at a page with.
+/// A screen on which somebody looks at a page.
 #[derive(Clone, Copy, Debug)]
 struct Screen {
     width: u32,
@@ -97,7 +97,7 @@ fn visit(browser: &Path, page: &Path, script: &str, screen: Screen) -> (String, 
     (dom, console.collect::<Vec<&str>>().join("\n"))
 }
 
-/// What the browser printed and what it wrote to its log, unless it stood still: a headless Chromium does now and then,
+/// Returns what the browser printed and wrote to its log, unless it stood still: a headless Chromium does now and then,
 /// without a word about the page.
 fn visit_once(command: &mut Command, folder: &Path, number: u32) -> Option<(String, String)> {
     let [profile, printed, said] =

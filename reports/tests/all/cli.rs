@@ -152,7 +152,11 @@ fn bad_input_gets_one_clear_message() {
     let broken = path(&folder, "broken.toml");
     std::fs::write(&broken, "name = \"x\"\nclintes = 3\n").expect("written");
     let missing = path(&folder, "missing.toml");
-    let cases: [(&[&str], String); 10] = [
+    let no_lease = "error: `--lease` says how long a lease lasts, and no lock has one here\n";
+    let cases: [(&[&str], String); 13] = [
+        (&["run", "calm", "--protocol", "postgres", "--lease", "3s"], no_lease.to_owned()),
+        (&["envelope", "postgres", "--over", "pause", "--lease", "3s"], no_lease.to_owned()),
+        (&["choose", "--have", "postgres", "--lease", "3s"], no_lease.to_owned()),
         (
             &["compare", "--protocol", "tttl"],
             "error: unknown protocol `tttl`; did you mean `ttl`?\n".to_owned(),
@@ -215,6 +219,22 @@ fn a_comparison_says_what_holds_and_what_breaks() {
     }
     assert!(!text.contains('\u{1b}'), "no colours outside of a terminal");
     assert_eq!(stderr(&output), "");
+}
+
+/// A pause of 25 s that begins 10 s before the heal is no pause of 25 s.
+#[test]
+fn faults_that_had_less_than_their_time_are_told() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = path(&folder, "late.toml");
+    let text = "name = \"late\"\n[[fault]]\nwhen = \"20s\"\npause = { target = \"client 1\", for = \"25s\" }\n";
+    std::fs::write(&file, text).expect("written");
+    let said = "In late the heal ended a fault (pause) before its time was over, in 2 of 2 runs";
+    let compare = ["compare", "--scenario", &file, "--protocol", "ttl", "--seeds", "2", "--quiet"];
+    let run = ["run", &file, "ttl", "--seeds", "2", "--quiet"];
+    for arguments in [&compare[..], &run] {
+        let text = stdout(&locklab(arguments)).replace("\n    ", " ");
+        assert!(text.contains(said), "{text}");
+    }
 }
 
 #[test]

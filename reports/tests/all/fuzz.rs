@@ -1,4 +1,4 @@
-//! Whatever stands in a file, the answer is a message and never a panic, and takes a bounded amount of
+//! Files with anything in them are answered with a message and never a panic, in a bounded amount of
 //! memory.
 //!
 //! Valid inputs of every kind are changed in some places, of their values or of their bytes, and

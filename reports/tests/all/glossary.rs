@@ -32,7 +32,7 @@ const PLAIN: [&str; 13] = [
     "time",
 ];
 
-/// What types are called after that mean what they do in any program, or that say it in a word of
+/// The nouns of types that mean what they do in any program, or that say it in a word of
 /// plain English.
 const PLAIN_NOUNS: &str = "\
     action arming arrow axes band bar barrier base between block break buffers bug cause change \

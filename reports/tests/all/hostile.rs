@@ -1,4 +1,4 @@
-//! Whoever wrote a scenario file, a report or the name of a file, what is shown of it is text: no
+//! Scenario files, reports and names of files by strangers are shown as mere text: no
 //! script in a page, no command for a terminal, no mention, link or heading in Markdown.
 
 mod crafted;

@@ -1,6 +1,6 @@
-//! One public type a name, so that a name can be searched for. Within the folder of a lock, and of
-//! what locks on Redis-like servers share, types are called by the words of their paper or system
-//! (`Message`, `Entry`, `Vote`), which are their own there.
+//! Names, and the first words about them. One public type a name, so that a name can be searched for.
+//! Within the folder of a lock, and of what locks on Redis-like servers share, types are called by the
+//! words of their paper or system (`Message`, `Entry`, `Vote`), which are their own there.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -65,4 +65,33 @@ fn the_check_sees_a_name_that_is_used_twice() {
     let texts = [("a", "pub struct Entry;\npub enum Other {"), ("b", "pub trait Entry: Sized {")];
     let shared = shared(texts.into_iter().map(|(place, text)| (place.to_owned(), text)));
     assert_eq!(shared, [("Entry", vec!["a".to_owned(), "b".to_owned()])]);
+}
+
+/// The doc comments that open with a question word, with the numbers of their lines: a noun phrase or a verb
+/// says it sooner.
+fn vague(text: &str) -> Vec<(usize, &str)> {
+    let words = ["What ", "Who ", "Whom ", "Whoever ", "Whatever ", "That "];
+    let doc =
+        |line: &'_ str| line.trim_start().get(..3).is_some_and(|it| ["///", "//!"].contains(&it));
+    let mut before = false;
+    let opens = |(_, line): &(usize, &str)| {
+        let begins = doc(line) && !before;
+        before = doc(line);
+        begins && words.iter().any(|word| line.trim_start()[3..].trim_start().starts_with(word))
+    };
+    (1..).zip(text.lines()).filter(opens).collect()
+}
+
+#[test]
+fn a_doc_comment_opens_with_what_a_thing_is_or_does() {
+    let mut files = Vec::new();
+    for name in CRATES {
+        sources(&Path::new(TREE).join(name).join("src"), &mut files);
+    }
+    for path in files {
+        let text = std::fs::read_to_string(&path).expect("it can be read");
+        assert_eq!(vague(&text), [], "{}", path.display());
+    }
+    let text = "//! Names.\n\n/// What it is.\n/// What is in the second line is another matter.\nfn name() {}\n";
+    assert_eq!(vague(text), [(3, "/// What it is.")]);
 }

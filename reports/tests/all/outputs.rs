@@ -280,7 +280,7 @@ fn a_run_ends_in_its_middle_when_it_is_asked_to() {
     assert!(report.sampled().all(|cell| cell.reason.contains("somebody stopped it")));
 }
 
-/// What has nothing to show before it is through ends at once.
+/// A command that has nothing to show before it is through ends at once.
 #[cfg(target_os = "linux")]
 #[test]
 fn a_command_that_waits_for_its_input_can_be_stopped() {

@@ -23,7 +23,7 @@ pub(crate) fn locklab_in(folder: &Path, arguments: &[&str]) -> Output {
 
 /// The comparison of everything, which takes minutes, so that all tests look at the same one.
 pub(crate) struct Comparison {
-    /// What `locklab compare` came to.
+    /// The output of `locklab compare`.
     pub(crate) output: Output,
     /// The report that it wrote for programs.
     pub(crate) report: PathBuf,

@@ -47,6 +47,20 @@ fn what_is_no_failure_is_bad_input() {
 }
 
 #[test]
+fn a_lock_whose_turn_never_came_is_named() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let out = folder.path().join("findings").display().to_string();
+    let locks = ["--protocol", "ttl", "--protocol", "consul", "--protocol", "dlm"];
+    let output =
+        locklab(&[&["search", "--runs", "1", "--quiet", "--out", &out], &locks[..]].concat());
+    let text = stdout(&output);
+    let said =
+        text.split_once("Never looked at, so nothing is said of it: ").expect("it says so").1;
+    assert!(said.starts_with("consul, dlm,"), "{text}");
+    assert_eq!(output.status.code(), Some(3));
+}
+
+#[test]
 fn a_search_says_what_it_looked_at() {
     let folder = tempfile::tempdir().expect("a folder");
     let out = folder.path().join("findings").display().to_string();

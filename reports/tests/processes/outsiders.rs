@@ -1,4 +1,4 @@
-//! What others do to a live run: files that they leave in the temporary folder, signals that they send
+//! Interference with a live run: files that others leave in the temporary folder, signals that they send
 //! to its processes.
 
 use locklab_protocols::time::Time;

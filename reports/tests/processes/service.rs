@@ -38,7 +38,7 @@ impl ByHand {
         Self { process, lines }
     }
 
-    /// What it has said since somebody listened, and how it ended if it did: for the message of a test that fails.
+    /// Returns its words since somebody listened, and how it ended if it did: for the message of a test that fails.
     pub(crate) fn last_words(&mut self) -> String {
         let said: Vec<String> = self.lines.try_iter().collect();
         format!("it said {said:?} and is {:?}", self.process.try_wait())

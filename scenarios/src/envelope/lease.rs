@@ -1,4 +1,4 @@
-//! What a lease buys, and what it costs.
+//! The benefit of a lease, and its cost.
 //!
 //! The longer a lease, the longer an owner may stand still before another one works beside it; and the longer all others
 //! wait for one that is dead. So nobody can say how long a lease should be without both numbers.
@@ -23,14 +23,14 @@ const PARTS: u32 = 100;
 /// The longest lease that can be asked about: four of them are ten minutes.
 const LONGEST: Duration = Duration::from_secs(150);
 
-/// What a lease buys, and what it costs.
+/// The benefit of a lease, and its cost.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeaseTradeOff {
     /// The lease.
     pub lease: Duration,
     /// For how many milliseconds an owner may stand still before another one works beside it.
     pub pause: FaultBorder,
-    /// What the death of an owner costs the next one.
+    /// The time that the death of an owner costs the next one.
     pub wait: LeaseCost,
 }
 

@@ -9,7 +9,6 @@ use locklab_sim::fault::{StrikeTime, Target, Targets};
 use locklab_sim::network::Delay;
 use locklab_sim::text::Shift;
 use std::fmt;
-use std::ops::RangeInclusive;
 use std::time::Duration;
 
 /// The prefix of the names of these scenarios.
@@ -166,13 +165,34 @@ impl ScalableFault {
             .about(about)
             .workload(self.workload())
             .heal_at(self.heal_at(amount))
-            .settle(Duration::from_secs(90))
-            .progress_within(Duration::from_secs(60));
+            .settle(self.patience() + Duration::from_secs(30))
+            .progress_within(self.patience());
         if amount == 0 {
             return scenario;
         }
         let faults = self.faults(amount).into_iter();
         faults.fold(scenario, |scenario, (when, kind)| scenario.fault(when, kind))
+    }
+
+    /// The longest wait that is no sign of a lock that is stuck: clients that ask for it now and then are
+    /// unlucky for minutes where sections are long.
+    fn patience(self) -> Duration {
+        Duration::from_secs(match self {
+            Self::Delay | Self::Loss => 60,
+            _ => 180,
+        })
+    }
+
+    /// Returns true if its sections are longer than a lease: those that clocks and partitions strike.
+    fn outlasts_leases(self) -> bool {
+        match self {
+            Self::ClockRate
+            | Self::ClientClockRate
+            | Self::ClockJump
+            | Self::ClientClockJump
+            | Self::Partition => true,
+            Self::Pause | Self::Delay | Self::Loss => false,
+        }
     }
 
     fn heal_at(self, amount: u64) -> Duration {
@@ -195,16 +215,15 @@ impl ScalableFault {
     /// lease does; those that clocks and partitions strike do not.
     fn workload(self) -> Workload {
         let millis = |least, most| Duration::from_millis(least)..=Duration::from_millis(most);
-        let hold: RangeInclusive<Duration> = match self {
-            Self::Pause => millis(100, 8_000),
-            Self::ClockRate
-            | Self::ClientClockRate
-            | Self::ClockJump
-            | Self::ClientClockJump
-            | Self::Partition => millis(4_000, 14_000),
-            Self::Delay | Self::Loss => return Workload::default(),
-        };
-        Workload { hold: hold.into(), ..Workload::default() }
+        if self.outlasts_leases() {
+            // Whoever gives the lock back leaves it alone for a while, so that others find it free.
+            let (hold, think) = (millis(4_000, 14_000).into(), millis(2_000, 5_000).into());
+            return Workload { hold, think, ..Workload::default() };
+        }
+        match self {
+            Self::Pause => Workload { hold: millis(100, 8_000).into(), ..Workload::default() },
+            _ => Workload::default(),
+        }
     }
 
     fn faults(self, amount: u64) -> Vec<(StrikeTime, FaultSpec)> {

@@ -114,12 +114,15 @@ pub(crate) fn can_strike(fault: &Fault, lock: &dyn AnyLock) -> bool {
     }
     if !kind.harm().clocks_jump_by.is_zero() {
         let promises = lock.promises();
-        let mut assumed = promises.iter().flat_map(|promise| &promise.assumes);
+        let assumed: Vec<&Assumption> =
+            promises.iter().flat_map(|promise| &promise.assumes).collect();
         // A lock that speaks of all clocks has none at its clients that could jump.
-        return match promise::strikes(fault).as_slice() {
-            ["clients"] => assumed.any(|one| matches!(one, Assumption::ClientClocksJumpAtMost(_))),
-            _ => assumed.any(|one| matches!(one, Assumption::ClocksJumpAtMost(_))),
-        };
+        return promise::strikes(fault).iter().any(|part| match *part {
+            "clients" => {
+                assumed.iter().any(|one| matches!(one, Assumption::ClientClocksJumpAtMost(_)))
+            }
+            _ => assumed.iter().any(|one| matches!(one, Assumption::ClocksJumpAtMost(_))),
+        });
     }
     if let Some(act) = kind.harm().operator {
         return promise::feels_operator(lock, act);

@@ -23,6 +23,8 @@ pub struct PooledMeasures {
     pub seconds: BTreeMap<u64, SecondCounts>,
     /// The number of times that the faults of each kind were felt.
     pub bites: BTreeMap<String, u64>,
+    /// The number of runs in which the heal ended faults of a kind before their time was over.
+    pub cut_short: BTreeMap<String, u64>,
 }
 
 /// The counts of one run.
@@ -96,6 +98,8 @@ impl PooledMeasures {
         for bites in bites {
             *pooled.bites.entry(bites.kind.to_owned()).or_default() += bites.count;
         }
+        let cut_short = bites.iter().filter(|bites| bites.cut_short.is_some());
+        pooled.cut_short = cut_short.map(|bites| (bites.kind.to_owned(), 1)).collect();
         pooled.spread(measures, bites, end);
         pooled
     }
@@ -124,6 +128,7 @@ impl PooledMeasures {
         self.runs.extend(other.runs);
         add_all(&mut self.latencies, other.latencies);
         add_all(&mut self.bites, other.bites);
+        add_all(&mut self.cut_short, other.cut_short);
         for (second, more) in other.seconds {
             let second = self.seconds.entry(second).or_default();
             second.waited += more.waited;

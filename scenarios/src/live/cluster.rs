@@ -110,7 +110,7 @@ pub(super) struct Cluster {
     notes: Vec<String>,
     refused: BTreeMap<usize, (u64, String)>,
     unplanned: Vec<Unplanned>,
-    /// What something else did to nodes, in words, and how often.
+    /// Interference with nodes from outside, in words, and how often.
     struck_by_others: BTreeMap<(usize, String), u64>,
     /// The moment at which the host last looked after its nodes.
     looked: Time,
@@ -128,7 +128,7 @@ pub(super) struct Online {
     /// Some fault waits for what the states of the servers show.
     looks: bool,
     watch: ServerWatch,
-    /// What they showed, and the host has not taken in yet.
+    /// The triggers that they showed, and that the host has not taken in yet.
     seen: Vec<(Trigger, NodeId)>,
 }
 

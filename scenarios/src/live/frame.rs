@@ -344,7 +344,7 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever bytes come, something is said of them, and nothing is taken for a message
+        /// Random bytes are refused with a reason, and none are taken for a message
         /// that was not sent.
         #[test]
         fn random_bytes_are_refused(bytes in prop::collection::vec(any::<u8>(), 1..200)) {

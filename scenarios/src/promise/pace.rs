@@ -37,7 +37,7 @@ pub(super) fn fits(pace: Pace, scenario: &Scenario) -> Result<(), String> {
 ///
 /// Says why there is no such time.
 pub(crate) fn needed(pace: Pace, scenario: &Scenario) -> Result<Duration, String> {
-    keeps_up(pace, scenario)?;
+    keeps_up(pace.repeat, scenario)?;
     let workload = &scenario.workload;
     let others = u32::try_from(scenario.clients.saturating_sub(1)).unwrap_or(u32::MAX);
     // What a fault has swallowed is asked for again, and the lock is held until then. And whoever was
@@ -79,13 +79,13 @@ pub(crate) fn needed(pace: Pace, scenario: &Scenario) -> Result<Duration, String
 }
 
 /// Servers have time for what clients repeat while they wait; otherwise the line before a server only grows.
-fn keeps_up(pace: Pace, scenario: &Scenario) -> Result<(), String> {
+pub(super) fn keeps_up(repeat: Duration, scenario: &Scenario) -> Result<(), String> {
     let clients = u32::try_from(scenario.clients).unwrap_or(u32::MAX);
     let asked = scenario.service_time.usual().saturating_mul(clients);
-    if asked <= pace.repeat / 2 {
+    if asked <= repeat / 2 {
         return Ok(());
     }
-    let [asked, repeat] = [asked, pace.repeat].map(humantime::format_duration);
+    let [asked, repeat] = [asked, repeat].map(humantime::format_duration);
     Err(format!(
         "a server needs {asked} for a question of each client, who ask again after {repeat}"
     ))
@@ -101,7 +101,8 @@ fn change(pace: Pace, scenario: &Scenario) -> Result<Duration, String> {
     };
     let sync = scenario.sync_time;
     let stored = scenario.storage_sync_time.unwrap_or(sync);
-    let data = messages(4, scenario.workload.storage_timeout).saturating_add(stored);
+    // A storage that fences reads keeps their tokens, too.
+    let data = messages(4, scenario.workload.storage_timeout).saturating_add(stored * 2);
     let lock = messages(pace.messages, pace.repeat).saturating_add(sync.saturating_mul(2));
     // To ask whose the lock is takes as long as to take it.
     let rounds = scenario.workload.depth + u32::from(scenario.workload.asks_owner);

@@ -28,7 +28,7 @@ pub const ADAPTER_FILE: &str = "adapter.toml";
 /// An adapter: a program that speaks the [line protocol](super::line_protocol) for one lock library.
 #[derive(Clone, Debug)]
 pub struct Adapter {
-    /// What its file says.
+    /// The content of its file.
     pub about: AdapterFile,
     /// Where its files are.
     pub(super) files: AdapterFiles,
@@ -43,7 +43,7 @@ pub(super) enum AdapterFiles {
     Shipped(&'static [(&'static str, &'static str)]),
 }
 
-/// What is said of an adapter in its file.
+/// The description of an adapter in its file.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AdapterFile {
@@ -63,7 +63,7 @@ pub struct AdapterFile {
     /// A command that fails where something is missing that the adapter needs.
     #[serde(default)]
     pub probe: Vec<String>,
-    /// What brings that.
+    /// The way to install what is missing.
     #[serde(default)]
     pub install: String,
     /// The recipes of servers that it is meant for; the first is the usual one.
@@ -78,7 +78,7 @@ pub struct AdapterFile {
     /// Options that its `init` gets.
     #[serde(default)]
     pub options: Map<String, Value>,
-    /// What its documentation promises.
+    /// The promises of its documentation.
     #[serde(default, rename = "promise")]
     pub promises: Vec<WrittenPromise>,
 }

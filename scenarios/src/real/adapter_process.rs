@@ -35,7 +35,7 @@ pub(super) struct AdapterProcess {
 pub(super) struct HeardLines {
     /// Its lines, in order.
     pub(super) lines: Vec<AdapterLine>,
-    /// What it did that no adapter may do, in words: after that nothing that it says counts.
+    /// Its breach of the protocol, in words: after that nothing that it says counts.
     pub(super) offence: Option<String>,
     /// True if nothing more comes from it.
     pub(super) over: bool,
@@ -168,7 +168,7 @@ mod tests {
         AdapterProcess::start(&words, Path::new("/"), &[], errors).expect("it starts")
     }
 
-    /// What it says until its end, or until it offends.
+    /// Hears it until its end, or until it offends.
     fn all(adapter: &mut AdapterProcess) -> HeardLines {
         let mut all = HeardLines::default();
         while !all.over && all.offence.is_none() {

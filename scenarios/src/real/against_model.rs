@@ -31,7 +31,7 @@ use std::fmt;
 /// So many things that a server went through are played, at the most.
 const MOST: usize = 500;
 
-/// What came of holding a model against the real server.
+/// The result of holding a model against the real server.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ModelComparison {
     /// The number of runs that were played.
@@ -57,7 +57,7 @@ pub struct ModelMistake {
     pub seed: u64,
     /// The number of the server in it.
     pub server: usize,
-    /// What was asked, and what both said.
+    /// The request, and both answers.
     pub what: String,
 }
 
@@ -73,7 +73,7 @@ impl fmt::Display for ModelMistake {
 pub struct DrawnRun {
     /// The name of the lock.
     pub lock: &'static str,
-    /// What each server went through.
+    /// The steps of each server.
     pub servers: Vec<Vec<ServerStep>>,
     /// No fault set a clock, or changed its pace.
     pub clocks_go_on: bool,

@@ -123,7 +123,7 @@ mod tests {
     use super::*;
     use std::time::Duration;
 
-    /// What `date` says with this clock, in seconds.
+    /// Asks `date` for the time by this clock, in seconds.
     fn date(clock: &WallClock) -> i64 {
         let mut date = Command::new("date");
         let said = date.arg("+%s").envs(clock.variables()).output().expect("it runs").stdout;

@@ -27,7 +27,7 @@ const LONG_LEASE: Duration = Duration::from_secs(2);
 /// A check of an adapter.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AdapterCheck {
-    /// What is checked, in one line.
+    /// The behaviour that is checked, in one line.
     pub what: &'static str,
     /// The result.
     pub result: CheckResult,

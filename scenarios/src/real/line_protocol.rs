@@ -52,12 +52,12 @@ pub const LINE_PROTOCOL: u32 = 1;
 pub struct AdapterRequest {
     /// The number of the request, which its answer has too.
     pub id: u64,
-    /// What is asked for.
+    /// The operation.
     #[serde(flatten)]
     pub operation: AdapterOperation,
 }
 
-/// What a host asks of an adapter.
+/// An operation that a host asks of an adapter.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "op", rename_all = "kebab-case")]
 pub enum AdapterOperation {
@@ -208,7 +208,7 @@ pub enum ReleaseOutcome {
     Unknown,
 }
 
-/// What an adapter says of itself.
+/// An adapter's description of itself.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct AdapterDescription {
     /// The name of the library.
@@ -235,13 +235,13 @@ pub struct AdapterDescription {
 /// Something that an adapter says without being asked.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct AdapterMessage {
-    /// What happened.
+    /// The event.
     pub event: AdapterEvent,
     /// The lock.
     pub lock: String,
 }
 
-/// What an adapter hears of its library.
+/// An event that an adapter's library reports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum AdapterEvent {

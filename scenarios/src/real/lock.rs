@@ -16,9 +16,9 @@ pub struct RealLock {
     pub name: &'static str,
     /// The number of its server processes.
     pub servers: usize,
-    /// What its adapter says that it can.
+    /// Its semantics, as its adapter describes them.
     pub semantics: Semantics,
-    /// What its documentation promises.
+    /// The promises of its documentation.
     pub promises: Vec<Promise>,
 }
 

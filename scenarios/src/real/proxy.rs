@@ -42,7 +42,7 @@ pub(super) struct Proxy {
     opens: mpsc::UnboundedSender<(LinkEnds, TcpListener)>,
 }
 
-/// What the tasks of the proxy and its host share.
+/// The state that the tasks of the proxy and its host share.
 #[derive(Debug)]
 struct Shared {
     state: Mutex<State>,
@@ -63,7 +63,7 @@ struct State {
     bites: Vec<u64>,
 }
 
-/// What becomes of some bytes.
+/// The fate of some bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Forwarding {
     /// They go on after so long.

@@ -43,7 +43,7 @@ use std::time::Duration;
 pub struct Recipe {
     /// Its name on the command line.
     pub name: String,
-    /// What somebody asked for: its name, or the path of its file.
+    /// Its name or the path of its file, as somebody asked for it.
     #[serde(skip)]
     pub called: String,
     /// The servers in one line.
@@ -52,8 +52,8 @@ pub struct Recipe {
     /// Where clients are sent.
     #[serde(default)]
     pub clients_reach: ClientTarget,
-    /// What makes another process lead when the one that led is gone; left out where the servers do that
-    /// themselves, or nobody does.
+    /// The command that makes another process lead when the one that led is gone; left out where the servers
+    /// do that themselves, or nobody does.
     #[serde(default)]
     pub fail_over: Option<FailoverCommand>,
     /// The lock of the simulator that has servers like these, where it is not the one of the adapter.
@@ -125,18 +125,18 @@ pub struct ProcessRecipe {
     pub prepared_alike: bool,
     /// The command that is the process.
     pub start: Vec<String>,
-    /// What tells that it is ready.
+    /// The check that it is ready.
     pub ready: ServerCheck,
-    /// What tells that it leads; left out where the first process always does.
+    /// The check that it leads; left out where the first process always does.
     #[serde(default)]
     pub leads: Option<ServerCheck>,
     /// True if clients are sent to it.
     #[serde(default = "yes")]
     pub serves: bool,
-    /// What is left of its data after a power failure.
+    /// The data that it still has after a power failure.
     #[serde(default)]
     pub power_failure: AfterPowerFailure,
-    /// What deletes all that it keeps while it runs.
+    /// The command that deletes all that it keeps while it runs.
     #[serde(default)]
     pub flush: Option<ServerCheck>,
     /// A command that is run in its folder after it was killed for good, to remove what it leaves elsewhere.
@@ -152,7 +152,7 @@ fn yes() -> bool {
     true
 }
 
-/// What is left of the data of a process after a power failure.
+/// The data that a process still has after a power failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum AfterPowerFailure {

@@ -10,7 +10,7 @@ use toml::Value;
 /// The lease of scenarios that say none.
 const USUAL_LEASE: Duration = Duration::from_secs(10);
 
-/// What a scenario says in words, or of other locks.
+/// The keys of a scenario that hold words, or are about other locks.
 const NOT_TIMES: [&str; 7] =
     ["name", "about", "source", "lock", "expect", "sometimes", "protocols"];
 

@@ -98,7 +98,7 @@ pub fn simulated_as(task: &RealTask) -> Option<&str> {
     Some(task.recipe.simulated_as.as_deref().unwrap_or(of_adapter))
 }
 
-/// What the simulator says of the lock that is nearest to an adapter, in a scenario at its own pace and with this
+/// Simulates the lock that is nearest to an adapter, in a scenario at its own pace and with this
 /// fence; `None` if there is no such lock, or what happens cannot be simulated: an operator who deletes the keys of
 /// servers that agree on a log does so by an entry of that log, and not by taking their disks away; and where another
 /// server takes over from a real one, none does from a simulated one that is alone.

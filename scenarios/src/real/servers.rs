@@ -37,7 +37,7 @@ pub(super) struct RunFolders {
     pub(super) kits: PathBuf,
     /// The library that sets clocks, where there is one and a fault needs it.
     pub(super) clocks: Option<ClockLibrary>,
-    /// What ends the processes if this one is killed.
+    /// The folder whose janitor ends the processes if this one is killed.
     pub(super) janitor: Arc<Folder>,
     /// Set to end the run.
     pub(super) stop: Arc<AtomicBool>,
@@ -204,7 +204,7 @@ impl Servers {
         self.watched.leaders()
     }
 
-    /// What each program is, by its own word; each once.
+    /// Returns the version of each program, by its own word; each once.
     pub(super) fn versions(&self) -> Vec<String> {
         let mut versions: Vec<String> = self.all.iter().map(ManagedServer::version).collect();
         versions.sort();
@@ -260,7 +260,7 @@ fn get_ready(server: &mut ManagedServer, stop: &AtomicBool) -> Result<(), RealEr
     Ok(())
 }
 
-/// What a command prints, in one line; `None` if it cannot be run or fails.
+/// Returns the first line that a command prints; `None` if it cannot be run or fails.
 pub(super) fn first_line(command: &[String], path: &[String], folder: &Path) -> Option<String> {
     let said = managed_server::command(command, path, folder).output().ok()?;
     let text = if said.stdout.is_empty() { said.stderr } else { said.stdout };

@@ -1,4 +1,4 @@
-//! What comes with Locklab: adapters to try and to copy, recipes of servers, and scenarios that only real
+//! The files that come with Locklab: adapters to try and to copy, recipes of servers, and scenarios that only real
 //! servers know.
 
 use super::adapter::{ADAPTER_FILE, Adapter};

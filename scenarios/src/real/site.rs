@@ -22,7 +22,7 @@ const PROBED_WITHIN: Duration = Duration::from_secs(30);
 /// when the last of them goes.
 static SITES: Mutex<u32> = Mutex::new(0);
 
-/// What helps to write adapters: modules for some languages, by their file names.
+/// The modules that help to write adapters in some languages, by their file names.
 const KITS: &[(&str, &str)] = &[
     ("locklab_adapter.py", include_str!("../../adapters/locklab_adapter.py")),
     ("locklab-adapter.js", include_str!("../../adapters/locklab-adapter.js")),

@@ -27,7 +27,7 @@ use toml::Spanned;
 /// no such thing goes without.
 pub const COMMON: [&str; 3] = ["lease", "drift_percent", "acquire_timeout"];
 
-/// What follows the name of a family, where its locks are meant and not the one of that name.
+/// The suffix of the name of a family, where its locks are meant and not the one of that name.
 const FAMILY: &str = "-family";
 
 /// Settings by their keys.

@@ -149,7 +149,7 @@ pub(super) fn forms(scenario: &Scenario) -> (Numbered<ClientForm>, Numbered<Serv
     (clients.collect(), servers.collect())
 }
 
-/// What the settings of single nodes are held against.
+/// The context in which the settings of single nodes are checked.
 pub(super) struct Others<'a> {
     /// The number of clients.
     pub(super) clients: usize,

@@ -146,7 +146,7 @@ mod tests {
         assert!(two_owners(&of(60, 90)));
     }
 
-    /// Whatever they are put into is a scenario still, and says how long it takes.
+    /// A scenario that they are put into is one still, and says how long it takes.
     #[test]
     fn every_scenario_of_the_catalogue_takes_them() {
         let numbers = OwnNumbers {

@@ -33,7 +33,7 @@ pub(super) fn rounder(scenario: &Scenario) -> Vec<Scenario> {
         let mut smaller: Vec<Fault> =
             fewer_digits(fault.when.delay()).into_iter().map(at).collect();
         if let Lasting::For(time) = fault.kind.lasting() {
-            smaller.extend(fewer_digits(time).into_iter().map(|time| lasts(fault, time)));
+            smaller.extend(fewer_digits(time).into_iter().map(|time| fault.lasting(time)));
         }
         smaller
     })
@@ -69,17 +69,10 @@ fn shorter(fault: &Fault) -> Vec<Fault> {
         Lasting::UntilHeal | Lasting::ForEver => [1, 2, 5, 10].map(Duration::from_secs).to_vec(),
     };
     let times = times.into_iter().filter(|time| !time.is_zero());
-    times.map(|time| lasts(fault, time)).collect()
+    times.map(|time| fault.lasting(time)).collect()
 }
 
 fn weaker(fault: &Fault) -> Vec<Fault> {
     let kinds = fault.kind.weaker().into_iter();
     kinds.map(|kind| Fault { kind, ..fault.clone() }).collect()
-}
-
-/// The same fault for this long.
-pub(crate) fn lasts(fault: &Fault, time: Duration) -> Fault {
-    let mut shorter = fault.clone();
-    *shorter.kind.lasting_mut() = Lasting::For(time);
-    shorter
 }

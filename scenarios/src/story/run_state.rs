@@ -59,7 +59,7 @@ pub(super) enum Phase {
     Written,
 }
 
-/// That a client believes to hold a lock.
+/// The belief of a client that it holds a lock.
 #[derive(Debug)]
 pub(super) struct Holding {
     pub(super) depth: u32,
@@ -78,7 +78,7 @@ pub(super) struct LockState {
     pub(super) newest_grant: Option<(Token, ClientId)>,
     pub(super) newest_use: Option<Token>,
     pub(super) writes: BTreeMap<Version, KnownWrite>,
-    /// Who lost the lock, and not by giving it back, since it was granted last.
+    /// The owner that lost the lock, and not by giving it back, since it was granted last.
     pub(super) lost_by: Option<Owner>,
 }
 

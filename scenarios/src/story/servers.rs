@@ -128,13 +128,19 @@ impl StoryWriter<'_> {
     ) {
         let section = self.state.section(owner.client);
         let state = self.state.lock(lock);
-        let mut unseen = state.writes.range(Version(based_on.0 + 1)..version);
-        let unseen = unseen.next_back().map(|(_, write)| *write);
+        // A storage that lost what it had begins again with versions that it has given before.
+        let lost = state.writes.split_off(&version);
+        let mut newest_first = state.writes.iter().rev();
+        let unseen = newest_first.next().filter(|(made, _)| **made > based_on);
+        let unseen = unseen.map(|(_, write)| *write);
         let stale = token.and(state.newest_use).filter(|newest| token < Some(*newest));
         state.newest_use = state.newest_use.max(token);
         state.writes.insert(version, KnownWrite { owner, at, section });
         let mut text =
             format!("takes {owner}'s write of {lock}{} as version {}", with(token), version.0);
+        if let Some((newest, _)) = lost.last_key_value() {
+            text += &format!(", for it has lost all from there to version {}", newest.0);
+        }
         let mut kinds = Vec::new();
         let mut sections = vec![section];
         if let Some(KnownWrite { owner: other, at: when, section }) = unseen {

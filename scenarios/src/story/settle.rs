@@ -20,11 +20,10 @@ use std::mem::take;
 /// So many writes of a lock are remembered, the newest of them, when there were many.
 const WRITES: usize = 16;
 
-/// What becomes of a draft.
 enum DraftFate {
     Told,
     LeftOut,
-    /// That is not known yet.
+    /// Not decided yet.
     Waits,
 }
 

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-/// What takes less time than this is not worth a word.
+/// The shortest time that is worth a word.
 pub(super) const WORTH_A_WORD: Duration = Duration::from_secs(1);
 
 /// The number of times that the same consequence is told in full for its own sake.
@@ -32,7 +32,7 @@ pub(super) struct DraftLine {
     pub(super) beside: Vec<usize>,
     /// True if its section ends with it.
     pub(super) ends: bool,
-    /// What its text depends on.
+    /// The later event that its text depends on.
     pub(super) awaits: Option<Awaited>,
     /// The lines that were left out right before it.
     pub(super) folded: Folded,

@@ -5,9 +5,10 @@
 //! lock, and `ANYTHING_FIRST` says with which number they begin.
 
 use locklab_protocols::spec::Verdict;
+use locklab_scenarios::promise::promised;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::search::{draw_anything, promised};
+use locklab_scenarios::search::draw_anything;
 use locklab_scenarios::sim::Recording;
 use rayon::prelude::*;
 use std::collections::BTreeSet;

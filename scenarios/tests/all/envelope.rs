@@ -1,4 +1,4 @@
-//! What counts as tolerated in an envelope.
+//! The amounts of a fault that count as tolerated in an envelope.
 
 use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::envelope::{
@@ -41,4 +41,28 @@ fn a_lock_is_not_available_where_a_client_waits_for_ever() {
     assert_eq!(probe.verdict(AVAILABILITY), ProbeVerdict::Breaks(Some(7)));
     let served = Probe { guarantees: BTreeMap::new(), ..probe };
     assert_eq!(served.verdict(AVAILABILITY), ProbeVerdict::Holds);
+}
+
+/// Somebody who waits for ever where nothing goes wrong would make every amount prove nothing.
+#[test]
+fn without_a_fault_every_lock_serves_everybody() {
+    let shelf = Registry::shelf();
+    let stop = AtomicBool::new(false);
+    let mut stuck = Vec::new();
+    for over in [ScalableFault::Pause, ScalableFault::Partition] {
+        for entry in shelf.entries() {
+            let probe =
+                Probe::of(entry, &over.scenario(0), 1..21, &stop).expect("nobody stopped it");
+            if probe
+                .guarantees
+                .get(&Guarantee::Progress)
+                .is_some_and(|progress| progress.broken > 0)
+            {
+                stuck.push((over.name(), entry.name().to_owned()));
+            }
+        }
+    }
+    // It promises no progress where clients take two locks.
+    stuck.retain(|(_, lock)| lock != "two-phase-bare");
+    assert_eq!(stuck, []);
 }

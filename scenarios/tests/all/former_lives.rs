@@ -1,4 +1,4 @@
-//! What was meant for a client that died reaches it in its next life, and does no harm there.
+//! Messages for a client that died reach it in its next life, and do no harm there.
 
 use locklab_scenarios::judge::Judgement;
 use locklab_scenarios::registry::Registry;
@@ -46,7 +46,7 @@ fn what_was_meant_for_a_former_life_breaks_no_promise() {
     assert!(found.cells.iter().any(|cell| cell.promised && cell.verdict == Judgement::Held));
 }
 
-/// What a scenario says for all locks, each of them reads, the one without leases too: it is played
+/// A scenario for all locks is read for each of them, the one without leases too: it is played
 /// again alone.
 #[test]
 fn a_file_for_all_locks_is_one_for_each() {

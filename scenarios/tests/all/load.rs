@@ -1,4 +1,4 @@
-//! What load and distance do to the latency of a lock.
+//! The effects of load and distance on the latency of a lock.
 
 use locklab_protocols::application::{Arrivals, Workload};
 use locklab_scenarios::load::{LoadCurve, LoadPoint, usual_scenario};

@@ -1,4 +1,4 @@
-//! What a scenario file says of the settings of locks: which lock has which, and what goes before what.
+//! The settings of locks in a scenario file: which lock has which, and what goes before what.
 
 use super::scenario_files::{complaint, known, read};
 use locklab_scenarios::registry::Registry;

@@ -7,6 +7,7 @@ mod budget;
 mod clock_rates;
 #[cfg(unix)]
 mod compared;
+mod correct_locks;
 mod determinism;
 mod envelope;
 mod expectations;

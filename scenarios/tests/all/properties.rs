@@ -9,8 +9,9 @@
 
 use locklab_protocols::spec::Verdict;
 use locklab_protocols::time::Time;
+use locklab_scenarios::promise::promised;
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::search::{draw, promised};
+use locklab_scenarios::search::draw;
 use locklab_scenarios::sim::Recording;
 use locklab_scenarios::sim::outcome::{TraceEvent, Traced};
 use proptest::prelude::*;

@@ -27,6 +27,7 @@ source = "none"
 clients = 4
 fencing = "writes"
 sync_time = "2ms"
+storage_sync_time = "3ms"
 service_time = "100us"
 after_pause = "messages-first"
 heal_at = "40s"
@@ -218,6 +219,7 @@ fn built() -> Scenario {
         .clients(4)
         .fencing(Fencing::Writes)
         .sync_time(millis(2))
+        .storage_sync_time(Some(millis(3)))
         .service_time(Delay::Constant(Duration::from_micros(100)))
         .after_pause(AfterPause::MessagesFirst)
         .most_events(1_000_000)

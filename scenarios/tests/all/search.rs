@@ -2,10 +2,11 @@
 //! but the numbers of its runs.
 
 use locklab_protocols::contract::Assumption;
+use locklab_scenarios::promise::promised;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::search::{
-    Corpus, CorpusPlan, SearchFindings, SearchTask, draw, first_finding, mutate, promised, search,
+    Corpus, CorpusPlan, SearchFindings, SearchTask, draw, first_finding, mutate, search,
 };
 use locklab_scenarios::sim::fault::FaultSpec;
 use std::collections::{BTreeMap, BTreeSet};
@@ -97,7 +98,7 @@ fn some_scenarios_are_controls() {
     assert!((10..40).contains(&controls), "{controls}");
 }
 
-/// Whatever is changed in it, a plan stays one, and the same numbers change the same.
+/// A plan stays one whatever is changed in it, and the same numbers change the same.
 #[test]
 fn a_mutated_plan_is_a_plan() {
     for entry in Registry::shelf().entries() {

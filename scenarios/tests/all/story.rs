@@ -458,3 +458,23 @@ fn nobody_says_that_no_answer_came() {
     assert_eq!(saying(&outcome, "cannot tell whether it got it").len(), 1);
     assert_eq!(saying(&outcome, "no answer"), [""; 0]);
 }
+
+/// A disk that is wiped takes the versions of the data with it, and the storage counts from the beginning.
+#[test]
+fn a_storage_that_lost_its_data_says_so() {
+    let mut run = Run::default();
+    run.section(200, 2, 1);
+    run.section(500, 1, 2);
+    run.section(800, 2, 3);
+    run.asks(1000, 1);
+    run.granted(1001, 1, 4);
+    run.reads(1003, 1, 4);
+    run.see(1010, NodeId::Storage, HostEvent::Crashed);
+    run.see(1020, NodeId::Storage, HostEvent::Started(Incarnation(2)));
+    run.version = 0;
+    run.writes(1100, 1, 4, 3);
+    let lost = (Guarantee::NoLostUpdate, 1100, "version 1 was lost");
+    let story = told(&run.outcome("crash", &[lost]), StoryDetail::Everything);
+    let said = "as version 1, for it has lost all from there to version 3";
+    assert!(story.contains(said), "{story}");
+}

@@ -84,7 +84,7 @@ impl<P: Protocol> World<P> {
         self.step(slot, Input::Fired(timer));
     }
 
-    /// What a node waits for is over, unless something else has ended it or the node has died.
+    /// Ends the wait of a node, unless something else has ended it or the node has died.
     pub(super) fn wake(&mut self, slot: usize, generation: u64) {
         let node = &mut self.nodes[slot];
         if let Some(Busy::SlowStep(current) | Busy::Service(current) | Busy::Sync(current)) =

@@ -26,8 +26,8 @@ const HEAL: u64 = 14_000 * MILLI;
 /// The time at which a run ends.
 const END: u64 = 24_000 * MILLI;
 
-/// What the state of a system says of modes where nobody uses any, and of applications that stop at once. It is left
-/// out, so that what a plain lock does has the same hash whether others have more or not.
+/// The parts of a system's debug text on modes where nobody uses any, and on applications that stop at once. They are
+/// left out, so that what a plain lock does has the same hash whether others have more or not.
 const WITHOUT_MORE: [&str; 15] = [
     ", readers: Readers({})",
     ", reads: 0",

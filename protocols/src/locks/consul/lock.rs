@@ -20,7 +20,7 @@
 //! its session: it begins anew. What is not modelled: a session may also end because a health check of its node fails.
 
 use super::raft::models::of_service;
-use super::raft::service::{Belief, LockService, SessionRules};
+use super::raft::service::{Belief, SessionRules};
 use super::raft::{Raft, RaftSettings};
 use crate::contract::{Clock, Sharing};
 use crate::family::{Draw, DrawnFrom, Family, ListedLock};
@@ -28,7 +28,7 @@ use crate::model::{ModelConfig, ModelSize};
 use std::time::Duration;
 
 /// The rules of Consul about sessions.
-pub(super) const RULES: SessionRules = SessionRules {
+const RULES: SessionRules = SessionRules {
     name: "consul",
     belief: Belief::UntilTold,
     renewals: 2,
@@ -48,7 +48,7 @@ pub struct Locks;
 
 /// The lock as it comes: with a lock delay of 15 s, and clients that only try.
 fn usual() -> Raft {
-    let Raft { servers, settings } = Raft::serving(LockService::Consul);
+    let Raft { servers, settings } = Raft::serving(&RULES);
     let (lock_delay, acquire_timeout) = (Duration::from_secs(15), Duration::ZERO);
     Raft { servers, settings: RaftSettings { lock_delay, acquire_timeout, ..settings } }
 }
@@ -74,7 +74,10 @@ impl Family for Locks {
     }
 
     fn models(size: ModelSize) -> Vec<ModelConfig<Raft>> {
-        of_service(&usual(), size)
+        // A client that finds the lock taken is refused, and asks again.
+        let mut configs = of_service(&usual(), size);
+        configs.iter_mut().for_each(|config| config.bounds.acquires = 2);
+        configs
     }
 
     fn draws() -> Vec<Draw> {

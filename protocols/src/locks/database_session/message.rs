@@ -1,4 +1,4 @@
-//! What clients and databases say to each other, and the two databases of a pair.
+//! The messages between clients and databases, and between the two databases of a pair.
 
 use super::server::TokenTable;
 use crate::prelude::*;
@@ -70,7 +70,7 @@ pub enum DatabaseMessage {
     Working(ConnectionId, u64),
     /// This server only follows: it gives no connection.
     ReadOnly(ConnectionRequest),
-    /// What the servers of a pair tell each other.
+    /// A message between the servers of a pair.
     Pair(Timeline, PairMessage),
     /// An operator ends the session of this connection: `pg_terminate_backend`, `KILL`.
     Terminate(ConnectionId),

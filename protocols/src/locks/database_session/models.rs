@@ -1,4 +1,4 @@
-//! What a model checker searches of these locks.
+//! The configurations of these locks that a model checker searches.
 
 use super::{DatabaseLock, DatabaseLockKind};
 use crate::contract::{Fencing, Guarantee};

@@ -31,7 +31,7 @@ pub enum DatabaseRole {
     Outdated,
 }
 
-/// What a server knows of the other one.
+/// The state of one server of a pair.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct PairState {
     me: ServerId,

@@ -1,4 +1,4 @@
-//! What these locks promise: whatever a session promises that lasts until its client ends it.
+//! The promises of these locks: those of a session that lasts until its client ends it.
 
 use super::client::MOST_PATIENT_REPEAT;
 use super::pair::SILENCE;

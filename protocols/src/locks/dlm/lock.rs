@@ -155,7 +155,7 @@ pub enum DlmBody {
         /// The mode that somebody wants.
         mode: Mode,
     },
-    /// What the sender has at the receiver, in a new view.
+    /// The locks that the sender has at the receiver, in a new view.
     Report {
         /// The life of the sender.
         life: Incarnation,

@@ -41,7 +41,7 @@ pub enum DlmTimer {
     Beat,
     /// Most others have not answered since the beat of this number.
     Watchdog(u64),
-    /// Whoever is not in the view has stopped by now; with the number of the wait for that.
+    /// Nodes that are not in the view have stopped by now; with the number of the wait for that.
     Fenced(u64),
 }
 
@@ -106,7 +106,7 @@ pub struct DlmNode {
     lives: BTreeMap<ClientId, Incarnation>,
     heartbeats: Heartbeats,
     directory: Directory,
-    /// What it says to itself, to be heard within the same step.
+    /// Its messages to itself, to be heard within the same step.
     own: VecDeque<DlmMessage>,
 }
 

@@ -16,14 +16,14 @@
 
 use super::raft::Raft;
 use super::raft::models::of_service;
-use super::raft::service::{Belief, LockService, SessionRules};
+use super::raft::service::{Belief, SessionRules};
 use crate::contract::{Clock, Sharing};
 use crate::family::{Draw, Family, ListedLock};
 use crate::model::{ModelConfig, ModelSize};
 use std::time::Duration;
 
 /// The rules of etcd about sessions.
-pub(super) const RULES: SessionRules = SessionRules {
+const RULES: SessionRules = SessionRules {
     name: "etcd",
     belief: Belief::SinceAnswer(100),
     renewals: 3,
@@ -46,7 +46,7 @@ impl Family for Locks {
 
     fn locks() -> Vec<ListedLock<Raft>> {
         let about = "etcd's mutex: a key with a lease, and a queue by create revision";
-        vec![ListedLock { about, usual: Raft::serving(LockService::Etcd) }]
+        vec![ListedLock { about, usual: Raft::serving(&RULES) }]
     }
 
     fn runs_on(_: &Raft) -> &'static [&'static str] {
@@ -62,7 +62,7 @@ impl Family for Locks {
     }
 
     fn models(size: ModelSize) -> Vec<ModelConfig<Raft>> {
-        of_service(&Raft::serving(LockService::Etcd), size)
+        of_service(&Raft::serving(&RULES), size)
     }
 
     fn draws() -> Vec<Draw> {

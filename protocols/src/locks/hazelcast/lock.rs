@@ -19,14 +19,14 @@
 
 use super::raft::Raft;
 use super::raft::models::of_service;
-use super::raft::service::{Belief, LockService, SessionRules};
+use super::raft::service::{Belief, SessionRules};
 use crate::contract::{Clock, Sharing};
 use crate::family::{Draw, Family, ListedLock};
 use crate::model::{ModelConfig, ModelSize};
 use std::time::Duration;
 
 /// The rules of Hazelcast about sessions.
-pub(super) const RULES: SessionRules = SessionRules {
+const RULES: SessionRules = SessionRules {
     name: "hazelcast",
     belief: Belief::UntilTold,
     renewals: 10,
@@ -49,7 +49,7 @@ impl Family for Locks {
 
     fn locks() -> Vec<ListedLock<Raft>> {
         let about = "Hazelcast's FencedLock: sessions that end by the leader's wall clock";
-        vec![ListedLock { about, usual: Raft::serving(LockService::Hazelcast) }]
+        vec![ListedLock { about, usual: Raft::serving(&RULES) }]
     }
 
     fn runs_on(_: &Raft) -> &'static [&'static str] {
@@ -69,7 +69,7 @@ impl Family for Locks {
     }
 
     fn models(size: ModelSize) -> Vec<ModelConfig<Raft>> {
-        of_service(&Raft::serving(LockService::Hazelcast), size)
+        of_service(&Raft::serving(&RULES), size)
     }
 
     fn draws() -> Vec<Draw> {

@@ -1,4 +1,4 @@
-//! What a model checker searches of these locks.
+//! The configurations of these locks that a model checker searches.
 
 use super::{LeaseRecipe, RecordLock};
 use crate::contract::{Fencing, Guarantee};
@@ -9,7 +9,7 @@ use std::sync::Arc;
 /// A record can be written any number of times, so a search needs an end.
 const WRITES: u64 = 4;
 
-/// What a fencing token is for.
+/// The guarantees that need a fencing token.
 const ABOUT_WRITES: [Guarantee; 3] =
     [Guarantee::TokenOrder, Guarantee::FencedWrites, Guarantee::NoLostUpdate];
 

@@ -5,7 +5,7 @@ use crate::contract::{AGED, AGED_LOCKS};
 use crate::prelude::*;
 use serde::{Deserialize, Serialize};
 
-/// Who has written itself into a record.
+/// The client that has written itself into a record.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct RecordHolder {
     /// The client, in this life of it: both libraries make up a name when a process starts.

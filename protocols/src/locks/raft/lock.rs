@@ -124,9 +124,9 @@ impl Raft {
 
     /// A service on three servers, with the pace of etcd's: heartbeats each 100 ms, and an election when none has
     /// come for a second.
-    pub(crate) fn serving(service: LockService) -> Self {
+    pub(crate) fn serving(rules: &'static SessionRules) -> Self {
         let settings = RaftSettings {
-            service,
+            service: LockService::of(rules),
             election_timeout: Duration::from_secs(1),
             heartbeat: Duration::from_millis(100),
             ..RaftSettings::default()
@@ -271,7 +271,7 @@ impl Protocol for Raft {
     }
 
     fn semantics(&self) -> Semantics {
-        let SessionRules { reentrant, sharing, .. } = self.settings.service.rules();
+        let SessionRules { reentrant, sharing, .. } = *self.settings.service.rules();
         let usual = Semantics::default();
         Semantics { reentrant, fenced: true, renews: true, confirms: true, sharing, ..usual }
     }

@@ -1,4 +1,4 @@
-//! What the lock services on the log promise, and under which assumptions.
+//! The promises of the lock services on the log, and their assumptions.
 
 use super::service::Belief;
 use super::settings::{CONTENDERS, RaftSettings};
@@ -115,12 +115,17 @@ impl RaftSettings {
         promises
     }
 
-    /// Adds what a promise assumes if a session has to last for it, which its rates of clocks show: it is at an end when the
-    /// leader's clock is set, or an operator ends it. Who loses a lock asks for it again, so there is progress all the same;
-    /// and in a history of clients it looks as if nobody had given the lock back.
+    /// Adds what a promise assumes if a session has to last for it, which its rates of clocks show. A session is at an end
+    /// when the leader's clock is set, when an operator ends it, or when renewals stand behind all that clients ask.
+    /// Who loses a lock asks for it again, so there is progress all the same; and in a history of clients it looks as
+    /// if nobody had given the lock back.
     fn assume_that_sessions_last(&self, promise: &mut Promise) {
         let rates = |one: &Assumption| matches!(one, Assumption::ClockRateWithinPercent(_));
         let lasts = promise.assumes.iter().any(rates);
+        if lasts {
+            let asks = self.query_every.min(self.request_timeout);
+            promise.assumes.push(Assumption::TimeForQuestions(asks));
+        }
         if lasts && self.service.rules().expiry == Clock::Wall {
             promise.assumes.push(Assumption::ClocksJumpAtMost(Duration::ZERO));
         }

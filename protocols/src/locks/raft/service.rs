@@ -9,32 +9,19 @@
 //! services it touches the leader's clock alone: it costs less there. And a grant comes with a full lease, where they
 //! wait for the next renewal: so the first lease of an owner may be longer here, by up to the time between two renewals.
 
+use super::Raft;
 use crate::contract::{Clock, Sharing};
-use crate::locks::{consul, etcd, hazelcast, zookeeper};
-use serde::{Deserialize, Serialize};
+use crate::locks::of_type;
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use std::cmp::Ordering;
+use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-/// A lock service on the replicated log.
-#[derive(
-    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
-)]
-pub enum LockService {
-    /// The reference: [`raft`](super).
-    #[default]
-    Reference,
-    /// [etcd].
-    Etcd,
-    /// [ZooKeeper](crate::locks::zookeeper), by the recipe.
-    ZooKeeper,
-    /// ZooKeeper by [Curator](crate::locks::zookeeper), with a listener that heeds `SUSPENDED`.
-    Curator,
-    /// [Consul](crate::locks::consul).
-    Consul,
-    /// [Hazelcast](crate::locks::hazelcast).
-    Hazelcast,
-    /// [Curator's read-write lock](crate::locks::zookeeper), with the same listener.
-    CuratorReadWrite,
-}
+/// A lock service on the replicated log, which is known by its rules: each folder hands in its own.
+#[derive(Clone, Copy)]
+pub struct LockService(&'static SessionRules);
 
 /// The rules of a lock service about sessions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -59,7 +46,7 @@ pub struct SessionRules {
     pub same_token: bool,
     /// True if a client may ask for several locks at once.
     pub sets: bool,
-    /// Who may have a lock at once.
+    /// The owners that may have a lock at once.
     pub sharing: Sharing,
 }
 
@@ -76,17 +63,65 @@ pub enum Belief {
 }
 
 impl LockService {
+    /// The reference: [`raft`](super).
+    pub const REFERENCE: Self = Self(&REFERENCE);
+
+    /// Returns the service with these rules.
+    pub const fn of(rules: &'static SessionRules) -> Self {
+        Self(rules)
+    }
+
     /// Returns the rules of this service.
-    pub fn rules(self) -> SessionRules {
-        match self {
-            Self::Reference => REFERENCE,
-            Self::Etcd => etcd::RULES,
-            Self::ZooKeeper => zookeeper::RULES,
-            Self::Curator => zookeeper::CURATOR_RULES,
-            Self::Consul => consul::RULES,
-            Self::Hazelcast => hazelcast::RULES,
-            Self::CuratorReadWrite => zookeeper::READ_WRITE_RULES,
-        }
+    pub fn rules(self) -> &'static SessionRules {
+        self.0
+    }
+}
+
+// Two services with one name are one: it is the name of a lock.
+impl PartialEq for LockService {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.name == other.0.name
+    }
+}
+
+impl Eq for LockService {}
+
+impl PartialOrd for LockService {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for LockService {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.0.name.cmp(other.0.name)
+    }
+}
+
+impl Hash for LockService {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.0.name.hash(state);
+    }
+}
+
+impl fmt::Debug for LockService {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0.name)
+    }
+}
+
+impl Serialize for LockService {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.0.name.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for LockService {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let name = String::deserialize(deserializer)?;
+        let mut services = of_type::<Raft>().into_iter().map(|raft| raft.settings.service);
+        let found = services.find(|service| service.0.name == name);
+        found.ok_or_else(|| D::Error::custom(format!("no lock service is called `{name}`")))
     }
 }
 

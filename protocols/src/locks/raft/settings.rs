@@ -72,7 +72,7 @@ pub struct RaftSettings {
 impl Default for RaftSettings {
     fn default() -> Self {
         Self {
-            service: LockService::Reference,
+            service: LockService::REFERENCE,
             lease: Duration::from_secs(10),
             drift_percent: 20,
             lock_delay: Duration::ZERO,

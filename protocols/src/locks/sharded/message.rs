@@ -1,4 +1,4 @@
-//! What clients and servers say to each other, and two servers about a slot.
+//! The messages between clients and servers, and between two servers about a slot.
 
 use crate::locks::ticket::{Lines, TicketMessage};
 use crate::prelude::*;
@@ -29,7 +29,7 @@ pub struct SlotMove {
 /// The messages between clients and servers, and between two servers.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum ShardedMessage {
-    /// What a client and the server of a slot say to each other about one of its locks.
+    /// A message between a client and the server of a slot about one of its locks.
     Ticket(TicketMessage),
     /// The slot of this lock is not here: it went to this place.
     Moved(LockId, SlotPlace),

@@ -17,7 +17,7 @@ pub enum ShardedTimer {
     HandOver,
     /// It is time to ask the other servers for an answer.
     Look,
-    /// Whoever has not answered by now is slow.
+    /// Servers that have not answered by now are slow.
     Late,
 }
 

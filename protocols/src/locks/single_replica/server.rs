@@ -13,7 +13,7 @@ pub enum ControlTimer {
     Rollout,
 }
 
-/// What the control plane knows of one workload.
+/// A workload, as the control plane knows it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct PodReplica {
     /// The pod that is to run.

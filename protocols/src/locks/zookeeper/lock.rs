@@ -36,14 +36,14 @@
 
 use super::raft::Raft;
 use super::raft::models::of_service;
-use super::raft::service::{Belief, LockService, SessionRules};
+use super::raft::service::{Belief, SessionRules};
 use crate::contract::{Clock, Sharing};
 use crate::family::{Draw, Family, ListedLock};
 use crate::model::{ModelConfig, ModelSize};
 use std::time::Duration;
 
 /// The rules of ZooKeeper about sessions, and those of a client that follows the recipe and no more.
-pub(super) const RULES: SessionRules = SessionRules {
+const RULES: SessionRules = SessionRules {
     name: "zookeeper",
     belief: Belief::UntilTold,
     renewals: 3,
@@ -58,11 +58,11 @@ pub(super) const RULES: SessionRules = SessionRules {
 };
 
 /// The same with Curator, and a listener that stops the holder at `SUSPENDED`.
-pub(super) const CURATOR_RULES: SessionRules =
+const CURATOR_RULES: SessionRules =
     SessionRules { name: "curator", belief: Belief::SinceAnswer(66), reentrant: true, ..RULES };
 
 /// The same with a lock that readers have together.
-pub(super) const READ_WRITE_RULES: SessionRules =
+const READ_WRITE_RULES: SessionRules =
     SessionRules { name: "curator-read-write", sharing: Sharing::Modes, ..CURATOR_RULES };
 
 /// The family: the recipe, Curator's careful client, and its read-write lock.
@@ -73,12 +73,12 @@ impl Family for Locks {
     type Protocol = Raft;
 
     fn locks() -> Vec<ListedLock<Raft>> {
-        let lock = |service, about| ListedLock { about, usual: Raft::serving(service) };
+        let lock = |rules, about| ListedLock { about, usual: Raft::serving(rules) };
         vec![
-            lock(LockService::ZooKeeper, "ZooKeeper's recipe: ephemeral nodes in a queue"),
-            lock(LockService::Curator, "Curator on ZooKeeper, whose holder stops at SUSPENDED"),
+            lock(&RULES, "ZooKeeper's recipe: ephemeral nodes in a queue"),
+            lock(&CURATOR_RULES, "Curator on ZooKeeper, whose holder stops at SUSPENDED"),
             lock(
-                LockService::CuratorReadWrite,
+                &READ_WRITE_RULES,
                 "the same; readers share the lock, and nobody passes a writer that waits",
             ),
         ]
@@ -106,9 +106,8 @@ impl Family for Locks {
     }
 
     fn models(size: ModelSize) -> Vec<ModelConfig<Raft>> {
-        let services =
-            [LockService::ZooKeeper, LockService::Curator, LockService::CuratorReadWrite];
-        services.iter().flat_map(|service| of_service(&Raft::serving(*service), size)).collect()
+        let services = [&RULES, &CURATOR_RULES, &READ_WRITE_RULES];
+        services.iter().flat_map(|rules| of_service(&Raft::serving(rules), size)).collect()
     }
 
     fn draws() -> Vec<Draw> {

@@ -26,14 +26,14 @@ pub struct MutexSemantics {
     /// If this is false, a failed acquire implies only that it did not get the lock: locks refuse
     /// for reasons of their own (a majority out of reach, a backoff, a full queue).
     pub busy_means_held: bool,
-    /// Who may hold the lock at once. Tokens are judged only where that is one owner.
+    /// The owners that may hold the lock at once. Tokens are judged only where that is one.
     pub sharing: Sharing,
     /// The holder of a lock with modes may acquire it in another one, and has it in that mode then: a
     /// conversion. As many releases free it as before.
     pub converts: bool,
 }
 
-/// What no holder converts has the hash that it had before any could.
+/// A lock that no holder converts has the hash that it had before any could.
 impl Hash for MutexSemantics {
     fn hash<H: Hasher>(&self, state: &mut H) {
         (self.reentrant, self.fenced, self.busy_means_held, self.sharing).hash(state);
@@ -77,7 +77,7 @@ struct Hold {
 enum Holds {
     #[default]
     None,
-    /// That of a lock that only one owner may have.
+    /// The hold of a lock that only one owner may have.
     One(Hold),
     /// Those of a lock that is shared, each with its mode and the number of releases that end it.
     Shared(BTreeMap<Owner, (Mode, u32)>),

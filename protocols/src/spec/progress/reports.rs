@@ -16,6 +16,8 @@ pub(super) struct ServerReports {
     pub(super) silent: Option<Time>,
     /// The locks whose owners they have told.
     told: Table<bool>,
+    /// True if clients tell it: a lock whose nodes are all alike has no servers.
+    by_clients: bool,
 }
 
 /// Only the words for a break depend on the reports, so they do not tell one run from another.
@@ -26,7 +28,10 @@ impl Hash for ServerReports {
 impl ServerReports {
     pub(super) fn observe(&mut self, at: Time, seen: &Observation) {
         match (&seen.event, seen.node) {
-            (Event::Owners { lock, .. }, _) => *self.told.at(lock.index()) = true,
+            (Event::Owners { lock, .. }, node) => {
+                *self.told.at(lock.index()) = true;
+                self.by_clients = matches!(node, NodeId::Client(_));
+            }
             (Event::Host(HostEvent::Started(_)), server @ NodeId::Server(_)) => {
                 self.up.insert(server);
                 self.silent = None;
@@ -50,6 +55,7 @@ impl ServerReports {
                     "no server has been up since {since}; the last that they said is that {owned}"
                 )
             }
+            None if self.by_clients => format!("the clients say that {owned}"),
             None => format!("the servers say that {owned}"),
         }
     }

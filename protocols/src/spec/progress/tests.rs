@@ -50,6 +50,21 @@ fn a_wait_that_lasts_too_long_breaks_it_when_the_bound_is_over() {
     );
 }
 
+/// A lock whose nodes are all alike has no servers that could say anything.
+#[test]
+fn clients_tell_whose_the_lock_is_where_there_are_no_servers() {
+    let (lock, history) = (LockId(1), History::new());
+    let owners = vec![history.owner(1)];
+    let waits = history
+        .see(ClientId(1), Event::Owners { lock, owners })
+        .takes(1, 1, None)
+        .healed()
+        .acquires(2, 1)
+        .at(9000);
+    let said = waits.break_of(bound());
+    assert!(said.contains("; the clients say that it is owned by c1"), "{said}");
+}
+
 #[test]
 fn a_server_in_doubt_says_whom_it_waits_for() {
     use crate::contract::Doubt;

@@ -1,4 +1,4 @@
-//! What a model checker searches: every order of events, without time and with it.
+//! The searches of a model checker: every order of events, without time and with it.
 
 use crate::{RowLock, RowTimer};
 use locklab::model::{

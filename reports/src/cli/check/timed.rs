@@ -3,9 +3,9 @@
 use super::{Check, Watch};
 use crate::borders::{Borders, LockBorder};
 use crate::cli::error::CliError;
-use crate::cli::exit::Exit;
 use crate::cli::note;
 use crate::cli::output::{self, Output};
+use crate::exit::Exit;
 use crate::terminal::Terminal;
 use locklab_models::timed::border::{borders, draw};
 use locklab_protocols::model::ErasedBorder;

@@ -3,9 +3,9 @@
 use super::{Check, Watch};
 use crate::checks::moves;
 use crate::cli::error::CliError;
-use crate::cli::exit::Exit;
 use crate::cli::note;
 use crate::cli::output::{self, Output};
+use crate::exit::Exit;
 use locklab_models::{ModelCheck, SearchProgress, WalkLimits, WalkReport};
 use serde::Serialize;
 use std::sync::Arc;

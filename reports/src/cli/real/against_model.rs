@@ -1,8 +1,8 @@
 //! `locklab real --against-model`: a real server is given what the simulated ones were given.
 
 use crate::cli::error::CliError;
-use crate::cli::exit::Exit;
 use crate::cli::{note, on_ctrl_c, output};
+use crate::exit::Exit;
 use crate::terminal::many;
 use locklab_scenarios::real::Site;
 use locklab_scenarios::real::against_model::{ModelComparison, RealPostgres, RealRedis};

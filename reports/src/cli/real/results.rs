@@ -2,7 +2,7 @@
 
 use super::Real;
 use crate::ReplayCommands;
-use crate::cli::exit::Exit;
+use crate::exit::Exit;
 use crate::report::{Report, ReportCell, ReportContext, ReportFailure, Seeds};
 use crate::tables::{complaints, painted, progress};
 use crate::terminal::{Terminal, TextStyle, percent};
@@ -27,9 +27,9 @@ const SEEN_FROM_OUTSIDE: [&str; 3] = ["mutual-exclusion", "no-lost-update", "pro
 /// The results of real runs.
 pub(super) struct Results {
     pub(super) report: Report,
-    /// What the simulator says of each lock in each scenario.
+    /// The prediction of the simulator for each lock in each scenario.
     predicted: BTreeMap<(String, String), Prediction>,
-    /// What each lock was, by its name.
+    /// The versions of each lock and its servers, by its name.
     versions: BTreeMap<String, String>,
     notes: BTreeSet<String>,
     failed: Vec<String>,
@@ -181,7 +181,7 @@ impl Results {
         cells.filter(|cell| cell.protocol == lock && cell.scenario == scenario).collect()
     }
 
-    /// What the simulator says of the nearest lock, where that is something else. Only what can be seen from
+    /// Names the differences from the nearest lock in the simulator. Only what can be seen from
     /// outside counts.
     fn prediction(&self, lock: &str, scenario: &str) -> Option<(TextStyle, String)> {
         let (_, cells) = self.predicted.get(&(lock.to_owned(), scenario.to_owned()))?;
@@ -225,7 +225,7 @@ fn is_of(cell: &ReportCell, (protocol, scenario): &(String, String)) -> bool {
     cell.protocol == *protocol && cell.scenario == *scenario
 }
 
-/// What broke, or that nothing did. Of several runs, in how many, and the shares of runs that this speaks for.
+/// Tells what broke, or that nothing did. Of several runs, in how many, and the shares of runs that this speaks for.
 fn found(cells: &[&ReportCell]) -> (TextStyle, String) {
     let broken = cells.iter().filter(|cell| cell.broken_runs > 0);
     let broken: Vec<String> = broken

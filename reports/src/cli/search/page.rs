@@ -36,7 +36,7 @@ pub(super) fn page(
     page + &summary.conclusion(terminal)
 }
 
-/// What there is to say if somebody stopped it.
+/// Says how far it came, if somebody stopped it.
 pub(super) fn partial(
     found: &SearchFindings,
     (stopped, of): (bool, Option<u64>),

@@ -1,4 +1,4 @@
-//! What live nodes say to each other and keep on their disks in their first steps.
+//! The messages of live nodes, and the contents of their disks, in their first steps.
 
 use locklab_protocols::contract::{Effect, Erased, Input, Reading};
 use locklab_protocols::id::NodeId;

@@ -272,7 +272,7 @@ fn erased(input: &[u8]) -> Result<(Erased, &[u8]), String> {
     Ok((lock, rest))
 }
 
-/// What comes in at the port of a live node.
+/// Reads a frame that comes in at the port of a live node.
 fn frame(input: &[u8]) -> Result<(), String> {
     let (lock, payload) = erased(input)?;
     let payload =

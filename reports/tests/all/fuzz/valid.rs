@@ -71,7 +71,7 @@ fn kept() -> Vec<PathBuf> {
     kept
 }
 
-/// What a command writes for programs.
+/// Returns what a command writes for programs.
 fn written(arguments: &[&str]) -> String {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("written.json");

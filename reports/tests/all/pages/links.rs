@@ -1,4 +1,4 @@
-//! Whatever a page points at is there: pages, headings, files and folders of this tree.
+//! Everything that a page points at is there: pages, headings, files and folders of this tree.
 
 use super::markdown::{anchors, links, quoted};
 use super::{BOOK, Page, TREE, all, book};
@@ -18,7 +18,7 @@ fn resolved(path: &Path) -> Option<PathBuf> {
     Some(resolved)
 }
 
-/// What is wrong with a link of a page, if anything is.
+/// Says what is wrong with a link of a page, if anything is.
 fn wrong(page: &Page, link: &str) -> Option<String> {
     if link.contains("://") {
         return None;

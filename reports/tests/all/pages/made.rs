@@ -1,4 +1,4 @@
-//! What pages say that is made from the types: it stands between `<!-- made: NAME -->` and `<!-- end -->`.
+//! The parts of pages that are made from the types: they stand between `<!-- made: NAME -->` and `<!-- end -->`.
 
 mod lock;
 mod reference;

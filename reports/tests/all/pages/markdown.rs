@@ -1,4 +1,4 @@
-//! What the tests need to know of a page: its blocks of code, its links, its headings.
+//! The parts of a page that the tests look at: its blocks of code, its links, its headings.
 
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 use std::collections::BTreeSet;
@@ -7,7 +7,7 @@ use std::ops::Range;
 /// A fenced block of code.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct CodeBlock {
-    /// What stands behind the fence: the language, and what else is to be known.
+    /// The info string behind the fence: the language, and what else is to be known.
     pub(super) info: String,
     /// Where the code is in the text, from line to line.
     pub(super) place: Range<usize>,

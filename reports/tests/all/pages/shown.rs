@@ -12,7 +12,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
-/// What stands for any number of lines.
+/// The mark that stands for any number of lines.
 const GAP: &str = "[...]";
 
 /// The arguments of a line that calls Locklab, and whether cargo is to call it.

@@ -1,4 +1,4 @@
-//! What something else does to the nodes of a run: the machine that has no memory left, or a person
+//! Interference with the nodes of a run: by the machine that has no memory left, or by a person
 //! at another terminal.
 //!
 //! No plan has it, and it happened all the same. So it is taken down as a fault like those of the

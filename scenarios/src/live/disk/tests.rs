@@ -106,8 +106,8 @@ fn a_file_that_has_grown_is_written_anew() {
 }
 
 proptest! {
-    /// Whatever the end of the file looks like, what was known to be durable is read or the
-    /// file is refused, and opening it never panics.
+    /// A file with any end at all is refused, or what was known to be durable is read from it,
+    /// and opening it never panics.
     #[test]
     fn a_random_end_loses_nothing_durable(end in prop::collection::vec(any::<u8>(), 0..80)) {
         let (_folder, path) = scratch();

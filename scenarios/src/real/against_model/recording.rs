@@ -22,7 +22,7 @@ pub enum ServerStep {
     Command {
         /// The command.
         request: RedisRequest,
-        /// What its clock showed, if it looked.
+        /// The reading of its clock, if it looked.
         now: Option<Reading>,
         /// Its answer.
         answer: RedisAnswer,
@@ -34,7 +34,7 @@ pub enum ServerStep {
     },
 }
 
-/// What the servers of one lock went through, each by itself. It is no part of any state: two of them are
+/// The steps of the servers of one lock, each by itself. They are no part of any state: two logs are
 /// always equal.
 #[derive(Clone, Debug, Default)]
 struct Log(Arc<Mutex<Vec<Vec<ServerStep>>>>);
@@ -95,7 +95,7 @@ impl<P> RecordingLock<P> {
         Self { lock, log: Log::default() }
     }
 
-    /// What each server went through.
+    /// Takes the steps of each server out of the log.
     pub(super) fn lived(&self) -> Vec<Vec<ServerStep>> {
         std::mem::take(&mut self.log.0.lock().unwrap_or_else(PoisonError::into_inner))
     }

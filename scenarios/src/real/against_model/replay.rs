@@ -57,7 +57,7 @@ pub struct RealRedis {
     servers: Servers,
     connection: Connection,
     clock: WallClock,
-    /// What the clock shows, in milliseconds since [`BEGINS`].
+    /// The time that the clock shows, in milliseconds since [`BEGINS`].
     shows: i64,
     /// The nanoseconds of the simulation for which a millisecond stands.
     unit: u64,
@@ -67,7 +67,7 @@ pub struct RealRedis {
     ended: Option<LockId>,
 }
 
-/// What came of playing the part of one server.
+/// The result of playing the part of one server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ReplayResult {
     /// Every answer was the same.

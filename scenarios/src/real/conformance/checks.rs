@@ -5,7 +5,7 @@ use crate::live::clocks::Epoch;
 use crate::real::line_protocol::{AdapterOperation, AdapterResult, ReleaseOutcome};
 use std::time::Duration;
 
-/// What came of a check.
+/// The outcome of a check.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Outcome {
     /// It is so.

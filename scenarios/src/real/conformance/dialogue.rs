@@ -36,7 +36,7 @@ pub(super) struct TestEnvironment<'a> {
     places: usize,
     /// The number of the attempt. Each has locks of its own, for another one may have left its own behind.
     attempt: usize,
-    /// What the adapter says of itself.
+    /// The adapter's description of itself.
     pub(super) abilities: AdapterDescription,
     /// The tokens of all grants of this attempt, in their order.
     pub(super) tokens: Vec<Option<u64>>,

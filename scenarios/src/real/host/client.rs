@@ -27,11 +27,11 @@ pub(in crate::real) struct Client {
     pub(super) chance: Chance,
     /// The timers of the application that run.
     pub(super) timers: BTreeMap<AppTimer, Time>,
-    /// What the application takes next, in order.
+    /// The next inputs of the application, in order.
     pub(super) inputs: VecDeque<Next>,
-    /// What its last step left to be done, in order.
+    /// The work that its last step left to be done, in order.
     pub(super) effects: VecDeque<ToDo>,
-    /// What the adapter is to be asked next.
+    /// The next requests to the adapter.
     pub(super) asks: VecDeque<Ask>,
     /// The open request: its number, what was asked, and when.
     pub(super) asked: Option<(u64, Ask, Time)>,

@@ -280,7 +280,7 @@ impl Host<'_> {
     }
 }
 
-/// What a library says of a failure, in one line without the numbers of this run.
+/// Shortens a library's words on a failure to one line without the numbers of this run.
 fn in_short(why: &str) -> String {
     let line = why.lines().next().unwrap_or_default();
     let line: String = line.chars().take(100).collect();

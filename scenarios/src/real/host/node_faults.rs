@@ -1,4 +1,4 @@
-//! What faults do to processes that are not our own.
+//! The effects of faults on processes that are not our own.
 
 use super::Host;
 use super::client::Next;
@@ -119,7 +119,15 @@ impl Host<'_> {
             NodeFault::ClockRate(_) | NodeFault::ClockFrozen => {
                 self.clock_runs_at(slot, fault, 100);
             }
-            _ => {}
+            // Where the guards above do not hold, another fault of the kind lasts. The others leave nothing to do.
+            NodeFault::Paused
+            | NodeFault::Crashed(_)
+            | NodeFault::ClockSet(_)
+            | NodeFault::ClockStrobes { .. }
+            | NodeFault::Slow(_)
+            | NodeFault::DiskStalled
+            | NodeFault::DiskLies
+            | NodeFault::Operated(_) => {}
         }
         let now = self.time();
         self.possible_holds.servers_troubled(now);
@@ -195,7 +203,14 @@ impl Host<'_> {
             NodeFault::ClockRate(_) | NodeFault::ClockFrozen => {
                 self.clock_runs_at(slot, fault, 100);
             }
-            _ => {}
+            NodeFault::Paused
+            | NodeFault::Crashed(_)
+            | NodeFault::ClockSet(_)
+            | NodeFault::ClockStrobes { .. }
+            | NodeFault::Slow(_)
+            | NodeFault::DiskStalled
+            | NodeFault::DiskLies
+            | NodeFault::Operated(_) => {}
         }
         Ok(())
     }
@@ -242,7 +257,15 @@ impl Host<'_> {
                 }
             }
             // The storage has no clock, and its disk is this program's memory.
-            _ => {}
+            NodeFault::Paused
+            | NodeFault::ClockRate(_)
+            | NodeFault::ClockFrozen
+            | NodeFault::ClockSet(_)
+            | NodeFault::ClockStrobes { .. }
+            | NodeFault::Slow(_)
+            | NodeFault::DiskStalled
+            | NodeFault::DiskLies
+            | NodeFault::Operated(_) => {}
         }
         Ok(())
     }
@@ -265,7 +288,16 @@ impl Host<'_> {
                 self.storage_life.0 += 1;
                 self.see(slot, HostEvent::Started(self.storage_life))?;
             }
-            _ => {}
+            NodeFault::Paused
+            | NodeFault::Crashed(_)
+            | NodeFault::ClockRate(_)
+            | NodeFault::ClockFrozen
+            | NodeFault::ClockSet(_)
+            | NodeFault::ClockStrobes { .. }
+            | NodeFault::Slow(_)
+            | NodeFault::DiskStalled
+            | NodeFault::DiskLies
+            | NodeFault::Operated(_) => {}
         }
         Ok(())
     }

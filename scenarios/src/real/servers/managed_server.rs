@@ -256,7 +256,7 @@ impl ManagedServer {
         flush.is_some_and(|flush| passes(flush, &self.places, self.slot, &self.recipe.path))
     }
 
-    /// What it is, by its own word.
+    /// Returns its version, by its own word.
     pub(super) fn version(&self) -> String {
         let said = super::first_line(&self.recipe.version, &self.recipe.path, &self.folder);
         let said = said.filter(|said| !said.is_empty()).unwrap_or_else(|| self.recipe.name.clone());

@@ -1,4 +1,4 @@
-//! Who leads among real servers: they are asked again and again, on a thread of its own.
+//! A watch on who leads among real servers: they are asked again and again, on a thread of its own.
 
 use super::managed_server::passes;
 use super::{Places, managed_server};

@@ -103,7 +103,8 @@ impl Draw {
             }
             Assumption::FencingAtLeast(least) => scenario.fencing = least,
             // These have no amount.
-            Assumption::DisksKeepSyncedWrites
+            Assumption::TimeForQuestions(_)
+            | Assumption::DisksKeepSyncedWrites
             | Assumption::DisksKeepUnsyncedWrites
             | Assumption::ServersStayUp
             | Assumption::ClientsStayUp

@@ -2,7 +2,6 @@
 
 use crate::any_lock::AnyLock;
 use crate::scenario::Scenario;
-use crate::shrink::lasts;
 use locklab_protocols::contract::{Span, Trigger};
 use locklab_sim::chance::Chance;
 use locklab_sim::fault::{
@@ -94,7 +93,7 @@ impl<'a> FaultDraw<'a> {
         let left =
             millis(self.sampler.heal_at).checked_sub(begins).filter(|left| !left.is_zero())?;
         match fault.kind.lasting() {
-            Lasting::For(time) if time > left => Some(lasts(&fault, left)),
+            Lasting::For(time) if time > left => Some(fault.lasting(left)),
             _ => Some(fault),
         }
     }

@@ -11,7 +11,7 @@ use super::DlmNode;
 use crate::locks::dlm::DlmBody;
 use crate::prelude::*;
 
-/// What a node knows of masters in the present view.
+/// The masters that a node knows in the present view.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct Directory {
     /// Its part of the directory.

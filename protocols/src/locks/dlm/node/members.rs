@@ -1,4 +1,4 @@
-//! Who is in the cluster, where nodes do not wait for those that are dead.
+//! The members of the cluster, where nodes do not wait for those that are dead.
 //!
 //! Each node sends a beat to all others from time to time, and they answer. Who does not answer for a while is
 //! left out of the next view, if most nodes are in it: its locks are gone then, and others become masters of
@@ -14,7 +14,7 @@ use crate::prelude::*;
 /// The number of beats in the time after which a node is dead.
 const BEATS: u32 = 4;
 
-/// What a node knows of the others' lives, and they of its own.
+/// The beats of a node, and the answers of the others.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct Heartbeats {
     /// The number of its beats.

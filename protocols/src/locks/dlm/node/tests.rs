@@ -1,4 +1,4 @@
-//! What a single node does that may not yet use what it is granted.
+//! Tests of a single node that may not yet use what it is granted.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What a log needs to live on: snapshots, leaders that hand over, and servers that come and go.
+//! Extensions that keep a log going: snapshots, leaders that hand over, and servers that come and go.
 //!
 //! Each search begins in the middle of a run, where one of these is about to begin, and goes as far as
 //! the next leader. What the first leader has done must hold there.

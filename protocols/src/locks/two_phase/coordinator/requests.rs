@@ -41,7 +41,9 @@ impl Requests {
     /// Returns true if a request is of an earlier life of its client, or far behind its newest one.
     fn is_old(&self, request: TwoPhaseRequest) -> bool {
         self.newest.get(&request.owner.client).is_some_and(|newest| {
-            request.owner < newest.owner || request.number + REMEMBERED < newest.number
+            // A new life counts its requests from 1 again.
+            let far_behind = request.number.saturating_add(REMEMBERED) < newest.number;
+            request.owner < newest.owner || request.owner == newest.owner && far_behind
         })
     }
 
@@ -91,5 +93,14 @@ mod tests {
         assert_eq!(requests.get(request(1, 5)), None, "it may have been overtaken");
         requests.insert(request(2, 1), CommitStage::Refused);
         assert_eq!(requests.get(request(1, 11)), Some(&CommitStage::Refused), "of an earlier life");
+    }
+
+    #[test]
+    fn a_new_life_need_not_catch_up_with_the_old_one() {
+        let mut requests = Requests::default();
+        requests.insert(request(1, 100), granted());
+        assert_eq!(requests.get(request(2, 1)), None);
+        requests.insert(request(2, 1), granted());
+        assert_eq!(requests.get(request(2, 1)), Some(&granted()));
     }
 }

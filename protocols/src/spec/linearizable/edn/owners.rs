@@ -1,4 +1,4 @@
-//! Who owns a lock: the clients behind the processes of a history.
+//! The owners of a lock: the clients behind the processes of a history.
 //!
 //! Jepsen gives a thread a new process number after an operation of unknown outcome: the old one
 //! plus the number of threads. Where clients outlive this, both are one owner. A process that never

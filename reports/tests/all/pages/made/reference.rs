@@ -201,7 +201,7 @@ fn guarantees() -> String {
 }
 
 fn exit_codes() -> String {
-    let rows = members("reports/src/cli/exit.rs", "Exit").into_iter().map(|exit| {
+    let rows = members("reports/src/exit.rs", "Exit").into_iter().map(|exit| {
         let (number, meaning) = exit.about.split_once(": ").expect("the number stands first");
         (number.parse::<u8>().expect("a number"), sentence(meaning.trim_end_matches('.')))
     });
@@ -225,7 +225,7 @@ fn line_protocol() -> String {
     text
 }
 
-/// What each command says of itself.
+/// Returns the help of each command.
 fn commands() -> String {
     let help = |arguments: &[&str]| {
         let mut command = command(arguments);

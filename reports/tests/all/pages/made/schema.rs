@@ -1,4 +1,4 @@
-//! What a JSON Schema says, as tables for people.
+//! A JSON Schema, as tables for people.
 
 use super::super::TREE;
 use super::{code, table};

@@ -1,0 +1,67 @@
+//! Scenarios in which correct locks were once found guilty: nothing may be wrong in them with any lock.
+
+use locklab_scenarios::judge::Assessment;
+use locklab_scenarios::registry::Registry;
+use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::suite::compare;
+use std::sync::atomic::AtomicBool;
+
+/// What a client counted in its first life is beyond what the second one begins with.
+const RESTARTS_AFTER_MUCH_WORK: &str = r#"
+clients = 2
+heal_at = "17s"
+
+[workload]
+hold = "1ms"
+think = "20ms"
+
+[[fault]]
+when = "15s"
+crash = { target = "client 1", for = "1s" }
+"#;
+
+/// A section syncs twice at a storage that fences reads: there is no time for everybody.
+const SLOW_STORAGE: &str = r#"
+clients = 5
+heal_at = "5s"
+storage_sync_time = "3782ms"
+
+[workload]
+think = "16s"
+"#;
+
+/// Some locks go by the clocks of clients, some by those of servers, and some by none.
+const ALL_CLOCKS_JUMP_BACK: &str = r#"
+[[fault]]
+when = { event = "granted", nth = 3 }
+clock-jump = { target = "all", by = "-4s" }
+"#;
+
+fn nothing_is_wrong(name: &str, text: &str) {
+    let text = format!("name = \"{name}\"\n{text}");
+    let scenario = Scenario::from_toml("some.toml", &text).expect("a scenario");
+    let found = compare(&Registry::shelf(), &[scenario], 1..5, &|_| {}, &AtomicBool::new(false));
+    let is_guilty = |one: &Assessment| matches!(one, Assessment::Regression(_));
+    let wrong = found.cells.iter().filter(|cell| is_guilty(&cell.assessment));
+    let told: Vec<String> = wrong
+        .map(|cell| {
+            format!("{}: {} {}: {}", cell.protocol, cell.guarantee, cell.verdict, cell.reason)
+        })
+        .collect();
+    assert_eq!(told, Vec::<String>::new());
+}
+
+#[test]
+fn a_client_that_restarts_after_much_work_is_served() {
+    nothing_is_wrong("restarts-after-much-work", RESTARTS_AFTER_MUCH_WORK);
+}
+
+#[test]
+fn a_slow_storage_is_no_fault_of_the_lock() {
+    nothing_is_wrong("slow-storage", SLOW_STORAGE);
+}
+
+#[test]
+fn clocks_of_clients_and_servers_may_jump_together() {
+    nothing_is_wrong("all-clocks-jump-back", ALL_CLOCKS_JUMP_BACK);
+}
