@@ -56,6 +56,7 @@ families! {
     zookeeper in "locks/zookeeper/lock.rs";
     consul in "locks/consul/lock.rs";
     hazelcast in "locks/hazelcast/lock.rs";
+    ilock in "locks/ilock/lock.rs";
     lease_record in "locks/lease_record/lock.rs";
     single_replica in "locks/single_replica/lock.rs";
     shedlock in "locks/shedlock/lock.rs";

@@ -104,6 +104,7 @@ impl EnvelopeRow {
             unit: match over.unit() {
                 AmountUnit::Millis => "ms".to_owned(),
                 AmountUnit::Percent => "percent".to_owned(),
+                AmountUnit::PerSecond => "per-second".to_owned(),
             },
             most,
             tolerates: border.tolerates,

@@ -147,7 +147,7 @@ fn of_pair(
     for (guarantee, was) in &pair.cells {
         let found = cells.iter().position(|cell| cell.guarantee == guarantee.name());
         let is = found.map(|position| cells.remove(position));
-        let by_chance = is.filter(|is| baseline.processes && cells::is_by_chance(was, is));
+        let by_chance = is.filter(|is| baseline.processes && cells::is_by_chance(pair, was, is));
         match by_chance {
             Some(is) => changes.extend(cells::of_chance(pair, was, is)),
             None => changes.extend(cells::of_cell(pair, *guarantee, (was, is), calls)),

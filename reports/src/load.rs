@@ -9,9 +9,12 @@ mod table;
 pub use baseline::{LoadChange, worse};
 pub use table::table;
 
+use crate::terminal::percent;
 use locklab_protocols::time::nanos;
-use locklab_scenarios::load::{LoadCurve, LoadPoint};
+use locklab_scenarios::load::{LoadCurve, LoadLatency, LoadPoint, SecondUnderLoad};
+use locklab_scenarios::story::span;
 use serde::{Deserialize, Serialize};
+use std::time::Duration;
 
 /// The name and the version of the format.
 pub const SCHEMA: &str = "locklab/load/1";
@@ -62,7 +65,7 @@ pub struct ReportCurve {
 }
 
 /// One load, and what a lock made of it. Times are simulated, in nanoseconds.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReportPoint {
     /// The number of sections that arrived in a second.
@@ -81,11 +84,66 @@ pub struct ReportPoint {
     /// The time from giving a lock back to the answer that 99 of a hundred did not exceed; `null` if no answer came.
     #[serde(default)]
     pub release_p99: Option<u64>,
+    /// The same that half of them did not exceed.
+    #[serde(default)]
+    pub release_p50: Option<u64>,
+    /// The same that 999 of a thousand did not exceed.
+    #[serde(default)]
+    pub release_p999: Option<u64>,
     /// True if a run ended before its time, because its budget was used up; left out if none did.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_cut: bool,
     /// The part of the time in which the busiest server was busy, in thousandths.
     pub busy_permille: u64,
+    /// Each whole second, from the first one on; left out unless it was asked for.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub seconds: Vec<ReportSecondLoad>,
+}
+
+/// One second under a load. Times are simulated, in nanoseconds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ReportSecondLoad {
+    /// The number of locks that were granted in it, in thousandths.
+    pub served_milli: u64,
+    /// The p50, p99 and p99.9 of the times that these had taken; `null` if there were none.
+    pub acquire: Option<[u64; 3]>,
+    /// The same of the releases that were answered in it.
+    pub release: Option<[u64; 3]>,
+    /// The part of it in which the busiest server was busy, in thousandths.
+    pub busy_permille: u64,
+}
+
+impl ReportSecondLoad {
+    fn of(second: &SecondUnderLoad) -> Self {
+        let SecondUnderLoad { served_milli, latency, release, busy_permille } = *second;
+        let all = |LoadLatency { p50, p99, p999 }| [p50, p99, p999].map(nanos);
+        Self { served_milli, acquire: latency.map(all), release: release.map(all), busy_permille }
+    }
+
+    /// Returns its numbers as people read them: locks, the three quantiles of acquires, the p99 of releases, how busy.
+    pub(crate) fn cells(&self) -> [String; 6] {
+        let [p50, p99, p999] = [0, 1, 2].map(|place| time(self.acquire.map(|all| all[place])));
+        let release = time(self.release.map(|all| all[1]));
+        [
+            (self.served_milli / 1_000).to_string(),
+            p50,
+            p99,
+            p999,
+            release,
+            share(self.busy_permille),
+        ]
+    }
+}
+
+/// Returns nanoseconds as people read them.
+pub(crate) fn time(nanos: Option<u64>) -> String {
+    nanos.map_or_else(|| "-".to_owned(), |nanos| span(Duration::from_nanos(nanos)))
+}
+
+/// Returns thousandths as people read them.
+pub(crate) fn share(permille: u64) -> String {
+    percent(permille as f64 / 1000.0, 0)
 }
 
 impl ReportCurve {
@@ -119,8 +177,11 @@ impl ReportPoint {
             p99: latency.map(|latency| nanos(latency.p99)),
             p999: latency.map(|latency| nanos(latency.p999)),
             release_p99: release.map(|latency| nanos(latency.p99)),
+            release_p50: release.map(|latency| nanos(latency.p50)),
+            release_p999: release.map(|latency| nanos(latency.p999)),
             is_cut: point.is_cut,
             busy_permille: point.busy_permille,
+            seconds: point.seconds.iter().map(ReportSecondLoad::of).collect(),
         }
     }
 }

@@ -112,6 +112,7 @@ pub fn scenery(subject: &dyn ModelCheck, guarantee: Guarantee, story: &[StorySte
             "expiry" => scenario.lock.set("expiry", "monotonic"),
             "persist" => scenario.lock.set("persist", "never"),
             "without_lease" => scenario.lock.set("without_lease", true),
+            "rollout_every" => scenario.lock.set("rollout_every", "50ms"),
             _ => {}
         }
     }

@@ -74,6 +74,8 @@ files! {
     "duplicate"
     "delay"
     "reorder"
+    "free-after-late-grants"
+    "free-after-lost-answers"
     "server-pause"
     "server-crash"
     "server-power-failure"

@@ -173,8 +173,8 @@ pub fn run(
         let why = format!("{nodes} processes are more than {MOST_NODES}: not run live");
         return Ok(LiveRun::not_made(&why, scenario));
     }
-    if scenario.service_time != Scenario::default().service_time {
-        let why = "servers on this machine take the time that they take, and not `service_time`";
+    if let Some(key) = scenario.key_of_simulated_servers() {
+        let why = format!("servers on this machine take the time that they take, and not `{key}`");
         return Ok(LiveRun::not_made(&format!("{why}: not run live"), scenario));
     }
     open_many_files();

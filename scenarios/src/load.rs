@@ -5,6 +5,10 @@
 //! Then lines grow before its servers, and from one load to the next the time is no longer milliseconds but
 //! whatever patience clients have. The last load before that is the *knee* of the curve.
 
+mod over_time;
+
+pub use over_time::SecondUnderLoad;
+
 use crate::registry::RegisteredLock;
 use crate::scenario::Scenario;
 use locklab_protocols::application::{Arrivals, Workload};
@@ -18,7 +22,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 /// One load, and what a lock made of it. Times are simulated.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LoadPoint {
     /// The number of sections that arrive in a second, at all clients together.
     pub offered: u32,
@@ -35,6 +39,8 @@ pub struct LoadPoint {
     pub is_cut: bool,
     /// The part of the time in which the busiest server was busy, in thousandths.
     pub busy_permille: u64,
+    /// The same for each whole second, from the first one on.
+    pub seconds: Vec<SecondUnderLoad>,
 }
 
 /// Quantiles of latencies, to a thirty-second.
@@ -135,7 +141,8 @@ impl LoadPoint {
         (!runs_are_stopped()).then(|| Self { is_cut, ..Self::of_runs(offered, &outcomes) })
     }
 
-    fn times(self, groups: u32) -> Self {
+    fn times(mut self, groups: u32) -> Self {
+        self.seconds.iter_mut().for_each(|second| second.served_milli *= u64::from(groups));
         Self {
             offered: self.offered.saturating_mul(groups),
             served_milli: self.served_milli.saturating_mul(groups.into()),
@@ -174,6 +181,7 @@ impl LoadPoint {
             release: LoadLatency::of(&releases),
             is_cut: false,
             busy_permille: of_time(outcomes.iter().map(busiest).sum::<u128>() * 1_000),
+            seconds: over_time::seconds(outcomes),
         }
     }
 
@@ -222,15 +230,15 @@ impl LoadCurve {
     /// the last two loads. `point` puts the lock under a load; `None` from it ends everything.
     pub fn find(lightest: u32, mut point: impl FnMut(u32) -> Option<LoadPoint>) -> Option<Self> {
         let first = point(lightest)?;
-        let mut points = vec![first];
+        let mut points = vec![first.clone()];
         let (mut kept, mut lost) = (0, None);
         let mut offered = lightest;
-        let mut last = first;
+        let mut last = first.clone();
         while last.keeps_up(&first) && offered < MOST {
             kept = offered;
             offered = offered.saturating_mul(2).min(MOST);
             last = point(offered)?;
-            points.push(last);
+            points.push(last.clone());
         }
         match last.keeps_up(&first) {
             true => kept = offered,
@@ -269,6 +277,7 @@ mod tests {
                 release: None,
                 is_cut: false,
                 busy_permille: 0,
+                seconds: Vec::new(),
             })
         }
     }

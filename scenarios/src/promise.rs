@@ -135,13 +135,16 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), String> {
         },
         Assumption::TimeFor(pace) => pace::fits(pace, scenario),
         Assumption::TimeForQuestions(every) => pace::keeps_up(every, scenario),
-        Assumption::NoSessionEnded => {
-            none(scenario, |fault| fault.kind.harm().operator == Some(OperatorAct::EndSession))
+        Assumption::ServiceTimeAtMost(most) => {
+            within(most, scenario.service_time.usual(), "it takes")
         }
-        Assumption::NoLockDeleted => {
-            none(scenario, |fault| fault.kind.harm().operator == Some(OperatorAct::DeleteLocks))
-        }
+        Assumption::NoSessionEnded => no_operator(scenario, OperatorAct::EndSession),
+        Assumption::NoLockDeleted => no_operator(scenario, OperatorAct::DeleteLocks),
     }
+}
+
+fn no_operator(scenario: &Scenario, act: OperatorAct) -> Result<(), String> {
+    none(scenario, |fault| fault.kind.harm().operator == Some(act))
 }
 
 fn within(most: Duration, found: Duration, what: &str) -> Result<(), String> {
@@ -240,12 +243,13 @@ fn share(
 }
 
 /// The longest time that a message may take: the slowest link, and every fault that holds it back.
-/// One to the storage also waits while the storage stands still.
+/// One to the storage also waits while the storage stands still, or syncs for longer than servers do.
 pub(crate) fn delay(scenario: &Scenario) -> Duration {
     let more = scenario.faults.iter().map(|fault| fault.kind.harm().delays_by);
     slowest(scenario, Delay::most)
         + more.sum::<Duration>()
         + standstill(scenario, NodeKind::Storage)
+        + scenario.storage_sync_time.unwrap_or_default().saturating_sub(scenario.sync_time)
 }
 
 /// The number of messages of one client, and of other servers because of it, that may stand in line before a
@@ -261,7 +265,9 @@ fn slowest(scenario: &Scenario, of: impl Fn(Delay) -> Duration) -> Duration {
     let line = u32::try_from(scenario.clients * IN_LINE).unwrap_or(u32::MAX);
     let served = of(scenario.service_time).saturating_mul(line);
     let usual = if network.topology.is_some() { Duration::ZERO } else { of(network.delay) };
-    links.fold(usual, Duration::max).saturating_add(served)
+    // With group commit it waits for the sync that is under way, and for the next one.
+    let synced = scenario.sync_time.saturating_mul(2 * u32::from(scenario.group_commit));
+    links.fold(usual, Duration::max).saturating_add(served).saturating_add(synced)
 }
 
 fn fenced(least: Fencing, fencing: Fencing) -> Result<(), String> {

@@ -48,6 +48,7 @@
 //! | `sync_time` | how long a sync takes | 1 ms |
 //! | `storage_sync_time` | how long a sync of the storage takes, which the locks guard | as `sync_time` |
 //! | `service_time` | how long a message takes a server, as a [`Delay`] | no time |
+//! | `group_commit` | whether servers work on while they sync, and sync many writes at once | no |
 //! | `after_pause` | the [order](AfterPause) of what came while a node stood still | `any-order` |
 //! | `heal_at` | when all faults end | 30 s |
 //! | `settle` | how long the run goes on after that | 45 s |
@@ -161,6 +162,8 @@ pub struct Scenario {
     pub storage_sync_time: Option<Duration>,
     /// The time that a message takes a server.
     pub service_time: Delay,
+    /// True if a server works on while its disk syncs, and one sync serves all that waited for it.
+    pub group_commit: bool,
     /// The order in which a node takes what came while it stood still.
     pub after_pause: AfterPause,
     /// The faults.
@@ -241,6 +244,7 @@ impl Default for Scenario {
             sync_time,
             storage_sync_time: None,
             service_time,
+            group_commit: false,
             after_pause,
             faults: Vec::new(),
             heal_at,
@@ -311,6 +315,12 @@ impl Scenario {
         toml::to_string(&form::Form::from(self)).expect("a scenario has a form in TOML")
     }
 
+    /// Returns a key that says how servers spend their time, if it sets one: only simulated servers can obey that.
+    pub(crate) fn key_of_simulated_servers(&self) -> Option<&'static str> {
+        let serves = self.service_time != Self::default().service_time;
+        serves.then_some("service_time").or(self.group_commit.then_some("group_commit"))
+    }
+
     /// The plan for the simulator.
     pub fn plan(&self) -> Plan {
         Plan {
@@ -321,6 +331,7 @@ impl Scenario {
             sync_time: self.sync_time,
             storage_sync_time: self.storage_sync_time,
             service_time: self.service_time,
+            group_commit: self.group_commit,
             after_pause: self.after_pause,
             faults: self.faults.clone(),
             heal_at: self.heal_at,

@@ -6,6 +6,10 @@
 //! Little's law ("A proof for the queuing formula L = λW", 1961) says that both add up to the same, in every
 //! run. If they do not, a message was lost on the way from the line to the server, or served twice.
 
+mod over_time;
+
+pub use over_time::{LoadOverTime, SecondLoad};
+
 use crate::chance::Chance;
 use locklab_protocols::id::NodeId;
 use locklab_protocols::time::Time;
@@ -31,6 +35,8 @@ pub(crate) struct Station {
     pub(crate) chance: Chance,
     load: ServerLoad,
     busy_since: Option<Time>,
+    /// The time for which it was busy in each second.
+    busy: Vec<Duration>,
     /// The moment up to which the line was measured.
     seen: Time,
     /// The lengths of the line, each times how long it was so, in nanoseconds.
@@ -45,6 +51,7 @@ impl Station {
             chance: Chance::new(seed, &("service", id)),
             load: ServerLoad::default(),
             busy_since: None,
+            busy: Vec::new(),
             seen: Time::ZERO,
             lengths: 0,
             waits: 0,
@@ -77,7 +84,14 @@ impl Station {
     pub(crate) fn rests(&mut self, now: Time) {
         if let Some(since) = self.busy_since.take() {
             self.load.busy += now.since(since);
+            over_time::spread(since, now, &mut self.busy);
         }
+    }
+
+    /// Returns the time for which the server was busy in each second of a run that ends now.
+    pub(crate) fn busy_by_second(&mut self, end: Time) -> &[Duration] {
+        self.rests(end);
+        &self.busy
     }
 
     /// The run is over, and so many messages still stand in line, which arrived at these moments.

@@ -4,7 +4,7 @@
 //! are kept to the nanosecond, and if there are more, all of them are only counted by their rounded
 //! lengths; of the seconds of a run the first hour has one by one, and the rest together.
 
-use crate::load::ServerLoad;
+use crate::load::{LoadOverTime, ServerLoad};
 use crate::updates::Updates;
 use locklab_protocols::spec::JobCounts;
 use locklab_protocols::time::{Time, nanos};
@@ -55,6 +55,8 @@ pub struct Measures {
     pub recovery: Option<Duration>,
     /// The load of each server; empty where servers need no time.
     pub servers: Vec<ServerLoad>,
+    /// The load in each second, of an open workload or of servers that need time.
+    pub load: LoadOverTime,
 }
 
 impl Measures {

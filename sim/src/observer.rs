@@ -236,6 +236,7 @@ impl Observer {
                             self.measures.settled_latencies.add(at.since(since));
                         }
                         *settled = true;
+                        self.measures.load.add_acquire(since, at);
                     }
                 }
                 if let Some(healed) = self.healed
@@ -258,6 +259,7 @@ impl Observer {
             Event::Lock(LockEvent::Released { lock, .. }) => {
                 if let Some(since) = self.releasing.remove(&(client, *lock)) {
                     self.measures.release_latencies.add(at.since(since));
+                    self.measures.load.add_release(since, at);
                 }
             }
             Event::Host(HostEvent::Crashed) => {

@@ -30,6 +30,8 @@ pub struct Plan {
     pub storage_sync_time: Option<Duration>,
     /// The time that a message takes a server, which does nothing else meanwhile.
     pub service_time: Delay,
+    /// True if a server works on while its disk syncs, and one sync serves all that waited for it.
+    pub group_commit: bool,
     /// The order in which a node takes what came while it stood still.
     pub after_pause: AfterPause,
     /// The faults that strike.
@@ -74,6 +76,7 @@ impl Default for Plan {
             sync_time: Duration::from_millis(1),
             storage_sync_time: None,
             service_time: Delay::Constant(Duration::ZERO),
+            group_commit: false,
             after_pause: AfterPause::default(),
             faults: Vec::new(),
             heal_at: Duration::from_secs(30),

@@ -7,6 +7,7 @@
 //! the rest until the node goes on.
 
 mod faults;
+mod group_commit;
 mod node;
 mod script;
 mod send;

@@ -96,6 +96,8 @@ pub enum Assumption {
     TimeFor(Pace),
     /// Servers have time for what clients ask, each at such intervals. Else the line before them only grows.
     TimeForQuestions(Duration),
+    /// A message usually takes a server no longer. Else what servers say to each other is too much for them.
+    ServiceTimeAtMost(Duration),
     /// No operator ends the session of a client.
     NoSessionEnded,
     /// No operator deletes a lock that is held.
@@ -177,6 +179,7 @@ impl fmt::Display for Assumption {
             Self::TimeForQuestions(every) => {
                 write!(f, "servers have time for a question of each client every {every:?}")
             }
+            Self::ServiceTimeAtMost(most) => write!(f, "a message takes a server at most {most:?}"),
             Self::NoSessionEnded => f.write_str("no operator ends a session"),
             Self::NoLockDeleted => f.write_str("no operator deletes a lock"),
         }

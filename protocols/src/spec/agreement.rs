@@ -29,7 +29,6 @@ impl Watches for Agreement {
         shared: "the same",
         letter: 'A',
         heading: "agree-\nment",
-        short_heading: "agree",
     };
 
     fn new(_: MonitorSettings) -> Self {

@@ -225,7 +225,6 @@ impl Watches for DeadlockFree {
         shared: "who may have the lock beside its holder does not wait for that one; of semaphores nothing is said",
         letter: 'D',
         heading: "deadlock\n-free",
-        short_heading: "dead-\nlock-\nfree",
     };
 
     fn new(_: MonitorSettings) -> Self {

@@ -68,7 +68,6 @@ impl Watches for FencedWrites {
         shared: "writers have tokens; a reader that has none is not judged",
         letter: 'F',
         heading: "fenced-\nwrites",
-        short_heading: "fence",
     };
 
     fn new(_: MonitorSettings) -> Self {

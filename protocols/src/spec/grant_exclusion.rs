@@ -67,7 +67,6 @@ impl Watches for GrantExclusion {
         shared: "two exclude each other if their modes do not go together, or if the last permit is taken",
         letter: 'G',
         heading: "grant-\nexclu-\nsion",
-        short_heading: "grant\nexcl.",
     };
 
     fn new(_: MonitorSettings) -> Self {

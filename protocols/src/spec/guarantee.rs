@@ -32,8 +32,6 @@ pub(super) struct About {
     pub(super) letter: char,
     /// The heading of its column, in lines of at most eight letters.
     pub(super) heading: &'static str,
-    /// The heading of a very narrow column, in lines of at most five letters.
-    pub(super) short_heading: &'static str,
 }
 
 impl Guarantee {
@@ -60,11 +58,6 @@ impl Guarantee {
     /// Returns its name as the heading of a column, in lines of at most eight letters.
     pub const fn heading(self) -> &'static str {
         self.about_it().heading
-    }
-
-    /// Returns its name as the heading of a very narrow column, in lines of at most five letters.
-    pub const fn short_heading(self) -> &'static str {
-        self.about_it().short_heading
     }
 
     /// Returns the guarantee with this name.
@@ -109,7 +102,6 @@ mod tests {
         for guarantee in Guarantee::ALL {
             let fits = |text: &str, most| text.lines().all(|line| line.len() <= most);
             assert!(fits(guarantee.heading(), 8), "{guarantee}");
-            assert!(fits(guarantee.short_heading(), 5), "{guarantee}");
         }
     }
 }

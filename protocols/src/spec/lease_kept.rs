@@ -247,7 +247,6 @@ impl Watches for LeaseKept {
         shared: "each owner has a lease of its own",
         letter: 'K',
         heading: "lease-\nkept",
-        short_heading: "lease\nkept",
     };
 
     fn new(settings: MonitorSettings) -> Self {

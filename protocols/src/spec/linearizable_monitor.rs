@@ -225,7 +225,6 @@ impl Watches for Linearizable {
         shared: "that lock lets in all whose modes go together, or as many as there are permits",
         letter: 'L',
         heading: "linear-\nizable",
-        short_heading: "lin.",
     };
     const KEEPS_HISTORY: bool = true;
 

@@ -63,7 +63,6 @@ impl Watches for MutualExclusion {
         shared: "two exclude each other if their modes do not go together, or if the last permit is taken",
         letter: 'M',
         heading: "mutual-\nexclu-\nsion",
-        short_heading: "mut.\nexcl.",
     };
 
     fn new(_: MonitorSettings) -> Self {

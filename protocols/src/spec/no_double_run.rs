@@ -105,7 +105,6 @@ impl Watches for NoDoubleRun {
         shared: "the same",
         letter: 'J',
         heading: "no-\ndouble-\nrun",
-        short_heading: "no d.\nrun",
     };
 
     fn new(_: MonitorSettings) -> Self {

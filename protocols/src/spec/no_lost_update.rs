@@ -104,7 +104,6 @@ impl Watches for NoLostUpdate {
         shared: "readers overwrite nothing; the holders of a semaphore overwrite each other",
         letter: 'U',
         heading: "no-lost-\nupdate",
-        short_heading: "no l.\nupd.",
     };
 
     fn new(_: MonitorSettings) -> Self {

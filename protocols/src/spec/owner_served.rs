@@ -40,7 +40,6 @@ impl Watches for OwnerServed {
         shared: "said of a client while it alone has the lock",
         letter: 'O',
         heading: "owner-\nserved",
-        short_heading: "owner\nserv.",
     };
 
     fn new(_: MonitorSettings) -> Self {

@@ -179,7 +179,6 @@ impl Watches for Progress {
         shared: "in every mode: a writer is granted the lock within the bound, however many readers come and go",
         letter: 'P',
         heading: "progress",
-        short_heading: "prog-\nress",
     };
 
     fn new(settings: MonitorSettings) -> Self {

@@ -153,7 +153,6 @@ impl Watches for TokenOrder {
         shared: "only who writes alone needs a token; grants without one are not judged",
         letter: 'T',
         heading: "token-\norder",
-        short_heading: "token\norder",
     };
 
     fn new(_: MonitorSettings) -> Self {

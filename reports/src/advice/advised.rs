@@ -117,7 +117,7 @@ fn reason(lock: &RankedLock, dangers: &[Danger], needs: Needs) -> String {
     let harmed = names(&rare, DangerOutcome::is_harm);
     let mut reason = match (needs.nothing_lost, harmed.as_str()) {
         (true, "") => {
-            format!("In no run an update was lost, with pauses of up to {}.", span(needs.pause))
+            format!("No run lost an update, with pauses of up to {}.", span(needs.pause))
         }
         (true, rare) => format!(
             "In no everyday danger an update was lost; but in these, which are rare: {rare}."

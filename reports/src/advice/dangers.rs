@@ -3,12 +3,13 @@
 use super::tier::Tier;
 use locklab_protocols::application::Workload;
 use locklab_protocols::contract::{Fencing, Trigger};
+use locklab_protocols::id::ClientId;
 use locklab_protocols::text::Shift;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
-use locklab_scenarios::scenario::{Scenario, crash, pause};
+use locklab_scenarios::scenario::{ClientSettings, Scenario, crash, pause};
 use locklab_scenarios::sim::fault::{
-    ClockJump, Crash, Cut, DiskLoss, FaultSpec, Lasting, StrikeTime, Target, Targets,
+    ClockJump, Crash, Cut, DiskLoss, FaultSpec, Lasting, Partition, StrikeTime, Target, Targets,
 };
 use locklab_scenarios::sim::network::Network;
 use locklab_scenarios::story::span;
@@ -116,15 +117,43 @@ pub fn dangers(needs: Needs) -> Vec<Danger> {
             Some((at(Trigger::LeaseGranted, GRANTS, 200), gone.into())),
         ),
     ];
-    all.into_iter().chain(late_replica).collect()
+    all.into_iter().chain(late_replica).chain([partition(needs)]).collect()
 }
+
+/// A client whose work takes longer than a lease is cut off in the midst of it, with a minority of the servers.
+fn partition(needs: Needs) -> Danger {
+    let name = "a partition cuts off a long job";
+    let [first, second, third] = [1, 2, 3].map(|number| Target::Client(ClientId(number)));
+    let sides = vec![
+        Targets(vec![Target::Majority, first, second]),
+        Targets(vec![Target::Minority, third]),
+    ];
+    let split = Partition { sides, shape: None, lasting: Lasting::UntilHeal };
+    let when = StrikeTime::Event {
+        event: Trigger::Granted,
+        nth: 1,
+        at: third.into(),
+        after: Duration::ZERO,
+    };
+    let long = ClientSettings {
+        hold: Some(LONG_JOB.into()),
+        sections: Some(2),
+        ..ClientSettings::default()
+    };
+    let scenario = scenario(needs, "partition").about(format!("{name}.")).client(ClientId(3), long);
+    Danger { tier: Tier::Rare, name: name.to_owned(), scenario: scenario.fault(when, split.into()) }
+}
+
+/// So long a long job takes: longer than any of the locks waits for an owner that it does not hear.
+const LONG_JOB: Duration = Duration::from_secs(40);
 
 /// The server that leads grants a lock, and dies before its replica has heard of that. For locks that can wait for their
 /// replica, and need not; none if there is no such lock.
 fn late_replica(danger: Danger) -> Option<Danger> {
-    let can_wait = |lock: &&RegisteredLock| {
-        lock.description().settings.iter().any(|setting| setting.key == "wait_for_replica")
+    let has = |lock: &RegisteredLock, key: &str| {
+        lock.description().settings.iter().any(|setting| setting.key == key)
     };
+    let can_wait = |lock: &&RegisteredLock| has(lock, "wait_for_replica") || has(lock, "standby");
     let mut replicated = program::locks().entries().iter().filter(can_wait).peekable();
     replicated.peek()?;
     let first =
@@ -137,13 +166,16 @@ fn late_replica(danger: Danger) -> Option<Danger> {
         lasting: Lasting::For(Duration::from_millis(20)),
     };
     // The replica needs some seconds until it leads, and the work goes on for longer.
-    let hold = (Duration::from_secs(5)..=Duration::from_secs(7)).into();
+    let hold = (Duration::from_secs(6)..=Duration::from_secs(7)).into();
     let scenario = danger
         .scenario
         .workload(Workload { hold, ..Workload::default() })
         .fault(first(Trigger::LeaseGranted), cut.into())
         .fault(first(Trigger::Granted), crash(Target::Leader, Duration::from_secs(15)));
-    let scenario = replicated.fold(scenario, |scenario, lock| scenario.only_for(lock.name()));
+    let scenario = replicated.fold(scenario, |scenario, lock| match has(lock, "standby") {
+        true => scenario.only_for(lock.name()).set_of(lock.name(), "standby", "asynchronous"),
+        false => scenario.only_for(lock.name()),
+    });
     Some(Danger { scenario, ..danger })
 }
 

@@ -47,7 +47,7 @@ fn advice(ranked: &[RankedLock], dangers: &[Danger], needs: Needs, terminal: &Te
 fn legend(dangers: &[Danger], needs: Needs, seeds: u64, terminal: &Terminal) -> String {
     let intro = format!(
         "{} `twice`: two did the work at once. `lost`: an update was lost. `waits`: somebody was not served. `-`: the danger \
-         does not affect this lock. `wait`: the 99th percentile of waits for a grant, in seconds, when nothing goes wrong. \
+         missed this lock as set up here. `wait`: the 99th percentile of waits for a grant, in seconds, when nothing goes wrong. \
          `msgs`: messages for each grant.",
         made_with(needs, seeds)
     );
@@ -104,5 +104,5 @@ fn table(ranked: &[RankedLock], dangers: &[Danger], seeds: u64, terminal: &Termi
         let costs = [wait, messages].map(|cost| cell(TextStyle::Plain, cost));
         table.add_row(first.chain(outcomes).chain(costs));
     }
-    text(table, if terminal.width < 100 { 1 } else { 2 })
+    text(table, u16::from(terminal.width >= 100))
 }

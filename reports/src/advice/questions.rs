@@ -3,6 +3,7 @@
 use super::answers::{AnsweredLock, Answers, MetDanger};
 use super::ranking::DangerOutcome;
 use super::tier::Tier;
+use crate::terminal::many;
 
 /// A question with its answer.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -63,7 +64,7 @@ impl Answers {
             when[0]
         };
         let (some, answer) = match lossy.len() == locks.len() {
-            true => (format!("each of the {}", locks.len()), "Not alone."),
+            true => ("each of them".to_owned(), "Not alone."),
             false => (listed(lossy.iter().map(|lock| &*lock.name)), "Not with all."),
         };
         let calm = |lock: &&AnsweredLock| {
@@ -100,6 +101,8 @@ impl Answers {
             let reasons = format!("{fence} It saves none of them.{bare}");
             return AnsweredQuestion { question, answer: "No.".to_owned(), is_yes: false, reasons };
         }
+        let is_redis = self.usual_product() == Some("redis");
+        let synced = if is_redis { " (appendfsync always)" } else { "" };
         // A danger that is rare is one all the same.
         let but: String = locks
             .iter()
@@ -110,10 +113,16 @@ impl Answers {
             })
             .collect();
         let reasons = format!(
-            "{fence} No update was lost in everyday dangers with {}.{but}",
+            "The storage must refuse old tokens on reads and writes, the library must give them, and the server sync each \
+             grant{synced}. Then no update was lost in everyday dangers with {}.{but}{bare}",
             listed(safe.iter().copied())
         );
-        AnsweredQuestion { question, answer: "Then yes.".to_owned(), is_yes: true, reasons }
+        AnsweredQuestion {
+            question,
+            answer: "Then yes, with care.".to_owned(),
+            is_yes: true,
+            reasons,
+        }
     }
 
     fn others(&self, locks: &[&AnsweredLock]) -> Option<AnsweredQuestion> {
@@ -132,26 +141,34 @@ impl Answers {
         let (names, reasons) = match (best.is_empty(), good.is_empty()) {
             (false, _) => (
                 best,
-                "With a fence, they lost no update and left nobody waiting, not even in rare dangers.",
+                "With a fence no update was lost and nobody left waiting, not even in rare dangers.",
             ),
-            (true, false) => (good, "With a fence, they lost no update, not even in rare dangers."),
+            (true, false) => (good, "With a fence no update was lost, not even in rare dangers."),
             (true, true) => return None,
         };
         let alone = match alone.is_empty() {
             true => " Without one, each of them loses updates in some everyday danger.".to_owned(),
             false => {
                 format!(
-                    " Without one, only {} lost none in everyday dangers.",
-                    listed(alone.into_iter())
+                    " Without one, only {} lost none in everyday dangers, in at least {} of each. A longer pause may differ.",
+                    listed(alone.into_iter()),
+                    many(self.fewest_runs(), "run")
                 )
             }
         };
         Some(AnsweredQuestion {
             question: "What else is there?".to_owned(),
-            answer: format!("{}.", capital(&listed(names.into_iter()))),
+            answer: format!("{}.", listed(names.into_iter())),
             is_yes: true,
             reasons: format!("{reasons}{alone}"),
         })
+    }
+
+    /// Returns the number of runs that each lock has in each everyday danger that it met, at the least.
+    fn fewest_runs(&self) -> u64 {
+        let met = self.locks.iter().flat_map(|lock| self.dangers.iter().zip(&lock.unfenced));
+        let runs = met.filter(|(danger, _)| danger.tier == Tier::Everyday).map(|(_, met)| met.runs);
+        runs.filter(|runs| *runs > 0).min().unwrap_or_default()
     }
 
     fn loses(&self, met: &[MetDanger], tiers: &[Tier]) -> bool {
@@ -208,8 +225,11 @@ mod tests {
         assert_eq!(alone.question, "May I use a Redis lock for payments?");
         assert!(!alone.is_yes && alone.reasons.contains("stands still for 15 s"), "{alone:?}");
         assert!(fenced.is_yes, "{fenced:?}");
-        assert!(fenced.reasons.ends_with("dangers with ttl."), "{fenced:?}");
-        assert!(others.answer == "Etcd.", "{others:?}");
+        assert!(fenced.reasons.ends_with("with ttl. redlock gives no token."), "{fenced:?}");
+        for condition in ["reads and writes", "appendfsync always"] {
+            assert!(fenced.reasons.contains(condition), "{fenced:?}");
+        }
+        assert!(others.answer == "etcd.", "{others:?}");
     }
 
     #[test]

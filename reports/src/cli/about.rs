@@ -43,7 +43,7 @@ fn of_lock(lock: &RegisteredLock, terminal: &Terminal) -> String {
     let mut text = format!("{}  {}\n", terminal.paint(TextStyle::Bold, name), lock.about());
     let others = &lock.description().also_called;
     if !others.is_empty() {
-        let _ = writeln!(text, "also: {}", others.join(", "));
+        let _ = writeln!(text, "{}", terminal.wrap(&format!("also: {}", others.join(", ")), 6));
     }
     let folder = lock.description().family.replace('-', "_");
     if let Some(page) = locks::file(&folder, "page.md") {
@@ -60,8 +60,8 @@ fn of_lock(lock: &RegisteredLock, terminal: &Terminal) -> String {
     text + &commands(|adapter| adapter.about.simulated_as.as_deref() == Some(name))
 }
 
-/// Scenarios that tell most of a lock: the pause that nobody expects, without a fence and with one, and those that
-/// are about this lock and break it.
+/// Scenarios that tell most of a lock: those that are about it and break it, and the pause that nobody expects,
+/// without a fence and with one.
 fn telling(lock: &str) -> Vec<String> {
     let all = catalogue::all().into_iter().filter(|scenario| {
         let breaks = scenario.expect.get(lock).is_some_and(|known| known.breaks().next().is_some());
@@ -69,7 +69,7 @@ fn telling(lock: &str) -> Vec<String> {
     });
     let own = all.map(|scenario| scenario.name).take(2);
     let for_all = ["gc-pause-past-lease-unfenced", "gc-pause-past-lease"].map(str::to_owned);
-    for_all.into_iter().chain(own).collect()
+    own.chain(for_all).collect()
 }
 
 /// A scenario for so many locks is about them.

@@ -38,6 +38,9 @@ pub(super) struct Envelope {
     /// The locks [default: all]
     #[arg(value_name = "PROTOCOL")]
     protocols: Vec<String>,
+    /// A lock, as other commands take it
+    #[arg(long, value_name = "PROTOCOL")]
+    protocol: Vec<String>,
     /// A guarantee that must not break; may be given several times [default: mutual-exclusion,
     /// no-lost-update and the availability]
     #[arg(long = "guarantee", value_name = "GUARANTEE", value_parser = guarantees())]
@@ -82,7 +85,7 @@ fn faults() -> PossibleValuesParser {
 
 impl Envelope {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
-        let registry = named::protocols(&self.protocols)?;
+        let registry = named::protocols(&[&self.protocols[..], &self.protocol].concat())?;
         fits_locks(&self.numbers.numbers(), &registry)?;
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let html = self.html.as_deref().map(Output::at).transpose()?;

@@ -41,6 +41,16 @@ pub(super) struct Load {
     /// scenario has them, or are in `zone-1` or `america`
     #[arg(long, value_name = "PLACE")]
     clients_in: Vec<String>,
+    /// Put the servers in these places, in turn, such as `america,europe,asia`. Clients stay where the scenario has
+    /// them, or are in `zone-1` or `america`
+    #[arg(long, value_name = "PLACES", value_delimiter = ',')]
+    servers_in: Vec<String>,
+    /// Let servers work on while their disks sync, and sync many writes at once
+    #[arg(long)]
+    group_commit: bool,
+    /// Show each second of the runs, too
+    #[arg(long, requires = "rate")]
+    over_time: bool,
     /// Divide the locks among so many groups of servers that know nothing of each other; may be given several times, for
     /// one curve each. One group is played, with its part of the clients and locks, and counts for all
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=4_096))]
@@ -78,10 +88,16 @@ struct Situation<'a> {
 impl Load {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let registry = named::protocols(&self.protocols)?;
-        let scenario = match &self.scenario {
+        let mut scenario = match &self.scenario {
             Some(name) => named::scenario(name, &registry, &mut ReplayCommands::default())?,
             None => usual_scenario(),
         };
+        scenario.group_commit |= self.group_commit;
+        if let Some(place) = self.servers_in.first() {
+            let moved =
+                topology(&scenario, place).and_then(|all| all.with_servers_in(&self.servers_in));
+            scenario.network.topology = Some(moved.map_err(CliError::Asked)?);
+        }
         let situations = self.situations(&scenario, &registry)?;
         let mut load = LoadReport {
             schema: SCHEMA.to_owned(),
@@ -159,13 +175,14 @@ impl Load {
             return Ok(vec![(None, scenario.clone())]);
         }
         let there = self.clients_in.iter().map(|place| {
-            let known = match scenario.network.topology.clone() {
-                Some(topology) => Ok(topology),
-                None => Topology::with_place(place),
-            };
-            let topology = known.and_then(|topology| topology.with_clients_in(place));
+            let topology = topology(scenario, place).and_then(|all| all.with_clients_in(place));
             let mut there = scenario.clone();
-            there.network.topology = Some(topology.map_err(CliError::Asked)?);
+            let mut topology = topology.map_err(CliError::Asked)?;
+            if self.scenario.is_none() {
+                // The way to the data is not what is measured.
+                topology.storage.clone_from(place);
+            }
+            there.network.topology = Some(topology);
             Ok((Some(place.as_str()), named::checked(there, registry)?))
         });
         there.collect()
@@ -209,7 +226,10 @@ impl Load {
         }
         let found = pairs.par_iter().map(|(entry, situation)| {
             let Situation { place, groups, .. } = **situation;
-            let curve = self.curve(entry, situation, stop)?.times(groups);
+            let mut curve = self.curve(entry, situation, stop)?.times(groups);
+            if !self.over_time {
+                curve.points.iter_mut().for_each(|point| point.seconds.clear());
+            }
             Some(ReportCurve::of(entry.name(), place, groups, &curve))
         });
         let found: Vec<Option<ReportCurve>> = found.collect();
@@ -236,6 +256,11 @@ impl Load {
         let points = self.rate.iter().map(|offered| point(offered / situation.groups));
         Some(LoadCurve { points: points.collect::<Option<_>>()?, knee: None })
     }
+}
+
+/// Returns the topology of a scenario, or else the known one that has this place.
+fn topology(scenario: &Scenario, place: &str) -> Result<Topology, String> {
+    scenario.network.topology.clone().map_or_else(|| Topology::with_place(place), Ok)
 }
 
 /// The earlier report in this file, with which one of the same situation as `now` can be compared.

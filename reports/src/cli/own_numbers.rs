@@ -129,30 +129,37 @@ fn unfit(numbers: &OwnNumbers, wrong: &CliError) -> CliError {
 pub(super) fn conditions(numbers: &OwnNumbers, over: ScalableFault) -> OwnNumbers {
     let clock_rate = match over {
         // Each clock has one rate.
-        ScalableFault::ClockRate | ScalableFault::ClientClockRate => None,
+        ScalableFault::ClockRate
+        | ScalableFault::ClientClockRate
+        | ScalableFault::CutOffClockRate => None,
         ScalableFault::Pause
         | ScalableFault::ClockJump
         | ScalableFault::ClientClockJump
         | ScalableFault::Delay
         | ScalableFault::Loss
-        | ScalableFault::Partition => numbers.clock_rate,
+        | ScalableFault::Partition
+        | ScalableFault::Load
+        | ScalableFault::Distance => numbers.clock_rate,
     };
-    OwnNumbers { pause: None, clock_rate, ..numbers.clone() }
+    let round_trip = numbers.round_trip.filter(|_| over != ScalableFault::Distance);
+    OwnNumbers { pause: None, clock_rate, round_trip, ..numbers.clone() }
 }
 
 /// How much of a fault there is by these numbers.
 pub(super) fn yours(numbers: &OwnNumbers, over: ScalableFault) -> Option<u64> {
+    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     match over {
-        ScalableFault::Pause => {
-            numbers.pause.map(|pause| u64::try_from(pause.as_millis()).unwrap_or(u64::MAX))
-        }
+        ScalableFault::Pause => numbers.pause.map(millis),
+        ScalableFault::Distance => numbers.round_trip.map(millis),
         ScalableFault::ClockRate => numbers.clock_rate.map(u64::from),
         ScalableFault::ClientClockRate
+        | ScalableFault::CutOffClockRate
         | ScalableFault::ClockJump
         | ScalableFault::ClientClockJump
         | ScalableFault::Delay
         | ScalableFault::Loss
-        | ScalableFault::Partition => None,
+        | ScalableFault::Partition
+        | ScalableFault::Load => None,
     }
 }
 

@@ -72,7 +72,7 @@ pub(super) struct Real {
     #[arg(long, conflicts_with_all = ["adapter", "server", "all"])]
     list: bool,
     /// Hold the simulator's model of these servers against the real ones, in drawn runs
-    #[arg(long, value_name = "SERVERS", value_parser = ["redis", "postgres"], conflicts_with_all = ["adapter", "server", "all", "list"])]
+    #[arg(long, value_name = "SERVERS", value_parser = ["redis", "postgres", "mariadb", "etcd", "zookeeper"], conflicts_with_all = ["adapter", "server", "all", "list"])]
     against_model: Option<String>,
     /// Number of drawn runs of --against-model
     #[arg(long, value_name = "N", default_value_t = 1000, requires = "against_model")]
@@ -104,8 +104,8 @@ impl Real {
         }
         let drawn = (self.first_run, self.runs);
         match self.against_model.as_deref() {
-            Some("postgres") => return against_model::postgres(&site, drawn, self.quiet),
-            Some(_) => return against_model::redis(&site, drawn, self.quiet),
+            Some("redis") => return against_model::redis(&site, drawn, self.quiet),
+            Some(name) => return against_model::sessions(&site, name, drawn, self.quiet),
             None => {}
         }
         let stop = Arc::new(AtomicBool::new(false));

@@ -69,6 +69,9 @@ pub struct BaselinePair {
     pub protocol: String,
     /// The scenario.
     pub scenario: String,
+    /// The number of its runs, which a comparison chooses for each pair; left out in older baselines.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub runs: Option<u64>,
     /// The result for each guarantee. Those that were never put to the test, and of which nobody
     /// expected it, are left out.
     pub cells: BTreeMap<Guarantee, BaselineCell>,
@@ -128,6 +131,11 @@ impl fmt::Display for BaselineError {
 impl std::error::Error for BaselineError {}
 
 impl BaselinePair {
+    /// Returns the number of runs that its cells count in: as many as now, unless it says otherwise.
+    pub(super) fn runs_beside(&self, is: &ReportCell) -> u64 {
+        self.runs.unwrap_or(is.runs)
+    }
+
     pub(super) fn key(&self) -> Pair<'_> {
         (&self.protocol, &self.scenario)
     }
@@ -165,6 +173,7 @@ impl Baseline {
             }
         }
         let pairs = report.measures.iter().map(|row| BaselinePair {
+            runs: Some(row.runs),
             protocol: row.protocol.clone(),
             scenario: row.scenario.clone(),
             cells: cells
@@ -244,7 +253,10 @@ impl Baseline {
                 return Err(format!("it has {place} twice"));
             }
             for (guarantee, cell) in &pair.cells {
-                if !cell.can_be(self.seeds) {
+                let counted = cell.held.saturating_add(cell.broken)..=count;
+                if !cell.can_be(self.seeds)
+                    || pair.runs.is_some_and(|runs| !counted.contains(&runs))
+                {
                     return Err(format!("{guarantee} of {place} contradicts itself"));
                 }
             }

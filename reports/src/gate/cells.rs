@@ -24,7 +24,7 @@ pub(super) fn of_cell(
         ];
     };
     let mut changes: Vec<BaselineChange> = Vec::new();
-    let told = |why| change(why).between(known_of(was, is.runs), found(is));
+    let told = |why| change(why).between(known_of(was, pair.runs_beside(is)), found(is));
     let replay = is.replay.clone();
     use ReportVerdict::{Broken, Held, NotExercised, Unknown};
     match (was.verdict, is.verdict) {
@@ -43,8 +43,8 @@ pub(super) fn of_cell(
             let before = was.seed.map(|seed| calls.replay(scenario, protocol, seed));
             changes.push(told(ChangeReason::Blind).noted(note).replayed(before));
         }
-        (Broken, Broken) => changes.extend(rate(was, is, told)),
-        (Held, Held) => changes.extend(exercised(was, is, told)),
+        (Broken, Broken) => changes.extend(rate(pair, was, is, told)),
+        (Held, Held) => changes.extend(exercised(pair, was, is, told)),
         (Unknown | NotExercised, Held) => changes.push(told(ChangeReason::Better)),
         (NotExercised, Unknown) => changes.push(told(ChangeReason::New).noted(is.reason.clone())),
         (Unknown, Unknown) | (NotExercised, NotExercised) => {}
@@ -57,8 +57,8 @@ pub(super) fn of_cell(
 }
 
 /// Returns true if runs that are never alike can come out as both say, and no promise broke.
-pub(super) fn is_by_chance(was: &BaselineCell, is: &ReportCell) -> bool {
-    let fit = |was, now| !apart(wilson(was, is.runs), wilson(now, is.runs));
+pub(super) fn is_by_chance(pair: &BaselinePair, was: &BaselineCell, is: &ReportCell) -> bool {
+    let fit = |was, now| !apart(wilson(was, pair.runs_beside(is)), wilson(now, is.runs));
     let kept = is.standing != CellAssessment::Regression;
     kept && fit(was.broken, is.broken_runs) && fit(was.held, is.held_runs)
 }
@@ -71,7 +71,9 @@ pub(super) fn of_chance(
 ) -> Option<BaselineChange> {
     let same = (was.held, was.broken) == (is.held_runs, is.broken_runs);
     let change = BaselineChange::of(pair.key(), &is.guarantee, ChangeReason::Moved);
-    (!same).then(|| change.between(known_of(was, is.runs), found(is)).noted("as chance has it"))
+    (!same).then(|| {
+        change.between(known_of(was, pair.runs_beside(is)), found(is)).noted("as chance has it")
+    })
 }
 
 /// A guarantee of which the baseline says nothing: it was never put to the test.
@@ -87,14 +89,15 @@ pub(super) fn of_new_cell(is: &ReportCell) -> Option<BaselineChange> {
 
 /// It broke and breaks: as often?
 fn rate(
+    pair: &BaselinePair,
     was: &BaselineCell,
     is: &ReportCell,
     told: impl Fn(ChangeReason) -> BaselineChange,
 ) -> Option<BaselineChange> {
-    let (before, now) = (wilson(was.broken, is.runs), wilson(is.broken_runs, is.runs));
+    let (before, now) = (wilson(was.broken, pair.runs_beside(is)), wilson(is.broken_runs, is.runs));
     let replay = is.replay.clone();
     if apart(before, now) {
-        let way = match was.broken < is.broken_runs {
+        let way = match before.most < now.least {
             true => "it breaks more often",
             false => "it breaks less often: repaired in part, or going blind",
         };
@@ -107,18 +110,16 @@ fn rate(
 
 /// It held and holds: was it put to the test as often?
 fn exercised(
+    pair: &BaselinePair,
     was: &BaselineCell,
     is: &ReportCell,
     told: impl Fn(ChangeReason) -> BaselineChange,
 ) -> Option<BaselineChange> {
-    let (before, now) = (wilson(was.held, is.runs), wilson(is.held_runs, is.runs));
-    if was.held == is.held_runs {
-        return None;
-    }
-    if apart(before, now) && is.held_runs < was.held {
+    let (before, now) = (wilson(was.held, pair.runs_beside(is)), wilson(is.held_runs, is.runs));
+    if now.most < before.least {
         return Some(told(ChangeReason::RateMoved).noted("it is put to the test less often"));
     }
-    Some(told(ChangeReason::Moved))
+    (was.held != is.held_runs).then(|| told(ChangeReason::Moved))
 }
 
 fn apart(one: Interval, other: Interval) -> bool {

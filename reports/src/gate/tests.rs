@@ -60,6 +60,19 @@ fn without_a_change_nothing_is_told() {
     assert_eq!(told(|_| {}), []);
 }
 
+/// A comparison gives a pair three runs or twenty, also by what other locks did.
+#[test]
+fn the_same_share_of_more_runs_is_no_other_rate() {
+    let changes = told(|baseline| {
+        pair(baseline).runs = Some(3);
+        for cell in pair(baseline).cells.values_mut() {
+            (cell.held, cell.broken) = (cell.held.min(3), cell.broken.min(3));
+        }
+    });
+    assert!(changes.iter().any(|change| change.was == "broken 3/3"), "{changes:?}");
+    assert!(changes.iter().all(|change| change.why != ChangeReason::RateMoved), "{changes:?}");
+}
+
 #[test]
 fn a_guarantee_that_held_and_breaks() {
     let changes = told(|known_| *known(known_, Guarantee::MutualExclusion) = cell(20, 0));

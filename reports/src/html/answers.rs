@@ -46,7 +46,7 @@ pub(super) fn section(report: &Report) -> Option<Markup> {
                 "Choose a field to see how it came to that. "
                 b { "two owners" } ": two worked at once, and nothing was lost. "
                 b { "not served" } ": somebody still waited a minute and a half after it was over. "
-                b { "\u{2013}" } ": it does not strike this lock."
+                b { "\u{2013}" } ": it did not strike this lock as it is set up here."
             }
         }
     })

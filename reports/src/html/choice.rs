@@ -45,7 +45,7 @@ pub fn choice(
             p class="small dim" {
                 b { "two owners" } ": two did the work at once. "
                 b { "not served" } ": somebody still waited a minute and a half after it was over. "
-                b { "\u{2013}" } ": it does not strike this lock."
+                b { "\u{2013}" } ": it did not strike this lock as it is set up here."
             }
             div class="scroll" tabindex="0" role="region" aria-label="Locks and dangers" {
                 (table(ranked, dangers, seeds))

@@ -3,13 +3,14 @@
 //! Both axes are logarithmic: a lock that keeps up is a line that is nearly level, and the knee is where it
 //! leaves that. Nothing here needs a script, and the table below each chart says the same.
 
-use crate::load::{LoadReport, ReportCurve, ReportPoint};
+mod map;
+mod over_time;
+
+use crate::load::{LoadReport, ReportCurve, ReportPoint, share, time};
 use crate::terminal::many;
 use crate::visible::visible_record;
-use locklab_scenarios::story::span;
 use maud::{Markup, html};
 use std::fmt::Write as _;
-use std::time::Duration;
 
 /// The size of a chart.
 const SIZE: (f64, f64) = (720.0, 260.0);
@@ -29,11 +30,13 @@ pub fn load(load: &LoadReport) -> String {
             p {
                 "In the scenario " b { (load.scenario) } ", " (many(load.seeds, "run")) " for each load. Times count from "
                 "when a lock was due to be asked for, however long its client was busy. The lower line is the "
-                "median, the upper one the 99th percentile; a dot marks the most that a lock keeps up with."
+                "median, the upper one the 99th percentile, on a logarithmic scale."
+                @if load.rates.is_empty() { " A dot marks the most that a lock keeps up with." }
             }
             @if let Some(missing) = load.missing {
                 p class="banner bad" role="alert" { "It was stopped, and " (missing) " curves are missing." }
             }
+            @if load.curves.len() > 1 { (map::map(&load.curves)) }
             @for curve in &load.curves { (one(curve)) }
         }
     };
@@ -41,16 +44,15 @@ pub fn load(load: &LoadReport) -> String {
 }
 
 fn one(curve: &ReportCurve) -> Markup {
-    let time = |nanos: Option<u64>| nanos.map(Duration::from_nanos).map_or("-".to_owned(), span);
     html! {
         h2 { (curve.title()) }
         @if let Some(knee) = curve.knee { p { "Keeps up with " b { (knee) } " locks a second." } }
-        @if curve.points.len() > 1 { (chart(curve)) }
+        @if curve.points.len() > 1 { (against_load(curve)) }
         details {
             summary { "The numbers" }
             table {
                 thead { tr {
-                    @for head in ["Offered a second", "Served a second", "p50", "p99", "p99.9", "Release p99"] {
+                    @for head in ["Offered a second", "Served a second", "p50", "p99", "p99.9", "Release p50", "Release p99", "Release p99.9", "Busy"] {
                         th scope="col" { (head) }
                     }
                 } }
@@ -61,11 +63,15 @@ fn one(curve: &ReportCurve) -> Markup {
                         td { (time(point.p50)) }
                         td { (time(point.p99)) }
                         td { (time(point.p999)) }
+                        td { (time(point.release_p50)) }
                         td { (time(point.release_p99)) }
+                        td { (time(point.release_p999)) }
+                        td { (share(point.busy_permille)) }
                     } }
                 }
             }
         }
+        @for point in curve.points.iter().filter(|point| !point.seconds.is_empty()) { (over_time::section(point)) }
     }
 }
 
@@ -101,38 +107,91 @@ fn apart(words: impl Iterator<Item = (f64, u32)>) -> Vec<(f64, u32)> {
     shown
 }
 
-fn chart(curve: &ReportCurve) -> Markup {
+/// A number along the foot of a chart, with its place, and the median and the 99th percentile there.
+struct Sample {
+    number: u32,
+    x: f64,
+    times: Option<(u64, u64)>,
+    /// The locks that were granted in a second, in thousandths.
+    served_milli: u64,
+    /// The utilisation of the busiest server, in thousandths.
+    busy_permille: u64,
+}
+
+/// The places between which the numbers at the foot of a chart stand.
+const ALONG: (f64, f64) = (ROOM.0, SIZE.0 - 40.0);
+
+fn against_load(curve: &ReportCurve) -> Markup {
+    let x = Axis::over(curve.points.iter().map(|point| u64::from(point.offered)), ALONG);
+    let sample = |point: &ReportPoint| Sample {
+        number: point.offered,
+        x: x.at(point.offered.into()),
+        times: point.p50.zip(point.p99),
+        served_milli: point.served_milli,
+        busy_permille: point.busy_permille,
+    };
+    let samples: Vec<Sample> = curve.points.iter().map(sample).collect();
+    chart(&format!("Latency of {} against locks a second", curve.title()), &samples, curve.knee)
+}
+
+/// Draws latencies, with a dot at one of them.
+fn chart(label: &str, samples: &[Sample], marked: Option<u32>) -> Markup {
     let ((wide, high), (left, foot)) = (SIZE, ROOM);
-    let points = &curve.points;
-    let x = Axis::over(points.iter().map(|point| u64::from(point.offered)), (left, wide - 40.0));
-    let times = points.iter().flat_map(|point| [point.p50, point.p99]).flatten();
-    let y = Axis::over(times, (high - foot, 12.0));
-    let line = |of: fn(&ReportPoint) -> Option<u64>| {
+    let times = samples.iter().filter_map(|sample| sample.times).flat_map(<[u64; 2]>::from);
+    let y = Axis::over(times, (high - foot - 20.0, 12.0));
+    let line = |of: fn((u64, u64)) -> u64| {
         let mut path = String::new();
-        for (point, time) in points.iter().filter_map(|point| Some((point, of(point)?))) {
+        for (x, times) in samples.iter().filter_map(|sample| Some((sample.x, sample.times?))) {
             let pen = if path.is_empty() { 'M' } else { 'L' };
-            let _ = write!(path, "{pen}{} {}", x.at(point.offered.into()), y.at(time));
+            let _ = write!(path, "{pen}{x} {}", y.at(of(times)));
         }
         path
     };
-    let knee = points.iter().find(|point| Some(point.offered) == curve.knee);
-    let knee = knee.and_then(|point| Some((x.at(point.offered.into()), y.at(point.p99?))));
-    let ends = [y.least, y.most].map(|nanos| nanos as u64);
-    let label = format!("Latency of {} against load", curve.title());
+    let dot = samples.iter().find(|sample| Some(sample.number) == marked);
+    let dot = dot.and_then(|sample| Some((sample.x, y.at(sample.times?.1))));
+    let [least, most] = [y.least, y.most].map(|nanos| nanos as u64);
+    let has_room = |nanos: &u64| (y.at(most) + 14.0..y.at(least) - 14.0).contains(&y.at(*nanos));
+    let ends = (0..19).map(|power| 10_u64.pow(power)).filter(has_room).chain([least, most]);
     html! {
         figure class="chart" {
             svg viewBox=(format!("0 0 {wide} {high}")) role="img" aria-label=(label) {
                 line class="axis" x1=(left) x2=(wide) y1=(high - foot) y2=(high - foot) {}
-                @for (at, offered) in apart(points.iter().map(|point| (x.at(point.offered.into()), point.offered))) {
-                    text class="axis-text" text-anchor="middle" x=(at) y=(high - 10.0) { (offered) }
+                @for (at, number) in apart(samples.iter().map(|sample| (sample.x, sample.number))) {
+                    text class="axis-text" text-anchor="middle" x=(at) y=(high - 10.0) { (number) }
                 }
                 @for nanos in ends {
-                    text class="axis-text" x="0" y=(y.at(nanos) + 4.0) { (span(Duration::from_nanos(nanos))) }
+                    text class="axis-text" x="0" y=(y.at(nanos) + 4.0) { (time(Some(nanos))) }
                 }
-                path fill="none" stroke="var(--accent)" stroke-width="2" d=(line(|point| point.p50)) {}
-                path class="whisker" d=(line(|point| point.p99)) {}
-                @if let Some((x, y)) = knee { circle class="mark" cx=(x) cy=(y) r="5" {} }
+                path fill="none" stroke="var(--accent)" stroke-width="2" d=(line(|times| times.0)) {}
+                path class="whisker" d=(line(|times| times.1)) {}
+                @if let Some((x, y)) = dot { circle class="mark" cx=(x) cy=(y) r="5" {} }
             }
+            figcaption { (label) }
+        }
+        (throughput(samples))
+    }
+}
+
+/// Draws throughput and utilisation, each from nothing up, along the axis of the chart above.
+fn throughput(samples: &[Sample]) -> Markup {
+    let most = samples.iter().map(|sample| sample.served_milli).max().unwrap_or_default().max(1);
+    let line = |permille: &dyn Fn(&Sample) -> u64| {
+        let points =
+            samples.iter().map(|one| format!("{},{}", one.x, 112 - permille(one).min(1_000) / 10));
+        points.collect::<Vec<String>>().join(" ")
+    };
+    let label = "Along the same axis: locks granted a second (solid, left), and the busiest server (dashed, right)";
+    html! {
+        figure class="chart" {
+            svg viewBox=(format!("0 0 {} 120", SIZE.0)) role="img" aria-label=(label) {
+                line class="axis" x1=(ROOM.0) x2=(SIZE.0) y1="112" y2="112" {}
+                text class="axis-text" x="0" y="16" { (most / 1_000) "/s" }
+                text class="axis-text" x="0" y="116" { "0" }
+                text class="axis-text" text-anchor="end" x=(SIZE.0) y="16" { "100 %" }
+                polyline fill="none" stroke="var(--accent)" stroke-width="2" points=(line(&|one| one.served_milli * 1_000 / most)) {}
+                polyline fill="none" stroke="currentColor" stroke-dasharray="4" points=(line(&|one| one.busy_permille)) {}
+            }
+            figcaption { (label) }
         }
     }
 }
@@ -152,8 +211,8 @@ mod tests {
             p99: Some(millis * 1_000_000),
             p999: None,
             release_p99: None,
-            is_cut: false,
             busy_permille: 1,
+            ..ReportPoint::default()
         };
         let curve = ReportCurve {
             protocol: "ttl".to_owned(),
@@ -173,8 +232,8 @@ mod tests {
             missing: None,
             curves: vec![curve],
         });
-        assert!(load.contains(r#"d="M64 232L372 122L680 12""#), "{load}");
-        assert!(load.contains(r#"<circle class="mark" cx="372" cy="122""#), "{load}");
+        assert!(load.contains(r#"d="M64 212L372 112L680 12""#), "{load}");
+        assert!(load.contains(r#"<circle class="mark" cx="372" cy="112""#), "{load}");
         assert!(load.contains("<b>&lt;b&gt;</b>"), "{load}");
     }
 }

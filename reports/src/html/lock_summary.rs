@@ -3,6 +3,7 @@
 //! The two uses of a lock are told apart (Kleppmann 2016): for *efficiency* it is enough that
 //! work is seldom done twice; for *correctness* it must never happen, or the data must survive it.
 
+use crate::advice::Tier;
 use crate::report::{Report, ReportCell, ReportProtocol, ReportScenario, ReportVerdict};
 use crate::terminal::many;
 use locklab_scenarios::sim::fault::{FaultKind, Pause};
@@ -153,12 +154,8 @@ impl<'a> Seen<'a> {
                  the tokens themselves went wrong, or nobody could know better.",
                 many(full.len(), "scenario")
             );
-            (
-                Rating::Bad,
-                "for correctness not even with a fence, once its servers forget.",
-                text,
-                full,
-            )
+            let (tone, headline) = self.despite_a_fence(&full);
+            (tone, headline, text, full)
         } else if !writes.is_empty() {
             let text = "A fence that checks writes alone lost updates: a stale reader writes back \
                         what it read before. One that covers reads too lost none."
@@ -175,6 +172,23 @@ impl<'a> Seen<'a> {
             (Rating::Notable, "for correctness only with a fence.", text.to_owned(), none)
         };
         (headline.to_owned(), SummaryPoint { tone, text, scenarios })
+    }
+
+    /// Weighs scenarios in which a fence did not help by the most frequent of them: a wiped disk is no pause.
+    fn despite_a_fence(&self, lossy: &[String]) -> (Rating, &'static str) {
+        let lossy = self.report.scenarios.iter().filter(|scenario| lossy.contains(&scenario.name));
+        match lossy.map(|scenario| scenario.tier).min().flatten() {
+            Some(Tier::Disaster) => (
+                Rating::Notable,
+                "for correctness with a fence, short of a disaster such as wiped disks.",
+            ),
+            Some(Tier::Rare) => {
+                (Rating::Notable, "for correctness with a fence, except in some rare faults.")
+            }
+            Some(Tier::Calm | Tier::Everyday) | None => {
+                (Rating::Bad, "for correctness not even with a fence.")
+            }
+        }
     }
 
     /// The point about the time that a client may stand still.
@@ -316,6 +330,22 @@ mod tests {
     use locklab_scenarios::registry::Registry;
     use locklab_scenarios::suite::compare;
     use std::sync::atomic::AtomicBool;
+
+    #[test]
+    fn a_wiped_disk_weighs_less_than_a_failover() {
+        let registry = &Registry::shelf().only(&["ttl-replicated", "etcd"]).expect("on the shelf");
+        let named =
+            |name| locklab_scenarios::catalogue::find(name).expect("it is in the catalogue");
+        let scenarios = &["server-wiped", "failover"].map(named)[..];
+        let found = compare(registry, scenarios, 1..21, &|_| {}, &AtomicBool::new(false));
+        let (seeds, calls) = (Seeds::all(1, 20), &ReplayCommands::default());
+        let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
+        for (protocol, words) in report.protocols.iter().zip(["rare faults", "short of a disaster"])
+        {
+            let headline = lock_summary(&report, protocol).headline;
+            assert!(headline.contains(words), "{headline}");
+        }
+    }
 
     #[test]
     fn a_lock_that_does_not_serve_is_not_safe() {

@@ -78,7 +78,10 @@ impl LoadReport {
         }
         match before.hash == self.hash {
             true => Ok(()),
-            false => Err(format!("the scenario `{}` was another one then", self.scenario)),
+            false => Err(format!(
+                "the scenario `{}` was another one then, or had other `--servers-in` or `--group-commit`",
+                self.scenario
+            )),
         }
     }
 }
@@ -132,8 +135,8 @@ mod tests {
             p99: Some(micros * 1_000),
             p999: None,
             release_p99: None,
-            is_cut: false,
             busy_permille: 1,
+            ..ReportPoint::default()
         };
         let curve = ReportCurve {
             protocol: "ttl".to_owned(),

@@ -1,10 +1,8 @@
 //! Loads at a terminal: a line for each.
 
-use super::{LoadReport, ReportCurve, ReportPoint};
+use super::{LoadReport, ReportCurve, ReportPoint, share, time};
 use crate::tables::painted;
-use crate::terminal::{Terminal, TextStyle, many, percent};
-use locklab_scenarios::story::span;
-use std::time::Duration;
+use crate::terminal::{Terminal, TextStyle, many};
 
 /// A table with a line for each load of each lock, and below it what the words in it mean.
 pub fn table(load: &LoadReport, terminal: &Terminal) -> String {
@@ -13,6 +11,11 @@ pub fn table(load: &LoadReport, terminal: &Terminal) -> String {
         curve.points.iter().enumerate().map(move |(position, point)| row(curve, position, point))
     });
     let mut page = painted(terminal, heads.map(str::to_owned), rows);
+    for curve in &load.curves {
+        for point in curve.points.iter().filter(|point| !point.seconds.is_empty()) {
+            page += &over_time(curve, point, terminal);
+        }
+    }
     if let Some(missing) = load.missing {
         let text = format!("PARTIAL: it was stopped, and {} missing.", are(missing));
         page += &format!("\n{}\n", terminal.paint(TextStyle::Bad, &text));
@@ -24,6 +27,21 @@ pub fn table(load: &LoadReport, terminal: &Terminal) -> String {
     page
 }
 
+/// A table with a line for each second under one load.
+fn over_time(curve: &ReportCurve, point: &ReportPoint, terminal: &Terminal) -> String {
+    let heads = ["second", "granted", "p50", "p99", "p99.9", "release\np99", "busy"];
+    let rows = (1_u32..).zip(&point.seconds).map(|(number, second)| {
+        let cells = std::iter::once(number.to_string()).chain(second.cells());
+        cells.map(|cell| (TextStyle::Plain, cell)).collect::<Vec<_>>()
+    });
+    let table = painted(terminal, heads.map(str::to_owned), rows);
+    format!(
+        "\n{} at {} locks a second, first locks included\n{table}",
+        curve.title(),
+        point.offered
+    )
+}
+
 /// So many curves, and the verb that goes with them.
 fn are(curves: usize) -> String {
     format!("{} {}", many(curves as u64, "curve"), if curves == 1 { "is" } else { "are" })
@@ -32,10 +50,6 @@ fn are(curves: usize) -> String {
 fn row(curve: &ReportCurve, position: usize, point: &ReportPoint) -> Vec<(TextStyle, String)> {
     let ReportPoint { offered, served_permille, p50, p99, p999, .. } = *point;
     let ReportPoint { release_p99, busy_permille, .. } = *point;
-    let time = |nanos: Option<u64>| {
-        nanos.map_or_else(|| "-".to_owned(), |nanos| span(Duration::from_nanos(nanos)))
-    };
-    let share = |permille: u64| percent(permille as f64 / 1000.0, 0);
     let (style, said) = match curve.knee {
         Some(knee) if knee == offered => (TextStyle::Good, "knee"),
         Some(knee) if knee < offered => (TextStyle::Notable, "too much"),
@@ -71,8 +85,8 @@ mod tests {
             p99: Some(2 * millis * 1_000_000),
             p999: None,
             release_p99: Some(1_000_000),
-            is_cut: false,
             busy_permille: 420,
+            ..ReportPoint::default()
         };
         let curve = ReportCurve {
             protocol: "ttl".to_owned(),

@@ -62,7 +62,8 @@ look for it, and then puts the locks as they are through the same. `run` is the 
 catalogue it was, the scenarios that are known to catch it first; a search begins from several seeds,
 and its runs to the first finding are given as median and 95th percentile; a model says how many moves
 the shortest run has that breaks the guarantee. What is open is thought to break a guarantee, and
-nothing catches it so far: it counts as not caught. With `--only`, the other rows stay as they are.
+nothing catches it so far: it counts as not caught. With `--only`, the other rows stay as they are;
+`--searches` says how many searches there are, and each row how many of them found it.
 ";
 
 /// The track record as Markdown. What was not tried this time stays as it was told before.

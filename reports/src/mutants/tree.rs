@@ -239,10 +239,14 @@ mod tests {
     }
 
     #[test]
-    fn few_batches_hold_all_and_the_copy_follows_them() {
+    fn one_batch_holds_all_and_the_copy_follows_it() {
         let mutants = load(&tree()).expect("they are good");
         let batches = batches(&tree(), &mutants.iter().collect::<Vec<_>>()).expect("all apply");
-        assert!(batches.len() <= 3, "{} builds take long", batches.len());
+        let apart: Vec<&String> = batches[1..].iter().flat_map(|batch| &batch.ids).collect();
+        assert!(
+            apart.is_empty(),
+            "{apart:?} touch the lines of others, and another build takes minutes"
+        );
         let held: usize = batches.iter().map(|batch| batch.ids.len()).sum();
         assert_eq!(held, mutants.len());
         let copy = tempfile::tempdir().expect("a folder");

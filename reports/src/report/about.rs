@@ -347,6 +347,7 @@ impl From<&Assumption> for ReportAssumption {
             Assumption::ClientsAtMost(most) => ("clients-at-most", Some(u64::from(*most))),
             Assumption::TimeFor(pace) => ("time-for-recovery", Some(nanos(pace.recovery))),
             Assumption::TimeForQuestions(every) => ("time-for-questions", Some(nanos(*every))),
+            Assumption::ServiceTimeAtMost(most) => ("service-time-at-most", Some(nanos(*most))),
             Assumption::NoSessionEnded => ("no-session-ended", None),
             Assumption::NoLockDeleted => ("no-lock-deleted", None),
         };

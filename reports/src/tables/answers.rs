@@ -23,7 +23,7 @@ pub(super) fn answers(report: &Report, terminal: &Terminal) -> String {
         let _ = writeln!(page, "  {letter}  {}{tier}", danger.name);
     }
     let legend = "lost: an update was lost; lost*: not with a fence, which refuses old tokens. two: two worked at once, and \
-                  nothing was lost. waits: somebody was not served. -: it does not strike this lock.";
+                  nothing was lost. waits: somebody was not served. -: it did not strike this lock as it is set up here.";
     let legend = terminal.paint(TextStyle::Dim, &terminal.wrap(legend, 0));
     let _ = writeln!(page, "\n{legend}\n");
     let heads = shown().map(|(letter, _)| letter.to_string());
@@ -42,7 +42,7 @@ pub(super) fn answers(report: &Report, terminal: &Terminal) -> String {
         let first = std::iter::once(cell(TextStyle::Bold, &lock.name));
         table.add_row(first.chain(fields).chain([cell(TextStyle::Plain, wait)]));
     }
-    let _ = writeln!(page, "{}", text(table, if terminal.width < 100 { 1 } else { 2 }));
+    let _ = writeln!(page, "{}", text(table, u16::from(terminal.width >= 100)));
     page
 }
 

@@ -65,7 +65,7 @@ pub fn comparison(report: &Report, terminal: &Terminal) -> String {
 /// The scenarios in which costs are shown.
 fn measured<'a>(table: &SummaryTable<'a>) -> Vec<&'a str> {
     let mut measured = table.scenarios.clone();
-    if measured.len() > FEW {
+    if measured.len() > 2 * FEW {
         let calm = |name: &&str| {
             let mut scenarios = table.report.scenarios.iter();
             scenarios.any(|known| known.name == *name && known.faults.is_empty())

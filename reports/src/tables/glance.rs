@@ -6,24 +6,29 @@ use crate::report::{ReportCell, ReportVerdict};
 use crate::terminal::{Terminal, TextStyle};
 use locklab_protocols::contract::Guarantee;
 
-/// One row for each protocol, one column for each guarantee, the worst over all scenarios.
+/// One row for each protocol, one column for each guarantee, the worst over all scenarios; in as many tables below
+/// each other as whole words need.
 pub fn glance(summary: &SummaryTable<'_>, terminal: &Terminal) -> String {
     let guarantees = summary.tested();
     let names = summary.protocols.iter().map(|name| name.len()).max().unwrap_or(0);
-    let narrow = terminal.width < names + 1 + COLUMN * guarantees.len();
-    let heading = if narrow { Guarantee::short_heading } else { Guarantee::heading };
-    let heads = guarantees.iter().map(|guarantee| heading(*guarantee).to_owned());
-    let mut table = sheet(terminal, std::iter::once(String::new()).chain(heads));
+    let room = (terminal.width.saturating_sub(names + 2) / COLUMN).max(1);
+    let columns = guarantees.len().div_ceil(guarantees.len().div_ceil(room).max(1)).max(1);
     let one = summary.scenarios.len() == 1;
     let mut seen = Seen::default();
-    for protocol in &summary.protocols {
-        let mut row = vec![cell(TextStyle::Bold, protocol)];
-        for guarantee in &guarantees {
-            let cells: Vec<&ReportCell> = summary.of_guarantee(protocol, *guarantee).collect();
-            let (paint, said) = worst(&cells, one, &mut seen);
-            row.push(cell(paint, if narrow { shortened(&said) } else { said }));
+    let mut tables = String::new();
+    for guarantees in guarantees.chunks(columns) {
+        let heads = guarantees.iter().map(|guarantee| guarantee.heading().to_owned());
+        let mut table = sheet(terminal, std::iter::once(String::new()).chain(heads));
+        for protocol in &summary.protocols {
+            let mut row = vec![cell(TextStyle::Bold, protocol)];
+            for guarantee in guarantees {
+                let cells: Vec<&ReportCell> = summary.of_guarantee(protocol, *guarantee).collect();
+                let (paint, said) = worst(&cells, one, &mut seen);
+                row.push(cell(paint, said));
+            }
+            table.add_row(row);
         }
-        table.add_row(row);
+        tables += &format!("\n{}", text(table, 1));
     }
     let untested: Vec<&str> = Guarantee::ALL
         .into_iter()
@@ -32,7 +37,6 @@ pub fn glance(summary: &SummaryTable<'_>, terminal: &Terminal) -> String {
         .collect();
     let mut page = String::new();
     for line in seen.legend(one) {
-        let line = if narrow { shortened_legend(&line) } else { line };
         page += &terminal.paint(TextStyle::Dim, &terminal.wrap(&line, LEGEND));
         page.push('\n');
     }
@@ -41,23 +45,14 @@ pub fn glance(summary: &SummaryTable<'_>, terminal: &Terminal) -> String {
         page += &terminal.paint(TextStyle::Dim, &terminal.wrap(&line, 0));
         page.push('\n');
     }
-    page + "\n" + &text(table, 1)
+    page + &tables
 }
 
 /// In this column of the legend the meanings begin.
 const LEGEND: usize = 12;
 
 /// A column needs so much room for whole words.
-const COLUMN: usize = 9;
-
-fn shortened(said: &str) -> String {
-    said.replacen("breaks", "brk", 1).replacen("BROKEN!", "BRK!", 1).replacen("unknown", "unkn.", 1)
-}
-
-fn shortened_legend(line: &str) -> String {
-    let (word, meaning) = line.split_at(LEGEND.min(line.len()));
-    format!("{:LEGEND$}{meaning}", shortened(word).trim_end())
-}
+const COLUMN: usize = 10;
 
 /// The marks in the table, for its legend.
 #[derive(Default)]

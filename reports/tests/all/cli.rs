@@ -153,10 +153,9 @@ fn bad_input_gets_one_clear_message() {
     std::fs::write(&broken, "name = \"x\"\nclintes = 3\n").expect("written");
     let missing = path(&folder, "missing.toml");
     let no_lease = "error: `--lease` says how long a lease lasts, and no lock has one here\n";
-    let cases: [(&[&str], String); 13] = [
+    let cases: [(&[&str], String); 12] = [
         (&["run", "calm", "--protocol", "postgres", "--lease", "3s"], no_lease.to_owned()),
         (&["envelope", "postgres", "--over", "pause", "--lease", "3s"], no_lease.to_owned()),
-        (&["choose", "--have", "postgres", "--lease", "3s"], no_lease.to_owned()),
         (
             &["compare", "--protocol", "tttl"],
             "error: unknown protocol `tttl`; did you mean `ttl`?\n".to_owned(),
@@ -226,7 +225,8 @@ fn a_comparison_says_what_holds_and_what_breaks() {
 fn faults_that_had_less_than_their_time_are_told() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = path(&folder, "late.toml");
-    let text = "name = \"late\"\n[[fault]]\nwhen = \"20s\"\npause = { target = \"client 1\", for = \"25s\" }\n";
+    let text = "name = \"late\"\n[[fault]]\nwhen = { event = \"granted\", nth = 30 }\n\
+                pause = { target = \"client 1\", for = \"25s\" }\n";
     std::fs::write(&file, text).expect("written");
     let said = "In late the heal ended a fault (pause) before its time was over, in 2 of 2 runs";
     let compare = ["compare", "--scenario", &file, "--protocol", "ttl", "--seeds", "2", "--quiet"];

@@ -29,6 +29,8 @@ fn a_long_run_is_told_in_little_memory() {
     let bounded = "ulimit -v 220000 && exec \"$0\" run long.toml --protocol raft --html long.html";
     let mut command = std::process::Command::new("sh");
     command.args(["-c", bounded, env!("CARGO_BIN_EXE_locklab")]).current_dir(folder.path());
+    // Otherwise glibc reserves 64 MiB of addresses for each thread, if it finds them well placed, and uses few of them.
+    command.env("MALLOC_ARENA_MAX", "1");
     let output = command.output().expect("a shell runs");
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
     let told = stdout(&output);

@@ -56,7 +56,7 @@ fn a_lock_whose_turn_never_came_is_named() {
     let text = stdout(&output);
     let said =
         text.split_once("Never looked at, so nothing is said of it: ").expect("it says so").1;
-    assert!(said.starts_with("consul, dlm,"), "{text}");
+    assert!(said.starts_with("a run without faults, consul, dlm,"), "{text}");
     assert_eq!(output.status.code(), Some(3));
 }
 

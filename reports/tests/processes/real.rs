@@ -176,6 +176,7 @@ pub(crate) fn an_adapter_that_hangs_hangs_nobody() {
     let output = place.run(&["real", "--quiet", "--scenario", "calm", "--for", "500ms"]);
     let page = text(&output);
     assert!(row(&page, "calm").contains("progress"), "{page}");
+    assert!(page.contains("the adapter of c1 hangs"), "{page}");
 }
 
 pub(crate) fn nothing_real_is_left_when_its_host_is_killed() {

@@ -2,7 +2,9 @@
 alive, and a key that lives as long. It needs nothing but Python."""
 
 import base64
+import http.client
 import json
+import select
 import threading
 import time
 import urllib.request
@@ -16,16 +18,42 @@ class Etcd(Adapter):
 
     def init(self, settings):
         self.endpoints, self.ttl, self.locks = settings.endpoints, max(1, round(settings.lease)), {}
+        self.idle = {endpoint: [] for endpoint in self.endpoints}
         with urllib.request.urlopen(f"http://{self.endpoints[0]}/version", timeout=5) as answer:
             self.version = json.load(answer)["etcdserver"]
+
+    def connection(self, endpoint, within):
+        """One that is idle and that the other end has not closed, or else a new one."""
+        while True:
+            try:
+                connection = self.idle[endpoint].pop()
+            except IndexError:
+                return http.client.HTTPConnection(endpoint, timeout=within)
+            if connection.sock and not select.select([connection.sock], [], [], 0)[0]:
+                connection.sock.settimeout(within)
+                return connection
+            connection.close()
+
+    def post(self, endpoint, path, within, body):
+        """Asks one server, and keeps the connection open, as the Go client does."""
+        connection = self.connection(endpoint, within)
+        try:
+            connection.request("POST", f"/v3/{path}", json.dumps(body))
+            answer = connection.getresponse()
+            said = answer.read()
+            if answer.status != 200:
+                raise OSError(said.decode())
+        except (OSError, http.client.HTTPException) as error:
+            connection.close()
+            raise OSError(error) from error
+        self.idle[endpoint].append(connection)
+        return json.loads(said)
 
     def ask(self, path, within, **body):
         """Asks one server after the other until one answers."""
         for number, endpoint in enumerate(list(self.endpoints)):
-            request = urllib.request.Request(f"http://{endpoint}/v3/{path}", json.dumps(body).encode())
             try:
-                with urllib.request.urlopen(request, timeout=within) as answer:
-                    return json.load(answer)
+                return self.post(endpoint, path, within, body)
             except OSError:
                 # Next time another one is asked first.
                 self.endpoints = self.endpoints[1:] + self.endpoints[:1]

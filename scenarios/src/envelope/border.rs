@@ -72,6 +72,16 @@ pub fn border(
             if breaks(middle)? { above = middle } else { below = middle }
         }
     }
+    // A lock may serve nobody any more at the first amount of the grid, and be put to the test below it.
+    let mut amount = find.most / GRID;
+    while found(find.measure, &seen).tolerates == Some(0)
+        && above.is_none()
+        && amount > find.step
+        && seen.get(&amount).is_some_and(|probe| probe.felt > 0 && probe.gets_stuck())
+    {
+        amount /= 2;
+        seen.insert(amount, probe(amount)?);
+    }
     Some(found(find.measure, &seen))
 }
 

@@ -1,13 +1,14 @@
 //! The faults over which an envelope is drawn, and the scenario of each amount.
 
 use crate::scenario::{Scenario, at, pause};
-use locklab_protocols::application::Workload;
+use locklab_protocols::application::{Arrivals, Workload};
 use locklab_protocols::contract::Trigger;
 use locklab_protocols::id::ClientId;
 use locklab_sim::fault::{ClockJump, ClockRate, Cut, FaultSpec, Lasting, Loss, SlowLinks};
 use locklab_sim::fault::{StrikeTime, Target, Targets};
-use locklab_sim::network::Delay;
+use locklab_sim::network::{Delay, RoundTrips, Topology};
 use locklab_sim::text::Shift;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
@@ -23,6 +24,8 @@ pub enum ScalableFault {
     ClockRate,
     /// The clocks of client 1 are fast, and those of the others slow, by so much each.
     ClientClockRate,
+    /// The same, and a slow holder is cut off from the servers: only its clock ends its belief.
+    CutOffClockRate,
     /// The wall clocks of all servers are set forward, right after a grant.
     ClockJump,
     /// The same with those of all clients.
@@ -33,6 +36,10 @@ pub enum ScalableFault {
     Loss,
     /// The holder is cut off from the servers, and not from the storage.
     Partition,
+    /// So many locks are asked for in a second, of servers that need time.
+    Load,
+    /// A round trip between clients and servers takes so long, all the time.
+    Distance,
 }
 
 /// The unit of an amount.
@@ -42,6 +49,8 @@ pub enum AmountUnit {
     Millis,
     /// Hundredths.
     Percent,
+    /// Locks in a second.
+    PerSecond,
 }
 
 /// All faults end here, or so long after the longest.
@@ -52,15 +61,18 @@ const LONGEST: u64 = 600_000;
 
 impl ScalableFault {
     /// All of them.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 11] = [
         Self::Pause,
         Self::ClockRate,
         Self::ClientClockRate,
+        Self::CutOffClockRate,
         Self::ClockJump,
         Self::ClientClockJump,
         Self::Delay,
         Self::Loss,
         Self::Partition,
+        Self::Load,
+        Self::Distance,
     ];
 
     /// Its name on the command line: that of its kind of fault.
@@ -69,11 +81,14 @@ impl ScalableFault {
             Self::Pause => "pause",
             Self::ClockRate => "clock-rate",
             Self::ClientClockRate => "client-clock-rate",
+            Self::CutOffClockRate => "cut-off-clock-rate",
             Self::ClockJump => "clock-jump",
             Self::ClientClockJump => "client-clock-jump",
             Self::Delay => "delay",
             Self::Loss => "loss",
             Self::Partition => "partition",
+            Self::Load => "load",
+            Self::Distance => "distance",
         }
     }
 
@@ -85,6 +100,9 @@ impl ScalableFault {
             Self::ClientClockRate => {
                 "the clocks of one client are fast and those of the others slow, by"
             }
+            Self::CutOffClockRate => {
+                "a holder is cut off; its clocks are slow and those of a waiter fast, by"
+            }
             Self::ClientClockJump => {
                 "right after a grant the wall clocks of all clients are set forward, by"
             }
@@ -93,6 +111,10 @@ impl ScalableFault {
             }
             Self::Delay => "every message takes longer, by anything up to",
             Self::Loss => "of all messages there are lost",
+            Self::Load => {
+                "servers need 5 ms for a message, and ten clients ask for one of 100 locks"
+            }
+            Self::Distance => "a round trip between clients and servers takes",
             Self::Partition => {
                 "right after a grant the holder is cut off from the servers, not from the \
                  storage, for"
@@ -103,20 +125,26 @@ impl ScalableFault {
     /// The unit of an amount of it.
     pub fn unit(self) -> AmountUnit {
         match self {
-            Self::ClockRate | Self::ClientClockRate | Self::Loss => AmountUnit::Percent,
+            Self::ClockRate | Self::ClientClockRate | Self::CutOffClockRate | Self::Loss => {
+                AmountUnit::Percent
+            }
             Self::Pause
             | Self::ClockJump
             | Self::ClientClockJump
             | Self::Delay
-            | Self::Partition => AmountUnit::Millis,
+            | Self::Partition
+            | Self::Distance => AmountUnit::Millis,
+            Self::Load => AmountUnit::PerSecond,
         }
     }
 
     /// The largest amount that is tried: four leases of the locks on the shelf, or nearly all.
     pub fn most(self) -> u64 {
         match self {
-            Self::ClockRate | Self::ClientClockRate => 80,
+            Self::ClockRate | Self::ClientClockRate | Self::CutOffClockRate => 80,
             Self::Loss => 96,
+            Self::Load => 160,
+            Self::Distance => 4_000,
             Self::Pause
             | Self::ClockJump
             | Self::ClientClockJump
@@ -129,7 +157,8 @@ impl ScalableFault {
     pub fn most_with(self, lease: Option<Duration>) -> u64 {
         let leases = lease.map_or(0, |lease| lease.as_millis().saturating_mul(4));
         match self.unit() {
-            AmountUnit::Percent => self.most(),
+            AmountUnit::Percent | AmountUnit::PerSecond => self.most(),
+            AmountUnit::Millis if self == Self::Distance => self.most(),
             AmountUnit::Millis => {
                 u64::try_from(leases).unwrap_or(LONGEST).clamp(self.most(), LONGEST)
             }
@@ -144,7 +173,8 @@ impl ScalableFault {
     /// The distance to which the two sides of a border are brought.
     pub fn step(self) -> u64 {
         match self.unit() {
-            AmountUnit::Percent => 1,
+            AmountUnit::Percent | AmountUnit::PerSecond => 1,
+            AmountUnit::Millis if self == Self::Distance => 10,
             AmountUnit::Millis => 50,
         }
     }
@@ -153,6 +183,8 @@ impl ScalableFault {
     pub fn amount(self, amount: u64) -> String {
         match self.unit() {
             AmountUnit::Percent => format!("{amount} %"),
+            AmountUnit::PerSecond => format!("{amount}/s"),
+            AmountUnit::Millis if self == Self::Distance => format!("{amount} ms"),
             AmountUnit::Millis => format!("{}.{:02} s", amount / 1000, amount % 1000 / 10),
         }
     }
@@ -167,7 +199,12 @@ impl ScalableFault {
             .heal_at(self.heal_at(amount))
             .settle(self.patience() + Duration::from_secs(30))
             .progress_within(self.patience());
-        if amount == 0 {
+        let scenario = match self {
+            Self::Load => loaded(scenario, amount),
+            Self::Distance => distant(scenario, Duration::from_millis(amount)),
+            _ => scenario,
+        };
+        if amount == 0 && self != Self::CutOffClockRate {
             return scenario;
         }
         let faults = self.faults(amount).into_iter();
@@ -178,7 +215,8 @@ impl ScalableFault {
     /// unlucky for minutes where sections are long.
     fn patience(self) -> Duration {
         Duration::from_secs(match self {
-            Self::Delay | Self::Loss => 60,
+            Self::Load => 5,
+            Self::Delay | Self::Loss | Self::Distance => 60,
             _ => 180,
         })
     }
@@ -188,10 +226,11 @@ impl ScalableFault {
         match self {
             Self::ClockRate
             | Self::ClientClockRate
+            | Self::CutOffClockRate
             | Self::ClockJump
             | Self::ClientClockJump
             | Self::Partition => true,
-            Self::Pause | Self::Delay | Self::Loss => false,
+            Self::Pause | Self::Delay | Self::Loss | Self::Load | Self::Distance => false,
         }
     }
 
@@ -199,6 +238,7 @@ impl ScalableFault {
         match self.unit() {
             AmountUnit::Millis => HEAL_AT.max(Duration::from_millis(amount) + HEAL_AT / 3),
             AmountUnit::Percent => HEAL_AT,
+            AmountUnit::PerSecond => HEAL_AT / 12,
         }
     }
 
@@ -240,6 +280,8 @@ impl ScalableFault {
         };
         let begin = Duration::from_secs(2);
         match self {
+            Self::Load | Self::Distance => Vec::new(),
+            Self::CutOffClockRate => slow_holder_cut_off(amount),
             Self::Pause => vec![(second(Trigger::Checked), pause(Target::Subject, lasts))],
             Self::ClockRate | Self::ClientClockRate => {
                 let rate = |targets: Targets, percent| {
@@ -282,6 +324,42 @@ impl ScalableFault {
             }
         }
     }
+}
+
+/// Returns the faults of clients' clocks that are wrong by so many percent, and a cut of the first slow holder.
+fn slow_holder_cut_off(percent: u64) -> Vec<(StrikeTime, FaultSpec)> {
+    let slow = Targets([2, 3].map(|number| Target::Client(ClientId(number))).into());
+    let when =
+        StrikeTime::Event { event: Trigger::Granted, nth: 1, at: slow, after: Duration::ZERO };
+    let (from, to) = (Target::Subject.into(), Target::Servers.into());
+    let cut = Cut { from, to, one_way: false, lasting: Lasting::UntilHeal, reset: None };
+    let rates = ScalableFault::ClientClockRate.faults(percent).into_iter().filter(|_| percent > 0);
+    rates.chain([(when, FaultSpec::Cut(cut))]).collect()
+}
+
+/// Returns the scenario with so many short sections in a second, one at the least, and servers that need time.
+fn loaded(scenario: Scenario, per_second: u64) -> Scenario {
+    let arrivals = Arrivals::Poisson(Duration::from_micros(10_000_000 / per_second.max(1)));
+    let hold = Duration::ZERO.into();
+    let mut scenario = scenario
+        .clients(10)
+        .workload(Workload { locks: 100, arrivals, hold, ..Workload::default() })
+        .service_time(Delay::Constant(Duration::from_millis(5)));
+    scenario.network.delay = Delay::Constant(Duration::from_micros(500));
+    scenario
+}
+
+/// Returns the scenario with the servers so far away from the clients and their storage.
+fn distant(mut scenario: Scenario, round_trip: Duration) -> Scenario {
+    let [here, there] = ["here", "there"].map(str::to_owned);
+    let near = Duration::from_millis(1);
+    let from_here = BTreeMap::from([(here.clone(), near), (there.clone(), round_trip.max(near))]);
+    let from_there = BTreeMap::from([(there.clone(), near)]);
+    let round_trips =
+        RoundTrips::Own([(here.clone(), from_here), (there.clone(), from_there)].into());
+    let (servers, clients) = (vec![there], vec![here.clone()]);
+    scenario.network.topology = Some(Topology { round_trips, servers, clients, storage: here });
+    scenario
 }
 
 impl fmt::Display for ScalableFault {

@@ -40,7 +40,10 @@ impl Assessment {
             (found, Some(wanted)) if Expected::from(*found) == *wanted => Self::AsExpected,
             (Judgement::Unknown, Some(_)) => Self::open(cell),
             (_, Some(Expected::Broken)) => {
-                Self::Blind(format!("{guarantee} should break here; {runs} runs did not find it"))
+                let plural = if *runs == 1 { "" } else { "s" };
+                Self::Blind(format!(
+                    "{guarantee} should break here; {runs} run{plural} did not find it"
+                ))
             }
             (Judgement::NotExercised, Some(_)) => {
                 Self::Blind(format!("{guarantee} was never put to the test: {reason}"))

@@ -39,6 +39,8 @@ pub(super) struct HeardLines {
     pub(super) offence: Option<String>,
     /// True if nothing more comes from it.
     pub(super) over: bool,
+    /// The number of its lines, with the empty ones.
+    count: usize,
 }
 
 /// The last lines that a process wrote into its log.
@@ -90,7 +92,8 @@ impl AdapterProcess {
 
     /// Everything that it has said until now.
     pub(super) fn hear(&mut self) -> HeardLines {
-        let mut heard = HeardLines::default();
+        // Its output does not end with it if a process that it started lives on.
+        let mut heard = HeardLines { over: self.control.is_over(), ..HeardLines::default() };
         let mut portion = [0; 16 * 1024];
         while heard.offence.is_none() {
             match self.stdout.read(&mut portion) {
@@ -123,12 +126,16 @@ impl AdapterProcess {
             }
             let line = std::mem::take(&mut self.unfinished);
             let line = String::from_utf8_lossy(&line);
+            heard.count += 1;
+            if heard.count > MOST_LINES {
+                heard.offence = Some("it floods its standard output".to_owned());
+                return;
+            }
             if line.trim().is_empty() {
                 continue;
             }
             match AdapterLine::read(line.trim()) {
-                Ok(line) if heard.lines.len() < MOST_LINES => heard.lines.push(line),
-                Ok(_) => heard.offence = Some("it floods its standard output".to_owned()),
+                Ok(line) => heard.lines.push(line),
                 Err(why) => {
                     let line: String = line.trim().chars().take(200).collect();
                     let said = "it wrote on its standard output what is no line of the protocol";
@@ -172,7 +179,7 @@ mod tests {
     fn all(adapter: &mut AdapterProcess) -> HeardLines {
         let mut all = HeardLines::default();
         while !all.over && all.offence.is_none() {
-            let HeardLines { lines, offence, over } = adapter.hear();
+            let HeardLines { lines, offence, over, .. } = adapter.hear();
             all.lines.extend(lines);
             (all.offence, all.over) = (offence, over);
         }
@@ -193,10 +200,19 @@ mod tests {
     }
 
     #[test]
+    fn its_end_is_heard_though_a_child_keeps_its_output_open() {
+        // The child ends when nobody asks any more.
+        let mut adapter = sh("exec 3<&0; cat <&3 & exit 7");
+        assert_eq!(adapter.end(), "it ended with code 7");
+        assert!(adapter.hear().over);
+    }
+
+    #[test]
     fn what_is_no_protocol_is_named_and_never_fills_the_memory() {
         let offence = |script| all(&mut sh(script)).offence.expect("it offends");
         assert!(offence("echo connected; sleep 60").contains("`connected`"));
         assert!(offence("yes '{\"event\":\"lost\",\"lock\":\"L1\"}'").contains("floods"));
+        assert!(offence("yes ''").contains("floods"));
         assert!(offence("tr '\\0' x < /dev/zero").contains("more than 64 KiB"));
     }
 }

@@ -4,15 +4,17 @@
 //! everything that each simulated server went through is written down: its commands in their order, what its
 //! clock showed, its restarts with what was left on its disk. The same is then done to a real Redis whose wall
 //! clock stands still and is moved by the host. Every answer must be the same.
+//!
+//! Servers whose locks belong to sessions are held against their models without time: see [`RealSessionServer`].
 
-mod postgres;
 mod recording;
 mod replay;
 mod resp;
+mod sessions;
 
-pub use postgres::RealPostgres;
 pub use recording::ServerStep;
 pub use replay::{RealRedis, ReplayResult};
+pub use sessions::RealSessionServer;
 
 use super::RealError;
 use crate::registry::Registry;

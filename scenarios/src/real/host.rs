@@ -235,6 +235,7 @@ impl Host<'_> {
             self.hear_all()?;
             self.look_after_servers()?;
         }
+        self.note_who_hangs();
         Ok(false)
     }
 

@@ -22,8 +22,8 @@ const NOT_TIMES: [&str; 7] =
 ///
 /// If no time of the scenario can be as short or as long as that would be.
 pub fn scaled(scenario: &Scenario, lease: Duration) -> Result<Scenario, RealError> {
-    if scenario.service_time != Scenario::default().service_time {
-        let how = "sets `service_time`, but real servers take the time that they take".to_owned();
+    if let Some(key) = scenario.key_of_simulated_servers() {
+        let how = format!("sets `{key}`, but real servers take the time that they take");
         return Err(RealError::Scenario { name: scenario.name.clone(), how });
     }
     if scenario.locks_of_nodes().next().is_some() {
@@ -83,9 +83,8 @@ mod tests {
 
     /// Returns the scenarios that real servers can be in; all others are refused.
     fn playable() -> impl Iterator<Item = Scenario> {
-        let service_time = Scenario::default().service_time;
         let is_playable = |one: &Scenario| {
-            one.service_time == service_time && one.locks_of_nodes().next().is_none()
+            one.key_of_simulated_servers().is_none() && one.locks_of_nodes().next().is_none()
         };
         let (playable, others): (Vec<Scenario>, Vec<Scenario>) =
             catalogue::all().into_iter().partition(is_playable);

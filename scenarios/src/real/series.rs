@@ -7,7 +7,7 @@ use crate::program;
 use crate::scenario::Scenario;
 use locklab_protocols::contract::{Fencing, Guarantee, Promise};
 use locklab_sim::Recording;
-use locklab_sim::fault::{Crash, Fault, FaultSpec, Lasting};
+use locklab_sim::fault::{Crash, DeleteLock, Fault, FaultSpec, Lasting, Target};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -99,9 +99,8 @@ pub fn simulated_as(task: &RealTask) -> Option<&str> {
 }
 
 /// Simulates the lock that is nearest to an adapter, in a scenario at its own pace and with this
-/// fence; `None` if there is no such lock, or what happens cannot be simulated: an operator who deletes the keys of
-/// servers that agree on a log does so by an entry of that log, and not by taking their disks away; and where another
-/// server takes over from a real one, none does from a simulated one that is alone.
+/// fence; `None` if there is no such lock, or what happens cannot be simulated: where another server takes over from
+/// a real one, none does from a simulated one that is alone.
 pub fn predicted(task: &RealTask, fencing: Fencing) -> Option<Vec<Cell>> {
     let name = simulated_as(task)?;
     let mut scenario = Scenario { fencing, ..Scenario::clone(&task.scenario) };
@@ -112,11 +111,9 @@ pub fn predicted(task: &RealTask, fencing: Fencing) -> Option<Vec<Cell>> {
         scenario.lock.set_of(name, key, value.clone());
     }
     let lock = program::locks().build(name, &scenario).ok()?;
-    let is_flush =
-        |fault: &Fault| matches!(&fault.kind, FaultSpec::Crash(Crash { flush: true, .. }));
     let agrees = |promise: &Promise| promise.guarantee == Guarantee::Agreement;
-    if scenario.faults.iter().any(is_flush) && lock.promises().iter().any(agrees) {
-        return None;
+    if lock.promises().iter().any(agrees) {
+        scenario.faults.iter_mut().for_each(flush_by_the_log);
     }
     // Nobody takes the place of a simulated server that is alone.
     let is_gone = |fault: &Fault| fault.kind.lasting() == Lasting::ForEver;
@@ -127,4 +124,11 @@ pub fn predicted(task: &RealTask, fencing: Fencing) -> Option<Vec<Cell>> {
     let one = |seed| Totals::of(lock.run(&scenario, seed, Recording::Nothing));
     let totals = (1..=SEEDS).map(one).fold(Totals::default(), Totals::merge);
     Some(judge(&Expectations::of(lock.as_ref(), &scenario), &totals))
+}
+
+/// Turns a flush into what it is for servers that agree on a log: an entry that deletes the locks, and no loss of disks.
+fn flush_by_the_log(fault: &mut Fault) {
+    if let FaultSpec::Crash(Crash { flush: true, lasting, .. }) = fault.kind {
+        fault.kind = FaultSpec::DeleteLock(DeleteLock { target: Target::Holder.into(), lasting });
+    }
 }

@@ -46,6 +46,8 @@ impl Scenario {
         storage_sync_time: Option<Duration>,
         /// Sets how long a message takes a server.
         service_time: Delay,
+        /// Sets whether servers sync many writes at once.
+        group_commit: bool,
         /// Sets the order in which a node takes what came while it stood still.
         after_pause: AfterPause,
         /// Sets when all faults end.

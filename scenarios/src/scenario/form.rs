@@ -44,6 +44,8 @@ pub(super) struct Form {
     pub(super) storage_sync_time: Option<Duration>,
     #[serde(default = "defaults::service_time", skip_serializing_if = "defaults::is_no_time")]
     pub(super) service_time: Delay,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) group_commit: bool,
     #[serde(default)]
     pub(super) after_pause: AfterPause,
     #[serde(default = "defaults::heal_at")]
@@ -318,6 +320,7 @@ impl From<&Scenario> for Form {
             sync_time: scenario.sync_time,
             storage_sync_time: scenario.storage_sync_time,
             service_time: scenario.service_time,
+            group_commit: scenario.group_commit,
             after_pause: scenario.after_pause,
             heal_at: placed(Lasts(scenario.heal_at)),
             settle: placed(Lasts(scenario.settle)),

@@ -113,6 +113,7 @@ fn calmer_network(scenario: &Scenario) -> Vec<Scenario> {
         with(scenario, |smaller| smaller.network.duplicate_percent = 0),
         with(scenario, |smaller| smaller.sync_time = Scenario::default().sync_time),
         with(scenario, |smaller| smaller.storage_sync_time = None),
+        with(scenario, |smaller| smaller.group_commit = false),
         with(scenario, |smaller| smaller.service_time = Scenario::default().service_time),
     ]);
     smaller

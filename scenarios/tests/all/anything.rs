@@ -83,6 +83,7 @@ fn everything_is_drawn() {
         for (key, of) in keys {
             assert!(different(of), "{}: `{key}` is always the same", entry.name());
         }
+        assert!(plans.iter().any(|plan| plan.group_commit), "{}: no group commit", entry.name());
         let description = entry.description();
         for setting in &description.settings {
             let set = |plan: &Scenario| plan.lock.of(description).contains_key(&setting.key);

@@ -37,6 +37,25 @@ when = { event = "granted", nth = 3 }
 clock-jump = { target = "all", by = "-4s" }
 "#;
 
+/// The heartbeats of the others are more than a member has time for.
+const BURIED_BY_HEARTBEATS: &str = r#"
+protocols = ["ilock"]
+servers = 20
+clients = 2
+lock.lease = "200ms"
+service_time = "3ms"
+network.delay = "100us"
+heal_at = "20s"
+settle = "5s"
+progress_within = "4s"
+"#;
+
+/// A write outlasts a lock that is not renewed, and whose holder is not told.
+const WRITE_LONGER_THAN_THE_LEASE: &str = r#"
+protocols = ["shedlock", "ttl-naive", "ttl-watchdog-silent"]
+storage_sync_time = "11s"
+"#;
+
 fn nothing_is_wrong(name: &str, text: &str) {
     let text = format!("name = \"{name}\"\n{text}");
     let scenario = Scenario::from_toml("some.toml", &text).expect("a scenario");
@@ -64,4 +83,14 @@ fn a_slow_storage_is_no_fault_of_the_lock() {
 #[test]
 fn clocks_of_clients_and_servers_may_jump_together() {
     nothing_is_wrong("all-clocks-jump-back", ALL_CLOCKS_JUMP_BACK);
+}
+
+#[test]
+fn servers_without_time_for_each_other_promise_nothing() {
+    nothing_is_wrong("buried-by-heartbeats", BURIED_BY_HEARTBEATS);
+}
+
+#[test]
+fn a_write_that_outlasts_the_lease_is_no_fault_of_the_lock() {
+    nothing_is_wrong("write-longer-than-the-lease", WRITE_LONGER_THAN_THE_LEASE);
 }

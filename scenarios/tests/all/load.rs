@@ -68,3 +68,43 @@ fn a_lock_on_one_server_keeps_up_until_that_is_busy() {
     let busy: Vec<u64> = curve.points.iter().map(|point| point.busy_permille).collect();
     assert!(busy.is_sorted() && busy[0] < 150, "{busy:?}");
 }
+
+fn under_load(lock: &str, scenario: &Scenario, offered: u32) -> LoadPoint {
+    let shelf = Registry::shelf();
+    let entry = shelf.entry(lock).expect("it is on the shelf");
+    LoadPoint::of(entry, scenario, offered, 1..2).expect("nobody stops it")
+}
+
+/// The server is busy with its two messages for each lock alone, and a grant waits for one sync or two.
+#[test]
+fn group_commit_serves_more_than_the_disk_syncs() {
+    let scenario = usual_scenario().heal_at(Duration::from_secs(2));
+    assert!(under_load("ticket", &scenario, 1_500).served_permille < 400);
+    let grouped = under_load("ticket", &scenario.group_commit(true), 1_500);
+    assert!(grouped.served_permille > 990, "{grouped:?}");
+    assert!((285..315).contains(&grouped.busy_permille), "{grouped:?}");
+    let median = grouped.latency.expect("it serves").p50;
+    assert!((1_200..2_200).contains(&median.as_micros()), "{median:?}");
+}
+
+#[test]
+fn a_line_that_grows_shows_over_time() {
+    let point = under_load("ticket", &usual_scenario().heal_at(Duration::from_secs(2)), 800);
+    assert_eq!(point.seconds.len(), 4);
+    let waits: Vec<_> = point.seconds.iter().map(|one| one.latency.map(|all| all.p50)).collect();
+    assert!(waits.is_sorted() && waits[3] > Some(Duration::from_secs(1)), "{waits:?}");
+    let served: u64 = point.seconds.iter().map(|second| second.served_milli).sum();
+    assert_eq!(served / 4, point.served_milli);
+    assert_eq!(point.seconds[3].busy_permille, 1_000);
+}
+
+/// A round trip to the leader, and one from there to the nearest follower: from Asia to Europe and on to America
+/// 243 + 75 ms, from Asia to America 164 ms.
+#[test]
+fn a_leader_near_its_clients_saves_their_way_to_it() {
+    for (name, millis) in [("leader-far-from-clients", 318), ("leader-near-clients", 164)] {
+        let scenario = locklab_scenarios::catalogue::find(name).expect("it is in the catalogue");
+        let median = under_load("etcd", &scenario, 1).latency.expect("it serves").p50;
+        assert!(median.as_millis().abs_diff(millis) < 15, "{name}: {median:?}");
+    }
+}

@@ -22,6 +22,7 @@ mod scenario_bounds;
 mod scenario_files;
 mod schedule;
 mod search;
+mod service_settings;
 mod shelf;
 mod shrink;
 mod single_nodes;

@@ -29,6 +29,7 @@ fencing = "writes"
 sync_time = "2ms"
 storage_sync_time = "3ms"
 service_time = "100us"
+group_commit = true
 after_pause = "messages-first"
 heal_at = "40s"
 settle = "1m"
@@ -221,6 +222,7 @@ fn built() -> Scenario {
         .sync_time(millis(2))
         .storage_sync_time(Some(millis(3)))
         .service_time(Delay::Constant(Duration::from_micros(100)))
+        .group_commit(true)
         .after_pause(AfterPause::MessagesFirst)
         .most_events(1_000_000)
         .most_memory(300)

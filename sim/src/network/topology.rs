@@ -154,6 +154,15 @@ impl Topology {
         Self { clients: vec![place.to_owned()], ..self }.check()
     }
 
+    /// The same with the servers in these places, in turn.
+    ///
+    /// # Errors
+    ///
+    /// As [`with_clients_in`](Self::with_clients_in).
+    pub fn with_servers_in(self, places: &[String]) -> Result<Self, String> {
+        Self { servers: places.to_vec(), ..self }.check()
+    }
+
     /// The place of a node.
     pub fn place(&self, node: NodeId) -> &str {
         let of = |places: &'_ [String], index: usize| index % places.len().max(1);

@@ -1,5 +1,6 @@
 //! The state of one node that the world keeps beside the node's own.
 
+use super::group_commit::LastSync;
 use crate::chance::Chance;
 use crate::clock::Clocks;
 use crate::fault::NodeFaults;
@@ -72,6 +73,8 @@ pub(super) struct NodeState<P: Protocol> {
     pub(super) busy: Option<Busy>,
     /// A sync has been started and is over at the next wake.
     pub(super) syncing: bool,
+    /// The sync for which its messages wait, with group commit.
+    pub(super) last_sync: LastSync,
     pub(super) clocks: Clocks,
     pub(super) timers: BTreeMap<TimerOf<P>, Armed>,
     /// Effects of its last step that have not been applied yet.
@@ -98,6 +101,7 @@ impl<P: Protocol> NodeState<P> {
             faults: NodeFaults::default(),
             busy: None,
             syncing: false,
+            last_sync: LastSync::default(),
             clocks: Clocks::default(),
             timers: BTreeMap::new(),
             pending: VecDeque::new(),

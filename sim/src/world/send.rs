@@ -23,11 +23,12 @@ impl<P: Protocol> World<P> {
         let node = self.nodes[from].id;
         match fate {
             Ok((delay, copy)) => {
-                let at = self.after(delay);
+                let leaves = self.now.max(self.nodes[from].last_sync.ends);
+                let at = leaves + delay;
                 let fate = Fate::Arrives(at);
                 self.trace(|| sent(node, to, &body, fate));
                 if let Some(delay) = copy {
-                    self.dispatch(from, slot, body.clone(), self.after(delay));
+                    self.dispatch(from, slot, body.clone(), leaves + delay);
                 }
                 self.dispatch(from, slot, body, at);
             }

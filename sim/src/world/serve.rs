@@ -59,6 +59,9 @@ impl<P: Protocol> World<P> {
 
     /// The load of each server, at the end of the run.
     pub(super) fn loads(&mut self, end: Time) -> Vec<ServerLoad> {
+        for station in &mut self.stations {
+            self.observer.measures.load.add_server(station.busy_by_second(end));
+        }
         let stations = std::mem::take(&mut self.stations).into_iter().zip(&self.nodes);
         let finish = |(station, node): (Station, &super::NodeState<P>)| {
             station.finish(end, node.withheld_messages.iter().map(|message| message.arrived))

@@ -308,18 +308,22 @@ impl<P: Protocol> World<P> {
             return;
         }
         let id = node.id;
+        let in_group = self.plan.group_commit && matches!(id, NodeId::Server(_));
         match effect {
             Effect::Write(change) => {
                 self.system.write(id, change);
                 self.observer.disk_write(id);
             }
-            Effect::Sync if !node.syncing && !self.plan.time_of_sync(id).is_zero() => {
+            Effect::Sync if !in_group && !node.syncing && !self.plan.time_of_sync(id).is_zero() => {
                 node.syncing = true;
                 node.pending.push_front(Effect::Sync);
                 self.busy_for(slot, self.plan.time_of_sync(id), Busy::Sync);
             }
             _ => {
                 node.syncing = false;
+                if in_group {
+                    node.last_sync.join(self.now, self.plan.sync_time);
+                }
                 if node.faults.lying.is_empty() {
                     self.system.sync(id);
                 } else {

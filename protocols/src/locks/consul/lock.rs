@@ -16,8 +16,9 @@
 //! `api.Lock` reads the key first and asks only when it is free; who acquires the key by itself, again and again, as
 //! clients do here, meets it.
 //!
-//! The token is the index of the grant in the log, as `ModifyIndex` is. `LockIndex` is none where a key is deleted with
-//! its session: it begins anew. What is not modelled: a session may also end because a health check of its node fails.
+//! The token is the index of the grant in the log, as `ModifyIndex` is. With `counter` it is `LockIndex`, which begins
+//! anew where a key is deleted with its session (`deletes_key`). Agents and their gossip are not modelled: a health check
+//! that fails is a fault that ends the session.
 
 use super::raft::models::of_service;
 use super::raft::service::{Belief, SessionRules};
@@ -66,11 +67,23 @@ impl Family for Locks {
     }
 
     fn unused(_: &Raft) -> &'static [&'static str] {
-        &["drift_percent", "acquire_timeout", "query_every", "transfer_every", "reconfigure_every"]
+        &[
+            "drift_percent",
+            "acquire_timeout",
+            "query_every",
+            "transfer_every",
+            "reconfigure_every",
+            "checkpoint_every",
+            "reap_every",
+        ]
     }
 
     fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
         Some(protocol.on(servers))
+    }
+
+    fn settled(protocol: Raft) -> Result<Raft, (String, String)> {
+        protocol.settled()
     }
 
     fn models(size: ModelSize) -> Vec<ModelConfig<Raft>> {

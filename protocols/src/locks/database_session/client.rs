@@ -87,11 +87,13 @@ impl DatabaseClient {
         }
     }
 
-    fn acquire(&mut self, lock: LockId, fx: &mut Effects<Self>) {
-        if self.waiting.contains(&Statement::Lock(lock)) {
+    fn acquire(&mut self, locks: &LockSet, fx: &mut Effects<Self>) {
+        let lock = locks.only();
+        let [alone, shared] = [Statement::Lock(lock), Statement::Share(lock)];
+        if self.waiting.contains(&alone) || self.waiting.contains(&shared) {
             return fx.notify(LockEvent::Refused { lock, definite: true });
         }
-        self.execute(Statement::Lock(lock), fx);
+        self.execute(if locks.mode() == Mode::READ { shared } else { alone }, fx);
     }
 
     fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
@@ -172,8 +174,16 @@ impl DatabaseClient {
         self.say(fx);
     }
 
-    /// Tells a server with which it does not speak any more that nobody uses this connection.
-    fn has_gone_on(from: ServerId, body: &DatabaseMessage, fx: &mut Effects<Self>) {
+    /// Tells a server with which it does not speak any more that nobody uses this connection. One that it still waits for
+    /// it takes instead: it would ask there again, and be given the very connection that it had closed.
+    fn has_gone_on(&mut self, from: ServerId, body: &DatabaseMessage, fx: &mut Effects<Self>) {
+        if let DatabaseMessage::Accepted(request, connection) = *body
+            && self.link == Link::Connecting
+            && request == self.request()
+        {
+            self.server = from;
+            return self.accepted(request, connection, fx);
+        }
         if let DatabaseMessage::Accepted(_, connection) | DatabaseMessage::Probe(connection) = body
         {
             fx.send(from, DatabaseMessage::Closed(*connection));
@@ -226,10 +236,10 @@ impl DatabaseClient {
         }
         let Some(statement) = self.waiting.pop_front() else { return };
         match (statement, result) {
-            (Statement::Lock(lock), StatementResult::Locked(token)) => {
+            (Statement::Lock(lock) | Statement::Share(lock), StatementResult::Locked(token)) => {
                 self.granted(lock, connection, token, fx);
             }
-            (Statement::Lock(lock), _) => {
+            (Statement::Lock(lock) | Statement::Share(lock), _) => {
                 fx.notify(LockEvent::Refused { lock, definite: true });
                 if self.settings.rolls_back(result) {
                     // A statement that fails ends the transaction, and with it all its locks.
@@ -286,7 +296,9 @@ impl DatabaseClient {
         let outcome = if is_sure { Ending::Failed } else { Ending::Unknown };
         for statement in std::mem::take(&mut self.waiting) {
             fx.notify(match statement {
-                Statement::Lock(lock) => LockEvent::Refused { lock, definite },
+                Statement::Lock(lock) | Statement::Share(lock) => {
+                    LockEvent::Refused { lock, definite }
+                }
                 Statement::Unlock(lock) | Statement::Commit(lock) => {
                     LockEvent::Released { lock, outcome }
                 }
@@ -303,10 +315,10 @@ impl Node for DatabaseClient {
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
         match input {
             Input::Started(incarnation) => self.me.incarnation = incarnation,
-            Input::Command(Command::Acquire { locks }) => self.acquire(locks.only(), fx),
+            Input::Command(Command::Acquire { locks }) => self.acquire(&locks, fx),
             Input::Command(Command::Release { lock }) => self.release(lock, fx),
             Input::Message { from: NodeId::Server(from), body } if from != self.server => {
-                Self::has_gone_on(from, &body, fx);
+                self.has_gone_on(from, &body, fx);
             }
             Input::Message { body, .. } => match body {
                 DatabaseMessage::Accepted(request, connection) => {

@@ -16,7 +16,8 @@ impl Conformance for DatabaseLock {
         parts.extend(server.locks().iter().map(|(id, lock)| {
             let waits: Vec<String> =
                 lock.queue.iter().map(|waiter| waiter.owner.to_string()).collect();
-            let holders: Vec<String> = lock.owners.iter().map(ToString::to_string).collect();
+            let holders: Vec<String> =
+                lock.granted.iter().map(|one| one.owner.to_string()).collect();
             format!("{id} of {}, awaited by {}", or_nothing(holders), or_nothing(waits))
         }));
         parts.join("; ")
@@ -79,6 +80,7 @@ impl fmt::Display for Statement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Lock(lock) => write!(f, "lock {lock}"),
+            Self::Share(lock) => write!(f, "lock {lock}, shared"),
             Self::Unlock(lock) => write!(f, "unlock {lock}"),
             Self::Commit(_) => f.write_str("commit"),
         }

@@ -82,6 +82,9 @@ pub struct DatabaseLock {
     /// True if the lock ends with its transaction, and not with a statement of its own or the session:
     /// `pg_advisory_xact_lock`, and `@LockOwner = 'Transaction'`.
     pub until_commit: bool,
+    /// True if sections that only read take the lock in shared mode: `pg_advisory_lock_shared`, `@LockMode = 'Shared'`.
+    /// All stand in one line, so no reader passes a writer that waits.
+    pub shared: bool,
     /// The engine that locks the row, and says what a statement that fails takes along.
     pub engine: RowLockEngine,
     /// The second server, which follows the first and takes over when that is silent. Nobody else is asked, as without a
@@ -207,6 +210,7 @@ impl DatabaseLock {
             counter: kind == DatabaseLockKind::SelectForUpdate,
             transaction_pooler: TransactionPooler::None,
             until_commit: false,
+            shared: false,
             engine: RowLockEngine::Postgres,
             standby: Standby::None,
             nodes: 1,
@@ -325,8 +329,12 @@ impl Family for Locks {
     fn unused(protocol: &DatabaseLock) -> &'static [&'static str] {
         match protocol.kind {
             DatabaseLockKind::Postgres => &["engine", "nodes"],
-            DatabaseLockKind::SelectForUpdate => &["counter", "until_commit", "standby", "nodes"],
-            DatabaseLockKind::MySql => &["transaction_pooler", "until_commit", "engine", "standby"],
+            DatabaseLockKind::SelectForUpdate => {
+                &["counter", "until_commit", "shared", "standby", "nodes"]
+            }
+            DatabaseLockKind::MySql => {
+                &["transaction_pooler", "until_commit", "shared", "engine", "standby"]
+            }
             DatabaseLockKind::SqlServer => &["transaction_pooler", "engine", "standby", "nodes"],
         }
     }
@@ -342,6 +350,9 @@ impl Family for Locks {
                 "standby",
                 "is for clients that connect themselves, and not for a pooler",
             );
+        }
+        if protocol.shared && (protocol.is_pooled() || protocol.until_commit) {
+            return wrong("shared", "is modelled for locks of a client's own session alone");
         }
         if protocol.until_commit && protocol.counter {
             let why = "would go back when the transaction that holds the lock is rolled back, and with `until_commit` there \
@@ -368,6 +379,7 @@ impl Family for Locks {
                 from: DrawnFrom::OneOf(&["last-used", "round-robin"]),
             },
             flag("until_commit", 20),
+            flag("shared", 25),
             Draw { key: "engine", percent: 30, from: DrawnFrom::OneOf(&["innodb"]) },
             Draw {
                 key: "standby",
@@ -414,6 +426,11 @@ impl Protocol for DatabaseLock {
         servers.live().flat_map(|(_, server)| server.locks().owners(lock)).collect()
     }
 
+    fn mode(&self, servers: Servers<'_, Self>, lock: LockId, owner: Owner) -> Mode {
+        let modes = servers.live().filter_map(|(_, server)| server.locks().mode(lock, owner));
+        modes.max().unwrap_or_default()
+    }
+
     fn in_role(&self, role: Role, servers: Servers<'_, Self>) -> Vec<ServerId> {
         let Role::Leader = role;
         let primaries = servers.live().filter(|(_, server)| server.is_primary());
@@ -432,6 +449,7 @@ impl Protocol for DatabaseLock {
         Semantics {
             reentrant: !self.in_transaction(),
             fenced: self.counter,
+            sharing: if self.shared { Sharing::Modes } else { Sharing::Alone },
             keeps_until_released: true,
             asks_until_answered: true,
             ..Semantics::default()

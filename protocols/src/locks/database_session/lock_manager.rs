@@ -9,7 +9,7 @@ use crate::prelude::*;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Backend(pub u64);
 
-/// A statement that waits for a lock.
+/// A statement that asks for a lock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct SessionWaiter {
     /// The number of the connection on which it came.
@@ -18,17 +18,49 @@ pub struct SessionWaiter {
     pub backend: Backend,
     /// The client.
     pub owner: Owner,
+    /// The mode in which it asks: exclusive, or that of readers.
+    pub mode: Mode,
 }
 
 /// A lock, as the manager keeps it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct ManagedLock {
-    /// The session that has it.
-    pub holder: Option<Backend>,
-    /// The clients for which it has it, each once for each time.
-    pub owners: Vec<Owner>,
+    /// The statements that were granted it and not undone yet: of one session, or of several readers.
+    pub granted: Vec<SessionWaiter>,
     /// The statements that wait, in the order in which they came.
     pub queue: Vec<SessionWaiter>,
+}
+
+impl ManagedLock {
+    /// Returns true if no other session has the lock in a mode that keeps this statement out.
+    fn admits(&self, waiter: &SessionWaiter) -> bool {
+        !self.granted.iter().any(|other| other.keeps_out(waiter))
+    }
+
+    /// Returns the sessions that a session waits for here: holders that keep it out, and if none does, the writers before it
+    /// in the line.
+    fn blockers(&self, backend: Backend) -> Vec<Backend> {
+        let Some(place) = self.queue.iter().position(|one| one.backend == backend) else {
+            return Vec::new();
+        };
+        let waiter = &self.queue[place];
+        let others = if self.admits(waiter) { &self.queue[..place] } else { &self.granted };
+        others.iter().filter(|other| other.keeps_out(waiter)).map(|other| other.backend).collect()
+    }
+}
+
+impl SessionWaiter {
+    fn keeps_out(&self, other: &Self) -> bool {
+        self.backend != other.backend && !self.mode.goes_with(other.mode)
+    }
+}
+
+/// Returns the clients of these statements, each once.
+fn owners_of(statements: impl Iterator<Item = SessionWaiter>) -> Vec<Owner> {
+    let mut owners: Vec<Owner> = statements.map(|one| one.owner).collect();
+    owners.sort_unstable();
+    owners.dedup();
+    owners
 }
 
 /// All locks of a database.
@@ -49,10 +81,13 @@ pub(super) enum LockRequest {
 impl LockManager {
     /// Returns the clients for which a lock is held, each once.
     pub fn owners(&self, lock: LockId) -> Vec<Owner> {
-        let mut owners = self.0.get(&lock).map(|lock| lock.owners.clone()).unwrap_or_default();
-        owners.sort_unstable();
-        owners.dedup();
-        owners
+        owners_of(self.0.get(&lock).into_iter().flat_map(|lock| &lock.granted).copied())
+    }
+
+    /// Returns the strongest mode in which a lock is held for a client.
+    pub fn mode(&self, lock: LockId, owner: Owner) -> Option<Mode> {
+        let granted = self.0.get(&lock)?.granted.iter();
+        granted.filter(|one| one.owner == owner).map(|one| one.mode).max()
     }
 
     /// Returns the locks that are held or awaited.
@@ -63,44 +98,37 @@ impl LockManager {
     /// Asks for a lock.
     pub(super) fn request(&mut self, lock: LockId, waiter: SessionWaiter) -> LockRequest {
         let managed = self.0.entry(lock).or_default();
-        if managed.holder == Some(waiter.backend) {
-            managed.owners.push(waiter.owner);
-            return LockRequest::HeldBefore;
-        }
-        if managed.holder.is_some() || !managed.queue.is_empty() {
+        let had_it = managed.granted.iter().any(|one| one.backend == waiter.backend);
+        if !managed.admits(&waiter) || !(had_it || managed.queue.is_empty()) {
             managed.queue.push(waiter);
             return LockRequest::Waits;
         }
-        managed.holder = Some(waiter.backend);
-        managed.owners.push(waiter.owner);
-        LockRequest::Granted
+        managed.granted.push(waiter);
+        if had_it { LockRequest::HeldBefore } else { LockRequest::Granted }
     }
 
-    /// Returns the number of statements that could have this lock now, for nobody has it.
+    /// Returns the number of statements that could have this lock now, if it were their turn.
     pub(super) fn candidates(&self, lock: LockId) -> usize {
-        let managed = self.0.get(&lock).filter(|managed| managed.holder.is_none());
-        managed.map_or(0, |managed| managed.queue.len())
+        let Some(managed) = self.0.get(&lock) else { return 0 };
+        managed.queue.iter().filter(|waiter| managed.admits(waiter)).count()
     }
 
-    /// Gives a lock that nobody has to the statement at this place in the line, or to the last one.
+    /// Gives a lock to the statement at this place in the line, or to the last one, if no holder keeps it out.
     pub(super) fn grant(&mut self, lock: LockId, place: usize) -> Option<SessionWaiter> {
-        let managed = self.0.get_mut(&lock).filter(|managed| managed.holder.is_none())?;
-        let last = managed.queue.len().checked_sub(1)?;
-        let next = managed.queue.remove(place.min(last));
-        managed.holder = Some(next.backend);
-        managed.owners.push(next.owner);
+        let managed = self.0.get_mut(&lock)?;
+        let place = place.min(managed.queue.len().checked_sub(1)?);
+        let next = managed.admits(&managed.queue[place]).then(|| managed.queue.remove(place))?;
+        managed.granted.push(next);
         Some(next)
     }
 
     /// Gives a lock back once, in a session and for a client. Returns the client for which it was held, if the session
     /// had it at all.
     pub(super) fn give_back(&mut self, lock: LockId, by: Backend, owner: Owner) -> Option<Owner> {
-        let managed = self.0.get_mut(&lock).filter(|managed| managed.holder == Some(by))?;
-        let own = managed.owners.iter().rposition(|one| *one == owner);
-        let freed = managed.owners.remove(own.unwrap_or(managed.owners.len() - 1));
-        if managed.owners.is_empty() {
-            managed.holder = None;
-        }
+        let granted = &mut self.0.get_mut(&lock)?.granted;
+        let last = granted.iter().rposition(|one| one.backend == by)?;
+        let own = granted.iter().rposition(|one| one.backend == by && one.owner == owner);
+        let freed = granted.remove(own.unwrap_or(last)).owner;
         self.tidy();
         Some(freed)
     }
@@ -109,11 +137,8 @@ impl LockManager {
     pub(super) fn free_all(&mut self, of: Backend) -> Vec<(LockId, Vec<Owner>)> {
         let mut freed = Vec::new();
         for (lock, managed) in &mut self.0 {
-            if managed.holder == Some(of) {
-                managed.holder = None;
-                let mut owners = std::mem::take(&mut managed.owners);
-                owners.sort_unstable();
-                owners.dedup();
+            let owners = owners_of(managed.granted.extract_if(.., |one| one.backend == of));
+            if !owners.is_empty() {
                 freed.push((*lock, owners));
             }
         }
@@ -134,22 +159,15 @@ impl LockManager {
 
     /// Returns true if a session waits for itself: for one that waits for another, and so on, that waits for it.
     pub(super) fn waits_for_itself(&self, backend: Backend) -> bool {
-        let mut at = backend;
-        // No way without a circle is longer than the number of locks.
-        for _ in 0..=self.0.len() {
-            let waits = |lock: &&ManagedLock| lock.queue.iter().any(|waiter| waiter.backend == at);
-            let Some(holder) = self.0.values().find(waits).and_then(|lock| lock.holder) else {
-                return false;
-            };
-            if holder == backend {
-                return true;
-            }
-            at = holder;
+        let (mut awaited, mut open) = (BTreeSet::new(), vec![backend]);
+        while let Some(waiter) = open.pop() {
+            let blockers = self.0.values().flat_map(|lock| lock.blockers(waiter));
+            open.extend(blockers.filter(|blocker| awaited.insert(*blocker)));
         }
-        false
+        awaited.contains(&backend)
     }
 
     fn tidy(&mut self) {
-        self.0.retain(|_, lock| lock.holder.is_some() || !lock.queue.is_empty());
+        self.0.retain(|_, lock| !lock.granted.is_empty() || !lock.queue.is_empty());
     }
 }

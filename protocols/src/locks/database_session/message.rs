@@ -31,6 +31,8 @@ pub enum Statement {
     Unlock(LockId),
     /// Ends the transaction, and with it its locks, of which this is the last that the application gave back.
     Commit(LockId),
+    /// Takes a lock in shared mode, and waits for it.
+    Share(LockId),
 }
 
 /// The result of a statement.

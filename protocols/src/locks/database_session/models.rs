@@ -16,6 +16,7 @@ pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<DatabaseLock>> {
         of(DatabaseLockKind::Postgres),
         of(DatabaseLockKind::SelectForUpdate),
         of(DatabaseLockKind::MySql),
+        of(DatabaseLockKind::SqlServer),
         client_dies(clients),
         server_dies(clients),
     ]

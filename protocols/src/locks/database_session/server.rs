@@ -211,10 +211,10 @@ impl DatabaseServer {
         connection.result = None;
         let owner = connection.request.owner;
         let backend = self.session_of(number);
+        let waiter = |mode| SessionWaiter { connection: number, backend, owner, mode };
         match statement {
-            Statement::Lock(lock) => {
-                self.lock(lock, SessionWaiter { connection: number, backend, owner }, fx);
-            }
+            Statement::Lock(lock) => self.lock(lock, waiter(Mode::Exclusive), fx),
+            Statement::Share(lock) => self.lock(lock, waiter(Mode::READ), fx),
             Statement::Unlock(lock) => {
                 let freed = self.locks.give_back(lock, backend, owner);
                 let is_free = |freed: &Owner| !self.locks.owners(lock).contains(freed);
@@ -254,7 +254,7 @@ impl DatabaseServer {
     }
 
     fn lock(&mut self, lock: LockId, waiter: SessionWaiter, fx: &mut Effects<Self>) {
-        let SessionWaiter { connection, backend, owner } = waiter;
+        let SessionWaiter { connection, backend, owner, mode } = waiter;
         let was_owner = self.locks.owners(lock).contains(&owner);
         match self.locks.request(lock, waiter) {
             LockRequest::Granted => self.granted(lock, waiter, fx),
@@ -267,7 +267,7 @@ impl DatabaseServer {
                     return self.answer_written(connection, StatementResult::Locked(token), fx);
                 }
                 let token = self.tokens.0.get(&lock).copied();
-                let token = token.filter(|_| self.settings.counter);
+                let token = token.filter(|_| self.settings.counter && mode != Mode::READ);
                 self.answer(connection, StatementResult::Locked(token), fx);
             }
             LockRequest::Waits if self.settings.acquire_timeout.is_zero() => {
@@ -290,7 +290,9 @@ impl DatabaseServer {
     }
 
     fn granted(&mut self, lock: LockId, to: SessionWaiter, fx: &mut Effects<Self>) {
-        let token = if self.settings.counter { self.next_token(lock, fx) } else { None };
+        // A reader writes nothing that a token could protect.
+        let is_counted = self.settings.counter && to.mode != Mode::READ;
+        let token = if is_counted { self.next_token(lock, fx) } else { None };
         fx.notify(LeaseEvent::Granted { lock, owner: to.owner, lease: None });
         match token {
             None => self.answer(to.connection, StatementResult::Locked(token), fx),
@@ -348,8 +350,9 @@ impl DatabaseServer {
         }
     }
 
+    /// Gives a lock to the statement at this place in the line, and to the readers right behind a reader.
     fn serve_at(&mut self, lock: LockId, place: usize, fx: &mut Effects<Self>) {
-        if let Some(next) = self.locks.grant(lock, place) {
+        while let Some(next) = self.locks.grant(lock, place) {
             self.granted(lock, next, fx);
         }
     }

@@ -54,11 +54,23 @@ impl Family for Locks {
     }
 
     fn unused(_: &Raft) -> &'static [&'static str] {
-        &["drift_percent", "lock_delay", "transfer_every", "reconfigure_every"]
+        &[
+            "drift_percent",
+            "lock_delay",
+            "transfer_every",
+            "reconfigure_every",
+            "counter",
+            "deletes_key",
+            "reap_every",
+        ]
     }
 
     fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
         Some(protocol.on(servers))
+    }
+
+    fn settled(protocol: Raft) -> Result<Raft, (String, String)> {
+        protocol.settled()
     }
 
     fn models(size: ModelSize) -> Vec<ModelConfig<Raft>> {

@@ -15,7 +15,7 @@
 //! With a lease of 10 s, the usual one here, a heartbeat comes every second, for one in sixty would be a log of nothing
 //! else. A new leader adds 5 s to what is left of each session; here it gives all of it again. The old `ILock`, which left
 //! Hazelcast with version 4, had no log: after a split each side gave the lock to somebody
-//! ([`ttl-replicated`](super::ttl_replicated) is like it).
+//! ([`ilock`](super::ilock)).
 
 use super::raft::Raft;
 use super::raft::models::of_service;
@@ -61,11 +61,25 @@ impl Family for Locks {
     }
 
     fn unused(_: &Raft) -> &'static [&'static str] {
-        &["drift_percent", "lock_delay", "transfer_every", "reconfigure_every"]
+        &[
+            "drift_percent",
+            "lock_delay",
+            "transfer_every",
+            "reconfigure_every",
+            "stale_reads",
+            "checkpoint_every",
+            "counter",
+            "deletes_key",
+            "reap_every",
+        ]
     }
 
     fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
         Some(protocol.on(servers))
+    }
+
+    fn settled(protocol: Raft) -> Result<Raft, (String, String)> {
+        protocol.settled()
     }
 
     fn models(size: ModelSize) -> Vec<ModelConfig<Raft>> {

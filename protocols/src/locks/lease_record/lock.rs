@@ -34,7 +34,7 @@ mod models;
 mod server;
 
 pub use client::{RecordClient, RecordStage, RecordTimer};
-pub use server::{LeaseRecord, LeaseRecords, RecordHolder, RecordServer};
+pub use server::{LeaseRecord, LeaseRecords, ReadLagTimer, RecordHolder, RecordServer};
 
 use crate::contract::Pace;
 use crate::family::{Draw, DrawnFrom, Family, ListedLock};
@@ -59,6 +59,12 @@ pub struct RecordLock {
     /// True if the record has a number that grows with each new holder, which is then the fencing token. The
     /// version number that Amazon's client writes is random, and fences nothing.
     pub counter: bool,
+    /// The time until reads show a write: zero for consistent reads, which both libraries make; more for eventually
+    /// consistent ones, or those from a cache. Conditions of writes always see the newest record. The server goes by it,
+    /// for all clients alike.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "1day"))]
+    pub read_lag: Duration,
 }
 
 /// The libraries that lock by records.
@@ -77,7 +83,7 @@ impl RecordLock {
     /// Returns the lock by these rules, with the usual settings.
     pub fn with(recipe: LeaseRecipe) -> Self {
         let counter = recipe == LeaseRecipe::KubernetesLease;
-        Self { recipe, lease: Duration::from_secs(10), counter }
+        Self { recipe, lease: Duration::from_secs(10), counter, read_lag: Duration::ZERO }
     }
 
     /// Returns how long a client waits between two looks at a record that another one holds. client-go stretches its
@@ -117,9 +123,10 @@ impl RecordLock {
     /// client may take over, if the holder's clock is slow and the other one's is fast by so many percent; `None` if
     /// it may take over sooner.
     fn slack(&self, rate: u32) -> Option<Duration> {
+        // By what the libraries document, and not by what the client does: a mistake there must not change the promise.
         let believed = match self.recipe {
-            LeaseRecipe::KubernetesLease => self.heartbeat() + self.deadline(),
-            LeaseRecipe::DynamoDb => self.deadline(),
+            LeaseRecipe::KubernetesLease => self.lease * 12 / 15,
+            LeaseRecipe::DynamoDb => self.lease,
         };
         (self.lease * 100 / (100 + rate)).checked_sub(believed * 100 / (100 - rate))
     }
@@ -216,7 +223,10 @@ impl Family for Locks {
     }
 
     fn draws() -> Vec<Draw> {
-        vec![Draw { key: "counter", percent: 50, from: DrawnFrom::OneOf(&["true"]) }]
+        vec![
+            Draw { key: "counter", percent: 50, from: DrawnFrom::OneOf(&["true"]) },
+            Draw { key: "read_lag", percent: 15, from: DrawnFrom::OneOf(&["100ms", "1s", "15s"]) },
+        ]
     }
 }
 
@@ -233,7 +243,7 @@ impl Protocol for RecordLock {
     }
 
     fn server(&self, _: ServerId, disk: &LeaseRecords) -> RecordServer {
-        RecordServer::new(self.lease, disk)
+        RecordServer::new(self, disk)
     }
 
     fn aged_disk(&self, _: ServerId) -> LeaseRecords {
@@ -260,7 +270,7 @@ impl Protocol for RecordLock {
             line: false,
             poll: Some(self.poll().longest),
         };
-        let served = [
+        let mut served = vec![
             Assumption::ClockRateWithinPercent(10),
             disks,
             Assumption::ServersGoneAtMost(0),
@@ -271,6 +281,10 @@ impl Protocol for RecordLock {
             Assumption::UsualDelayAtMost(self.repeat() / 4),
             Assumption::TimeFor(pace),
         ];
+        if self.recipe == LeaseRecipe::DynamoDb {
+            // The second copy of a write fails, and who hears that first leaves its own item alone for a whole lease.
+            served.push(Assumption::NoDuplication);
+        }
         let mut promises = vec![Promise::of(Guarantee::GrantExclusion, [disks])];
         promises.extend(self.exclusion());
         if self.counter && self.recipe == LeaseRecipe::DynamoDb {
@@ -284,7 +298,10 @@ impl Protocol for RecordLock {
                 Promise::of(Guarantee::NoLostUpdate, fenced(Fencing::ReadsAndWrites)),
             ]);
         }
-        promises.push(Promise::of(Guarantee::Progress, served));
+        // Whoever reads late may find each time that another one was quicker.
+        if self.read_lag.is_zero() {
+            promises.push(Promise { guarantee: Guarantee::Progress, assumes: served });
+        }
         promises
     }
 

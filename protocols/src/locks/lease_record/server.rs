@@ -1,6 +1,6 @@
 //! The database: records with a version, and writes that name the version that they replace.
 
-use super::{ConditionalWrite, RecordMessage};
+use super::{ConditionalWrite, RecordLock, RecordMessage};
 use crate::contract::{AGED, AGED_LOCKS};
 use crate::prelude::*;
 use serde::{Deserialize, Serialize};
@@ -51,17 +51,25 @@ impl Disk for LeaseRecords {
     }
 }
 
+/// The timer of the database: reads show this record from now on.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct ReadLagTimer(LockId, LeaseRecord);
+
 /// The server of the database.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct RecordServer {
     records: LeaseRecords,
     /// It knows no lease, but those who look on want to hear how long one is.
     lease: Option<Duration>,
+    read_lag: Duration,
+    /// The records that reads show, where these lag behind the writes.
+    replica: BTreeMap<LockId, LeaseRecord>,
 }
 
 impl RecordServer {
-    pub(super) fn new(lease: Duration, disk: &LeaseRecords) -> Self {
-        Self { records: disk.clone(), lease: Some(lease) }
+    pub(super) fn new(settings: &RecordLock, disk: &LeaseRecords) -> Self {
+        let RecordLock { lease, read_lag, .. } = *settings;
+        Self { records: disk.clone(), lease: Some(lease), read_lag, replica: BTreeMap::new() }
     }
 
     /// Returns the record of a lock; that of one which nobody ever held is empty.
@@ -84,9 +92,7 @@ impl RecordServer {
         let is_new = holder.is_some() && holder != before.holder;
         let transitions = before.transitions + u64::from(is_new);
         let record = LeaseRecord { version: over + 1, transitions, holder };
-        self.records.apply((lock, record));
-        fx.write((lock, record));
-        fx.sync();
+        self.keep(lock, record, fx);
         let lease = self.lease;
         if let Some(RecordHolder { owner, .. }) = holder.filter(|_| !is_new) {
             fx.notify(LeaseEvent::Renewed { lock, owner, lease });
@@ -103,27 +109,44 @@ impl RecordServer {
         }
         true
     }
-}
 
-impl RecordServer {
+    /// Makes a record durable. Reads show the one before it until their lag is over.
+    fn keep(&mut self, lock: LockId, record: LeaseRecord, fx: &mut Effects<Self>) {
+        if !self.read_lag.is_zero() {
+            self.replica.insert(lock, self.read(lock));
+            fx.arm(ReadLagTimer(lock, record), Clock::Monotonic, self.read_lag);
+        }
+        self.records.apply((lock, record));
+        fx.write((lock, record));
+        fx.sync();
+    }
+
+    /// Returns the record of a lock as a read shows it.
+    fn read(&self, lock: LockId) -> LeaseRecord {
+        self.replica.get(&lock).copied().unwrap_or_else(|| self.record(lock))
+    }
+
     /// Deletes a record. The next one begins to count its holders anew; its version is new all the same.
     fn delete(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         let before = self.record(lock);
         let Some(RecordHolder { owner, .. }) = before.holder else { return };
         let record = LeaseRecord { version: before.version + 1, ..LeaseRecord::default() };
-        self.records.apply((lock, record));
-        fx.write((lock, record));
-        fx.sync();
+        self.keep(lock, record, fx);
         fx.notify(LeaseEvent::Expired { lock, owner });
     }
 }
 
 impl Node for RecordServer {
     type Message = RecordMessage;
-    type Timer = Never;
+    type Timer = ReadLagTimer;
     type Disk = LeaseRecords;
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        if let Input::Fired(ReadLagTimer(lock, record)) = input
+            && record.version > self.read(lock).version
+        {
+            self.replica.insert(lock, record);
+        }
         let Input::Message { from, body } = input else { return };
         let (lock, answered) = match body {
             RecordMessage::Read(lock) => (lock, None),
@@ -131,6 +154,7 @@ impl Node for RecordServer {
             RecordMessage::Delete(lock) => return self.delete(lock, fx),
             RecordMessage::Record(..) => return,
         };
-        fx.send(from, RecordMessage::Record(lock, self.record(lock), answered));
+        let record = if answered.is_some() { self.record(lock) } else { self.read(lock) };
+        fx.send(from, RecordMessage::Record(lock, record, answered));
     }
 }

@@ -21,7 +21,7 @@ use crate::contract::{
 };
 use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The timers of a client, all on its monotonic clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -36,6 +36,8 @@ pub enum RaftClientTimer {
     Query,
     /// The time at which the client gives up this acquire.
     GiveUp(Sequence),
+    /// The end of the time for which the client takes it from memory that it owns this lock.
+    Cached(LockId),
 }
 
 /// A request that is not over yet.
@@ -90,6 +92,8 @@ pub struct RaftClient {
     held: BTreeMap<LockId, u32>,
     /// The lock of which it asks whether it is still its own, and the number of the first question about that.
     confirms: Option<(LockId, u64)>,
+    /// The locks of which the servers have said of late that they are its own.
+    cached: BTreeSet<LockId>,
 }
 
 type Fx = Effects<RaftClient>;
@@ -112,6 +116,7 @@ impl RaftClient {
             questioning: false,
             held: BTreeMap::new(),
             confirms: None,
+            cached: BTreeSet::new(),
         }
     }
 
@@ -199,6 +204,7 @@ impl RaftClient {
     fn hear(&mut self, from: ServerId, body: RaftMessage, fx: &mut Fx) {
         match body {
             RaftMessage::Redirect(leader) => return self.redirected(from, leader, fx),
+            RaftMessage::StaleHolder(holder) => return self.learn_stale(holder, fx),
             RaftMessage::Reply(Reply::Opened { owner, attempt, session }) if owner == self.me => {
                 self.opened(attempt, session, fx);
             }
@@ -256,6 +262,7 @@ impl RaftClient {
                 let token = (locks.mode() != Mode::READ).then_some(token);
                 for lock in locks.iter() {
                     *self.held.entry(lock).or_default() += 1;
+                    self.cache(lock, fx);
                     fx.notify(LockEvent::Granted { lock, token });
                 }
             }
@@ -412,6 +419,7 @@ impl Node for RaftClient {
                 RaftClientTimer::Validity(number) => self.outdated(number, fx),
                 RaftClientTimer::Query => self.query(fx),
                 RaftClientTimer::GiveUp(sequence) => self.give_up(sequence, fx),
+                RaftClientTimer::Cached(lock) => _ = self.cached.remove(&lock),
             },
             _ => {}
         }

@@ -44,8 +44,11 @@ impl RaftServer {
             self.last_applied = index;
             match &entry.proposal {
                 Proposal::Table(operation) => {
+                    self.create_counters(operation);
                     let same_token = self.settings.service.rules().same_token;
                     self.table.apply(index, operation, same_token, &mut then);
+                    self.delete_counters(&then);
+                    self.plan_checkpoints(operation, &then, out);
                     self.begin_lock_delays(&then, out);
                     for consequence in then.drain(..) {
                         if self.is_leader() {
@@ -97,11 +100,12 @@ impl RaftServer {
     /// Gives each session its full time again, because a new leader does not know how long ago it
     /// was renewed. The time counts from when the leader knows all sessions, so none ends too
     /// early. The price is that the lock of a dead owner comes free later, by up to one lease for
-    /// each change of leader.
+    /// each change of leader, unless there are checkpoints.
     fn begin_leases(&mut self, out: &mut Outbox) {
-        let time = self.settings.session_time();
-        let lease = Some(time.shortest);
         for (id, session) in self.table.sessions() {
+            let time = self.time_left(id);
+            let lease = Some(time.shortest);
+            self.plan_checkpoint(id, out);
             out.arm(RaftTimer::Session(id, session.version), time);
             let owner = session.owner;
             let renewed = |lock: &_| LeaseEvent::Renewed { lock: *lock, owner, lease };

@@ -12,6 +12,7 @@ use super::replication::Leader;
 use super::server::{Outbox, RaftServer, RaftTimer};
 use crate::id::ServerId;
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 /// The state of a server (section 5.1).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -39,6 +40,12 @@ impl RaftServer {
     /// Returns true if the server believes that it leads.
     pub fn is_leader(&self) -> bool {
         matches!(self.state, State::Leader(_))
+    }
+
+    /// Returns the time for which a server that starts waits for a leader: none, if it is to be the first one.
+    pub(super) fn first_timeout(&self) -> Duration {
+        let is_first = self.id.index() + 1 == usize::from(self.settings.first_leader);
+        if is_first { Duration::ZERO } else { self.settings.election_timeout }
     }
 
     /// Returns true if more than half of the voters are among these servers.

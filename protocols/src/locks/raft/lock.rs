@@ -42,14 +42,18 @@
 //! | `client` | sessions, leases, finding the leader |
 //! | `agreement` | the invariants, checked after every step |
 //! | `lock_delay` | locks that nobody gets for a while, for services that have it |
+//! | `checkpoint` | what is left of a lease after a change of leader, for services that keep it |
+//! | `counters` | tokens that each lock counts by itself, for services that have them |
 //! | `promises` | what is promised, and when |
 //! | [`service`] | what sets etcd, ZooKeeper and Consul apart |
 
 mod agreement;
+mod checkpoint;
 mod client;
 mod commitment;
 #[cfg(test)]
 mod conformance;
+mod counters;
 mod disk;
 mod election;
 mod lock_delay;
@@ -122,6 +126,15 @@ impl Raft {
         }
     }
 
+    /// Checks that the settings go together, as [`Family::settled`] asks.
+    pub(crate) fn settled(self) -> Result<Self, (String, String)> {
+        if usize::from(self.settings.first_leader) > self.servers {
+            let why = format!("is none of the {} servers", self.servers);
+            return Err(("first_leader".to_owned(), why));
+        }
+        Ok(self)
+    }
+
     /// A service on three servers, with the pace of etcd's: heartbeats each 100 ms, and an election when none has
     /// come for a second.
     pub(crate) fn serving(rules: &'static SessionRules) -> Self {
@@ -139,6 +152,13 @@ impl Raft {
         vec![
             Draw { key: "acquire_timeout", percent: 50, from: DrawnFrom::PATIENCE },
             Draw { key: "snapshot_every", percent: 60, from: DrawnFrom::OneOf(&["4", "16", "64"]) },
+            Draw { key: "first_leader", percent: 10, from: DrawnFrom::OneOf(&["1", "3"]) },
+            Draw { key: "owner_cache", percent: 15, from: DrawnFrom::OneOf(&["200ms", "5s"]) },
+            Draw { key: "stale_reads", percent: 20, from: DrawnFrom::OneOf(&["true"]) },
+            Draw { key: "checkpoint_every", percent: 20, from: INTERVAL },
+            Draw { key: "counter", percent: 20, from: DrawnFrom::OneOf(&["true"]) },
+            Draw { key: "deletes_key", percent: 30, from: DrawnFrom::OneOf(&["true"]) },
+            Draw { key: "reap_every", percent: 30, from: INTERVAL },
         ]
     }
 
@@ -169,13 +189,17 @@ impl Family for Locks {
         vec![ListedLock { about, usual: Raft::default() }]
     }
 
-    /// Returns the lock delay, which the reference does not have.
+    /// Returns the settings that only some of the services have.
     fn unused(_: &Raft) -> &'static [&'static str] {
-        &["lock_delay"]
+        &["lock_delay", "checkpoint_every", "counter", "deletes_key", "reap_every"]
     }
 
     fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
         Some(protocol.on(servers))
+    }
+
+    fn settled(protocol: Raft) -> Result<Raft, (String, String)> {
+        protocol.settled()
     }
 
     fn models(size: ModelSize) -> Vec<ModelConfig<Raft>> {
@@ -201,7 +225,7 @@ impl Family for Locks {
     }
 }
 
-/// An interval between changes of leader: leases may end in it or not.
+/// An interval at which a leader does something: leases may end in it or not.
 const INTERVAL: DrawnFrom = DrawnFrom::OfLease { percent: 10, more: Duration::from_secs(15) };
 
 impl Protocol for Raft {

@@ -19,12 +19,14 @@
 //! A lock that is asked for to read has room for several sessions. It has the same one queue, so
 //! that who comes after a writer that waits waits too.
 
+mod checkpoints;
 mod command;
+mod counters;
 mod grants;
 mod readers;
 mod session;
 
-pub use command::{Answer, Operation, RaftRequest, Reply, Sequence, SessionId};
+pub use command::{Answer, LeaseCheckpoint, Operation, RaftRequest, Reply, Sequence, SessionId};
 pub use readers::Readers;
 pub use session::Session;
 
@@ -64,6 +66,10 @@ pub enum LockRow {
     Lock(LockId, Lock),
     /// The hold of a session that has a lock to read.
     Reader(LockId, Hold),
+    /// The last token of a lock that counts its own.
+    Counter(LockId, Token),
+    /// The last checkpoint of a session.
+    Checkpoint(LeaseCheckpoint),
 }
 
 /// A consequence of an entry, for the leader to act on.
@@ -93,6 +99,8 @@ pub struct LockTable {
     sessions: BTreeMap<SessionId, Session>,
     locks: BTreeMap<LockId, Lock>,
     readers: Readers,
+    counters: BTreeMap<LockId, Token>,
+    checkpoints: BTreeMap<SessionId, LeaseCheckpoint>,
 }
 
 impl LockTable {
@@ -121,9 +129,10 @@ impl LockTable {
         self.sessions.get(&session)
     }
 
-    /// Returns the number of rows: one for each session, each lock, and each hold of a reader.
+    /// Returns the number of rows: one for each session, lock, hold of a reader, counter and checkpoint.
     pub fn len(&self) -> usize {
-        self.sessions.len() + self.locks.len() + self.readers.len()
+        let Self { sessions, locks, readers, counters, checkpoints } = self;
+        sessions.len() + locks.len() + readers.len() + counters.len() + checkpoints.len()
     }
 
     /// Returns true if there is neither a session nor a lock.
@@ -141,7 +150,10 @@ impl LockTable {
         let before = self.sessions.len() + self.locks.len();
         let readers = self.readers.iter().skip(from.saturating_sub(before));
         let readers = readers.map(|(lock, hold)| LockRow::Reader(lock, *hold));
-        sessions.chain(locks).chain(readers).take(most).collect()
+        let counters = self.counters.iter().map(|(lock, last)| LockRow::Counter(*lock, *last));
+        let others = counters.chain(self.checkpoints.values().copied().map(LockRow::Checkpoint));
+        let others = others.skip(from.saturating_sub(before + self.readers.len()));
+        sessions.chain(locks).chain(readers).chain(others).take(most).collect()
     }
 
     /// Builds the table that has these rows.
@@ -156,6 +168,8 @@ impl LockTable {
                     table.locks.insert(id, lock);
                 }
                 LockRow::Reader(id, hold) => table.readers.insert(id, hold),
+                LockRow::Counter(id, last) => _ = table.counters.insert(id, last),
+                LockRow::Checkpoint(one) => _ = table.checkpoints.insert(one.session, one),
             }
         }
         table
@@ -206,6 +220,8 @@ impl LockTable {
             }
             Operation::CloseSession { session } => self.end(index, session, then),
             Operation::DeleteLock { session, lock } => self.delete(index, session, lock, then),
+            Operation::Checkpoint(checkpoint) => self.keep_checkpoint(checkpoint),
+            Operation::Reap => self.reap(),
         }
     }
 
@@ -330,6 +346,7 @@ impl LockTable {
         };
         then.push(Consequence::Ended(id, session.version));
         session.holds.iter().for_each(|lock| _ = self.readers.remove(*lock, id));
+        self.checkpoints.remove(&id);
         for (sequence, locks) in &session.waits {
             self.leave_queues((id, *sequence), locks);
         }
@@ -363,6 +380,8 @@ mod tests {
             let (session, sequence, token) = (SessionId(number), Sequence(1), Token(number));
             table.readers.insert(LockId(5), Hold { session, sequence, token, depth: 1 });
         }
+        table.counters.insert(LockId(1), Token(7));
+        table.keep_checkpoint(LeaseCheckpoint { session: SessionId(1), version: 0, count: 1 });
         let all = table.rows(0, usize::MAX);
         assert_eq!(all.len(), table.len());
         assert!(!table.is_empty());
@@ -372,6 +391,6 @@ mod tests {
             assert_eq!(table.rows(cut, 2), all[cut..].iter().take(2).cloned().collect::<Vec<_>>());
         }
         assert_eq!(LockTable::of_rows(all), table);
-        assert_eq!(table.rows(10, 1), []);
+        assert_eq!(table.rows(12, 1), []);
     }
 }

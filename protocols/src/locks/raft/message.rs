@@ -36,6 +36,10 @@ pub enum RaftMessage {
     Holder(Holder),
     /// The server that a client should ask instead, if the sender knows of one.
     Redirect(Option<ServerId>),
+    /// A question that any server answers at once, from its own table.
+    StaleQuery(Query),
+    /// The answer to that, which may have been out of date for long.
+    StaleHolder(Holder),
 }
 
 /// The arguments of `RequestVote` (section 5.2).

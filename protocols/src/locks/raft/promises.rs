@@ -19,8 +19,10 @@ impl RaftSettings {
         if self.reign().is_some_and(|reign| reign < elections / 2) {
             return Vec::new();
         }
-        // A server that is down cannot take the place of one that leaves the configuration.
-        let spare = if self.reconfigure_every.is_some() { 0 } else { (servers - 1) / 2 };
+        // A server that is down cannot take the place of one that leaves the configuration, and each stale read waits
+        // for it in vain.
+        let needs_all = self.reconfigure_every.is_some() || self.stale_reads;
+        let spare = if needs_all { 0 } else { (servers - 1) / 2 };
         let link = self.slowest_link();
         // Whenever the leader is replaced, clients ask once more for what was under way, so the log has
         // twice as much to write.
@@ -91,6 +93,9 @@ impl RaftSettings {
             Promise::of(OwnerServed, [durable, kept, fenced(Fencing::Writes)]),
             Promise::of(NoLostUpdate, [durable, kept, fenced(Fencing::ReadsAndWrites)]),
         ]);
+        if self.counter {
+            self.assume_that_counters_last(&mut promises);
+        }
         promises.extend(self.progress(servers));
         // A renewal that meets a change of leader has to come again.
         if self.outlives_elections() && self.reign().is_none_or(|reign| reign >= self.lease / 4) {
@@ -115,6 +120,21 @@ impl RaftSettings {
         promises
     }
 
+    /// Narrows the promises that rest on tokens, where these are counters of the locks: none is left if the servers delete
+    /// counters by themselves.
+    fn assume_that_counters_last(&self, promises: &mut Vec<Promise>) {
+        let last = !self.deletes_key && self.reap_every.is_none();
+        promises.retain_mut(|promise| match promise.guarantee {
+            Guarantee::Agreement | Guarantee::GrantExclusion => true,
+            // It assumes anyway that nobody deletes a lock.
+            Guarantee::Linearizable => last,
+            _ => {
+                promise.assumes.push(Assumption::NoLockDeleted);
+                last
+            }
+        });
+    }
+
     /// Adds what a promise assumes if a session has to last for it, which its rates of clocks show. A session is at an end
     /// when the leader's clock is set, when an operator ends it, or when renewals stand behind all that clients ask.
     /// Who loses a lock asks for it again, so there is progress all the same; and in a history of clients it looks as
@@ -128,6 +148,11 @@ impl RaftSettings {
         }
         if lasts && self.service.rules().expiry == Clock::Wall {
             promise.assumes.push(Assumption::ClocksJumpAtMost(Duration::ZERO));
+        }
+        if lasts && self.checkpoint_interval().is_some() && promise.guarantee != Guarantee::Progress
+        {
+            // A new leader does not make up for the renewals that were lost with the old one.
+            promise.assumes.push(Assumption::ServersStayUp);
         }
         let is_taken_away = match promise.guarantee {
             Guarantee::Progress => false,

@@ -87,15 +87,17 @@ impl RaftServer {
         };
         let due: Vec<Read> = leader.reads.iter().copied().filter(is_due).collect();
         leader.reads.retain(|read| !is_due(read));
-        for Read { client, query: Query { number, lock }, .. } in due {
-            self.answered = Some(Answered { client, number, applied });
-            let owner = self.table.owner(lock);
-            let hold = self.table.hold(lock);
-            let holder = owner
-                .zip(hold)
-                .or_else(|| self.table.reader(lock, client))
-                .map(|(owner, hold)| (owner, hold.session, hold.sequence, hold.token));
-            out.send(client, RaftMessage::Holder(Holder { number, lock, holder }));
+        for Read { client, query, .. } in due {
+            self.answered = Some(Answered { client, number: query.number, applied });
+            out.send(client, RaftMessage::Holder(self.holder(client, query)));
         }
+    }
+
+    /// Returns the answer to a question by this server's table, however old that is.
+    pub(super) fn holder(&self, client: ClientId, Query { number, lock }: Query) -> Holder {
+        let holder = (self.table.owner(lock).zip(self.table.hold(lock)))
+            .or_else(|| self.table.reader(lock, client))
+            .map(|(owner, hold)| (owner, hold.session, hold.sequence, hold.token));
+        Holder { number, lock, holder }
     }
 }

@@ -7,7 +7,7 @@
 
 use super::disk::{RaftChange, RaftDisk};
 use super::election::State;
-use super::lock_table::{LockTable, SessionId};
+use super::lock_table::{LeaseCheckpoint, LockTable, SessionId};
 use super::log::{Configuration, Index, Log, Term};
 use super::message::RaftMessage;
 use super::read::Answered;
@@ -38,6 +38,10 @@ pub enum RaftTimer {
     Reconfigure,
     /// The end of the time for which nobody gets this lock, because its last owner lost its session.
     LockDelay(LockId),
+    /// The moment at which this checkpoint is true, and goes into the log.
+    Checkpoint(LeaseCheckpoint),
+    /// The next deletion of the counters of locks that are not in use.
+    Reap,
 }
 
 /// A server of the lock service.
@@ -224,6 +228,8 @@ impl RaftServer {
             RaftTimer::Transfer => self.begin_transfer(out),
             RaftTimer::Reconfigure => self.reconfigure(out),
             RaftTimer::LockDelay(lock) => _ = self.delayed.remove(&lock),
+            RaftTimer::Checkpoint(checkpoint) => self.checkpoint(checkpoint, out),
+            RaftTimer::Reap => self.reap(out),
         }
     }
 }
@@ -238,7 +244,8 @@ impl Node for RaftServer {
         match input {
             Input::Started(life) => {
                 self.life = life;
-                out.arm(RaftTimer::Election, self.settings.election_timeout);
+                out.arm(RaftTimer::Election, self.first_timeout());
+                self.reap(&mut out);
             }
             // It sends nothing to itself: somebody else uses its name.
             Input::Message { from: NodeId::Server(from), body } if from != self.id => {
@@ -252,6 +259,9 @@ impl Node for RaftServer {
             }
             Input::Message { from: NodeId::Client(from), body: RaftMessage::Query(query) } => {
                 self.query(from, query, &mut out);
+            }
+            Input::Message { from: NodeId::Client(from), body: RaftMessage::StaleQuery(query) } => {
+                out.send(from, RaftMessage::StaleHolder(self.holder(from, query)));
             }
             Input::Fired(timer) => self.fire(timer, &mut out),
             _ => {}

@@ -67,6 +67,35 @@ pub struct RaftSettings {
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "1ms", "most" = "365days"))]
     pub reconfigure_every: Option<Duration>,
+    /// The number of the server that campaigns first, and so leads until it fails: a leader placed near its clients. With
+    /// 0 chance decides.
+    #[schemars(range(min = 0, max = 99))]
+    pub first_leader: u16,
+    /// The time for which a client remembers that the servers called it the owner, and answers its application
+    /// (`asks_owner`) without asking them again.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    pub owner_cache: Duration,
+    /// True if a client takes the word of its own server, which may be behind, that it is the owner (`asks_owner`): a read
+    /// of ZooKeeper without `sync`, a serializable one of etcd, a stale one of Consul.
+    pub stale_reads: bool,
+    /// The interval at which the leader writes into the log how much of each lease is used up, so that the next leader
+    /// gives only the rest; never if there is none, as by default in etcd, or if the lease is no longer.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days"))]
+    pub checkpoint_every: Option<Duration>,
+    /// True if the token is a counter of the lock itself, and not an index of the log: the sequence number of ZooKeeper's
+    /// node instead of `czxid`, Consul's `LockIndex` instead of `ModifyIndex`.
+    pub counter: bool,
+    /// True if the key of a lock, with its counter, is deleted when its owner's session ends: Consul's behaviour `delete`
+    /// instead of `release`. It shows only with `counter`.
+    pub deletes_key: bool,
+    /// The interval at which the leader deletes the parent nodes, with their counters, of locks that nobody has or waits
+    /// for; never if there is none. Curator makes them containers, which ZooKeeper reaps each minute. It shows only with
+    /// `counter`.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days"))]
+    pub reap_every: Option<Duration>,
 }
 
 impl Default for RaftSettings {
@@ -86,6 +115,13 @@ impl Default for RaftSettings {
             append_limit: 64,
             transfer_every: None,
             reconfigure_every: None,
+            first_leader: 0,
+            owner_cache: Duration::ZERO,
+            stale_reads: false,
+            checkpoint_every: None,
+            counter: false,
+            deletes_key: false,
+            reap_every: None,
         }
     }
 }
@@ -108,6 +144,11 @@ impl RaftSettings {
         let rules = self.service.rules();
         let shortest = self.lease * rules.leases;
         (shortest..=shortest + rules.leader_late).into()
+    }
+
+    /// Returns the interval between checkpoints, if a session lasts for long enough to have any.
+    pub(super) fn checkpoint_interval(&self) -> Option<Duration> {
+        self.checkpoint_every.filter(|every| *every < self.lease)
     }
 
     /// Returns the interval at which a client renews its session.

@@ -34,10 +34,14 @@ pub use server::{ControlPlane, ControlTimer, PodReplica, Replicas};
 
 use crate::contract::Pace;
 use crate::family::{Family, ListedLock};
+use crate::model::{ModelConfig, ModelSize, StateConstraint};
 use crate::prelude::*;
+use crate::spec::Goal;
+use crate::system::SystemTimer;
 use crate::text::{duration, optional_duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 /// A workload with a single replica.
 #[derive(
@@ -128,6 +132,37 @@ impl Family for Locks {
 
     fn also_called() -> &'static [(&'static str, &'static str)] {
         &[("single-replica", "deployment"), ("stateful-set", "statefulset")]
+    }
+
+    /// Returns a configuration of each kind, in which a rollout may begin at any moment.
+    fn models(size: ModelSize) -> Vec<ModelConfig<SingleReplica>> {
+        let of = |kind, breaks| {
+            // Before a node repeats itself, so that the simulator can play what breaks.
+            let rollout_every = Some(client::REPEAT / 2);
+            let lock = SingleReplica { rollout_every, ..SingleReplica::of(kind) };
+            let mut config =
+                ModelConfig::new(lock, size.clients(), 1, Fencing::None).on_connections();
+            config.bounds.server_timers = 1;
+            config.watch = vec![Guarantee::GrantExclusion, Guarantee::MutualExclusion];
+            config.goals = vec![Goal::Granted, Goal::Contention];
+            // A pod that is replaced before it ran makes its node offer another one, without end.
+            config.constraint = Some(StateConstraint {
+                about: "each node is given two pods at the most, and none counts as silent"
+                    .to_owned(),
+                within: Arc::new(|_, plane| {
+                    plane.current(LockId(1)).is_none_or(|pod| pod.serial <= 2)
+                }),
+                fires: Arc::new(|timer| {
+                    !matches!(timer, SystemTimer::Server(ControlTimer::Silent(_)))
+                }),
+            });
+            ModelConfig { breaks, ..config }
+        };
+        let both = [
+            of(ReplicaKind::Deployment, vec![Guarantee::MutualExclusion]),
+            of(ReplicaKind::StatefulSet, Vec::new()),
+        ];
+        both.into_iter().filter(|_| size.has_one_server()).collect()
     }
 
     /// A StatefulSet waits for its node, however long that takes.

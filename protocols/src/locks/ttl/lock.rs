@@ -105,7 +105,10 @@ impl Family for Locks {
             lock(Policy::Naive, "SETNX, then EXPIRE, then DEL: the classic, and its flaws"),
             lock(Policy::Plain, "one server, an owner value, a lease and a token"),
             lock(Policy::Watchdog, "a lease that is renewed while its owner lives; reentrant"),
-            lock(Policy::WatchdogSilent, "the same, but its holder is not told of a lost lock"),
+            lock(
+                Policy::WatchdogSilent,
+                "a key that is renewed, whose holder is not told when it is lost",
+            ),
         ]
     }
 

@@ -23,11 +23,12 @@
 //! The nodes under a name are the queue of a lock in the [lock table](super::raft::lock_table). The leader counts
 //! session timeouts by its own monotonic clock, rounds each up to a tick, and a new one gives each session its full
 //! time again (`SessionTrackerImpl`, `ExpiryQueue`). The token is the transaction id of the grant, which grows as
-//! `czxid` does; the sequence number of a node is none, for it begins anew when the parent node is deleted.
+//! `czxid` does; with `counter` it is a sequence number, which begins anew when the parent node is deleted.
 //!
 //! ZooKeeper orders its transactions by Zab and not by Raft. Who gets the lock comes out the same: both have one leader
 //! at a time, a majority that has each entry before it counts, and a new leader that knows them all. Reads that are stale
-//! at a follower delay a client and never give it the lock, because its own node is in what it reads.
+//! at a follower delay a client and never give it the lock, because its own node is in what it reads; but they
+//! may tell a holder that it still is one (`stale_reads`).
 //!
 //! One difference is left. Clients ask the leader here, and any server there; a follower answers pings by itself, and
 //! takes up to `syncLimit` ticks (10 s with the sample configuration) to notice that it has lost its leader. So long a
@@ -77,10 +78,7 @@ impl Family for Locks {
         vec![
             lock(&RULES, "ZooKeeper's recipe: ephemeral nodes in a queue"),
             lock(&CURATOR_RULES, "Curator on ZooKeeper, whose holder stops at SUSPENDED"),
-            lock(
-                &READ_WRITE_RULES,
-                "the same; readers share the lock, and nobody passes a writer that waits",
-            ),
+            lock(&READ_WRITE_RULES, "Curator's read-write lock: nobody passes a writer that waits"),
         ]
     }
 
@@ -98,11 +96,22 @@ impl Family for Locks {
     }
 
     fn unused(_: &Raft) -> &'static [&'static str] {
-        &["drift_percent", "lock_delay", "transfer_every", "reconfigure_every"]
+        &[
+            "drift_percent",
+            "lock_delay",
+            "transfer_every",
+            "reconfigure_every",
+            "checkpoint_every",
+            "deletes_key",
+        ]
     }
 
     fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
         Some(protocol.on(servers))
+    }
+
+    fn settled(protocol: Raft) -> Result<Raft, (String, String)> {
+        protocol.settled()
     }
 
     fn models(size: ModelSize) -> Vec<ModelConfig<Raft>> {

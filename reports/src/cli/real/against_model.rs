@@ -5,7 +5,7 @@ use crate::cli::{note, on_ctrl_c, output};
 use crate::exit::Exit;
 use crate::terminal::many;
 use locklab_scenarios::real::Site;
-use locklab_scenarios::real::against_model::{ModelComparison, RealPostgres, RealRedis};
+use locklab_scenarios::real::against_model::{ModelComparison, RealRedis, RealSessionServer};
 use std::fmt::Display;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,31 +16,32 @@ const TOLD_EVERY: u64 = 1000;
 /// So many differences are shown, at the most.
 const SHOWN: usize = 10;
 
-/// Does the same to sessions of a real PostgreSQL and to those of its model, in so many drawn runs from this number on.
-pub(super) fn postgres(
+/// Does the same to sessions of a real server and to those of its model, in so many drawn runs from this number on.
+pub(super) fn sessions(
     site: &Site,
+    name: &str,
     (first, runs): (u64, u64),
     quiet: bool,
 ) -> Result<Exit, CliError> {
     let stop = Arc::new(AtomicBool::new(false));
     on_ctrl_c(&stop)?;
-    let mut postgres = RealPostgres::start(site).map_err(CliError::asked)?;
+    let mut server = RealSessionServer::start(site, name).map_err(CliError::asked)?;
     let (mut made, mut differences) = (0_u64, Vec::new());
     for number in first..first.saturating_add(runs) {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        let difference = postgres.play(number).map_err(CliError::asked)?;
+        let difference = server.play(number).map_err(CliError::asked)?;
         differences.extend(difference.map(|what| format!("run {number}, {what}")));
         made += 1;
         if made.is_multiple_of(TOLD_EVERY) {
             note(quiet, &format!("{made} of {runs} runs"));
         }
     }
-    let statements = postgres.statements;
-    postgres.end();
-    let page = format!("{made} drawn runs of five sessions: {statements} statements\n");
-    Ok(tell("PostgreSQL", page, &differences, stop.load(Ordering::Relaxed)))
+    let (product, steps) = (server.product, server.steps);
+    server.end();
+    let page = format!("{made} drawn runs of five sessions: {steps} steps\n");
+    Ok(tell(product, page, &differences, stop.load(Ordering::Relaxed)))
 }
 
 /// Gives a real Redis what simulated ones were given, in so many drawn runs from this number on.
@@ -76,7 +77,7 @@ pub(super) fn redis(site: &Site, (first, runs): (u64, u64), quiet: bool) -> Resu
 fn tell(product: &str, mut page: String, differences: &[impl Display], is_stopped: bool) -> Exit {
     match differences.len() {
         0 => page += &format!("{product} gave every answer that its model gave.\n"),
-        count => page += &format!("{}:\n", many(count, "run with another answer")),
+        count => page += &format!("{} with another answer:\n", many(count, "run")),
     }
     for difference in differences.iter().take(SHOWN) {
         page += &format!("  {difference}\n");

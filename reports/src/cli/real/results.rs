@@ -95,7 +95,9 @@ impl Results {
     }
 
     fn predict(&mut self, pair: &(String, String), task: &RealTask, scenario: &Scenario) {
+        // The table has none for the twin with the other kind of storage.
         if let Some(simulated) = simulated_as(task)
+            && scenario.name == task.scenario.name
             && !self.predicted.contains_key(pair)
         {
             let cells = predicted(task, scenario.fencing);

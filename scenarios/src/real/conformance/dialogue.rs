@@ -236,7 +236,7 @@ impl AdapterUnderTest {
         let begun = Epoch::now();
         let mut found = None;
         loop {
-            let HeardLines { lines, offence, over } = self.process.hear();
+            let HeardLines { lines, offence, over, .. } = self.process.hear();
             for line in lines {
                 match line {
                     AdapterLine::Notice(AdapterMessage { lock, .. })

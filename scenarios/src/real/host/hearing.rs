@@ -41,7 +41,7 @@ impl Host<'_> {
                 continue;
             }
             let Some(adapter) = &mut one.adapter else { continue };
-            let HeardLines { lines, offence, over } = adapter.hear();
+            let HeardLines { lines, offence, over, .. } = adapter.hear();
             for line in lines {
                 match line {
                     AdapterLine::Notice(notice) => notices.push((client, notice)),
@@ -63,6 +63,19 @@ impl Host<'_> {
             self.answer(client, answer)?;
         }
         Ok(())
+    }
+
+    /// Names the adapters that owe an answer for a lease longer than an acquire may wait.
+    pub(super) fn note_who_hangs(&mut self) {
+        let (now, patience) = (self.time(), self.waits + self.lease);
+        for one in self.clients.iter().filter(|one| one.adapter.is_some() && !one.stands()) {
+            if one.asked.is_some_and(|(_, _, at)| now.since(at) > patience) {
+                let id = one.id;
+                self.notes.insert(format!(
+                    "the adapter of {id} hangs: its last request was never answered"
+                ));
+            }
+        }
     }
 
     /// An adapter did what no adapter may do: what, with its last words.

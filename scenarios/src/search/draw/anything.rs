@@ -183,6 +183,7 @@ impl Draw {
         self.odd(percent, &mut scenario.network.topology, Self::topology);
         let sync = |draw: &mut Self| Some(draw.time(Duration::ZERO, LONG / 10));
         self.odd(percent, &mut scenario.storage_sync_time, sync);
+        self.odd(percent, &mut scenario.group_commit, |_| true);
     }
 
     /// Sets one node up otherwise than the others.

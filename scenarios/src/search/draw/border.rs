@@ -102,8 +102,9 @@ impl Draw {
                 }
             }
             Assumption::FencingAtLeast(least) => scenario.fencing = least,
-            // These have no amount.
+            // These have no amount, or one that only plans without regard to promises have.
             Assumption::TimeForQuestions(_)
+            | Assumption::ServiceTimeAtMost(_)
             | Assumption::DisksKeepSyncedWrites
             | Assumption::DisksKeepUnsyncedWrites
             | Assumption::ServersStayUp

@@ -82,6 +82,21 @@ pub enum Operation {
         /// The lock to delete.
         lock: LockId,
     },
+    /// The record of how much of a session's time is used up.
+    Checkpoint(LeaseCheckpoint),
+    /// The deletion of the counters of all locks that nobody has or waits for.
+    Reap,
+}
+
+/// The part of a session's time that is used up since its last renewal.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct LeaseCheckpoint {
+    /// The session.
+    pub session: SessionId,
+    /// Its version: a renewal makes the checkpoint void.
+    pub version: u64,
+    /// The time that is used up, in intervals between checkpoints.
+    pub count: u32,
 }
 
 /// A request of a client in its session.

@@ -80,6 +80,11 @@ impl LockTable {
         let owner = session.owner;
         session.version += 1;
         then.push(Consequence::Prolonged(id, session.version));
+        let counter = locks.iter().next().and_then(|lock| self.counters.get_mut(&lock));
+        let token = counter.map_or(token, |last| {
+            *last = last.next();
+            *last
+        });
         for lock in locks.iter() {
             let is_new = session.holds.insert(lock);
             if locks.mode() == Mode::READ {

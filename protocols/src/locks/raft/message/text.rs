@@ -46,6 +46,10 @@ impl Display for Operation {
             }
             Self::CloseSession { session } => write!(f, "close {session}"),
             Self::DeleteLock { session, lock } => write!(f, "delete {lock} of {session}"),
+            Self::Checkpoint(one) => {
+                write!(f, "checkpoint {} of {} at version {}", one.count, one.session, one.version)
+            }
+            Self::Reap => f.write_str("reap the locks that are not in use"),
         }
     }
 }
@@ -203,6 +207,8 @@ impl Display for RaftMessage {
             Self::Holder(holder) => holder.fmt(f),
             Self::Redirect(Some(leader)) => write!(f, "ask {leader}"),
             Self::Redirect(None) => f.write_str("ask another"),
+            Self::StaleQuery(query) => write!(f, "by your table, {}", Self::Query(*query)),
+            Self::StaleHolder(holder) => write!(f, "by my table, {holder}"),
         }
     }
 }

@@ -1,0 +1,41 @@
+//! Tokens that each lock counts by itself: ZooKeeper's sequence numbers, and Consul's `LockIndex`.
+//!
+//! They look as good as an index of the log, and are until the key or the parent node that keeps the count is deleted.
+//! Then they begin anew, and a storage that has seen larger ones refuses the rightful owner.
+
+use super::lock_table::{Consequence, Operation, RaftRequest};
+use super::log::Proposal;
+use super::server::{Outbox, RaftServer, RaftTimer};
+
+impl RaftServer {
+    /// Creates the counters of the locks that an operation asks for.
+    pub(super) fn create_counters(&mut self, operation: &Operation) {
+        if self.settings.counter
+            && let Operation::Command { request: RaftRequest::Acquire { locks, .. }, .. } =
+                operation
+        {
+            locks.iter().for_each(|lock| self.table.create_counter(lock));
+        }
+    }
+
+    /// Deletes the counters of locks whose keys were deleted: by an operator, or with their sessions.
+    pub(super) fn delete_counters(&mut self, then: &[Consequence]) {
+        for consequence in then {
+            match *consequence {
+                Consequence::Deleted(lock, _) => self.table.delete_counter(lock),
+                Consequence::Expired(lock, _) if self.settings.deletes_key => {
+                    self.table.delete_counter(lock);
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Proposes to delete what is not in use, if this server leads, and again later (ZooKeeper's `ContainerManager`).
+    pub(super) fn reap(&mut self, out: &mut Outbox) {
+        if let Some(every) = self.settings.reap_every {
+            self.propose_soon(Proposal::Table(Operation::Reap), out);
+            out.arm(RaftTimer::Reap, every);
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! One load second by second, over all its runs.
+
+use super::LoadLatency;
+use locklab_sim::RunOutcome;
+use locklab_sim::load::SecondLoad;
+use locklab_sim::measures::second_of;
+use std::collections::BTreeMap;
+
+/// One second of the runs under a load.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct SecondUnderLoad {
+    /// The number of locks that a run granted in it, in thousandths.
+    pub served_milli: u64,
+    /// The time that these had taken since their arrival; `None` if there were none.
+    pub latency: Option<LoadLatency>,
+    /// The time that the releases had taken which were answered in it.
+    pub release: Option<LoadLatency>,
+    /// The part of it in which the busiest server was busy, in thousandths.
+    pub busy_permille: u64,
+}
+
+/// Returns the whole seconds that all these runs have.
+pub(super) fn seconds(outcomes: &[RunOutcome]) -> Vec<SecondUnderLoad> {
+    let whole = outcomes.iter().map(|outcome| second_of(outcome.end)).min().unwrap_or_default();
+    let runs = outcomes.len() as u64;
+    let second = |number: usize| {
+        let all = || outcomes.iter().filter_map(move |outcome| outcome.measures.load.0.get(number));
+        let pooled = |of: fn(&SecondLoad) -> &BTreeMap<u64, u64>| {
+            let mut pooled: BTreeMap<u64, u64> = BTreeMap::new();
+            for (latency, count) in all().flat_map(of) {
+                *pooled.entry(*latency).or_default() += count;
+            }
+            pooled
+        };
+        let acquires = pooled(|second| &second.acquires);
+        SecondUnderLoad {
+            served_milli: acquires.values().sum::<u64>() * 1_000 / runs,
+            latency: LoadLatency::of(&acquires),
+            release: LoadLatency::of(&pooled(|second| &second.releases)),
+            busy_permille: all().map(|second| second.busy.as_millis() as u64).sum::<u64>() / runs,
+        }
+    };
+    (0..whole as usize).map(second).collect()
+}

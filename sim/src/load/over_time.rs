@@ -1,0 +1,75 @@
+//! The load of a run, second by second: a mean over all of it hides a line that grows, and one that was relieved.
+
+use crate::measures::{rounded, second_of};
+use locklab_protocols::time::{Time, nanos};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The load in each second of a run; everything after the first hour is in one last second.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+pub struct LoadOverTime(pub Vec<SecondLoad>);
+
+/// The load in one second. Latencies are counted by their [rounded] lengths in nanoseconds.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+pub struct SecondLoad {
+    /// The latencies of the acquires that were granted in it.
+    pub acquires: BTreeMap<u64, u64>,
+    /// The latencies of the releases that were answered in it.
+    pub releases: BTreeMap<u64, u64>,
+    /// The time for which the busiest server was busy in it.
+    pub busy: Duration,
+}
+
+impl LoadOverTime {
+    /// Counts an acquire that was due at one moment, and granted at another.
+    pub(crate) fn add_acquire(&mut self, since: Time, until: Time) {
+        let second = entry(&mut self.0, second_of(until));
+        *second.acquires.entry(rounded(nanos(until.since(since)))).or_default() += 1;
+    }
+
+    /// Counts a release that began at one moment, and was answered at another.
+    pub(crate) fn add_release(&mut self, since: Time, until: Time) {
+        let second = entry(&mut self.0, second_of(until));
+        *second.releases.entry(rounded(nanos(until.since(since)))).or_default() += 1;
+    }
+
+    /// Counts a server that was busy for so long in each second.
+    pub(crate) fn add_server(&mut self, busy: &[Duration]) {
+        for (number, busy) in (0..).zip(busy) {
+            let second = entry(&mut self.0, number);
+            second.busy = second.busy.max(*busy);
+        }
+    }
+}
+
+/// Adds the time from one moment to another to the seconds that it falls into.
+pub(super) fn spread(mut since: Time, until: Time, seconds: &mut Vec<Duration>) {
+    for second in second_of(since)..second_of(until) {
+        let next = Time::ZERO + Duration::from_secs(second + 1);
+        *entry(seconds, second) += next.since(since);
+        since = next;
+    }
+    *entry(seconds, second_of(until)) += until.since(since);
+}
+
+fn entry<T: Default>(seconds: &mut Vec<T>, second: u64) -> &mut T {
+    let second = usize::try_from(second).expect("an hour is not long");
+    if seconds.len() <= second {
+        seconds.resize_with(second + 1, T::default);
+    }
+    &mut seconds[second]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_falls_into_its_seconds() {
+        let at = |millis| Time::ZERO + Duration::from_millis(millis);
+        let mut seconds = Vec::new();
+        spread(at(1_800), at(3_100), &mut seconds);
+        spread(at(3_200), at(3_250), &mut seconds);
+        assert_eq!(seconds, [0, 200, 1_000, 150].map(Duration::from_millis));
+    }
+}
