@@ -54,6 +54,8 @@ pub trait ModelCheck: Debug + Send + Sync {
 /// The system that a configuration is of.
 #[derive(Clone, Copy, Debug)]
 pub struct CheckedSystem<'a> {
+    /// The lock, with its settings.
+    pub lock: &'a Erased,
     /// The number of servers.
     pub servers: usize,
     /// The number of clients.
@@ -115,6 +117,7 @@ impl ModelCheck for ModelConfig<Erased> {
 
     fn system(&self) -> CheckedSystem<'_> {
         CheckedSystem {
+            lock: &self.setting.protocol,
             servers: self.setting.protocol.servers(),
             clients: self.setting.clients,
             workload: &self.setting.workload,

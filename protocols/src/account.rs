@@ -15,7 +15,8 @@
 //! what is committed. The lease has ended all the same, and this is reported at once; the change of
 //! owners follows when there is an account again. A grant may fall into such a time as well. If its
 //! lease runs out before there is an account again, or in the very step that brings the account
-//! back, the account never lists the owner, but the lease has ended all the same.
+//! back, the account never lists the owner, but the lease has ended all the same. So it is with a
+//! lease that began before its grant, and ends in the same step.
 //!
 //! A lock without servers has no state of theirs to look at: its clients are peers, and their own
 //! reports are the account. What a peer holds ends with its life, for nobody else can know that it
@@ -76,15 +77,18 @@ impl Account {
         servers: Servers<'_, P>,
         told: LeaseEvent,
         ran_out: impl Fn(LockId, Owner) -> bool,
-        report: impl FnMut(Event),
+        mut report: impl FnMut(Event),
     ) {
         if protocol.servers() == 0 {
-            return self.hear_peer(told, report);
+            return self.hear_peer(told, &mut report);
         }
-        if let LeaseEvent::Granted { lock, owner, .. } = told
-            && !protocol.has_account(servers)
-        {
-            self.unlisted.insert((lock, owner));
+        if let LeaseEvent::Granted { lock, owner, .. } = told {
+            let is_over_at_once = protocol.semantics().lease_precedes_grant
+                && ran_out(lock, owner)
+                && !self.owners(lock).contains(&owner);
+            if is_over_at_once || !protocol.has_account(servers) {
+                self.unlisted.insert((lock, owner));
+            }
         }
         self.look(protocol, servers, told.lock(), ran_out, report);
     }
@@ -108,7 +112,7 @@ impl Account {
     }
 
     /// Updates the account of a lock without servers by what a peer reports.
-    fn hear_peer(&mut self, told: LeaseEvent, mut report: impl FnMut(Event)) {
+    fn hear_peer(&mut self, told: LeaseEvent, report: &mut dyn FnMut(Event)) {
         let (lock, owner) = match told {
             LeaseEvent::Granted { lock, owner, .. } => {
                 let owners = self.owners.entry(lock).or_default();
@@ -125,7 +129,7 @@ impl Account {
                 (lock, owner)
             }
         };
-        self.strike_out(lock, owner, &mut report);
+        self.strike_out(lock, owner, report);
     }
 
     /// Ends what a client held, if it is a peer of a lock without servers: it died.
@@ -135,19 +139,22 @@ impl Account {
         client: ClientId,
         mut report: impl FnMut(Event),
     ) {
-        if protocol.servers() > 0 {
-            return;
+        if protocol.servers() == 0 {
+            self.end_holds(client, &mut report);
         }
+    }
+
+    fn end_holds(&mut self, client: ClientId, report: &mut dyn FnMut(Event)) {
         let held = self.owners.iter().flat_map(|(lock, owners)| {
             owners.iter().filter(|owner| owner.client == client).map(|owner| (*lock, *owner))
         });
         for (lock, owner) in held.collect::<Vec<_>>() {
             report(Event::LeaseEnded { lock, owner });
-            self.strike_out(lock, owner, &mut report);
+            self.strike_out(lock, owner, report);
         }
     }
 
-    fn strike_out(&mut self, lock: LockId, owner: Owner, report: &mut impl FnMut(Event)) {
+    fn strike_out(&mut self, lock: LockId, owner: Owner, report: &mut dyn FnMut(Event)) {
         let Some(owners) = self.owners.get_mut(&lock) else { return };
         let before = owners.len();
         owners.retain(|known| *known != owner);
@@ -178,6 +185,7 @@ impl Account {
         (modes != known).then_some(modes)
     }
 
+    /// Asks the servers. Everything else is the same for all protocols, and is compiled once.
     fn look<P: Protocol>(
         &mut self,
         protocol: &P,
@@ -186,20 +194,39 @@ impl Account {
         ran_out: impl Fn(LockId, Owner) -> bool,
         mut report: impl FnMut(Event),
     ) {
-        let before = self.owners.get(&lock).map_or(&[][..], Vec::as_slice);
         if !protocol.has_account(servers) {
-            for owner in before.iter().copied().chain(unlisted(&self.unlisted, lock)) {
-                if ran_out(lock, owner) && self.ended.insert((lock, owner)) {
-                    report(Event::LeaseEnded { lock, owner });
-                }
+            return self.end_leases(lock, &ran_out, &mut report);
+        }
+        let now = in_order(protocol.owners(servers, lock));
+        let modes = self.new_modes(protocol, servers, lock, &now);
+        self.update(lock, now, modes, &ran_out, &mut report);
+    }
+
+    /// Reports the leases that ran out while the servers have no account.
+    fn end_leases(
+        &mut self,
+        lock: LockId,
+        ran_out: &dyn Fn(LockId, Owner) -> bool,
+        report: &mut dyn FnMut(Event),
+    ) {
+        let before = self.owners.get(&lock).map_or(&[][..], Vec::as_slice);
+        for owner in before.iter().copied().chain(unlisted(&self.unlisted, lock)) {
+            if ran_out(lock, owner) && self.ended.insert((lock, owner)) {
+                report(Event::LeaseEnded { lock, owner });
             }
-            return;
         }
-        let mut now = protocol.owners(servers, lock);
-        if now.len() > 1 {
-            now.sort_unstable();
-            now.dedup();
-        }
+    }
+
+    /// Takes down the owners of a lock, with their modes if those are new, and reports what has changed.
+    fn update(
+        &mut self,
+        lock: LockId,
+        now: Vec<Owner>,
+        modes: Option<Vec<(Owner, Mode)>>,
+        ran_out: &dyn Fn(LockId, Owner) -> bool,
+        report: &mut dyn FnMut(Event),
+    ) {
+        let before = self.owners.get(&lock).map_or(&[][..], Vec::as_slice);
         let mut ended_before = |owner| !self.ended.is_empty() && self.ended.remove(&(lock, owner));
         for owner in before.iter().copied().chain(unlisted(&self.unlisted, lock)) {
             let told = ended_before(owner);
@@ -210,7 +237,7 @@ impl Account {
         if !self.unlisted.is_empty() {
             self.unlisted.retain(|(of, _)| *of != lock);
         }
-        if let Some(owners) = self.new_modes(protocol, servers, lock, &now) {
+        if let Some(owners) = modes {
             self.modes.insert(lock, owners.clone());
             report(Event::Modes { lock, owners });
         }
@@ -224,6 +251,12 @@ impl Account {
             self.owners.insert(lock, now);
         }
     }
+}
+
+fn in_order(mut owners: Vec<Owner>) -> Vec<Owner> {
+    owners.sort_unstable();
+    owners.dedup();
+    owners
 }
 
 /// Returns the owners that were granted this lock while there was no account.

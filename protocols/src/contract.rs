@@ -118,6 +118,7 @@ mod promise;
 mod protocol;
 #[cfg(test)]
 pub(crate) mod scripted;
+mod session_event;
 
 pub use effects::{Effect, EffectList, Effects, Span, TimerExpiry};
 pub(crate) use erased::TypedServers;
@@ -139,3 +140,4 @@ pub use node::{
 pub use portable::{Portable, Written};
 pub use promise::{Assumption, Pace, Promise};
 pub use protocol::{AGED, AGED_LOCKS, Accord, Protocol, Role, Semantics, ServerStates, Servers};
+pub use session_event::SessionEvent;

@@ -161,8 +161,10 @@ pub struct Description {
     pub drawn_servers: &'static [usize],
     /// The number of turns that a search gives it; see [`Family::turns`].
     pub turns: usize,
-    /// The check that the lock of this name can be built with these settings; see [`build`].
-    pub check: Check,
+    /// Builds the lock, if it has a family; see [`build`].
+    pub build: Option<BuildLock>,
+    /// Returns the fields of a lock of the family, as settings are written; none of any other lock.
+    pub fields: fn(&Erased) -> Map<String, Value>,
     /// Returns the configurations for a model checker of all locks of the family; see
     /// [`Family::models`].
     pub models: fn(ModelSize) -> Vec<ModelConfig<Erased>>,
@@ -170,11 +172,38 @@ pub struct Description {
     pub borders: fn() -> Vec<Box<dyn ErasedBorder>>,
 }
 
-/// A check that a lock can be built, given its name, its settings, and its number of servers if
-/// that is chosen. An error is the key of a setting and the reason.
-pub type Check = fn(&str, &Map<String, Value>, Option<usize>) -> Result<(), (String, String)>;
+/// Builds the lock of a description with these settings, on so many servers if that is chosen. An
+/// error is the key of a setting and the reason.
+pub type BuildLock =
+    fn(&Description, &Map<String, Value>, Option<usize>) -> Result<Erased, (String, String)>;
 
 impl Description {
+    /// Checks that the lock can be built with these settings, on so many servers if that is chosen.
+    ///
+    /// # Errors
+    ///
+    /// Returns the key of a wrong setting, and the reason.
+    pub fn check(
+        &self,
+        values: &Map<String, Value>,
+        servers: Option<usize>,
+    ) -> Result<(), (String, String)> {
+        self.build.map_or(Ok(()), |build| build(self, values, servers).map(drop))
+    }
+
+    /// Returns the settings in which a lock differs from the usual one, as far as a scenario can set them so.
+    pub fn unusual_settings(&self, lock: &Erased) -> Map<String, Value> {
+        let usual = self.build.and_then(|build| build(self, &Map::new(), None).ok());
+        let usual = usual.as_ref().map(self.fields).unwrap_or_default();
+        let mut fields = (self.fields)(lock);
+        fields.retain(|key, value| {
+            let takes =
+                |setting: &Setting| setting.key == *key && setting.values.check(value).is_ok();
+            usual.get(key) != Some(value) && self.settings.iter().any(takes)
+        });
+        fields
+    }
+
     /// Describes a lock that is not on the shelf: a family by itself, and without settings.
     pub fn of_one<P: Protocol>(protocol: &P, about: &'static str) -> Self {
         let name = protocol.name();
@@ -191,7 +220,8 @@ impl Description {
             draws: Vec::new(),
             drawn_servers: &[],
             turns: 4,
-            check: |_, _, _| Ok(()),
+            build: None,
+            fields: |_| Map::new(),
             models: |_| Vec::new(),
             borders: Vec::new,
         }
@@ -219,11 +249,12 @@ pub fn describe<F: Family>(folder: &str) -> Vec<Description> {
             draws,
             drawn_servers: F::drawn_servers(),
             turns: F::turns(),
-            check: |name, values, servers| {
-                let usual = F::locks().into_iter().find(|lock| lock.usual.name() == name);
+            build: Some(|known, values, servers| {
+                let usual = F::locks().into_iter().find(|lock| lock.usual.name() == known.name);
                 let usual = usual.expect("it is of this family").usual;
-                build::<F>(&usual, values, servers).map(drop)
-            },
+                build_with::<F>(&usual, &known.settings, values, servers).map(Erased::new)
+            }),
+            fields: |lock| lock.typed::<F::Protocol>().map(settings::fields).unwrap_or_default(),
             models: |size| F::models(size).iter().map(ModelConfig::erased).collect(),
             borders: borders::<F>,
         }
@@ -275,17 +306,18 @@ pub fn build<F: Family>(
     values: &Map<String, Value>,
     servers: Option<usize>,
 ) -> Result<F::Protocol, (String, String)> {
-    let unused = F::unused(usual);
-    if let Some(key) = values.keys().find(|key| unused.contains(&key.as_str())) {
-        return Err((key.clone(), "is no setting of this lock".to_owned()));
-    }
-    for (flag, voided) in F::voids() {
-        let key = voided.iter().find(|key| values.contains_key(**key));
-        if let Some(key) = key.filter(|_| values.get(*flag) == Some(&Value::Bool(true))) {
-            return Err(((*key).to_owned(), format!("has no meaning where `{flag}` is true")));
-        }
-    }
-    let protocol = configured(usual, values)?;
+    build_with::<F>(usual, &settings(usual), values, servers)
+}
+
+/// As [`build`], for a caller that knows the settings: to read them off the type takes longer than a short run.
+fn build_with<F: Family>(
+    usual: &F::Protocol,
+    known: &[Setting],
+    values: &Map<String, Value>,
+    servers: Option<usize>,
+) -> Result<F::Protocol, (String, String)> {
+    check_keys(values, F::unused(usual), F::voids())?;
+    let protocol = settings::configured_with(usual, known, values)?;
     let servers = servers.filter(|_| !values.contains_key(F::servers_key()));
     let chosen = servers.and_then(|servers| F::on_servers(&protocol, servers));
     let protocol = match chosen {
@@ -293,4 +325,22 @@ pub fn build<F: Family>(
         Some(chosen) => chosen.map_err(|why| ("servers".to_owned(), why))?,
     };
     F::settled(protocol)
+}
+
+/// Refuses settings that a lock does not use, and those that a flag leaves without a meaning.
+fn check_keys(
+    values: &Map<String, Value>,
+    unused: &[&str],
+    voids: &[(&str, &[&str])],
+) -> Result<(), (String, String)> {
+    if let Some(key) = values.keys().find(|key| unused.contains(&key.as_str())) {
+        return Err((key.clone(), "is no setting of this lock".to_owned()));
+    }
+    for (flag, voided) in voids {
+        let key = voided.iter().find(|key| values.contains_key(**key));
+        if let Some(key) = key.filter(|_| values.get(*flag) == Some(&Value::Bool(true))) {
+            return Err(((*key).to_owned(), format!("has no meaning where `{flag}` is true")));
+        }
+    }
+    Ok(())
 }

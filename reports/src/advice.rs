@@ -10,12 +10,11 @@ mod dangers;
 mod page;
 mod questions;
 mod ranking;
-mod tier;
 
 pub use advised::{Advice, AdvisedLock, made_with};
 pub use answers::{AnsweredLock, Answers, MetDanger};
 pub use dangers::{DANGER, Danger, Needs, dangers, find_danger, usual_dangers};
+pub use locklab_scenarios::sim::fault::Tier;
 pub use page::page;
 pub use questions::AnsweredQuestion;
 pub use ranking::{DangerOutcome, RankedLock, rank};
-pub use tier::Tier;

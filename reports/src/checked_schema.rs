@@ -14,11 +14,11 @@ impl CheckedSchema {
     pub(crate) fn of(file: &str, schema: &Schema) -> Self {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
         let schema = serde_json::to_string_pretty(schema).expect("a schema is JSON") + "\n";
-        if std::env::var_os("LOCKLAB_UPDATE").is_some() {
+        if std::env::var_os("LOCKLAB_REWRITE").is_some() {
             std::fs::write(&path, &schema).expect("it can be written");
         }
         let checked_in = std::fs::read_to_string(&path).unwrap_or_default();
-        assert!(schema == checked_in, "run the tests with LOCKLAB_UPDATE=1 to write {path:?}");
+        assert!(schema == checked_in, "run the tests with LOCKLAB_REWRITE=1 to write {path:?}");
         let schema = serde_json::from_str(&checked_in).expect("JSON");
         let (mut schemas, mut compiler) = (boon::Schemas::new(), boon::Compiler::new());
         compiler.add_resource("schema.json", schema).expect("a resource");

@@ -232,7 +232,10 @@ pub fn main_with(locks: Registry) -> ExitCode {
         Err(answer) => Ok(answered(answer)),
     };
     let exit = done.unwrap_or_else(|error| {
-        output::tell(&error.to_string());
+        let (message, terminal) = (error.to_string(), Terminal::of_stdout());
+        let broken: Vec<String> = message.lines().map(|line| terminal.wrap(line, 2)).collect();
+        // In a log a message stays one line.
+        output::tell(&if crate::terminal::is_watched() { broken.join("\n") } else { message });
         Exit::BadInput
     });
     output::exit(exit).into()

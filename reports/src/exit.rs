@@ -42,10 +42,11 @@ impl Exit {
     /// That a guarantee is never put to the test where nothing is known of it is no complaint (a
     /// scenario with one lock says nothing of deadlocks), unless nothing at all is put to the
     /// test for that lock there, a lock or scenario that was asked for met nobody, or somebody stopped
-    /// it before all runs were made.
+    /// it before all runs were made, or it is one part of several.
     pub fn of(report: &Report) -> Self {
         let cells: Vec<&ReportCell> = report.sampled().collect();
-        let is_whole = report.partial.is_none() && report.unmet().is_empty();
+        let is_whole =
+            report.partial.is_none() && report.shard.is_none() && report.unmet().is_empty();
         Self::of_cells(&cells).max(if is_whole { Self::Fine } else { Self::Undecided })
     }
 

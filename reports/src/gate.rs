@@ -92,7 +92,8 @@ pub fn changes(baseline: &Baseline, report: &Report) -> Result<Vec<BaselineChang
     Ok(changes)
 }
 
-fn fits(baseline: &Baseline, report: &Report) -> Result<(), String> {
+/// Checks that a report is whole: a part makes no baseline, and is held against none.
+pub(crate) fn check_whole(report: &Report) -> Result<(), String> {
     if let Some(shard) = report.shard {
         let (number, of) = (shard.number, shard.of);
         return Err(format!("it is part {number}/{of} of a report; `merge` makes it whole"));
@@ -103,6 +104,11 @@ fn fits(baseline: &Baseline, report: &Report) -> Result<(), String> {
             partial.runs, partial.of_runs
         ));
     }
+    Ok(())
+}
+
+fn fits(baseline: &Baseline, report: &Report) -> Result<(), String> {
+    check_whole(report)?;
     if baseline.processes != report.is_of_processes() {
         let of = |processes| if processes { "real processes" } else { "the simulator" };
         let (was, is) = (of(baseline.processes), of(!baseline.processes));

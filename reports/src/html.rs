@@ -119,7 +119,7 @@ pub fn run(
         main id="content" class="run" {
             h1 { (title) }
             @for line in about.iter().take(1).filter(|line| !line.is_empty()) {
-                p { (one_line(line)) }
+                p { (prose(&one_line(line))) }
             }
             div id="diagram" {
                 noscript { "The picture needs scripts; the story says the same." }
@@ -138,7 +138,7 @@ pub fn run(
             }
             (command(&failure.replay))
             @for line in about.iter().skip(1).filter(|line| !line.is_empty()) {
-                p class="dim" { (one_line(line)) }
+                p class="dim" { (prose(&one_line(line))) }
             }
             h2 { "The whole run as a story" }
             ol class="story" id="story" { (story(failure)) }
@@ -151,6 +151,15 @@ pub fn run(
         None => data::runs(&[("", failure.clone())]),
     };
     page(&title, body, &data.to_string(), &[DOM, DIAGRAM, PLAYER, RUN].concat())
+}
+
+/// A text in which what stands between backticks is code.
+fn prose(text: &str) -> Markup {
+    html! {
+        @for (at, part) in text.split('`').enumerate() {
+            @if at % 2 == 1 { code { (part) } } @else { (part) }
+        }
+    }
 }
 
 /// A command with a button that copies it.

@@ -29,7 +29,7 @@ use locklab_protocols::contract::{Fencing, Guarantee, Span};
 use locklab_protocols::spec::Verdict;
 use locklab_scenarios::artifact::Artifact;
 use locklab_scenarios::program;
-use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::scenario::{KnownLocks, Scenario};
 use locklab_scenarios::sim::{Recording, RunOutcome};
 use std::time::Duration;
 
@@ -73,7 +73,7 @@ pub fn stage(play: &StagedRun<'_>) -> Result<(Artifact, RunOutcome), Mistake> {
     let entry = shelf.entry(play.protocol)?;
     let times = times::solve(play.route, play.rates)?;
     let (scenario, schedule) = plan::plan(play, &times)?;
-    let known = program::known_locks().for_these(&[play.protocol]);
+    let known = KnownLocks::of_program().for_these(&[play.protocol]);
     let scenario = scenario.checked(&known).map_err(|error| error.to_string())?;
     let lock = entry.build(&scenario);
     let outcome = lock.play(&scenario, &schedule, Recording::Nothing);
@@ -89,7 +89,7 @@ pub fn stage(play: &StagedRun<'_>) -> Result<(Artifact, RunOutcome), Mistake> {
 /// The scenario in which a configuration of the model is staged: its cluster, its locks, and what
 /// its applications do. Applications take as long as they like, as in the model.
 pub fn scenery(subject: &dyn ModelCheck, guarantee: Guarantee, story: &[StoryStep]) -> Scenario {
-    let CheckedSystem { servers, clients, workload, fencing } = subject.system();
+    let CheckedSystem { lock, servers, clients, workload, fencing } = subject.system();
     let checks = match fencing {
         Fencing::None => "unfenced",
         Fencing::Writes => "fenced-writes",
@@ -104,17 +104,12 @@ pub fn scenery(subject: &dyn ModelCheck, guarantee: Guarantee, story: &[StorySte
         workload: at_leisure(workload),
         ..Scenario::default()
     };
-    // What the configurations of the model set for those locks that have it.
-    let known = program::known_locks();
-    let settings = known.get(subject.protocol()).into_iter().flat_map(|lock| &lock.settings);
-    for setting in settings {
-        match setting.key.as_str() {
-            "expiry" => scenario.lock.set("expiry", "monotonic"),
-            "persist" => scenario.lock.set("persist", "never"),
-            "without_lease" => scenario.lock.set("without_lease", true),
-            "rollout_every" => scenario.lock.set("rollout_every", "50ms"),
-            _ => {}
+    if let Some(known) = KnownLocks::of_program().get(subject.protocol()) {
+        let settings = known.unusual_settings(lock);
+        if settings.contains_key(known.servers_key) {
+            scenario.servers = None;
         }
+        settings.into_iter().for_each(|(key, value)| scenario.lock.set(&*key, value));
     }
     scenario
 }

@@ -142,9 +142,6 @@ pub struct GoalRow {
     pub runs: u64,
 }
 
-/// The faults that only a lock with a wall clock feels.
-const OF_WALL_CLOCKS: [&str; 3] = ["clock-jump", "clock-strobe", "clock-freeze"];
-
 /// Among so many runs there is one in which each kind of fault was felt that can be.
 const ENOUGH_RUNS: u64 = 200;
 
@@ -297,7 +294,8 @@ impl Summary {
         // A search draws no fault that none of its locks can feel; and locks that felt none of some in so many runs have
         // no clock that could jump.
         let can_be_felt = |row: &&FaultRow| {
-            self.runs < ENOUGH_RUNS || row.drawn > 0 && !OF_WALL_CLOCKS.contains(&row.kind.as_str())
+            let of_clocks = FaultSpec::named(&row.kind).is_some_and(|kind| kind.needs_wall_clock);
+            self.runs < ENOUGH_RUNS || row.drawn > 0 && !of_clocks
         };
         let faults = self.faults.iter().filter(|row| row.bit == 0).filter(can_be_felt);
         never.extend(faults.map(|row| row.kind.clone()));
@@ -318,9 +316,14 @@ impl Summary {
         for row in self.promises.iter().filter(|row| row.unknown > 0) {
             let PromiseRow { protocol, guarantee, promised, unknown, .. } = row;
             let why = row.first_unknown.as_deref().unwrap_or_default();
+            // More steps for a check do not help a run that was given up.
+            let advice = match why.contains("the run ended there") {
+                true => "",
+                false => " `search --budget 10` lets the check go on for ten times as long.",
+            };
             lines.push(format!(
                 "Not decided: {guarantee} of {protocol} in {unknown} of {promised} runs, which do \
-                 not count as held: {why}. `search --budget 10` lets the check go on for ten times as long."
+                 not count as held: {why}.{advice}"
             ));
         }
         let runs = many(self.runs, "run");

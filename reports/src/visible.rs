@@ -97,6 +97,10 @@ impl Formatter for &mut VisibleTexts {
         writer: &mut W,
         fragment: &str,
     ) -> io::Result<()> {
+        // Nearly all of a record is ASCII, whose controls come as escapes, all but one.
+        if fragment.is_ascii() && !fragment.as_bytes().contains(&0x7f) {
+            return writer.write_all(fragment.as_bytes());
+        }
         match visible(fragment) {
             Cow::Borrowed(fragment) => writer.write_all(fragment.as_bytes()),
             Cow::Owned(shown) => {

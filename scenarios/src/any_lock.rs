@@ -4,8 +4,10 @@
 //! leaves out the node types of a protocol, so that locks of different kinds fit in one list.
 
 mod patient;
+mod simulated;
 
 pub(crate) use patient::Patient;
+pub(crate) use simulated::SimulatedLock;
 
 use crate::scenario::Scenario;
 use locklab_protocols::contract::{Promise, Protocol, Semantics};

@@ -1,6 +1,5 @@
 //! The catalogue: the scenarios that come with Locklab, embedded in the program.
 
-use crate::program;
 use crate::scenario::{KnownLocks, Scenario, add_exceptions};
 use locklab_protocols::family::Description;
 use locklab_protocols::locks;
@@ -135,11 +134,10 @@ fn for_those_it_fits(mut scenario: Scenario) -> Scenario {
     if !scenario.protocols.is_empty() {
         return scenario;
     }
-    let (shelf, locks) = (KnownLocks::shelf(), program::known_locks());
+    let (shelf, locks) = (KnownLocks::shelf(), KnownLocks::of_program());
     let fits = |lock: &&Description| {
         let settings = scenario.lock.of(lock);
-        shelf.get(lock.name).is_some()
-            || (lock.check)(lock.name, &settings, scenario.servers).is_ok()
+        shelf.get(lock.name).is_some() || lock.check(&settings, scenario.servers).is_ok()
     };
     let fitting: Vec<&Description> = locks.all().filter(fits).collect();
     if fitting.len() < locks.all().count() {

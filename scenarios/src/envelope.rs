@@ -44,7 +44,7 @@ pub fn promised(
     numbers: &OwnNumbers,
 ) -> Promised {
     let inside = |amount: u64| {
-        let scenario = numbers.put_into(over.scenario(amount));
+        let scenario = numbers.put_into_worst_case(over.scenario(amount));
         let promises = entry.build(&scenario).promises();
         let of_it = promises.iter().filter(|promise| promise.guarantee == guarantee);
         let mut against = None;

@@ -12,8 +12,8 @@
 use crate::any_lock::AnyLock;
 use crate::judge::{Cell, Expectations, Judgement, Totals, judge};
 use crate::registry::{RegisteredLock, Registry};
-use crate::scenario::{Exceptions, Scenario};
-use crate::{catalogue, program, single_run};
+use crate::scenario::{Exceptions, KnownLocks, Scenario};
+use crate::{catalogue, single_run};
 use libtest_mimic::{Arguments, Failed, Trial};
 use locklab_protocols::contract::Guarantee;
 use locklab_sim::Recording;
@@ -59,7 +59,7 @@ impl FaultTests {
     pub fn folder(mut self, folder: impl AsRef<Path>) -> Self {
         let folder = folder.as_ref();
         let wrong = |why: String| vec![Err((name_of(folder), why))];
-        let known = program::known_locks();
+        let known = KnownLocks::of_program();
         let scenarios = match files(folder) {
             Err(error) => wrong(format!("cannot read `{}`: {error}", folder.display())),
             Ok(files) if files.is_empty() => {

@@ -157,7 +157,7 @@ impl LoadPoint {
         for outcome in outcomes {
             let (served, unserved) =
                 (&outcome.measures.settled_latencies, &outcome.measures.unserved);
-            grants += outcome.measures.acquire_latencies.count();
+            grants += outcome.measures.served_arrivals;
             // Without those that are never served, the worst lock would look quick.
             for (latency, count) in served.by_length().into_iter().chain(unserved.by_length()) {
                 *latencies.entry(latency).or_default() += count;
@@ -176,7 +176,7 @@ impl LoadPoint {
         Self {
             offered,
             served_milli: of_time(u128::from(grants) * 1_000_000_000_000),
-            served_permille: (grants * 1_000 / arrivals.max(1)).min(1_000),
+            served_permille: grants * 1_000 / arrivals.max(1),
             latency: LoadLatency::of(&latencies),
             release: LoadLatency::of(&releases),
             is_cut: false,

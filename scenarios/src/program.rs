@@ -5,24 +5,12 @@
 
 use crate::registry::Registry;
 use crate::scenario::KnownLocks;
-use locklab_protocols::family::Description;
-use locklab_protocols::locks::descriptions;
 use std::env;
 use std::ffi::OsStr;
 use std::path::Path;
 use std::sync::{LazyLock, OnceLock};
 
 static LOCKS: OnceLock<Registry> = OnceLock::new();
-
-/// The locks of this program, and those on the shelf that it does not know by another meaning.
-static DESCRIPTIONS: LazyLock<Vec<Description>> = LazyLock::new(|| {
-    let mut all = locks().descriptions();
-    let others = descriptions().into_iter();
-    let others: Vec<Description> =
-        others.filter(|other| all.iter().all(|known| known.name != other.name)).collect();
-    all.extend(others);
-    all
-});
 
 static NAME: LazyLock<String> = LazyLock::new(|| {
     let called = env::args().next().unwrap_or_default();
@@ -42,6 +30,7 @@ static CALL: LazyLock<String> = LazyLock::new(|| {
 ///
 /// If something has asked, or said it, before.
 pub fn knows(locks: Registry) {
+    KnownLocks::add_to_program(locks.descriptions());
     let known = LOCKS.set(locks);
     assert!(known.is_ok(), "the locks of a program are named once, before anything else");
 }
@@ -49,12 +38,6 @@ pub fn knows(locks: Registry) {
 /// The locks that this program knows: those on the shelf, unless it said others.
 pub fn locks() -> &'static Registry {
     LOCKS.get_or_init(Registry::shelf)
-}
-
-/// Returns the locks that scenario files may name: the program's own, and those on the shelf, which
-/// the catalogue names.
-pub fn known_locks() -> KnownLocks<'static> {
-    KnownLocks::borrowed(&DESCRIPTIONS)
 }
 
 /// The name of this program, for its help.

@@ -1,10 +1,10 @@
 //! The registry: the locks that there are, and how each is built for a scenario.
 
-use crate::any_lock::{AnyLock, Patient};
+use crate::any_lock::{AnyLock, Patient, SimulatedLock};
 use crate::scenario::{KnownLocks, LockSettings, RunBudget, Scenario};
 use locklab_protocols::contract::{Erased, Portable, Protocol};
-use locklab_protocols::family::{Description, Family, build, describe};
-use locklab_protocols::locks::{self, Visitor};
+use locklab_protocols::family::{Description, Family, describe};
+use locklab_protocols::locks;
 use locklab_protocols::text::Mistake;
 use locklab_sim::names::{nearest, unknown};
 use std::fmt;
@@ -64,13 +64,23 @@ pub struct Registry {
     budget: RunBudget,
 }
 
-/// Puts the shelf together, family by family.
-struct Shelf(Registry);
-
-impl Visitor for Shelf {
-    fn visit<F: Family>(&mut self, folder: &'static str) {
-        self.0.add_family::<F>(folder);
+/// Sets a lock of a family up for a scenario; with its usual settings if the scenario is not for it.
+fn set_up(lock: &Description, scenario: &Scenario) -> Erased {
+    let build = lock.build.expect("a family builds its locks");
+    let with = |settings: &LockSettings, servers| {
+        build(lock, &settings.of(lock), servers).unwrap_or_else(|(key, why)| {
+            panic!("a scenario is checked before it is run: `{key}` of {} {why}", lock.name)
+        })
+    };
+    if !scenario.lists(lock.name) {
+        return with(&LockSettings::default(), None);
     }
+    let all = with(&scenario.lock, scenario.servers);
+    let own = scenario.locks_of_nodes();
+    let own = own.map(|(node, own)| (node, with(&scenario.lock.with(own), scenario.servers)));
+    // What is said of other locks, or the same once more, makes no difference.
+    own.filter(|(_, own)| *own != all)
+        .fold(all.clone(), |lock, (node, own)| lock.with_node(node, own))
 }
 
 impl Registry {
@@ -81,64 +91,36 @@ impl Registry {
 
     /// All the locks on the shelf.
     pub fn shelf() -> Self {
-        let mut shelf = Shelf(Self::empty());
-        locks::visit(&mut shelf);
-        shelf.0
+        Self::empty().with_described(locks::descriptions(), locklab_sim::simulator)
     }
 
     /// Adds the locks of this family: with settings, models and whatever else it says of them. A lock
     /// takes the place of one of the same name.
     #[must_use]
-    pub fn with_family<F: Family>(mut self) -> Self {
+    pub fn with_family<F: Family>(self) -> Self {
         let first = F::locks().into_iter().next();
         let name = first.map_or("", |lock| Protocol::name(&lock.usual));
-        self.add_family::<F>(name);
-        self
+        self.with_described(describe::<F>(name), locklab_sim::simulator_of::<F::Protocol>)
     }
 
-    fn add_family<F: Family>(&mut self, folder: &str) {
-        for (description, lock) in describe::<F>(folder).into_iter().zip(F::locks()) {
+    fn with_described(
+        mut self,
+        locks: Vec<Description>,
+        simulator: fn(&Erased) -> Box<dyn locklab_sim::Simulator>,
+    ) -> Self {
+        for description in locks {
             let known = description.clone();
-            let built = move |scenario: &Scenario, settings: &LockSettings| {
-                if !scenario.lists(known.name) {
-                    return lock.usual.clone();
-                }
-                let values = settings.of(&known);
-                build::<F>(&lock.usual, &values, scenario.servers).unwrap_or_else(|(key, why)| {
-                    panic!(
-                        "a scenario is checked before it is run: `{key}` of {} {why}",
-                        known.name
-                    )
-                })
-            };
-            let built = Arc::new(built);
-            let for_all = Arc::clone(&built);
-            // Nodes that are set differently are rare, and need not be fast.
-            let erased = Arc::new(move |scenario: &Scenario| {
-                let all = built(scenario, &scenario.lock);
-                let own = scenario.locks_of_nodes();
-                let own = own.map(|(node, own)| (node, built(scenario, &scenario.lock.with(own))));
-                // What is said of other locks, or the same once more, makes no difference.
-                own.filter(|(_, own)| *own != all)
-                    .fold(Erased::new(all.clone()), |lock, (node, own)| {
-                        lock.with_node(node, Erased::new(own))
-                    })
-            });
-            let mixed = Arc::clone(&erased);
+            let erased = Arc::new(move |scenario: &Scenario| set_up(&known, scenario));
             self.add(RegisteredLock {
                 description,
+                erased: Some(erased.clone()),
                 build: Arc::new(move |scenario| {
-                    if scenario.locks_of_nodes().next().is_some() {
-                        let lock = mixed(scenario);
-                        if !lock.is_alike() {
-                            return Box::new(lock);
-                        }
-                    }
-                    Box::new(for_all(scenario, &scenario.lock))
+                    let lock = erased(scenario);
+                    Box::new(SimulatedLock { simulator: simulator(&lock), lock })
                 }),
-                erased: Some(erased),
             });
         }
+        self
     }
 
     fn add(&mut self, entry: RegisteredLock) {

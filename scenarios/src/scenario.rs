@@ -117,12 +117,11 @@ pub use nodes::{ClientSettings, ServerSettings};
 pub use own_numbers::OwnNumbers;
 
 use crate::input::read_input;
-use crate::program;
 use locklab_protocols::application::Workload;
 use locklab_protocols::contract::{Fencing, Guarantee};
 use locklab_protocols::id::{ClientId, ServerId};
 use locklab_protocols::spec::Goal;
-use locklab_sim::fault::Fault;
+use locklab_sim::fault::{Fault, Tier};
 use locklab_sim::network::{Delay, Network};
 use locklab_sim::{AfterPause, Plan};
 use std::collections::{BTreeMap, BTreeSet};
@@ -267,7 +266,13 @@ impl Scenario {
     ///
     /// One clear message with its line, if anything about the text is wrong.
     pub fn from_toml(file: &str, text: &str) -> Result<Self, ScenarioError> {
-        Self::from_toml_for(file, text, &program::known_locks())
+        Self::from_toml_for(file, text, &KnownLocks::of_program())
+    }
+
+    /// Returns how often one meets it: the tier of the worst of what goes wrong in it.
+    pub fn tier(&self) -> Tier {
+        let network = if self.network.loss_percent == 0 { Tier::Calm } else { Tier::Everyday };
+        self.faults.iter().map(|fault| fault.kind.tier()).fold(network, Tier::max)
     }
 
     /// Reads a scenario that may name these locks.

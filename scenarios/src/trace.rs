@@ -96,5 +96,6 @@ fn kind(event: &Event) -> &'static str {
         Event::LeaseEnded { .. } => "lease-ended",
         Event::Modes { .. } => "modes",
         Event::Slot(_) => "slot",
+        Event::Session(_) => "session",
     }
 }

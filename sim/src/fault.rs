@@ -13,6 +13,7 @@
 pub mod engine;
 
 mod does;
+mod extremes;
 mod kind;
 mod kinds;
 mod lasting;
@@ -20,8 +21,10 @@ mod node_faults;
 mod sampler;
 mod strike_time;
 mod target;
+mod tier;
 
 pub use does::{Between, BrokenAssumptions, FaultAction, NodeFault};
+pub use extremes::Extremes;
 pub use kind::{FaultKind, Group, KindInfo};
 pub use kinds::*;
 pub use lasting::Lasting;
@@ -29,6 +32,7 @@ pub use node_faults::NodeFaults;
 pub use sampler::Sampler;
 pub use strike_time::StrikeTime;
 pub use target::{NAMES as TARGET_NAMES, Target, Targets};
+pub use tier::Tier;
 
 use serde::{Deserialize, Serialize};
 use std::time::Duration;

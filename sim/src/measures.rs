@@ -34,6 +34,8 @@ pub struct Measures {
     pub unserved: Durations,
     /// The number of sections that arrived, in an open workload.
     pub arrivals: u64,
+    /// The number of them that were granted their first lock.
+    pub served_arrivals: u64,
     /// The waits in each second of the run, from the first one on; everything after the first hour
     /// is in one last second.
     pub seconds: Vec<Waited>,
@@ -41,6 +43,8 @@ pub struct Measures {
     pub messages: u64,
     /// The number of disk writes that the servers made.
     pub disk_writes: u64,
+    /// The number of times that the servers synced their disks.
+    pub syncs: u64,
     /// The number of operations that the storage refused for an old token.
     pub rejected_stale: u64,
     /// The writes to the guarded data, and how many of them were lost.

@@ -102,6 +102,8 @@ pub struct Observer {
     arrivals: Vec<VecDeque<Time>>,
     /// Tells of each client of an open workload if it was ever granted a lock.
     settled: Vec<bool>,
+    /// For each of them, true from the beginning of a section to its first grant.
+    begun: Vec<bool>,
     /// The locks that clients of an open workload give back and have no answer about.
     releasing: BTreeMap<(ClientId, LockId), Time>,
     updates: UpdateCounter,
@@ -130,6 +132,7 @@ impl Observer {
             waiting: vec![None; plan.clients],
             arrivals: arrivals(plan),
             settled: arrivals(plan).iter().map(|_| false).collect(),
+            begun: arrivals(plan).iter().map(|_| false).collect(),
             releasing: BTreeMap::new(),
             updates: UpdateCounter::default(),
             bound: plan.progress_bound,
@@ -174,6 +177,13 @@ impl Observer {
     pub fn disk_write(&mut self, node: NodeId) {
         if node != NodeId::Storage {
             self.measures.disk_writes += 1;
+        }
+    }
+
+    /// A node synced its disk; that of the storage is no cost of the lock.
+    pub fn sync(&mut self, node: NodeId) {
+        if node != NodeId::Storage {
+            self.measures.syncs += 1;
         }
     }
 
@@ -231,7 +241,10 @@ impl Observer {
             Event::Lock(LockEvent::Granted { .. }) => {
                 if let Some(since) = waiting.take() {
                     self.measures.wait_ended(since, at, true, self.bound);
-                    if let Some(settled) = self.settled.get_mut(client.index()) {
+                    if let Some(settled) = self.settled.get_mut(client.index())
+                        && std::mem::take(&mut self.begun[client.index()])
+                    {
+                        self.measures.served_arrivals += 1;
                         if *settled && since >= SETTLED {
                             self.measures.settled_latencies.add(at.since(since));
                         }
@@ -251,6 +264,7 @@ impl Observer {
             }
             Event::Work(WorkEvent::Begins) => {
                 *waiting = self.arrivals[client.index()].pop_front();
+                self.begun[client.index()] = true;
             }
             Event::Work(WorkEvent::Skips { .. }) => *waiting = None,
             Event::Work(WorkEvent::Releases { lock }) if !self.arrivals.is_empty() => {

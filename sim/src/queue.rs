@@ -3,8 +3,9 @@
 //! Events at the same moment happen in the order in which they were put in. The queue is a wheel
 //! of buckets, each a quarter of a millisecond wide, for about the next second, where messages
 //! and most timers are; a heap for what is later; and a small heap for the bucket at hand, the
-//! only place where order costs anything. The keys have 24 bytes; what is to happen lies in a
-//! slab beside them, so that a large message is moved twice and not at every comparison.
+//! only place where order costs anything. What is to happen lies in a slab, so that a large message
+//! is moved twice and not at every comparison. A bucket is a list that is linked through the slab:
+//! the wheel allocates nothing, and stays in the processor's cache.
 
 use locklab_protocols::time::Time;
 use std::cmp::Reverse;
@@ -24,20 +25,13 @@ type Key = Reverse<(Time, u64, u32)>;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Place(u64);
 
+/// The end of a bucket's list.
+const END: u32 = u32::MAX;
+
 /// A queue of things that happen at moments.
 #[derive(Clone, Debug)]
 pub struct Queue<T> {
-    /// The things that happen in the bucket at hand, and those that were put in for a moment before
-    /// it.
-    at_hand: BinaryHeap<Key>,
-    /// The number of the bucket at hand, counted from the beginning of time.
-    bucket: u64,
-    /// The next `BUCKETS - 1` buckets, by their numbers modulo `BUCKETS`.
-    wheel: Vec<Vec<Key>>,
-    /// The buckets of the wheel that hold anything, a bit for each.
-    filled: Vec<u64>,
-    /// The things that happen after them.
-    later: BinaryHeap<Key>,
+    order: Wheel,
     slots: Vec<Option<T>>,
     free: Vec<u32>,
     sequence: u64,
@@ -45,16 +39,7 @@ pub struct Queue<T> {
 
 impl<T> Default for Queue<T> {
     fn default() -> Self {
-        Self {
-            at_hand: BinaryHeap::new(),
-            bucket: 0,
-            wheel: (0..BUCKETS).map(|_| Vec::new()).collect(),
-            filled: vec![0; BUCKETS as usize / 64],
-            later: BinaryHeap::new(),
-            slots: Vec::new(),
-            free: Vec::new(),
-            sequence: 0,
-        }
+        Self { order: Wheel::new(), slots: Vec::new(), free: Vec::new(), sequence: 0 }
     }
 }
 
@@ -85,23 +70,12 @@ impl<T> Queue<T> {
                 slot
             }
         };
-        let key = Reverse((at, place.0, slot));
-        let bucket = at.0 >> WIDTH_POWER;
-        if bucket <= self.bucket {
-            self.at_hand.push(key);
-        } else if bucket < self.bucket + BUCKETS {
-            self.put_on_wheel(bucket, key);
-        } else {
-            self.later.push(key);
-        }
+        self.order.push(Reverse((at, place.0, slot)));
     }
 
     /// Takes out what happens next, and when.
     pub fn pop(&mut self) -> Option<(Time, T)> {
-        while self.at_hand.is_empty() {
-            self.turn()?;
-        }
-        let Reverse((at, _, slot)) = self.at_hand.pop()?;
+        let (at, slot) = self.order.pop()?;
         self.free.push(slot);
         let what = self.slots[slot as usize].take().expect("a slot is filled while it is queued");
         Some((at, what))
@@ -121,39 +95,87 @@ impl<T> Queue<T> {
     pub fn waiting_mut(&mut self) -> impl Iterator<Item = &mut T> {
         self.slots.iter_mut().flatten()
     }
+}
 
-    fn put_on_wheel(&mut self, bucket: u64, key: Key) {
-        let position = (bucket % BUCKETS) as usize;
-        self.filled[position / 64] |= 1 << (position % 64);
-        self.wheel[position].push(key);
+/// The order of the slots, whatever is in them.
+#[derive(Clone, Debug)]
+struct Wheel {
+    /// The things that happen in the bucket at hand, and those that were put in for a moment before
+    /// it.
+    at_hand: BinaryHeap<Key>,
+    /// The number of the bucket at hand, counted from the beginning of time.
+    bucket: u64,
+    /// The first slots of the next `BUCKETS - 1` buckets, by their numbers modulo `BUCKETS`.
+    heads: Vec<u32>,
+    /// For each slot that is in one of them: its moment, its place, and the next slot of its bucket.
+    links: Vec<(Time, u64, u32)>,
+    /// The buckets that hold anything, a bit for each.
+    filled: [u64; BUCKETS as usize / 64],
+    /// The things that happen after them.
+    later: BinaryHeap<Key>,
+}
+
+impl Wheel {
+    fn new() -> Self {
+        Self {
+            at_hand: BinaryHeap::new(),
+            bucket: 0,
+            heads: vec![END; BUCKETS as usize],
+            links: Vec::new(),
+            filled: [0; _],
+            later: BinaryHeap::new(),
+        }
     }
 
-    /// Turns the wheel to the next bucket that holds anything; `None` if nothing waits.
-    fn turn(&mut self) -> Option<()> {
-        let bucket = match self.next_filled() {
+    fn push(&mut self, key: Key) {
+        let Reverse((at, place, slot)) = key;
+        let bucket = at.0 >> WIDTH_POWER;
+        if bucket <= self.bucket {
+            self.at_hand.push(key);
+        } else if bucket < self.bucket + BUCKETS {
+            let position = (bucket % BUCKETS) as usize;
+            self.filled[position / 64] |= 1 << (position % 64);
+            let link = (at, place, std::mem::replace(&mut self.heads[position], slot));
+            match self.links.get_mut(slot as usize) {
+                Some(known) => *known = link,
+                None => self.links.resize(slot as usize + 1, link),
+            }
+        } else {
+            self.later.push(key);
+        }
+    }
+
+    fn pop(&mut self) -> Option<(Time, u32)> {
+        if self.at_hand.is_empty() {
+            let mut slot = self.turn()?;
+            while slot != END {
+                let (at, place, next) = self.links[slot as usize];
+                // Most buckets hold one thing, which needs no order.
+                if next == END && self.at_hand.is_empty() {
+                    return Some((at, slot));
+                }
+                self.at_hand.push(Reverse((at, place, slot)));
+                slot = next;
+            }
+        }
+        self.at_hand.pop().map(|Reverse((at, _, slot))| (at, slot))
+    }
+
+    /// Turns to the next bucket that holds anything, and takes its list out; `None` if nothing waits.
+    fn turn(&mut self) -> Option<u32> {
+        self.bucket = match self.next_filled() {
             Some(bucket) => bucket,
             None => self.later.peek()?.0.0.0 >> WIDTH_POWER,
         };
-        self.bucket = bucket;
-        let position = (bucket % BUCKETS) as usize;
-        self.filled[position / 64] &= !(1 << (position % 64));
-        // The emptied heap's memory becomes the bucket's, so that neither is ever made anew.
-        let mut spare = std::mem::take(&mut self.at_hand).into_vec();
-        std::mem::swap(&mut spare, &mut self.wheel[position]);
-        self.at_hand = BinaryHeap::from(spare);
-        while let Some(Reverse((at, ..))) = self.later.peek() {
-            let due = at.0 >> WIDTH_POWER;
-            if due >= self.bucket + BUCKETS {
-                break;
-            }
-            let key = self.later.pop().expect("just seen");
-            if due == self.bucket {
-                self.at_hand.push(key);
-            } else {
-                self.put_on_wheel(due, key);
-            }
+        while let Some(&key @ Reverse((at, ..))) = self.later.peek()
+            && at.0 >> WIDTH_POWER < self.bucket + BUCKETS
+        {
+            self.later.pop();
+            self.push(key);
         }
-        Some(())
+        let position = (self.bucket % BUCKETS) as usize;
+        self.filled[position / 64] &= !(1 << (position % 64));
+        Some(std::mem::replace(&mut self.heads[position], END))
     }
 
     /// The number of the first bucket after the one at hand that holds anything.

@@ -13,6 +13,7 @@ mod script;
 mod send;
 mod serve;
 mod step;
+mod timers;
 
 use crate::aim::{AimContext, slot_of};
 use crate::budget::{Budget, EarlyEnd, frame, memory_of, spent_at_start};

@@ -32,7 +32,8 @@ fn every_model_begins_at_every_size() {
     }
 }
 
-/// What is watched must be able to happen: two owners who follow each other, say. Else "exhausted" would say nothing.
+/// A watched guarantee must be able to break, so what it is about must be able to happen: two owners
+/// who follow each other, say. Else "exhausted" would say nothing.
 /// Searches that are longer than this are looked at by whoever runs them.
 #[test]
 fn small_searches_try_what_they_watch() {

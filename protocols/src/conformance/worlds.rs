@@ -10,6 +10,7 @@
 mod world;
 
 use super::{Conformance, Inspection, hold_against_golden};
+use crate::contract::Erased;
 use crate::family::Family;
 use world::World;
 
@@ -19,7 +20,8 @@ struct Worlds;
 
 impl Inspection for Worlds {
     fn inspect<F: Family<Protocol: Conformance>>(&mut self, folder: &'static str) {
-        let locks: Vec<_> = F::locks().iter().map(|lock| lock.usual.in_a_small_world()).collect();
+        let locks: Vec<_> =
+            F::locks().iter().map(|lock| Erased::new(lock.usual.in_a_small_world())).collect();
         let of = |seed| -> String { locks.iter().map(|lock| World::play(lock, seed)).collect() };
         let lines: String = SEEDS.map(of).collect();
         hold_against_golden(folder, "worlds", &lines);

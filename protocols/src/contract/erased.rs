@@ -203,9 +203,10 @@ impl Erased {
         self
     }
 
-    /// Returns true if all nodes have the same settings.
-    pub fn is_alike(&self) -> bool {
-        self.own.is_empty()
+    /// Returns the protocol with its types, if it is a `P` and all its nodes have the same settings.
+    pub fn typed<P: Protocol>(&self) -> Option<&P> {
+        let usual: &dyn Any = &*self.usual;
+        usual.downcast_ref().filter(|_| self.own.is_empty())
     }
 
     /// Returns the protocol as a node has it.

@@ -7,6 +7,7 @@
 mod tests;
 
 use super::Mode;
+use super::session_event::SessionEvent;
 use crate::id::{Incarnation, LockId, NodeId, Owner, ServerId, Token, Version};
 use std::time::Duration;
 
@@ -54,6 +55,8 @@ pub enum Event {
     },
     /// A slot, which is a part of the locks, moves from one server to another.
     Slot(SlotEvent),
+    /// A server reports on a lease that is not that of one lock.
+    Session(SessionEvent),
 }
 
 /// A client's report to its application about a lock.
@@ -372,6 +375,7 @@ event_from!(
     Lease(LeaseEvent),
     Milestone(Milestone),
     Slot(SlotEvent),
+    Session(SessionEvent),
     Storage(StorageEvent),
     Work(WorkEvent),
     Host(HostEvent)

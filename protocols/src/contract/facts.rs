@@ -1,12 +1,43 @@
 //! Facts that a protocol states about its servers, to be compared with their later states.
 
-use std::collections::BTreeMap;
-
 /// The subject of a fact: its kind (`"leader of term"`), and two numbers that say which one.
 pub type FactKey = (&'static str, u64, u64);
 
-/// The numbers of one kind by their subjects.
-type OfKind = BTreeMap<(u64, u64), u64>;
+/// The numbers of one kind, in the order of their subjects.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+struct OfKind(Vec<((u64, u64), u64)>);
+
+impl OfKind {
+    /// The place of a subject, or the one where it belongs. Terms, indexes and transactions grow, so most
+    /// questions are about the last few.
+    fn place(&self, subject: (u64, u64)) -> Result<usize, usize> {
+        for (place, (known, _)) in self.0.iter().enumerate().rev().take(6) {
+            if *known <= subject {
+                return if *known == subject { Ok(place) } else { Err(place + 1) };
+            }
+        }
+        self.0.binary_search_by_key(&subject, |(known, _)| *known)
+    }
+
+    /// The number of subjects whose first number is below this one.
+    fn below(&self, first: u64) -> usize {
+        self.place((first, 0)).unwrap_or_else(|place| place)
+    }
+
+    fn or_insert(&mut self, subject: (u64, u64), value: u64) -> &mut u64 {
+        let place = self.place(subject).unwrap_or_else(|place| {
+            self.0.insert(place, (subject, value));
+            place
+        });
+        &mut self.0[place].1
+    }
+
+    fn remove(&mut self, subject: (u64, u64)) {
+        if let Ok(place) = self.place(subject) {
+            self.0.remove(place);
+        }
+    }
+}
 
 /// Numbers by their subjects, and first by kind. Kinds are few, and this is asked several times in
 /// every step of a server.
@@ -30,7 +61,7 @@ impl Numbers {
 
     fn of_mut(&mut self, kind: &'static str) -> &mut OfKind {
         let place = self.place(kind).unwrap_or_else(|place| {
-            self.kinds.insert(place, (kind, BTreeMap::new()));
+            self.kinds.insert(place, (kind, OfKind::default()));
             place
         });
         &mut self.kinds[place].1
@@ -40,7 +71,7 @@ impl Numbers {
     fn reduce(&mut self, kind: &str, change: impl FnOnce(&mut OfKind)) {
         if let Ok(place) = self.place(kind) {
             change(&mut self.kinds[place].1);
-            if self.kinds[place].1.is_empty() {
+            if self.kinds[place].1.0.is_empty() {
                 self.kinds.remove(place);
             }
         }
@@ -59,46 +90,44 @@ impl Facts {
     /// that value is returned: the two contradict each other.
     pub fn state(&mut self, (kind, first, second): FactKey, value: u64) -> Option<u64> {
         let of_kind = self.facts.of_mut(kind);
-        let known = *of_kind.entry((first, second)).or_insert(value);
+        let known = *of_kind.or_insert((first, second), value);
         (known != value).then_some(known)
     }
 
     /// Returns the value that was stated for a subject.
     pub fn get(&self, (kind, first, second): FactKey) -> Option<u64> {
-        self.facts.of(kind)?.get(&(first, second)).copied()
+        let facts = self.facts.of(kind)?;
+        facts.place((first, second)).ok().map(|place| facts.0[place].1)
     }
 
     /// Returns the facts of a kind about `first`, in the order of the second number.
     pub fn about(&self, kind: &'static str, first: u64) -> impl Iterator<Item = (u64, u64)> + '_ {
         let of_kind = self.facts.of(kind).into_iter();
-        let range = of_kind.flat_map(move |facts| facts.range((first, 0)..=(first, u64::MAX)));
+        let from = of_kind.flat_map(move |facts| &facts.0[facts.below(first)..]);
+        let range = from.take_while(move |((known, _), _)| *known == first);
         range.map(|((_, second), value)| (*second, *value))
     }
 
     /// Forgets a fact, which is about something that is over.
     pub fn forget(&mut self, (kind, first, second): FactKey) {
-        self.facts.reduce(kind, |facts| {
-            facts.remove(&(first, second));
-        });
+        self.facts.reduce(kind, |facts| facts.remove((first, second)));
     }
 
     /// Forgets the facts of a kind whose first number is below `first`, which will not be stated
     /// again.
     pub fn forget_below(&mut self, kind: &'static str, first: u64) {
-        self.facts.reduce(kind, |facts| *facts = facts.split_off(&(first, 0)));
+        self.facts.reduce(kind, |facts| drop(facts.0.drain(..facts.below(first))));
     }
 
     /// Returns a number that may change, 0 at first: it says how far a check has come, so that each
     /// step looks only at what is new.
     pub fn mark(&mut self, (kind, first, second): FactKey) -> &mut u64 {
-        self.marks.of_mut(kind).entry((first, second)).or_default()
+        self.marks.of_mut(kind).or_insert((first, second), 0)
     }
 
     /// Forgets a number of [`mark`](Self::mark).
     pub fn unmark(&mut self, (kind, first, second): FactKey) {
-        self.marks.reduce(kind, |marks| {
-            marks.remove(&(first, second));
-        });
+        self.marks.reduce(kind, |marks| marks.remove((first, second)));
     }
 }
 

@@ -153,6 +153,9 @@ pub struct Semantics {
     pub converts: bool,
     /// True if a client renews its lease by itself for as long as it runs.
     pub renews: bool,
+    /// True if a lock is granted under a lease that is running already, as that of a session of etcd is. The grant
+    /// reports the length of a whole lease; a [`SessionEvent`](super::SessionEvent) tells how much of it is left.
+    pub lease_precedes_grant: bool,
     /// True if a grant ends only when its owner gives it back, however long that takes: there is no
     /// lease.
     pub keeps_until_released: bool,

@@ -9,6 +9,7 @@
 #[cfg(test)]
 mod tests;
 
+use crate::contract::Side;
 use crate::text::Mistake;
 use crate::text::parse_duration;
 use schemars::JsonSchema;
@@ -37,6 +38,9 @@ pub struct Setting {
     pub values: Values,
     /// The value of the usual lock, as text; `none` where there is none.
     pub default: String,
+    /// The only nodes that read it, if not all do: `#[schemars(extend("read_by" = "servers"))]`, or `"clients"`.
+    #[serde(skip)]
+    pub read_by: Option<Side>,
 }
 
 /// The values that a setting takes.
@@ -121,8 +125,15 @@ fn without_bounds<T>(key: &str) -> String {
 /// If a field in the schema of the type cannot be a setting: if it is no duration, number, flag or
 /// word, or has no bounds.
 pub fn settings<T: Configurable>(usual: &T) -> Vec<Setting> {
-    let schema = schemars::schema_for!(T).to_value();
-    let defaults = fields(usual);
+    settings_in(&schemars::schema_for!(T).to_value(), &fields(usual), without_bounds::<T>)
+}
+
+/// Returns the settings that a schema describes; `without_bounds` words the complaint about a key that has none.
+fn settings_in(
+    schema: &Value,
+    defaults: &Map<String, Value>,
+    without_bounds: fn(&str) -> String,
+) -> Vec<Setting> {
     let Some(Value::Object(properties)) = schema.get("properties") else {
         return Vec::new();
     };
@@ -131,9 +142,14 @@ pub fn settings<T: Configurable>(usual: &T) -> Vec<Setting> {
         Setting {
             key: key.clone(),
             about: about.unwrap_or(UNDOCUMENTED).replace('\n', " "),
-            values: values(resolved(&schema, property))
-                .unwrap_or_else(|| panic!("{}", without_bounds::<T>(key))),
+            values: values(resolved(schema, property))
+                .unwrap_or_else(|| panic!("{}", without_bounds(key))),
             default: shown(defaults.get(key)),
+            read_by: property.get("read_by").map(|nodes| match nodes.as_str() {
+                Some("servers") => Side::Server,
+                Some("clients") => Side::Client,
+                _ => panic!("`read_by` of `{key}` is {nodes}; write \"servers\" or \"clients\""),
+            }),
         }
     };
     properties.iter().map(setting).collect()
@@ -148,8 +164,25 @@ pub fn configured<T: Configurable>(
     usual: &T,
     values: &Map<String, Value>,
 ) -> Result<T, (String, String)> {
-    let mut all = fields(usual);
-    let known = settings(usual);
+    configured_with(usual, &settings(usual), values)
+}
+
+/// As [`configured`], for a caller that knows the settings.
+pub(super) fn configured_with<T: Configurable>(
+    usual: &T,
+    known: &[Setting],
+    values: &Map<String, Value>,
+) -> Result<T, (String, String)> {
+    let all = overwritten(fields(usual), known, values)?;
+    serde_json::from_value(all).map_err(|error| (String::new(), error.to_string()))
+}
+
+/// Returns the fields of a lock with these values in them, each held against its setting.
+fn overwritten(
+    mut all: Map<String, Value>,
+    known: &[Setting],
+    values: &Map<String, Value>,
+) -> Result<Value, (String, String)> {
     for (key, value) in values {
         let Some(setting) = known.iter().find(|setting| setting.key == *key) else {
             return Err((key.clone(), "is no setting of this lock".to_owned()));
@@ -157,11 +190,11 @@ pub fn configured<T: Configurable>(
         setting.values.check(value).map_err(|why| (key.clone(), why.into()))?;
         all.insert(key.clone(), value.clone());
     }
-    serde_json::from_value(Value::Object(all)).map_err(|error| (String::new(), error.to_string()))
+    Ok(Value::Object(all))
 }
 
 /// Returns all fields of a value, settable or not.
-fn fields<T: Serialize>(value: &T) -> Map<String, Value> {
+pub(super) fn fields<T: Serialize>(value: &T) -> Map<String, Value> {
     match serde_json::to_value(value) {
         Ok(Value::Object(fields)) => fields,
         other => panic!("a lock with settings is written as a table, not as {other:?}"),

@@ -33,18 +33,21 @@ pub struct RedisSettings {
     /// vanished owner time to arrive (Burrows, "The Chubby lock service", OSDI 2006, section 2.4;
     /// Consul's sessions). Redis has none: zero.
     #[serde(with = "duration")]
-    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "servers"))]
     pub lock_delay: Duration,
     /// The part of the lease that a client does not use, in percent, in case clocks drift.
     #[schemars(range(min = 0, max = 99))]
+    #[schemars(extend("read_by" = "clients"))]
     pub drift_percent: u32,
     /// The server's clock by which leases run out.
+    #[schemars(extend("read_by" = "servers"))]
     pub expiry: Clock,
     /// The moment at which a server's writes become durable.
+    #[schemars(extend("read_by" = "servers"))]
     pub persist: Persist,
     /// The time without success after which a client refuses an acquire.
     #[serde(with = "duration")]
-    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
     pub acquire_timeout: Duration,
     /// The time without an answer after which a client reports a release as unknown.
     #[schemars(skip)]
@@ -53,6 +56,7 @@ pub struct RedisSettings {
     #[schemars(skip)]
     pub request_timeout: Duration,
     /// The way in which the waits of a client follow each other, before it asks again for a lock that is taken.
+    #[schemars(extend("read_by" = "clients"))]
     pub backoff: Backoff,
     /// The time that a client waits before it asks again for the first time.
     #[schemars(skip)]
@@ -257,7 +261,7 @@ impl RedisSettings {
         let renewal = if renews { self.lease / 3 } else { Duration::ZERO };
         let left = self.validity().saturating_sub(renewal);
         if !left.is_zero() {
-            promises.push(self.lease_kept(left));
+            promises.push(self.lease_kept(left, renews));
         }
         promises.extend(self.progress(Duration::ZERO));
         promises.extend(self.fenced());
@@ -270,14 +274,16 @@ impl RedisSettings {
     /// its clock must be true; and one that is down or paused while a lease runs out hears no
     /// renewal. That takes two messages, or four if a replica must hear of it, in the time that is
     /// `left` for it.
-    pub(crate) fn lease_kept(&self, left: Duration) -> Promise {
+    pub(crate) fn lease_kept(&self, left: Duration, renews: bool) -> Promise {
         let pause = (self.lease / 4).min(left / 3);
+        // Each copy of a renewal is synced, too: where copies come faster than that, the line never ends.
+        let sync = if renews { (pause / 4).min(self.request_timeout / 8) } else { pause / 4 };
         let mut assumes = self.true_clocks(0);
         assumes.extend([
             Assumption::ServersStayUp,
             Assumption::ServerPauseAtMost(pause),
             // A renewal stands in line behind what others ask for, each with its sync.
-            Assumption::SyncAtMost(pause / 4),
+            Assumption::SyncAtMost(sync),
             Assumption::UsualDelayAtMost((self.lease / 10).min(left / 4)),
         ]);
         assumes.extend(self.memory());

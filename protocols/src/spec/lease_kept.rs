@@ -20,6 +20,10 @@
 //! A server reports a lease when its disk has it, which may be a little later than the lease began.
 //! So the last hundredth of a lease does not count, and a lease that is reported by a server in
 //! trouble counts from the beginning of that trouble.
+//!
+//! A lease that was running before its grant lasts as long as its server has reported of the session. Without such a
+//! report it counts as a third of one until it is renewed, for an owner without trouble renews after half of it at the
+//! latest; of an owner that was in trouble nothing need be left then.
 
 mod troubled_nodes;
 
@@ -30,7 +34,9 @@ use super::monitors::MonitorSettings;
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
-use crate::contract::{Event, HostEvent, LeaseEvent, LockEvent, Observation, WorkEvent};
+use crate::contract::{
+    Event, HostEvent, LeaseEvent, LockEvent, Observation, SessionEvent, WorkEvent,
+};
 use crate::id::{ClientId, LockId, NodeId, Owner};
 use crate::time::Time;
 use std::time::Duration;
@@ -39,11 +45,23 @@ use std::time::Duration;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct LeaseKept {
     broken: FirstBreak,
-    renews: bool,
+    renewals: Renewals,
     troubled: TroubledNodes,
     locks: Table<Leases>,
+    /// The sessions of each client whose leases precede their grants: by server and number, with their ends.
+    sessions: Table<Vec<((NodeId, u64), Time)>>,
     /// Set once a client was granted a lock after a server had reported its lease.
     granted: bool,
+}
+
+/// The way in which the clients of a lock renew their leases.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+enum Renewals {
+    Never,
+    /// From the grant on, which comes with a full lease.
+    SinceGrant,
+    /// With or without a lock: a grant comes with what is left of the lease.
+    AllTheTime,
 }
 
 /// The leases of one lock.
@@ -64,6 +82,8 @@ struct Given {
     to: Owner,
     /// Its end by true time; `None` for a lock without end.
     until: Option<Time>,
+    /// True for a lease with an end that was granted to an owner that believed in an earlier one.
+    again: bool,
 }
 
 /// An owner that dropped out before its lease was over, while a server was down.
@@ -127,9 +147,10 @@ impl LeaseKept {
     pub(super) fn with_renewals(renews: bool) -> Self {
         Self {
             broken: FirstBreak::default(),
-            renews,
+            renewals: if renews { Renewals::SinceGrant } else { Renewals::Never },
             troubled: TroubledNodes::default(),
             locks: Table::default(),
+            sessions: Table::default(),
             granted: false,
         }
     }
@@ -147,7 +168,9 @@ impl LeaseKept {
         }
         let why = if too_early {
             why_too_early(until)
-        } else if self.renews && self.troubled.of(owner.client, at) >= leases.longest / 2 {
+        } else if self.renewals != Renewals::Never
+            && self.troubled.of(owner.client, at) >= leases.longest / 2
+        {
             let lease = leases.longest;
             format!("though nothing kept it from renewing its lease of {lease:?}")
         } else {
@@ -201,7 +224,10 @@ impl LeaseKept {
             if let Some(reason) = missing.taken(lock, at, lease / 4, how) {
                 self.broken.set(at, reason);
             }
-        } else if self.renews && run.owns(life, lock) && self.troubled.of_all(at) >= lease / 2 {
+        } else if self.renewals != Renewals::Never
+            && run.owns(life, lock)
+            && self.troubled.of_all(at) >= lease / 2
+        {
             self.broken.set(
                 at,
                 format!(
@@ -219,9 +245,54 @@ impl LeaseKept {
             let began = self.troubled.in_trouble_since(server).unwrap_or(at);
             let leases = self.locks.at(lock.index());
             leases.longest = leases.longest.max(lease.unwrap_or_default());
-            let until = lease.map(|lease| began + lease);
-            let given = Given { by: server, to: owner, until };
+            let is_running = self.renewals == Renewals::AllTheTime
+                && matches!(event, LeaseEvent::Granted { .. });
+            let left = |lease: Duration| match is_running {
+                false => lease,
+                true if self.troubled.of(owner.client, at) >= lease => lease / 3,
+                true => Duration::ZERO,
+            };
+            let until = lease.map(|lease| began + left(lease));
+            let again = matches!(event, LeaseEvent::Granted { lease: Some(_), .. })
+                && run.holder(owner.client, lock).is_some();
+            let given = Given { by: server, to: owner, until, again };
             leases.gives(given, |owner| run.owns(owner, lock));
+        }
+        // An old request that came late made it the owner once more, and its own release ends that. The lease
+        // in which it still believes has ended before, and was judged then.
+        if let LeaseEvent::Released { lock, owner, by } = event
+            && by == owner
+            && let Some(holder) = run.holder(owner.client, lock)
+            && run
+                .owners(lock)
+                .iter()
+                .any(|(listed, since)| *listed == owner && *since > holder.since)
+        {
+            let given = &mut self.locks.at(lock.index()).given;
+            for lease in given.iter_mut().filter(|lease| lease.again && lease.to == owner) {
+                lease.until = Some(at);
+            }
+        }
+    }
+
+    /// Records the end of a session, or gives it to a lock that was granted in that session.
+    fn session(&mut self, at: Time, server: NodeId, event: SessionEvent) {
+        match event {
+            SessionEvent::Renewed { owner, session, lease } => {
+                let began = self.troubled.in_trouble_since(server).unwrap_or(at);
+                let sessions = self.sessions.at(owner.client.index());
+                sessions.retain(|(of, end)| *of != (server, session) && *end > at);
+                sessions.push(((server, session), began + lease));
+            }
+            SessionEvent::Attached { owner, session, lock } => {
+                let mut sessions = self.sessions.at(owner.client.index()).iter();
+                let mut given = self.locks.at(lock.index()).given.iter_mut();
+                if let Some((_, end)) = sessions.find(|(of, _)| *of == (server, session))
+                    && let Some(given) = given.find(|given| (given.by, given.to) == (server, owner))
+                {
+                    given.until = given.until.map(|until| until.max(*end));
+                }
+            }
         }
     }
 
@@ -250,7 +321,11 @@ impl Watches for LeaseKept {
     };
 
     fn new(settings: MonitorSettings) -> Self {
-        Self::with_renewals(settings.semantics.renews)
+        let monitor = Self::with_renewals(settings.semantics.renews);
+        match settings.semantics.lease_precedes_grant {
+            true => Self { renewals: Renewals::AllTheTime, ..monitor },
+            false => monitor,
+        }
     }
 }
 
@@ -258,6 +333,7 @@ impl Monitor for LeaseKept {
     fn observe(&mut self, at: Time, seen: &Observation, run: &RunState) {
         match (&seen.event, seen.node) {
             (Event::Lease(event), server) => self.leased(at, server, *event, run),
+            (Event::Session(event), server) => self.session(at, server, *event),
             (Event::Owners { lock, owners }, node) => {
                 self.changed(at, node, *lock, owners, run);
             }

@@ -48,12 +48,23 @@ pub(super) struct Linearizable {
     first: Table<Option<Owner>>,
     /// Set once some lock was granted to two owners.
     contended: bool,
-    /// Processes that were told that a lock is lost and have not asked for it since.
-    lost: BTreeSet<(Owner, LockId)>,
+    /// Processes that were told that a lock is lost and have not got it since.
+    lost: BTreeMap<(Owner, LockId), LostLease>,
     /// The open operation of each process on each lock.
     open: BTreeMap<(Owner, LockId), LockAction>,
     /// Processes that are owed an answer for which their application no longer waits.
     owed: BTreeSet<(Owner, LockId)>,
+}
+
+/// The state at the servers of a lease that its owner takes for lost.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+enum LostLease {
+    /// Their account has it, or the disk of a server that is down may.
+    Kept,
+    /// A server has reported its end, which the account does not show.
+    Expired,
+    /// The account has dropped it, or its end is in the history.
+    Gone,
 }
 
 impl Linearizable {
@@ -80,7 +91,7 @@ impl Linearizable {
             unasked: FirstBreak::default(),
             first: Table::default(),
             contended: false,
-            lost: BTreeSet::new(),
+            lost: BTreeMap::new(),
             open: BTreeMap::new(),
             owed: BTreeSet::new(),
         }
@@ -138,6 +149,12 @@ impl Linearizable {
         }
     }
 
+    /// Records the end of a lease of which its owner has no more use.
+    fn ended(&mut self, at: Time, owner: Owner, lock: LockId) {
+        self.lost.entry((owner, lock)).and_modify(|lease| *lease = LostLease::Gone);
+        self.recorder.lease_ended(owner, lock, at.0);
+    }
+
     fn told(&mut self, at: Time, process: Owner, event: LockEvent, run: &RunState) {
         let (lock, outcome) = match event {
             LockEvent::Granted { lock, token } => {
@@ -157,7 +174,9 @@ impl Linearizable {
                 Ending::Unknown => (lock, OperationOutcome::Unknown),
             },
             LockEvent::Lost { lock } => {
-                self.lost.insert((process, lock));
+                let is_kept = run.owns(process, lock) || run.a_server_is_down();
+                let lease = if is_kept { LostLease::Kept } else { LostLease::Gone };
+                self.lost.insert((process, lock), lease);
                 self.recorder.lease_is_over(process, lock, at.0);
                 return;
             }
@@ -174,9 +193,8 @@ impl Linearizable {
     }
 
     fn crashed(&mut self, at: Time, client: ClientId, run: &RunState) {
-        for set in [&mut self.lost, &mut self.owed] {
-            set.retain(|(owner, _)| owner.client != client);
-        }
+        self.lost.retain(|(owner, _), _| owner.client != client);
+        self.owed.retain(|(owner, _)| owner.client != client);
         self.open.retain(|(owner, _), _| owner.client != client);
         self.recorder.crashed(run.life(client), at.0);
     }
@@ -187,6 +205,11 @@ impl Linearizable {
     fn leased(&mut self, at: Time, server: NodeId, event: LeaseEvent, run: &RunState) {
         let lock = event.lock();
         let before = self.leases.get(&(lock, server)).copied();
+        if let LeaseEvent::Expired { owner, .. } = event
+            && let Some(lease @ LostLease::Kept) = self.lost.get_mut(&(owner, lock))
+        {
+            *lease = LostLease::Expired;
+        }
         let (owner, owns) = match event {
             LeaseEvent::Granted { owner, .. } => {
                 let has = before == Some((owner, true)) && run.owns(owner, lock);
@@ -194,7 +217,18 @@ impl Linearizable {
                     let reason = format!("{server} gave {lock} to {owner}, which had it already");
                     self.unasked.set(at, reason);
                 }
+                // One step may end a lease and give the lock to the same owner anew: then the account shows no change.
+                // Any other grant ends nothing: such an end could be ordered after the acquire, and make room for another.
+                let asks = self.open.get(&(owner, lock)).is_some_and(|open| open.acquires());
+                let has_expired = self.lost.get(&(owner, lock)) == Some(&LostLease::Expired);
+                if has_expired && asks && run.owns(owner, lock) {
+                    self.ended(at, owner, lock);
+                }
                 (owner, true)
+            }
+            // A deposed leader that is far behind still reports renewals of a lease that another one has ended.
+            LeaseEvent::Renewed { owner, .. } if before.is_none() && !run.owns(owner, lock) => {
+                return;
             }
             LeaseEvent::Renewed { owner, .. } => {
                 if before == Some((owner, false)) && !run.owns(owner, lock) {
@@ -260,14 +294,14 @@ impl Monitor for Linearizable {
                 if holds || self.open.get(&(*owner, *lock)) == Some(&LockAction::Release) {
                     self.recorder.lease_ran_out(*owner, *lock, at.0);
                 } else {
-                    self.recorder.lease_ended(*owner, *lock, at.0);
+                    self.ended(at, *owner, *lock);
                 }
             }
             (Event::Owners { lock, owners }, _) => self.disowned(*lock, owners),
             (Event::Lease(LeaseEvent::Released { lock, owner, by }), _)
-                if owner == by && self.lost.contains(&(*owner, *lock)) =>
+                if owner == by && self.lost.contains_key(&(*owner, *lock)) =>
             {
-                self.recorder.lease_ended(*owner, *lock, at.0);
+                self.ended(at, *owner, *lock);
             }
             _ => {}
         }

@@ -137,6 +137,11 @@ impl RunState {
         self.owners(lock).iter().any(|(other, _)| *other == owner)
     }
 
+    /// Returns true while some server is down.
+    pub(super) fn a_server_is_down(&self) -> bool {
+        !self.down.is_empty()
+    }
+
     /// Returns the clients that believe that they hold a lock.
     pub(super) fn holders(&self, lock: LockId) -> &[Holder] {
         self.locks.get(lock.index()).map_or(&[], |lock| lock.holders.as_slice())

@@ -6,12 +6,12 @@
 mod adversary;
 
 use adversary::{Adversary, Move};
-use locklab_protocols::contract::Machine;
-use locklab_protocols::family::{Family, Setting, Values, build, settings};
-use locklab_protocols::locks::{self, Visitor};
+use locklab_protocols::contract::{Erased, Machine};
+use locklab_protocols::family::{Description, Setting, Values};
+use locklab_protocols::locks::descriptions;
 use locklab_protocols::prelude::*;
 use proptest::prelude::*;
-use proptest::test_runner::TestRunner;
+use proptest::test_runner::{RngAlgorithm, TestRunner};
 use serde_json::{Map, Value};
 use std::thread::{self, JoinHandle};
 
@@ -157,9 +157,10 @@ fn promises(protocol: &impl Protocol, guarantee: Guarantee) -> bool {
 }
 
 /// Returns a lock, and each lock that differs from it by one setting with two or three choices.
-fn with_each_choice<F: Family>(usual: F::Protocol) -> Vec<F::Protocol> {
-    let mut all = vec![usual.clone()];
-    for Setting { key, values, .. } in settings(&usual) {
+fn with_each_choice(lock: &Description) -> Vec<Erased> {
+    let build = lock.build.expect("it has a family");
+    let mut all = vec![build(lock, &Map::new(), None).expect("its usual settings go together")];
+    for Setting { key, values, .. } in lock.settings.clone() {
         let choices: Vec<Value> = match values {
             Values::Flag => [true, false].map(Value::from).into(),
             Values::Word(words) => words.into_iter().map(Value::from).collect(),
@@ -167,44 +168,39 @@ fn with_each_choice<F: Family>(usual: F::Protocol) -> Vec<F::Protocol> {
         };
         for choice in choices {
             let set = Map::from_iter([(key.clone(), choice)]);
-            all.extend(build::<F>(&usual, &set, None).ok().filter(|lock| !all.contains(lock)));
+            all.extend(build(lock, &set, None).ok().filter(|lock| !all.contains(lock)));
         }
     }
     all
 }
 
-/// The adversaries of all locks, each on a thread of its own that has the name of the lock.
-struct Adversaries(Vec<JoinHandle<()>>);
-
-impl Visitor for Adversaries {
-    fn visit<F: Family>(&mut self, _: &'static str) {
-        for lock in F::locks() {
-            let locks = with_each_choice::<F>(lock.usual);
-            let name = locks[0].name().to_owned();
-            let play = move || {
-                let any_lock = prop::sample::select(locks.clone());
-                let config = ProptestConfig {
-                    cases: 300,
-                    failure_persistence: None,
-                    ..ProptestConfig::default()
-                };
-                let played = TestRunner::new(config).run(&(moves(), any_lock), |(moves, lock)| {
-                    withstands(locks[0].clone(), &moves);
-                    withstands(lock, &moves);
-                    Ok(())
-                });
-                played.unwrap_or_else(|error| panic!("{error}"));
-            };
-            self.0.push(thread::Builder::new().name(name).spawn(play).expect("it starts"));
-        }
-    }
+/// Starts the adversary of a lock, on a thread that has the name of the lock.
+fn adversary_of(lock: &Description) -> JoinHandle<()> {
+    let locks = with_each_choice(lock);
+    let name = locks[0].name().to_owned();
+    let play = move || {
+        let any_lock = prop::sample::select(locks.clone());
+        let config = ProptestConfig {
+            cases: 300,
+            failure_persistence: None,
+            // Unoptimised, the usual generator takes longer than all the locks.
+            rng_algorithm: RngAlgorithm::XorShift,
+            ..ProptestConfig::default()
+        };
+        let played = TestRunner::new(config).run(&(moves(), any_lock), |(moves, lock)| {
+            withstands(locks[0].clone(), &moves);
+            withstands(lock, &moves);
+            Ok(())
+        });
+        played.unwrap_or_else(|error| panic!("{error}"));
+    };
+    thread::Builder::new().name(name).spawn(play).expect("it starts")
 }
 
 #[test]
 fn locks_withstand_late_and_spurious_inputs() {
-    let mut adversaries = Adversaries(Vec::new());
-    locks::visit(&mut adversaries);
-    let ended = adversaries.0.into_iter().map(|thread| {
+    let adversaries: Vec<_> = descriptions().iter().map(adversary_of).collect();
+    let ended = adversaries.into_iter().map(|thread| {
         let name = thread.thread().name().expect("it has one").to_owned();
         (name, thread.join().is_ok())
     });

@@ -2,12 +2,12 @@
 
 use super::dangers::{Danger, Needs};
 use super::ranking::{DangerOutcome, RankedLock};
-use super::tier::Tier;
 use crate::terminal::many;
 use locklab_protocols::contract::Sharing;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::sim::fault::Tier;
 use locklab_scenarios::story::span;
 use std::fmt::Write;
 
@@ -23,6 +23,8 @@ pub struct Advice {
     pub none: Option<String>,
     /// A remark that holds for all locks, where it matters.
     pub hint: Option<&'static str>,
+    /// The locks with which no work gets done, in a sentence, if there are any.
+    pub unfinished: Option<String>,
 }
 
 /// A lock that fits.
@@ -41,6 +43,23 @@ const HINT: &str = "A lock alone does not keep a holder that stood still from wr
                     data is: a token that grows (try `--fence`), a number of the order that is taken only once, or a row \
                     lock in the very transaction that writes, if the data is in that database.";
 
+/// The hint that a fence needs more than a storage that checks.
+const TOKEN_HINT: &str = "Your library must hand you the token, and many do not: not redis-py's Lock, nor Redisson's RLock \
+                          (its RFencedLock does).";
+
+impl AdvisedLock {
+    /// The command to go on with. Without a fence all depends on the pause, and it finds the longest one that the lock
+    /// bears with these options; otherwise it shows the lock's page.
+    pub fn command(&self, needs: Needs, options: &str) -> String {
+        let (call, name) = (program::call(), &self.name);
+        if needs.fence || !needs.nothing_lost {
+            return format!("{call} about {name}");
+        }
+        let pause = humantime::format_duration(needs.pause).to_string().replace(' ', "");
+        format!("{call} envelope {name} --over pause --pause {pause}{options}")
+    }
+}
+
 impl Advice {
     /// The advice that follows from what the dangers did to these locks.
     pub fn of(ranked: &[RankedLock], dangers: &[Danger], needs: Needs) -> Self {
@@ -50,18 +69,30 @@ impl Advice {
             let lock = entry.map(|entry| entry.build(&Scenario::default()));
             lock.is_some_and(|lock| lock.semantics().sharing == Sharing::Modes)
         };
-        // Nobody was asked whether some only read: locks that readers share come last.
-        let (shared, alone): (Vec<&RankedLock>, Vec<&RankedLock>) =
-            ranked.iter().filter(fits).partition(|lock| shared(lock));
+        // Nobody was asked whether some only read: of locks that do as little harm, those that readers share come last.
+        let mut fitting: Vec<&RankedLock> = ranked.iter().filter(fits).collect();
+        let is_harmed = |lock: &RankedLock| {
+            lock.met(dangers, Tier::Rare, DangerOutcome::is_harm).next().is_some()
+        };
+        fitting.sort_by_cached_key(|lock| (is_harmed(lock), shared(lock)));
         let advised = |lock: &RankedLock| AdvisedLock {
             name: lock.name.clone(),
             about: program::locks().entry(&lock.name).map_or("", RegisteredLock::about).to_owned(),
             reason: reason(lock, dangers, needs),
         };
-        let locks: Vec<_> = alone.into_iter().chain(shared).take(ADVISED).map(advised).collect();
+        let locks: Vec<_> = fitting.into_iter().take(ADVISED).map(advised).collect();
         let none = locks.is_empty().then(|| none(ranked, dangers, needs));
-        Self { locks, none, hint: (needs.nothing_lost && !needs.fence).then_some(HINT) }
+        let hint = needs.nothing_lost.then_some(if needs.fence { TOKEN_HINT } else { HINT });
+        Self { locks, none, hint, unfinished: unfinished(ranked) }
     }
+}
+
+fn unfinished(ranked: &[RankedLock]) -> Option<String> {
+    let names: Vec<&str> =
+        ranked.iter().filter(|lock| !lock.works).map(|lock| &*lock.name).collect();
+    let why =
+        "nobody is granted the lock, or it ends before the work does. An `ok` says nothing there";
+    (!names.is_empty()).then(|| format!("No work gets done with {}: {why}.", names.join(", ")))
 }
 
 /// Describes the runs in a sentence.
@@ -132,6 +163,10 @@ fn reason(lock: &RankedLock, dangers: &[Danger], needs: Needs) -> String {
         waits => {
             let _ = write!(reason, " Somebody is left waiting when: {waits}.");
         }
+    }
+    let missed = names(&[Tier::Everyday], |outcome, _| outcome == DangerOutcome::NotMet);
+    if !missed.is_empty() {
+        let _ = write!(reason, " Not put to the test: {missed}.");
     }
     reason
 }

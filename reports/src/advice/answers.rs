@@ -2,9 +2,9 @@
 
 use super::dangers::{Danger, Needs, usual_dangers};
 use super::ranking::DangerOutcome;
-use super::tier::Tier;
 use crate::report::{Report, ReportCell, ReportMeasures, ReportProtocol, ReportVerdict};
 use locklab_protocols::contract::Guarantee;
+use locklab_scenarios::sim::fault::Tier;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -36,8 +36,8 @@ pub struct AnsweredLock {
     pub wait: Option<Duration>,
     /// The number of messages that a grant takes then, in thousandths.
     pub messages_milli: Option<u64>,
-    /// The number of times that a grant waits for a disk of the servers then, in thousandths.
-    pub disk_writes_milli: Option<u64>,
+    /// Thousandths of a sync of a disk for each grant, when nothing goes wrong.
+    pub syncs_milli: Option<u64>,
 }
 
 /// A danger that a lock met.
@@ -153,9 +153,7 @@ impl<'a> ReportIndex<'a> {
             messages_milli: calm
                 .and_then(|row| row.messages_per_grant_permille.as_ref())
                 .map(|one| one.value),
-            disk_writes_milli: calm
-                .and_then(|row| row.disk_writes_per_grant_permille.as_ref())
-                .map(|one| one.value),
+            syncs_milli: calm.and_then(|row| row.by_run.syncs_per_grant_permille()),
         }
     }
 

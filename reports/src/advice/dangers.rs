@@ -1,6 +1,5 @@
 //! The dangers that locks are put through for somebody's needs, as scenarios.
 
-use super::tier::Tier;
 use locklab_protocols::application::Workload;
 use locklab_protocols::contract::{Fencing, Trigger};
 use locklab_protocols::id::ClientId;
@@ -8,6 +7,7 @@ use locklab_protocols::text::Shift;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::{ClientSettings, Scenario, crash, pause};
+use locklab_scenarios::sim::fault::Tier;
 use locklab_scenarios::sim::fault::{
     ClockJump, Crash, Cut, DiskLoss, FaultSpec, Lasting, Partition, StrikeTime, Target, Targets,
 };
@@ -218,4 +218,14 @@ fn scenario(needs: Needs, name: &str) -> Scenario {
         .heal_at(heal_at)
         .progress_within(SERVED_WITHIN)
         .settle(SERVED_WITHIN + HEAL / 6)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_danger_is_of_the_tier_of_its_scenario() {
+        for danger in super::usual_dangers(false) {
+            assert_eq!(danger.scenario.tier(), danger.tier, "{}", danger.name);
+        }
+    }
 }

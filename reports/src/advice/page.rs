@@ -3,10 +3,9 @@
 use super::advised::{Advice, AdvisedLock, made_with};
 use super::dangers::{Danger, Needs};
 use super::ranking::{DangerOutcome, RankedLock};
-use super::tier::Tier;
 use crate::tables::sheet::{cell, sheet, text};
 use crate::terminal::{Terminal, TextStyle};
-use locklab_scenarios::program;
+use locklab_scenarios::sim::fault::Tier;
 use std::fmt::Write;
 use std::time::Duration;
 
@@ -15,9 +14,10 @@ pub fn page(
     ranked: &[RankedLock],
     dangers: &[Danger],
     (needs, seeds): (Needs, u64),
+    options: &str,
     terminal: &Terminal,
 ) -> String {
-    let mut page = advice(ranked, dangers, needs, terminal);
+    let mut page = advice(ranked, dangers, (needs, options), terminal);
     let _ = writeln!(page, "\n{}\n", terminal.paint(TextStyle::Bold, "What it rests on"));
     page += &legend(dangers, needs, seeds, terminal);
     page.push('\n');
@@ -25,20 +25,25 @@ pub fn page(
     page
 }
 
-fn advice(ranked: &[RankedLock], dangers: &[Danger], needs: Needs, terminal: &Terminal) -> String {
+fn advice(
+    ranked: &[RankedLock],
+    dangers: &[Danger],
+    (needs, options): (Needs, &str),
+    terminal: &Terminal,
+) -> String {
     let advice = Advice::of(ranked, dangers, needs);
     let mut said = String::new();
     if let Some(none) = &advice.none {
         let _ = writeln!(said, "{}", terminal.paint(TextStyle::Bold, &terminal.wrap(none, 0)));
     }
-    for (place, AdvisedLock { name, about, reason }) in advice.locks.iter().enumerate() {
+    for (place, lock @ AdvisedLock { name, about, reason }) in advice.locks.iter().enumerate() {
         let bold = terminal.paint(TextStyle::Bold, name);
         let about = terminal.wrap(&format!("{}. {bold}: {about}", place + 1), 3);
         let reason = terminal.wrap(&format!("   {reason}"), 3);
         let _ = writeln!(said, "{}\n{}", about.trim_end(), reason.trim_end());
-        let _ = writeln!(said, "   {} about {name}", program::call());
+        let _ = writeln!(said, "   {}", lock.command(needs, options));
     }
-    if let Some(hint) = advice.hint {
+    for hint in advice.unfinished.as_deref().into_iter().chain(advice.hint) {
         let _ = writeln!(said, "\n{}", terminal.wrap(hint, 0).trim_end());
     }
     said

@@ -2,8 +2,8 @@
 
 use super::answers::{AnsweredLock, Answers, MetDanger};
 use super::ranking::DangerOutcome;
-use super::tier::Tier;
 use crate::terminal::many;
+use locklab_scenarios::sim::fault::Tier;
 
 /// A question with its answer.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,9 +1,9 @@
 //! The ranking of locks by the outcomes of dangers.
 
 use super::dangers::{Danger, Needs};
-use super::tier::Tier;
 use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::judge::{Cell, Judgement, MeasureRow};
+use locklab_scenarios::sim::fault::Tier;
 use locklab_scenarios::suite::Comparison;
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -170,7 +170,7 @@ pub fn rank(comparison: &Comparison, dangers: &[Danger], needs: Needs) -> Vec<Ra
         let waste = |tiers| count(tiers, DangerOutcome::is_waste);
         let messages = if needs.nothing_lost { None } else { lock.messages_milli };
         let wait = (Reverse(lock.wait.is_some()), lock.wait);
-        (harm(usual), waste(usual), harm(rare), messages, waste(rare), wait)
+        (!lock.works, harm(usual), waste(usual), harm(rare), messages, waste(rare), wait)
     });
     ranked
 }

@@ -3,7 +3,7 @@
 use super::error::CliError;
 use super::named;
 use super::output::{self, Output};
-use super::own_numbers::{SystemOptions, fits_locks, in_words};
+use super::own_numbers::{SystemOptions, fits_locks, in_words, options};
 use super::play::play;
 use crate::advice::{Danger, Needs, dangers, page, rank};
 use crate::exit::Exit;
@@ -86,7 +86,7 @@ impl Choose {
         fits_locks(&numbers, &registry)?;
         let mut dangers = dangers(needs);
         for danger in &mut dangers {
-            let scenario = numbers.put_into(danger.scenario.clone());
+            let scenario = numbers.put_into_worst_case(danger.scenario.clone());
             danger.scenario = named::checked(scenario, &registry)?;
         }
         if let Some(folder) = &self.scenarios {
@@ -107,14 +107,15 @@ impl Choose {
         let ranked = rank(&found, &dangers, needs);
         let with = if numbers.is_empty() { String::new() } else { in_words(&numbers) };
         if let Some(html) = &html {
-            let page = html::choice(&ranked, &dangers, (needs, self.seeds), &with);
+            let page =
+                html::choice(&ranked, &dangers, (needs, self.seeds), (&with, &options(&numbers)));
             html.write(|file| file.write_all(page.as_bytes()));
         }
         if !with.is_empty() {
             let with = terminal.wrap(&format!("With {with}:"), 0);
             output::print(&format!("{with}\n\n"));
         }
-        output::print(&page(&ranked, &dangers, (needs, self.seeds), terminal));
+        output::print(&page(&ranked, &dangers, (needs, self.seeds), &options(&numbers), terminal));
         Ok(Exit::Fine)
     }
 

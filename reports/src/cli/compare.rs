@@ -65,6 +65,7 @@ impl Compare {
             .within(self.run_budget.budget());
         let (scenarios, mut calls) = named::scenarios(&self.scenarios, &registry)?;
         let scenarios = self.numbers.put_into(scenarios, &registry, &mut calls)?;
+        self.run_budget.add_to(&mut calls);
         let chosen = named::those_that_meet(
             (registry, !self.protocols.is_empty()),
             (scenarios, !self.scenarios.is_empty()),

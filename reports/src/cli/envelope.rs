@@ -5,7 +5,7 @@ mod store;
 use super::error::CliError;
 use super::named;
 use super::output::{self, Output};
-use super::own_numbers::{OwnNumberOptions, conditions, fits_locks, options, yours};
+use super::own_numbers::{OwnNumberOptions, conditions, fits_envelopes, options, yours};
 use super::stop::stop_runs_on_ctrl_c;
 use crate::ReplayCommands;
 use crate::envelope::{EnvelopeReport, EnvelopeRow, OwnAmount, SCHEMA, chart};
@@ -86,7 +86,7 @@ fn faults() -> PossibleValuesParser {
 impl Envelope {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let registry = named::protocols(&[&self.protocols[..], &self.protocol].concat())?;
-        fits_locks(&self.numbers.numbers(), &registry)?;
+        fits_envelopes(&self.numbers.numbers(), &self.overs(), &registry)?;
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let html = self.html.as_deref().map(Output::at).transpose()?;
         let stop = Arc::new(AtomicBool::new(false));

@@ -8,8 +8,8 @@ use super::stop::end_on_ctrl_c;
 use super::{heading, load_report, named, note, read_text};
 use crate::ReplayCommands;
 use crate::exit::Exit;
-use crate::gate::{Baseline, BaselineChange, ChangeReason, Tolerances, changes};
-use crate::report::{Report, ReportContext, Seeds};
+use crate::gate::{Baseline, BaselineChange, ChangeReason, Tolerances, changes, check_whole};
+use crate::report::{Report, ReportContext, ReportVerdict, Seeds};
 use crate::terminal::{Terminal, TextStyle, many};
 use crate::visible::visible_path;
 use crate::visible::visible_record;
@@ -62,6 +62,12 @@ impl Gate {
                 None => return Ok(Exit::Stopped),
             },
         };
+        check_whole(&report).map_err(CliError::Asked)?;
+        let is_decided = |verdict| matches!(verdict, ReportVerdict::Held | ReportVerdict::Broken);
+        if self.update && !report.sampled().any(|cell| is_decided(cell.verdict)) {
+            let message = "nothing held or broke in these runs, so a gate with such a baseline would watch nothing";
+            return Err(CliError::Asked(message.to_owned()));
+        }
         if let Some(own) = report.scenarios.iter().find(|one| !one.options.is_empty()) {
             let (name, options) = (&own.name, own.options.trim());
             let message = format!(

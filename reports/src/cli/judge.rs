@@ -69,8 +69,16 @@ impl Judge {
         let kind = self.kind.unwrap_or_else(|| usual_kind(&history));
         let steps = Budget::default().steps.saturating_mul(self.budget);
         let verdict = check(&history, kind, Budget { steps });
-        let outcome = judged(&history, kind, in_words(&verdict));
-        let mut rows = vec![row("linearizable", &in_words(&verdict))];
+        let is_idle =
+            !history.operations.iter().any(|one| matches!(one.outcome, OperationOutcome::Ok(_)));
+        let said = match in_words(&verdict) {
+            Verdict::Held if is_idle => {
+                Verdict::not_exercised("no operation is known to have succeeded")
+            }
+            said => said,
+        };
+        let mut rows = vec![row("linearizable", &said)];
+        let outcome = judged(&history, kind, said);
         let others = outcome.verdicts.iter().filter(|(one, _)| **one != Guarantee::Linearizable);
         let carried =
             others.filter(|(_, verdict)| !matches!(verdict, Verdict::NotExercised { .. }));
@@ -100,6 +108,7 @@ impl Judge {
             HistoryVerdict::Broken { .. } => Exit::Broken,
             _ if worst => Exit::Broken,
             HistoryVerdict::Unknown { .. } => Exit::Undecided,
+            HistoryVerdict::Fits if is_idle => Exit::Undecided,
             HistoryVerdict::Fits => Exit::Fine,
         })
     }

@@ -3,14 +3,14 @@
 use super::error::CliError;
 use super::named;
 use super::output::{self, Output};
-use super::own_numbers::{SystemOptions, options};
+use super::own_numbers::{SystemOptions, fits_envelopes, options};
 use super::stop::stop_runs_on_ctrl_c;
-use crate::envelope::{LeaseReport, LeaseRow};
+use crate::envelope::{LeaseReport, LeaseRow, LeaseTime};
 use crate::exit::Exit;
 use crate::html;
 use crate::terminal::Terminal;
 use clap::{Args, value_parser};
-use locklab_scenarios::envelope::LeaseTradeOff;
+use locklab_scenarios::envelope::{LeaseTradeOff, ScalableFault};
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::story::span;
@@ -65,6 +65,13 @@ impl Lease {
         let mut leases = self.leases.clone();
         leases.sort_unstable();
         leases.dedup();
+        for lease in &leases {
+            fits_envelopes(
+                &self.system.with_lease(Some(*lease)),
+                &[ScalableFault::Pause],
+                &registry,
+            )?;
+        }
         let pairs: Vec<(&RegisteredLock, Duration)> = registry
             .entries()
             .iter()
@@ -88,7 +95,8 @@ impl Lease {
             page.write(|file| file.write_all(html::leases(&report).as_bytes()));
         }
         output::print(&report.to_text(terminal));
-        Ok(Exit::Fine)
+        let is_open = |row: &LeaseRow| [row.tolerates, row.wait].contains(&LeaseTime::NotTested);
+        Ok(if report.rows.iter().any(is_open) { Exit::Undecided } else { Exit::Fine })
     }
 
     /// Refuses locks without a lease, and leases that no run is long enough for.

@@ -71,6 +71,8 @@ impl List {
                 serde_json::to_string_pretty(&listed).expect("names have a form in JSON");
             text.push('\n');
             text
+        } else if let (Some(lock), []) = (&self.lock, &listed[..]) {
+            format!("`{lock}` has no settings\n")
         } else {
             let widest = listed.iter().map(|one| one.name.len()).max().unwrap_or(0);
             let line = |one: &Listed| {

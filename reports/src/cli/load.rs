@@ -92,6 +92,12 @@ impl Load {
             Some(name) => named::scenario(name, &registry, &mut ReplayCommands::default())?,
             None => usual_scenario(),
         };
+        if scenario.workload.sections.is_some()
+            || scenario.client.values().any(|own| own.sections.is_some())
+        {
+            let why = "clients stop after so many `sections`, and a load goes on: leave that out";
+            return Err(CliError::Asked(format!("in `{}` {why}", scenario.name)));
+        }
         scenario.group_commit |= self.group_commit;
         if let Some(place) = self.servers_in.first() {
             let moved =
@@ -129,12 +135,18 @@ impl Load {
         }
         let mut page = table(&load, terminal);
         let mut exit = if missing > 0 { Exit::Stopped } else { Exit::Fine };
+        let is_open = load.curves.iter().any(|curve| curve.points.iter().all(|point| point.is_cut));
+        exit = exit.max(if is_open { Exit::Undecided } else { Exit::Fine });
         if let (Some(earlier), 0) = (baseline, missing) {
             let changes = worse(&earlier, &load);
             for change in &changes {
                 page += &terminal.paint(TextStyle::Bad, &format!("\nWORSE: {change}"));
             }
-            page += if changes.is_empty() { "\nNothing is worse than before.\n" } else { "\n" };
+            page += if changes.is_empty() && !is_open {
+                "\nNothing is worse than before.\n"
+            } else {
+                "\n"
+            };
             exit = exit.max(if changes.is_empty() { Exit::Fine } else { Exit::Broken });
         }
         output::print(&page);

@@ -132,7 +132,7 @@ fn budgeted(scenario: Scenario, registry: &Registry) -> Result<Scenario, CliErro
 
 /// Returns the locks that a scenario is read for.
 fn readers(registry: &Registry) -> KnownLocks<'_> {
-    program::known_locks().for_these(&registry.names()).within(registry.budget())
+    KnownLocks::of_program().for_these(&registry.names()).within(registry.budget())
 }
 
 /// A scenario of the catalogue or of an envelope by its name, or of a file by its path, which is

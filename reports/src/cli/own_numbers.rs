@@ -3,6 +3,7 @@
 use super::error::CliError;
 use super::named;
 use crate::ReplayCommands;
+use crate::advice::find_danger;
 use clap::{Args, value_parser};
 use locklab_scenarios::envelope::ScalableFault;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
@@ -93,7 +94,10 @@ impl OwnNumberOptions {
         calls.with_options(&options(&numbers));
         let changed = scenarios.into_iter().map(|scenario| {
             let call = calls.call(&scenario.name);
-            let mut changed = numbers.put_into(scenario);
+            let mut changed = match ScalableFault::find(&call).or_else(|| find_danger(&call)) {
+                Some(_) => numbers.put_into_worst_case(scenario),
+                None => numbers.put_into(scenario),
+            };
             changed.name += SUFFIX;
             changed.about = format!("{} With {}.", changed.about, in_words(&numbers));
             calls.by_path(&changed.name, &call);
@@ -112,6 +116,25 @@ pub(super) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<()
         Some(_) if !registry.entries().iter().any(has_lease) => Err(no_lease()),
         _ => Ok(()),
     }
+}
+
+/// Checks that each number has a part in the envelope over some of these faults, and that the locks can have them.
+pub(super) fn fits_envelopes(
+    numbers: &OwnNumbers,
+    overs: &[ScalableFault],
+    registry: &Registry,
+) -> Result<(), CliError> {
+    fits_locks(numbers, registry)?;
+    if numbers.pause.is_some() && !overs.contains(&ScalableFault::Pause) {
+        let message = "`--pause` says how long a process stands still, and none does here; add `--over pause`";
+        return Err(CliError::Asked(message.to_owned()));
+    }
+    for over in overs.iter().filter(|_| !numbers.is_empty()) {
+        let scenario = over.scenario(over.most_with(numbers.lease));
+        let scenario = conditions(numbers, *over).put_into_worst_case(scenario);
+        named::checked(scenario, registry).map_err(|wrong| unfit(numbers, &wrong))?;
+    }
+    Ok(())
 }
 
 fn no_lease() -> CliError {
@@ -151,10 +174,10 @@ pub(super) fn yours(numbers: &OwnNumbers, over: ScalableFault) -> Option<u64> {
     match over {
         ScalableFault::Pause => numbers.pause.map(millis),
         ScalableFault::Distance => numbers.round_trip.map(millis),
-        ScalableFault::ClockRate => numbers.clock_rate.map(u64::from),
-        ScalableFault::ClientClockRate
-        | ScalableFault::CutOffClockRate
-        | ScalableFault::ClockJump
+        ScalableFault::ClockRate
+        | ScalableFault::ClientClockRate
+        | ScalableFault::CutOffClockRate => numbers.clock_rate.map(u64::from),
+        ScalableFault::ClockJump
         | ScalableFault::ClientClockJump
         | ScalableFault::Delay
         | ScalableFault::Loss

@@ -65,6 +65,15 @@ impl Report {
             Format::Table => comparison(&report, terminal),
         };
         output::print(&text);
+        if let Some(shard) = &report.shard {
+            super::note(
+                false,
+                &format!(
+                    "this is only part {} of {}; `merge` makes a whole of all parts",
+                    shard.number, shard.of
+                ),
+            );
+        }
         Ok(Exit::of(&report).max(report.model_exit()))
     }
 }

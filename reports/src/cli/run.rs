@@ -10,7 +10,7 @@ use super::{heading, named, note};
 use crate::ReplayCommands;
 use crate::exit::Exit;
 use crate::html;
-use crate::report::{Report, ReportContext, ReportFailure, Seeds};
+use crate::report::{Report, ReportContext, ReportFailure, ReportVerdict, Seeds};
 use crate::tables::{complaints, once, progress, several};
 use crate::terminal::{Terminal, TextStyle};
 use crate::trace;
@@ -141,6 +141,7 @@ impl Run {
         let registry = registry.with_budget(self.budget).within(self.run_budget.budget());
         let scenario = named::scenario(&self.scenario, &registry, &mut calls)?;
         let scenario = self.numbers.put_into(vec![scenario], &registry, &mut calls)?.remove(0);
+        self.run_budget.add_to(&mut calls);
         let lock = registry.build(self.protocol(), &scenario).map_err(CliError::asked)?;
         named::meets(&scenario, lock.as_ref())?;
         let within = self.within()?;
@@ -246,6 +247,11 @@ impl Run {
         page += &several(&report, terminal);
         page += &complaints(&report, terminal);
         output::print(&page);
+        let held = |name| {
+            report
+                .sampled()
+                .any(|cell| cell.guarantee == name && cell.verdict == ReportVerdict::Held)
+        };
         match self.first_broken(&report) {
             Some(seed) => {
                 let run = RepeatableRun::new(|record| lock.run(scenario, seed, record));
@@ -253,6 +259,15 @@ impl Run {
                 self.tell(&run, &self.story(&run, pair, false), pair, terminal);
                 let replay = calls.replay(&scenario.name, self.protocol(), seed);
                 output::print(&format!("{replay}\n"));
+            }
+            None if self.guarantee.as_deref().is_some_and(|asked| !held(asked))
+                && report.partial.is_none() =>
+            {
+                note(
+                    false,
+                    "what `--guarantee` names was not put to the test in these runs, or not decided",
+                );
+                return Ok(Exit::of(&report).max(Exit::Undecided));
             }
             None => {
                 let what = self.guarantee.as_deref().map_or("nothing broke".to_owned(), |name| {

@@ -1,5 +1,6 @@
 //! Options that say what a run may use up.
 
+use crate::ReplayCommands;
 use clap::{Args, value_parser};
 use locklab_scenarios::scenario::RunBudget;
 
@@ -16,6 +17,14 @@ pub(super) struct BudgetOptions {
 }
 
 impl BudgetOptions {
+    /// Lets the commands that play a run again give it the same budget.
+    pub(super) fn add_to(&self, calls: &mut ReplayCommands) {
+        let both = [("events", self.most_events), ("memory", self.most_memory)];
+        let said =
+            both.into_iter().filter_map(|(what, most)| Some(format!(" --most-{what} {}", most?)));
+        calls.with_options(&format!("{}{}", calls.options(), said.collect::<String>()));
+    }
+
     /// The budget that they say.
     pub(super) fn budget(&self) -> RunBudget {
         RunBudget { most_events: self.most_events, most_memory: self.most_memory }

@@ -14,8 +14,8 @@ use crate::visible::visible;
 use clap::{Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_scenarios::artifact::{Artifact, FailureRate, ReplayExpectation};
-use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
+use locklab_scenarios::scenario::KnownLocks;
 use locklab_scenarios::search::{
     self, BrokenPromise, Corpus, CorpusPlan, SearchFindings, SearchTask, chance_still_there,
 };
@@ -327,7 +327,7 @@ fn gone(out: &Path, found: &SearchFindings, saved: &[Saved]) -> Vec<Gone> {
     let seen = entries.flatten().filter(|entry| !is_hidden(&entry.file_name()));
     let mut folders: Vec<PathBuf> = seen.map(|entry| entry.path()).collect();
     folders.sort();
-    let known = program::known_locks();
+    let known = KnownLocks::of_program();
     let gone = folders.into_iter().filter_map(|folder| {
         let artifact = Artifact::load(&folder, &known).ok()?.finding;
         let again = saved.iter().any(|saved| saved.folder == folder)

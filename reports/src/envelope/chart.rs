@@ -44,7 +44,10 @@ fn line(row: &EnvelopeRow, names: usize, (seeds, to): (u64, &Terminal)) -> Strin
     let width = to.width.saturating_sub(names + 58).clamp(8, 40);
     let paint = if row.breaks_its_promise() { TextStyle::Bad } else { TextStyle::Plain };
     let bar = to.paint(paint, &bar(row, width));
-    let text = format!("{:names$}  {bar}  {}", row.protocol, row.told(seeds));
+    // The words are broken by themselves, so that the colours of the bar do not count as width.
+    let indent = names + width + 5;
+    let told = to.wrap(&format!("{:indent$}{}", "", row.told(seeds)), indent);
+    let text = format!("{:names$}  {bar}  {}", row.protocol, told.trim_start());
     format!("{}\n", text.trim_end())
 }
 

@@ -2,7 +2,7 @@
 
 use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::envelope::{GuaranteeCount, Probe, ScalableFault};
-use locklab_scenarios::program;
+use locklab_scenarios::scenario::KnownLocks;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -152,7 +152,7 @@ impl ProbeForm {
         let unfit = |what: &str| EnvelopeStateError(format!("{place}: {what}"));
         let over = ScalableFault::ALL.into_iter().find(|over| over.name() == self.over);
         let over = over.ok_or_else(|| unfit("there is no such kind of fault"))?;
-        if !program::known_locks().names().contains(&self.protocol.as_str()) {
+        if !KnownLocks::of_program().names().contains(&self.protocol.as_str()) {
             return Err(unfit("there is no such protocol"));
         }
         if !over.has(self.amount) || self.runs != seeds || self.felt > seeds {

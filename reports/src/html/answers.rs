@@ -1,7 +1,7 @@
 //! The first thing on the page: may I use this lock? Three questions with their answers, and the table that they rest on.
 //! Both are drawn from the runs of the report.
 
-use super::{address, pair_link};
+use super::{address, pair_link, prose};
 use crate::advice::{
     AnsweredLock, AnsweredQuestion, Answers, Danger, DangerOutcome, MetDanger, Tier,
 };
@@ -27,7 +27,7 @@ pub(super) fn section(report: &Report) -> Option<Markup> {
                 @for AnsweredQuestion { question, answer, is_yes, reasons } in answers.questions() {
                     article class=(if is_yes { "yes" } else { "no" }) {
                         h2 { (question) }
-                        p { b { (answer) } " " (reasons) }
+                        p { b { (answer) } " " (prose(&reasons)) }
                     }
                 }
             }
@@ -46,7 +46,9 @@ pub(super) fn section(report: &Report) -> Option<Markup> {
                 "Choose a field to see how it came to that. "
                 b { "two owners" } ": two worked at once, and nothing was lost. "
                 b { "not served" } ": somebody still waited a minute and a half after it was over. "
-                b { "\u{2013}" } ": it did not strike this lock as it is set up here."
+                b { "\u{2013}" } ": it did not strike this lock as it is set up here. "
+                "Most leases last 10 s here; a lock that bears the pause waits longer than that for a silent owner. "
+                b { "wait" } ": for a turn among three clients that work for 1 to 2 s each."
             }
         }
     })
@@ -80,9 +82,9 @@ fn table(dangers: &[Danger], locks: &[&AnsweredLock]) -> Markup {
                     @for _ in 0..2 {
                         @for at in &shown { (head(&dangers[*at], *at == shown[0])) }
                     }
-                    th scope="col" class="half" { "wait" }
+                    th scope="col" class="half" { "wait (p99)" }
                     th scope="col" { "mes\u{ad}sages" }
-                    th scope="col" { "disk writes" }
+                    th scope="col" { "disk syncs" }
                 }
             }
             tbody {
@@ -162,6 +164,6 @@ fn costs(lock: &AnsweredLock) -> Markup {
     html! {
         td class="num half cost" { (lock.wait.map_or_else(|| "\u{2013}".to_owned(), span)) }
         td class="num cost" { (tenths(lock.messages_milli)) }
-        td class="num cost" { (tenths(lock.disk_writes_milli)) }
+        td class="num cost" { (tenths(lock.syncs_milli)) }
     }
 }

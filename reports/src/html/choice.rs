@@ -1,10 +1,9 @@
 //! The page of `choose`: the locks that fit, and what that rests on.
 
 use super::answers::said;
-use super::command;
+use super::{command, prose};
 use crate::advice::{Advice, Danger, Needs, RankedLock, Tier, made_with};
 use crate::terminal::many;
-use locklab_scenarios::program;
 use locklab_scenarios::story::span;
 use maud::{Markup, html};
 
@@ -13,7 +12,7 @@ pub fn choice(
     ranked: &[RankedLock],
     dangers: &[Danger],
     (needs, seeds): (Needs, u64),
-    numbers: &str,
+    (numbers, options): (&str, &str),
 ) -> String {
     let title = "Which lock may I use?";
     let advice = Advice::of(ranked, dangers, needs);
@@ -35,13 +34,15 @@ pub fn choice(
                         h2 { (lock.name) }
                         p { (lock.about) }
                         p { b { (lock.reason) } }
-                        (command(&format!("{} about {}", program::call(), lock.name)))
+                        (command(&lock.command(needs, options)))
                     }
                 }
             }
-            @if let Some(hint) = advice.hint { p class="banner notable" { (hint) } }
+            @for hint in advice.unfinished.as_deref().into_iter().chain(advice.hint) {
+                p class="banner notable" { (prose(hint)) }
+            }
             h2 { "What it rests on" }
-            p { (made_with(needs, seeds)) }
+            p { (prose(&made_with(needs, seeds))) }
             p class="small dim" {
                 b { "two owners" } ": two did the work at once. "
                 b { "not served" } ": somebody still waited a minute and a half after it was over. "

@@ -30,7 +30,7 @@ function lines(text, letters) {
 
 /** The lines of a story that are the rows of its picture, broken into lines of so many letters; of none where there is no
  * room for words. */
-function rowsOf({ story, diagram }, letters) {
+function rowsOf({ story, diagram, common = (at) => at }, letters) {
   let before = diagram.from;
   return story.slice(...diagram.lines).map(([at, node, mark, text]) => {
     // A line may be told a little later than it happened.
@@ -38,7 +38,30 @@ function rowsOf({ story, diagram }, letters) {
     // Bold letters are wider.
     const room = ["break", "consequence"].includes(MARKS[mark]) ? Math.floor(letters * 0.93) : letters;
     const said = letters ? lines(node ? `${node} ${text}` : text, room) : [];
-    return { at: Math.min(before, diagram.to), node, mark, text, said, height: letters ? said.length * 16 + 6 : 20 };
+    const own = Math.min(before, diagram.to);
+    return { at: own, common: common(own), node, mark, text, said, height: letters ? said.length * 16 + 6 : 20 };
+  });
+}
+
+/** Gives each picture `common`, which turns its times into those of the first one. A fence costs a sync, so the same event
+ * comes a little later in one run than in the other; in common time it has one moment in both. */
+function inStep(pictures) {
+  const kind = ({ node, text }) => (node === "storage" ? node : `${node} ${text.split(" ").slice(0, 2)}`);
+  const events = (picture) => rowsOf(picture, 0).filter(({ node }) => node);
+  const first = events(pictures[0]);
+  return pictures.map((picture, number) => {
+    const pairs = [[0, 0]];
+    for (const row of number ? events(picture) : []) {
+      const [own, theirs] = pairs.at(-1);
+      const same = first.find((other) => other.at > theirs && kind(other) === kind(row) && Math.abs(other.at - row.at) < 600000);
+      if (same && row.at > own) pairs.push([row.at, same.at]);
+    }
+    const common = (at) => {
+      const last = Math.max(0, pairs.findLastIndex(([own]) => own <= at));
+      const [[own, theirs], next] = pairs.slice(last);
+      return Math.round(theirs + (at - own) * (next ? (next[1] - theirs) / (next[0] - own) : 1));
+    };
+    return { ...picture, common };
   });
 }
 
@@ -54,12 +77,12 @@ function timesOf(diagram, rows) {
 /** The place of every moment, one below the other, and of the words about it: `pictures` beside each other share them, so that
  * what happens at the same time stands at the same height. */
 function axisOf(pictures, view) {
-  const [from, to] = [Math.min(...pictures.map(({ diagram }) => diagram.from)), Math.max(...pictures.map(({ diagram }) => diagram.to))];
-  const sorted = [...new Set(pictures.flatMap(({ diagram, rows }) => timesOf(diagram, rows)))].sort((a, b) => a - b);
+  const sorted = [...new Set(pictures.flatMap(({ diagram, rows, common }) => timesOf(diagram, rows).map(common)))].sort((a, b) => a - b);
+  const [from, to] = [sorted[0], sorted.at(-1)];
   const needed = new Map();
   pictures.forEach(({ rows }) => {
     const own = new Map();
-    rows.forEach((row) => own.set(row.at, (own.get(row.at) ?? 0) + row.height));
+    rows.forEach((row) => own.set(row.common, (own.get(row.common) ?? 0) + row.height));
     own.forEach((height, at) => needed.set(at, Math.max(height, needed.get(at) ?? 0)));
   });
   const scale = (view.zoom * Math.max(520, needed.size * 26)) / Math.max(1, to - from);
@@ -94,22 +117,24 @@ function axisOf(pictures, view) {
 /** Where everything stands in one of the pictures that are beside each other. */
 function layout(pictures, number, view, width) {
   const { diagram } = pictures[number];
-  const wide = width >= 700;
-  // The words get what the lanes leave.
-  const left = width - GUTTER - 24 - 58 * diagram.lanes.length;
-  const label = wide ? Math.max(300, Math.min(left, Math.round(width * 0.42))) : 0;
+  // The words get what the lanes leave. Lanes stand closer where only that leaves room for words.
+  const close = width >= 700 ? 58 : 46;
+  const left = width - GUTTER - 24 - close * Math.max(...pictures.map((one) => one.diagram.lanes.length));
+  const wide = width >= 700 || left >= 220;
+  const label = wide ? Math.max(width >= 700 ? 300 : 220, Math.min(left, Math.round(width * 0.42))) : 0;
   const room = (width - GUTTER - label - 24) / Math.max(1, diagram.lanes.length);
-  const step = Math.max(wide ? 58 : 46, Math.min(120, room));
+  const step = Math.max(close, Math.min(120, room));
   const all = pictures.map((one) => ({ ...one, rows: rowsOf(one, wide ? Math.floor((label - 20) / 6.6) : 0) }));
-  const { place, tops, gaps, height } = axisOf(all, view);
+  const { place: placeOfCommon, tops, gaps, height } = axisOf(all, view);
+  const place = (at) => placeOfCommon(pictures[number].common(at));
   const rows = all[number].rows.map((row) => {
-    const top = tops.get(row.at);
-    tops.set(row.at, top + row.height);
+    const top = tops.get(row.common);
+    tops.set(row.common, top + row.height);
     return { ...row, y: place(row.at), top };
   });
   const lane = (index) => GUTTER + step * (index + 0.5);
   const right = GUTTER + step * diagram.lanes.length;
-  return { wide, lane, place, rows, gaps, right, step, label, width: Math.max(width - 2, right + label + 16), height };
+  return { wide, lane, place, placeOfCommon, rows, gaps, right, step, label, width: Math.max(width - 2, right + label + 16), height };
 }
 
 /** Who led the other servers, the times in which nobody did, and who took over. */
@@ -244,9 +269,10 @@ function rows(diagram, at) {
       && svg("path", { class: "lead", fill: "none", d: `M${x + 6} ${row.y}H${at.right}L${left - 4} ${row.top}` });
     const dot = mark !== "fold" && mark !== "break" && lane >= 0
       && svg("circle", { class: `dot ${mark}`, r: 5, cx: x, cy: row.y });
-    // Where there is no room for words, numbers stand for the lines of the list below.
+    // Where there is no room for words, numbers stand for the lines of the list below. Those of one dot stand below each other.
+    const earlier = at.rows.slice(0, position).filter((other) => other.at === row.at && other.node === row.node).length;
     const number = !at.wide && dot
-      && svg("text", { class: "number", x: x - 9, y: row.y - 6, "text-anchor": "end" }, position + 1);
+      && svg("text", { class: "number", x: x - 9, y: row.y - 6 + 13 * earlier, "text-anchor": "end" }, position + 1);
     const band = { x: at.right + 8, y: row.top - 11, width: at.wide ? at.label + 10 : 0,
       height: Math.max(20, row.said.length * 16 + 6) };
     const broken = mark === "break" && [svg("rect", { class: "break-band", ...band }),
@@ -271,7 +297,8 @@ function draw(box, pictures, number, view) {
   const heads = diagram.lanes.map((name, index) => {
     const x = at.lane(index);
     const wide = Math.min(at.step - 6, 80);
-    return [svg("rect", { x: x - wide / 2, y: 4, width: wide, height: 24, rx: 5 }), svg("text", { x, y: 21 }, name)];
+    const squeezed = 8 * name.length > wide ? { textLength: wide - 4, lengthAdjust: "spacingAndGlyphs" } : {};
+    return [svg("rect", { x: x - wide / 2, y: 4, width: wide, height: 24, rx: 5 }), svg("text", { x, y: 21, ...squeezed }, name)];
   });
   const lanes = diagram.lanes.map((name, index) =>
     svg("line", { class: "lane", x1: at.lane(index), x2: at.lane(index), y1: 0, y2: at.place(diagram.to) + 36 }));

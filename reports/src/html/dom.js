@@ -23,6 +23,9 @@ const html = maker("http://www.w3.org/1999/xhtml");
 /** An element of a picture. */
 const svg = maker("http://www.w3.org/2000/svg");
 
+/** A text in which what stands between backticks is code. */
+const prose = (text) => text.split("`").map((part, at) => (at % 2 ? html("code", null, part) : part));
+
 /** Puts these children in the place of those that an element has. */
 function fill(place, ...children) {
   place.replaceChildren();

@@ -24,7 +24,7 @@ const option = ([text, full, breaks], number) => html("li", null, html("button",
 
 function show({ run, steps, given, nodes, next }) {
   const [, [, story, drawn]] = run.runs[0];
-  const picture = { title: "", story: storyOf(story, run.texts), diagram: diagramOf(drawn, run.texts) };
+  const [picture] = inStep([{ title: "", story: storyOf(story, run.texts), diagram: diagramOf(drawn, run.texts) }]);
   place.replaceChildren();
   const shown = pictureIn(place, [picture], 0, { even: true, zoom: 1, large: 1 });
   const moments = momentsOf([picture]);

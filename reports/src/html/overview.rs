@@ -1,7 +1,7 @@
 //! A report's page without scripts: the verdicts, the matrices, the costs, the findings.
 
 use super::lock_summary::{Rating, lock_summary};
-use super::{address, answers, command, costs, models, moment, pair_link, places};
+use super::{address, answers, command, costs, models, moment, pair_link, places, prose};
 use crate::report::{CellSource, Report, ReportCell, ReportVerdict};
 use crate::tables::{not_run, progress};
 use crate::terminal::many;
@@ -74,7 +74,7 @@ fn opening(report: &Report) -> Markup {
             }
         }
         @for line in not_run(report) {
-            p class="dim" { (line) }
+            p class="dim" { (prose(&line)) }
         }
         @if let Some(partial) = report.partial {
             p class="banner bad" role="alert" { (progress(partial, report)) }
@@ -132,14 +132,14 @@ fn verdicts(report: &Report) -> Markup {
                     @let made = lock_summary(report, protocol);
                     article class="card" {
                         h3 { (protocol.name) }
-                        p class="about" { (protocol.about) }
+                        p class="about" { (prose(&protocol.about)) }
                         p class="headline" { (made.headline) }
                         ul {
                             @for point in &made.points {
                                 @let (class, sign) = sign(point.tone);
                                 li {
                                     span class={ "sign " (class) } aria-hidden="true" { (sign) }
-                                    (point.text)
+                                    (prose(&point.text))
                                     (examples(&protocol.name, &point.scenarios))
                                 }
                             }

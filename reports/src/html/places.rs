@@ -42,8 +42,10 @@ pub(super) fn section(report: &Report) -> Markup {
     html! {
         section id="where" {
             h2 { "What breaks where" }
-            p class="dim" { "Each scenario with each lock, by what goes wrong in it. Letters stand \
-                             for the guarantees that broke." }
+            p class="dim" {
+                "Each scenario with each lock, by what goes wrong in it. "
+                span class="letter" { "Letters stand for the guarantees that broke; of a few locks they are spelt out." }
+            }
             div class="tools" {
                 (products(report))
                 label { "Dangers " select id="tier" {
@@ -57,6 +59,15 @@ pub(super) fn section(report: &Report) -> Markup {
                     }
                 } }
                 label { span class="dim" { "Find " } input type="search" id="find" placeholder="scenario"; }
+            }
+            ul class="legend" {
+                @for guarantee in Guarantee::ALL {
+                    li class="letter" { b { (guarantee.letter()) } " " (guarantee.name()) }
+                }
+                li { b { "\u{b7}" } " nothing broke" }
+                li { b { "\u{2013}" } " nothing was put to the test" }
+                li { b { "?" } " unknown" }
+                li { b { "!" } " where it should have held" }
             }
             div class="scroll tall" tabindex="0" role="region" aria-label="Scenarios and locks" {
                 table class="matrix where" {
@@ -92,15 +103,6 @@ pub(super) fn section(report: &Report) -> Markup {
                     }
                 }
             }
-            ul class="legend" {
-                @for guarantee in Guarantee::ALL {
-                    li { b { (guarantee.letter()) } " " (guarantee.name()) }
-                }
-                li { b { "\u{b7}" } " nothing broke" }
-                li { b { "\u{2013}" } " nothing was put to the test" }
-                li { b { "?" } " unknown" }
-                li { b { "!" } " where it should have held" }
-            }
         }
     }
 }
@@ -126,18 +128,11 @@ fn place(cells: Option<&Vec<&ReportCell>>, protocol: &str, scenario: &str) -> Ma
         said.push(Guarantee::named(&cell.guarantee).map_or('*', Guarantee::letter));
         said.push_str(mark);
     }
-    let (words, said) = match said.is_empty() {
-        false => (format!("broke: {said}"), said),
-        true if is_idle(cells) => {
-            class = "none";
-            ("nothing was put to the test".to_owned(), "\u{2013}".to_owned())
-        }
-        true => ("nothing broke".to_owned(), "\u{b7}".to_owned()),
-    };
-    html! {
-        a class={ "cell " (class) } href=(pair_link(protocol, scenario))
-            aria-label={ (protocol) " in " (scenario) ", " (words) } { (said) }
+    if said.is_empty() {
+        (class, said) =
+            if is_idle(cells) { ("none", "\u{2013}".into()) } else { (class, "\u{b7}".into()) };
     }
+    html! { a class={ "cell " (class) } href=(pair_link(protocol, scenario)) { (said) } }
 }
 
 #[cfg(test)]

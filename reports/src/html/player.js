@@ -4,10 +4,11 @@
 function momentsOf(pictures) {
   const moments = new Map();
   pictures.forEach((picture, number) => {
-    for (const { at, node, mark, text } of rowsOf(picture, 0)) {
+    for (const { at: own, common: at, node, mark, text } of rowsOf(picture, 0)) {
       if (MARKS[mark] === "fold") continue;
-      if (!moments.has(at)) moments.set(at, { at, lines: pictures.map(() => []), marks: new Set() });
+      if (!moments.has(at)) moments.set(at, { at, own: [], lines: pictures.map(() => []), marks: new Set() });
       const moment_ = moments.get(at);
+      moment_.own[number] = own;
       moment_.lines[number].push([node ? `${node} ${text}` : text, MARKS[mark]]);
       moment_.marks.add(MARKS[mark]);
     }
@@ -29,20 +30,20 @@ function pictureIn(place, pictures, number, view) {
     now = moment_;
     // What breaks is told in full, unless the event that breaks it is told beside it.
     const isTold = lines_.some(([, mark]) => mark !== "break");
-    fill(words, told && html("time", null, moment(told.at)), lines_.map(([text, mark]) =>
+    fill(words, told && html("time", null, moment(told.own[number])), lines_.map(([text, mark]) =>
       html("span", { class: mark }, mark === "break" && isTold ? ` \u2715 ${text.split(":")[0]}.` : ` ${text}.`)));
     curtain(still);
   };
   /** What is later than the cursor stands behind a curtain. */
   function curtain(still) {
     const path = box.querySelector(".curtain");
-    box.querySelectorAll(".row-item").forEach((row, index) => row.classList.toggle("now", now !== null && at.rows[index].at === now.at));
+    box.querySelectorAll(".row-item").forEach((row, index) => row.classList.toggle("now", now !== null && at.rows[index].common === now.at));
     if (now === null) {
       path.setAttribute("d", "");
       return;
     }
-    const told = at.rows.filter((row) => row.at <= now.at);
-    const y = at.place(now.at) + 9;
+    const told = at.rows.filter((row) => row.common <= now.at);
+    const y = at.placeOfCommon(now.at) + 9;
     const last = told.at(-1);
     const below = last ? Math.max(y, last.top + last.height - 9) : y;
     const split = at.right + 10;
@@ -66,9 +67,9 @@ function pictureIn(place, pictures, number, view) {
   /** The moment that somebody points at: that of a line of the story, or the nearest one of these. */
   const pointed = ({ target, clientY }, moments) => {
     const row = [...box.querySelectorAll(".row-item")].indexOf(target.closest(".row-item"));
-    if (row >= 0) return at.rows[row].at;
+    if (row >= 0) return at.rows[row].common;
     const y = (clientY - box.querySelector("svg.body").getBoundingClientRect().top) / view.large;
-    const far = (when) => Math.abs(at.place(when) - y);
+    const far = (when) => Math.abs(at.placeOfCommon(when) - y);
     return moments.reduce((best, when) => (far(when) < far(best) ? when : best));
   };
   return { box, show, redraw, pointed };
@@ -106,7 +107,8 @@ function toolsOf(pictures, broken, bar) {
     button("first", "To the beginning (Home)", "|\u25c0"), button("back", "One step back (left arrow)", "\u25c0"),
     button("play", "Play and pause (space)", "\u25b6 Play"), button("on", "One step forward (right arrow)", "\u25b6"), bar,
     broken && button("broken", "To where it goes wrong (B)", "\u2715 Where it goes wrong", { class: "bad" }),
-    button("all", "Show everything (End)", "All"));
+    button("all", "Show everything (End)", "All"),
+    pictures.length > 1 && button("other", "Show the other of the two runs", "The other run"));
   const below = html("div", { class: "tools" },
     button("present", "Large, for showing it to others (P)", "Present", { "aria-pressed": "false" }),
     button("save", "Save the picture as SVG", "Save as SVG"), button("in", "Zoom in (+)", "+"), button("out", "Zoom out (-)", "\u2212"),
@@ -137,8 +139,9 @@ function keysOf(player, does) {
   });
 }
 
-/** Makes a player in a place, and returns it: `pictures` are `{ title, story, diagram }`. */
-function playerIn(place, pictures) {
+/** Makes a player in a place, and returns it: `runs` are `{ title, story, diagram }`. */
+function playerIn(place, runs) {
+  const pictures = inStep(runs);
   const view = { even: true, zoom: 1, large: 1 };
   const moments = momentsOf(pictures);
   const broken = moments.findIndex((one) => one.marks.has("break"));
@@ -168,8 +171,8 @@ function playerIn(place, pictures) {
     range.setAttribute("aria-valuetext", now ? `${moment(now.at)}, step ${cursor + 1} of ${moments.length}` : "everything");
     shown.forEach((picture, number) => {
       // Of the whole run, what breaks in it and when.
-      const breaks = moments.flatMap(({ at, lines: all }) => all[number].filter(([, mark]) => mark === "break")
-        .map(([text, mark]) => [`${text.split(":")[0]} at ${moment(at)}`, mark]));
+      const breaks = moments.flatMap(({ own, lines: all }) => all[number].filter(([, mark]) => mark === "break")
+        .map(([text, mark]) => [`${text.split(":")[0]} at ${moment(own[number])}`, mark]));
       const told = now && moments.slice(0, cursor + 1).findLast((one) => one.lines[number].length);
       picture.show(now, now ? told?.lines[number] ?? [] : breaks.length ? breaks : [["Nothing breaks", "event"]], told, still);
     });
@@ -186,7 +189,7 @@ function playerIn(place, pictures) {
   const present = (on) => {
     player.classList.toggle("presenting", on);
     tool("present").setAttribute("aria-pressed", String(on));
-    view.large = on ? 1.4 : 1;
+    view.large = on ? Math.min(1.4, innerWidth / 500) : 1;
     shown.forEach(({ redraw }) => redraw());
     go(on && cursor === moments.length ? 0 : cursor);
     player.focus({ preventScroll: true });
@@ -206,6 +209,10 @@ function playerIn(place, pictures) {
     },
     present: () => present(!player.classList.contains("presenting")),
     leave: () => player.classList.contains("presenting") && present(false),
+    other: () => {
+      stage.append(stage.firstElementChild);
+      shown.forEach(({ redraw }) => redraw());
+    },
     save: () => shown.forEach(({ box }, number) => savePicture(box, pictures[number].title)),
   };
   const does = (what) => {

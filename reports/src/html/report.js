@@ -100,7 +100,7 @@ function showPair(protocol, scenario) {
   const known = DATA.scenarios.find(([name]) => name === scenario);
   if (!known || !measures) return ["Not in this report", html("p", null, "There is no such pair.")];
   const faults = known[5].map((fault) => html("li", null, fault));
-  return [`${protocol} in ${scenario}`, [html("p", null, known[1]),
+  return [`${protocol} in ${scenario}`, [html("p", null, prose(known[1])),
     known[2] !== "" && html("p", { class: "small dim" }, known[2]), faults.length > 0 && html("ul", null, faults),
     cellTable(cells, "guarantee"), html("h3", null, "What it cost"),
     html("div", { class: "charts" }, chartsOf([measures], measures[1])), runTable(measures, protocol, scenario)]];
@@ -128,7 +128,7 @@ function showRun(protocol, scenario, seed) {
     html("time", null, mark === 4 ? "" : moment(at)), html("span", { class: "node" }, node),
     html("span", { class: "text" }, text)));
   const place = html("div", { id: "diagram" });
-  return [`${protocol} in ${scenario}, seed ${seed}`, [html("p", null, DATA.scenarios[s][1]),
+  return [`${protocol} in ${scenario}, seed ${seed}`, [html("p", null, prose(DATA.scenarios[s][1])),
     html("div", { class: "banner bad" }, "Broke in this run:", html("ul", null, broke)),
     command(replay(p, s, seed)), html("h3", null, "What happened around the break"), place,
     html("details", drawn ? null : { open: "" }, html("summary", null, "The whole run as a story"),
@@ -166,12 +166,29 @@ function filter() {
   const [wanted, tier] = ["only", "tier"].map((id) => document.getElementById(id).value);
   const text = document.getElementById("find").value.trim().toLowerCase();
   document.querySelectorAll(".where tr[data-name]").forEach((row) => {
-    const broke = [...row.querySelectorAll("a.cell")].some((cell) => !cell.closest("[hidden]") && cell.textContent.includes(wanted));
+    const broke = [...row.querySelectorAll("a.cell")].some((cell) => !cell.closest("[hidden]") && cell.dataset.letters.includes(wanted));
     row.hidden = !row.dataset.name.includes(text) || (wanted !== "" && !broke) || (tier !== "" && row.dataset.tier !== tier);
   });
   document.querySelectorAll(".where tbody").forEach((body) => {
     body.hidden = ![...body.querySelectorAll("tr[data-name]")].some((row) => !row.hidden);
   });
+}
+
+/** Says in words what broke: in the field where there is room, and to whoever points or listens everywhere. */
+function spell() {
+  const names = new Map([...document.getElementById("only").options].map(({ value, text }) => [value, text]));
+  const signs = new Map([["\u00b7", "nothing broke"], ["\u2013", "nothing was put to the test"]]);
+  const locks = document.querySelectorAll(".where th[data-on]:not([hidden])").length;
+  const hasRoom = Math.min(innerWidth, 1440) - 270 >= 115 * locks;
+  document.getElementById("where").classList.toggle("spelt", hasRoom);
+  document.querySelectorAll(".where .group th").forEach((heading) => { heading.colSpan = locks + 1; });
+  for (const cell of document.querySelectorAll(".where a.cell")) {
+    const letters = (cell.dataset.letters ??= cell.textContent);
+    const words = letters.match(/.[!?]?/g).map(([letter, mark = ""]) => (names.get(letter) ?? letter) + mark);
+    cell.title = signs.get(letters) ?? words.join(", ");
+    const text = hasRoom ? words.join("\n") : letters;
+    if (cell.textContent !== text) cell.textContent = text;
+  }
 }
 
 /** Shows the locks on one product: they are rows of one table and columns of another. */
@@ -183,6 +200,7 @@ function choose(product) {
   document.querySelectorAll(".where tr:not(.group)").forEach((row) => {
     others.forEach((other, at) => { row.cells[at + 1].hidden = other; });
   });
+  spell();
   filter();
 }
 
@@ -192,10 +210,12 @@ function costs() {
 }
 
 addEventListener("hashchange", open);
+addEventListener("resize", spell);
 for (const id of ["only", "tier"]) document.getElementById(id).addEventListener("change", filter);
 document.querySelectorAll("select.products").forEach((select) => select.addEventListener("change", () => choose(select.value)));
 document.getElementById("find").addEventListener("input", filter);
 document.getElementById("scenario")?.addEventListener("change", costs);
+spell();
 copies();
 tips();
 if (document.getElementById("scenario")) costs();

@@ -3,7 +3,7 @@
 //! Runs are simulated, so that the same code gives the same curve on every machine. What is different was changed by
 //! somebody; small changes are not worth a red build.
 
-use super::{LoadReport, ReportCurve};
+use super::{LoadReport, ReportCurve, ReportPoint};
 use crate::terminal::many;
 use locklab_scenarios::story::span;
 use std::fmt;
@@ -109,6 +109,12 @@ fn of_curve(curve: String, before: &ReportCurve, now: &ReportCurve) -> Vec<LoadC
     let kept_up = |offered: u32| before.knee.is_none_or(|knee| offered <= knee);
     for earlier in before.points.iter().filter(|point| kept_up(point.offered)) {
         let later = now.points.iter().find(|point| point.offered == earlier.offered);
+        let is_measured = |point: &ReportPoint| !point.is_cut && point.p99.is_some();
+        if is_measured(earlier) && later.is_some_and(|later| !is_measured(later)) {
+            changes
+                .push(LoadChange::Gone(format!("{curve} at {} locks a second", earlier.offered)));
+            continue;
+        }
         let Some((now, before)) = later.and_then(|later| Some((later.p99?, earlier.p99?))) else {
             continue;
         };

@@ -260,7 +260,7 @@ impl ReportScenario {
                 Fencing::ReadsAndWrites => "reads-and-writes",
             }
             .to_owned(),
-            tier: Some(Tier::of(scenario)),
+            tier: Some(scenario.tier()),
             harms: scenario.workload.harms().iter().map(ReportHarm::from).collect(),
             faults: scenario.faults.iter().map(ReportFault::from).collect(),
             heal_at: nanos(scenario.heal_at),

@@ -158,6 +158,9 @@ pub struct ReportRuns {
     pub messages: Vec<u64>,
     /// The number of disk writes that the servers made.
     pub disk_writes: Vec<u64>,
+    /// The number of times that the servers synced their disks; left out where they never did.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub syncs: Vec<u64>,
     /// The number of operations that the storage refused for an old token.
     pub rejected_stale: Vec<u64>,
     /// The number of writes to the guarded data; left out where nothing was written.
@@ -252,6 +255,7 @@ impl From<&BTreeMap<u64, RunCounts>> for ReportRuns {
             grants: runs.values().map(|run| run.grants).collect(),
             messages: runs.values().map(|run| run.messages).collect(),
             disk_writes: runs.values().map(|run| run.disk_writes).collect(),
+            syncs: unless_zero(runs.values().map(|run| run.syncs)),
             rejected_stale: runs.values().map(|run| run.rejected_stale).collect(),
             updates: unless_zero(runs.values().map(|run| run.updates.made)),
             lost_updates: unless_zero(runs.values().map(|run| run.updates.lost)),
@@ -350,6 +354,15 @@ impl ReportSeconds {
 }
 
 impl ReportRuns {
+    /// Thousandths of a sync for each grant; `None` without a grant, or if writes are recorded and syncs are not.
+    pub(crate) fn syncs_per_grant_permille(&self) -> Option<u64> {
+        let sum = |column: &[u64]| column.iter().copied().map(u128::from).sum::<u128>();
+        if self.syncs.is_empty() && sum(&self.disk_writes) > 0 {
+            return None;
+        }
+        (1000 * sum(&self.syncs)).checked_div(sum(&self.grants))?.try_into().ok()
+    }
+
     /// The runs by their seeds; `None` if the columns differ in length or a seed is there twice.
     fn runs(&self) -> Result<Option<BTreeMap<u64, RunCounts>>, ReportError> {
         let rows = self.seed.len();
@@ -363,9 +376,10 @@ impl ReportRuns {
         ];
         let others = [self.latency.len(), self.recovery.len(), self.broken.len()];
         let mut lengths = numbers.iter().map(|column| column.len()).chain(others);
-        let mut left_out = [self.updates.len(), self.lost_updates.len(), self.jobs.len()]
-            .into_iter()
-            .filter(|length| *length > 0);
+        let mut left_out =
+            [self.syncs.len(), self.updates.len(), self.lost_updates.len(), self.jobs.len()]
+                .into_iter()
+                .filter(|length| *length > 0);
         if !lengths.all(|length| length == rows) || !left_out.all(|length| length == rows) {
             return Ok(None);
         }
@@ -383,6 +397,7 @@ impl ReportRuns {
                 grants,
                 messages,
                 disk_writes,
+                syncs: number(&self.syncs),
                 rejected_stale,
                 updates: Updates { made: number(&self.updates), lost: number(&self.lost_updates) },
                 jobs: JobCounts { due, run, run_again },

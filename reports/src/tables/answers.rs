@@ -34,7 +34,8 @@ pub(super) fn answers(report: &Report, terminal: &Terminal) -> String {
         let met = met.filter(|(danger, _)| danger.tier != Tier::Calm);
         let fields = met.map(|(_, (alone, fenced))| {
             let (style, words) = said(alone);
-            let is_saved = matches!(alone.outcome, DangerOutcome::UpdateLost(_))
+            let is_saved = lock.has_tokens
+                && matches!(alone.outcome, DangerOutcome::UpdateLost(_))
                 && !matches!(fenced.outcome, DangerOutcome::UpdateLost(_));
             cell(style, if is_saved { format!("{words}*") } else { words.to_owned() })
         });

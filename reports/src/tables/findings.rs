@@ -2,7 +2,7 @@
 
 use super::summary_table::{SummaryTable, complaint, reason};
 use crate::ReplayCommands;
-use crate::report::{CellAssessment, ReportCell, ReportVerdict};
+use crate::report::{CellAssessment, ReportCell, ReportVerdict, Seeds};
 use crate::terminal::{Terminal, TextStyle};
 
 /// The breaks outside of what is promised, and then, loudly, the cells that are not as they should
@@ -17,14 +17,15 @@ pub fn findings(summary: &SummaryTable<'_>, calls: &ReplayCommands, terminal: &T
         page += &format!("{}\n", terminal.paint(TextStyle::Bold, heading));
         let legend = "(broken runs/runs + further scenarios: how; the command tells it in full)";
         page += &format!("{}\n", terminal.paint(TextStyle::Dim, legend));
-        page += &tell(&known, calls, terminal, |found| found.line(terminal));
+        page += &tell(&known, summary.report.seeds, calls, terminal, |found| found.line(terminal));
     }
     let wrong = found(summary, ReportCell::is_complaint);
     if !wrong.is_empty() {
         let width = terminal.width.min(100);
         let heading = format!("{:!<width$}", "!!!!! NOT AS IT SHOULD BE ");
         page += &format!("\n{}\n", terminal.paint(TextStyle::Bad, &heading));
-        page += &tell(&wrong, calls, terminal, |found| found.paragraph(terminal));
+        page +=
+            &tell(&wrong, summary.report.seeds, calls, terminal, |found| found.paragraph(terminal));
     }
     page
 }
@@ -58,6 +59,7 @@ fn found<'a>(summary: &SummaryTable<'a>, is: impl Fn(&ReportCell) -> bool) -> Ve
 /// By protocol; those that one run shows together, and its command.
 fn tell(
     all: &[Found<'_>],
+    seeds: Seeds,
     calls: &ReplayCommands,
     terminal: &Terminal,
     text: impl Fn(&Found<'_>) -> String,
@@ -73,20 +75,17 @@ fn tell(
         for found in together {
             page += &format!("  {}\n", text(found));
         }
-        let command = calls.replay(&first.scenario, &first.protocol, seed(first));
+        let seed = first.first_broken_seed.unwrap_or(seeds.first);
+        let command = calls.replay(&first.scenario, &first.protocol, seed);
         page += &format!("      {}\n", terminal.paint(TextStyle::Dim, &command));
     }
     page
 }
 
-/// The seed that shows it.
-fn seed(cell: &ReportCell) -> u64 {
-    cell.first_broken_seed.unwrap_or(1)
-}
-
 fn same_run(a: &Found<'_>, b: &Found<'_>) -> bool {
     let (a, b) = (a.cell, b.cell);
-    (&a.protocol, &a.scenario, seed(a)) == (&b.protocol, &b.scenario, seed(b))
+    (&a.protocol, &a.scenario, a.first_broken_seed)
+        == (&b.protocol, &b.scenario, b.first_broken_seed)
 }
 
 impl Found<'_> {

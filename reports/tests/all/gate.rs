@@ -147,7 +147,14 @@ fn this_tree_is_as_its_own_baseline_says() {
     let compared = comparison();
     assert_eq!(compared.output.status.code(), Some(0), "{}", stderr(&compared.output));
     let report = compared.report.to_str().expect("a path of text");
-    let gate = ["gate", "--baseline", "reports/baseline.json", "--json", report, "--quiet"];
+    let gate =
+        ["gate", "--baseline", "reports/baseline.json", "--json", report, "--quiet", "--all"];
     let output = locklab_in(root, &gate);
     assert_eq!(output.status.code(), Some(0), "{}{}", stdout(&output), stderr(&output));
+    // Nothing got worse. What is new is not watched until it is written down.
+    if stdout(&output).contains("not in the baseline") {
+        let rewrites = std::env::var_os("LOCKLAB_REWRITE").is_some();
+        assert!(rewrites, "{}LOCKLAB_REWRITE=1 adds what is new to the baseline", stdout(&output));
+        assert!(locklab_in(root, &[&gate[..], &["--update"]].concat()).status.success());
+    }
 }

@@ -22,3 +22,4 @@ mod program;
 mod search;
 mod shards;
 mod staging;
+mod untested;

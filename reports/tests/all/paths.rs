@@ -12,12 +12,12 @@
 use locklab_models::{CrashPoint, LockModel, RouteCause, TraceStep, TraceValidator};
 use locklab_protocols::application::{Arrivals, Choice};
 use locklab_protocols::contract::{
-    Clock, Event, HostEvent, Observation, Portable, Protocol, Reading,
+    Clock, Erased, Event, HostEvent, Observation, Protocol, Reading,
 };
-use locklab_protocols::family::{Description, Family, build, describe};
+use locklab_protocols::family::Description;
 use locklab_protocols::id::NodeId;
+use locklab_protocols::locks;
 use locklab_protocols::locks::ttl::Ttl;
-use locklab_protocols::locks::{self, Visitor};
 use locklab_protocols::model::{Bounds, ModelConfig, ModelSize};
 use locklab_protocols::redis::RedisSettings;
 use locklab_protocols::system::{System, SystemConfig};
@@ -202,14 +202,13 @@ struct Looked {
 }
 
 /// Follows a run through the model; how it left its path, if it did.
-fn follow<P: Portable>(
-    protocol: &P,
+fn follow(
+    protocol: &Erased,
     plan: &Plan,
     trace: &[Traced],
     looked: &mut Looked,
 ) -> Result<(), String> {
-    // The model of the lock without its types, as it is checked.
-    let model = LockModel::new(anything(protocol.clone(), plan).erased());
+    let model = LockModel::new(anything(protocol.clone(), plan));
     let mut follower = TraceValidator::new(&model);
     let mut started: BTreeSet<NodeId> =
         System::new(&model.configuration().setting).nodes().collect();
@@ -270,7 +269,7 @@ fn is_in_the_model(scenario: &Scenario, servers: usize) -> bool {
 
 /// The lock as a scenario sets it up, with leases that end by the monotonic clock where that can be
 /// chosen.
-fn built<F: Family>(usual: &F::Protocol, lock: &Description, scenario: &Scenario) -> F::Protocol {
+fn built(lock: &Description, scenario: &Scenario) -> Erased {
     let mut set = scenario.lock.of(lock);
     if lock.settings.iter().any(|setting| setting.key == "expiry") {
         set.insert("expiry".to_owned(), "monotonic".into());
@@ -279,11 +278,12 @@ fn built<F: Family>(usual: &F::Protocol, lock: &Description, scenario: &Scenario
     if lock.settings.iter().any(|setting| setting.key == "database_time") {
         set.insert("database_time".to_owned(), true.into());
     }
-    build::<F>(usual, &set, scenario.servers).expect("the scenario is checked")
+    let build = lock.build.expect("it has a family");
+    build(lock, &set, scenario.servers).expect("the scenario is checked")
 }
 
 /// Follows random runs of a lock.
-fn is_on_its_path<F: Family>(lock: &Description, usual: &F::Protocol) {
+fn is_on_its_path(lock: &Description) {
     let shelf = Registry::shelf();
     let entry = shelf.entry(lock.name).expect("a lock of the shelf");
     let mut looked = Looked::default();
@@ -296,10 +296,10 @@ fn is_on_its_path<F: Family>(lock: &Description, usual: &F::Protocol) {
         // For a model each outcome of a draw is a way of its own, and Zipf's law draws from many.
         scenario.workload.choice = Choice::Uniform;
         scenario.workload.arrivals = Arrivals::Closed;
-        let protocol = built::<F>(usual, lock, &scenario);
+        let protocol = built(lock, &scenario);
         if is_in_the_model(&scenario, protocol.servers()) {
             let plan = scenario.plan();
-            let outcome = sim::run(&protocol, &plan, number, Recording::Everything);
+            let outcome = sim::simulator(&protocol).run(&plan, number, Recording::Everything);
             let followed = follow(&protocol, &plan, &outcome.trace, &mut looked);
             followed.unwrap_or_else(|error| panic!("scenario {number}: {error}"));
         }
@@ -310,28 +310,17 @@ fn is_on_its_path<F: Family>(lock: &Description, usual: &F::Protocol) {
 }
 
 /// Follows the runs of all locks, each on a thread of its own that is called after it.
-struct Paths(Vec<(&'static str, JoinHandle<()>)>);
-
-impl Visitor for Paths {
-    fn visit<F: Family>(&mut self, folder: &'static str) {
-        // Where nothing is modelled, there are no paths: a model knows no times of day.
-        if F::models(ModelSize::default()).is_empty() {
-            return;
-        }
-        for (lock, described) in F::locks().into_iter().zip(describe::<F>(folder)) {
-            let name = described.name;
-            let follow = move || is_on_its_path::<F>(&described, &lock.usual);
-            let thread = thread::Builder::new().name(name.to_owned()).spawn(follow);
-            self.0.push((name, thread.expect("it starts")));
-        }
-    }
-}
-
 #[test]
 fn runs_of_every_lock_are_paths_of_the_model() {
-    let mut paths = Paths(Vec::new());
-    locks::visit(&mut paths);
-    let ended = paths.0.into_iter().map(|(name, thread)| (name, thread.join().is_ok()));
+    let mut locks = locks::descriptions();
+    // Where nothing is modelled, there are no paths: a model knows no times of day.
+    locks.retain(|lock| !(lock.models)(ModelSize::default()).is_empty());
+    let start = |lock: Description| {
+        let thread = thread::Builder::new().name(lock.name.to_owned());
+        (lock.name, thread.spawn(move || is_on_its_path(&lock)).expect("it starts"))
+    };
+    let threads: Vec<(&str, JoinHandle<()>)> = locks.into_iter().map(start).collect();
+    let ended = threads.into_iter().map(|(name, thread)| (name, thread.join().is_ok()));
     let strayed: Vec<_> = ended.filter(|(_, stayed)| !stayed).map(|(name, _)| name).collect();
     assert!(strayed.is_empty(), "no paths of the model: {strayed:?}");
 }
@@ -341,9 +330,9 @@ fn runs_of_every_lock_are_paths_of_the_model() {
 #[test]
 fn a_run_that_was_tampered_with_is_no_path() {
     let settings = RedisSettings { expiry: Clock::Monotonic, ..RedisSettings::default() };
-    let protocol = Ttl { settings, ..Ttl::default() };
+    let protocol = Erased::new(Ttl { settings, ..Ttl::default() });
     let plan = Scenario::new("calm").clients(2).heal_at(Duration::from_secs(2)).plan();
-    let trace = sim::run(&protocol, &plan, 1, Recording::Everything).trace;
+    let trace = sim::simulator(&protocol).run(&plan, 1, Recording::Everything).trace;
     let follow = |trace: &[Traced]| follow(&protocol, &plan, trace, &mut Looked::default());
     assert_eq!(follow(&trace), Ok(()));
     let nth = |of: &dyn Fn(&TraceEvent) -> bool, nth: usize| {

@@ -115,7 +115,7 @@ pub(crate) fn a_coordinator_that_dies_for_good_blocks_two_phase_commit() {
         name = "gone"
         clients = 2
         workload = { hold = { least = "10ms", most = "20ms" }, think = { least = "50ms", most = "100ms" } }
-        heal_at = "12s"
+        heal_at = "24s" # Time for eighty votes on a busy machine.
         settle = "8s"
         progress_within = "6s"
         [[fault]]

@@ -5,6 +5,7 @@ use crate::scenario::Scenario;
 use locklab_protocols::contract::{Guarantee, Promise, Semantics};
 use locklab_protocols::spec::linearizable::Budget;
 use locklab_protocols::spec::{MonitorSettings, Monitors, Verdict};
+use locklab_protocols::time::Time;
 use locklab_sim::outcome::{TraceEvent, Traced, never_felt};
 use locklab_sim::{Recording, RunOutcome, Schedule};
 use std::ops::ControlFlow;
@@ -53,7 +54,10 @@ impl Patient {
         } else {
             outcome.trace.iter().for_each(hear);
         }
+        let was_given_up = outcome.end < Time::ZERO + scenario.heal_at + scenario.settle;
         let verdict = match (monitors.verdict(guarantee, outcome.end), never_felt(&outcome.bites)) {
+            // What held in a beginning of the run is still not known of the run.
+            (verdict, _) if was_given_up && !verdict.is_broken() => return outcome,
             (Verdict::Held, Some(reason)) => Verdict::not_exercised(reason),
             (verdict, _) => verdict,
         };

@@ -185,6 +185,22 @@ mod tests {
     }
 
     #[test]
+    fn a_lock_that_is_stuck_all_over_the_grid_is_looked_at_below_it() {
+        let find = ToleranceSearch { measure: MEASURE, most: 40_000, step: 50, promised: None };
+        let mut probe = |amount: u64| {
+            let held = GuaranteeCount { held: 20, ..GuaranteeCount::default() };
+            let progress = GuaranteeCount { broken: u64::from(amount > 1_000), ..held };
+            let guarantees = BTreeMap::from([
+                (Guarantee::MutualExclusion, held),
+                (Guarantee::Progress, progress),
+            ]);
+            Some(Probe { runs: 20, guarantees, felt: 20, ..Probe::default() })
+        };
+        let found = border(find, &mut probe).expect("nobody stopped it");
+        assert_eq!((found.tolerates, found.breaks_at), (Some(625), None));
+    }
+
+    #[test]
     fn it_stops_when_it_is_told_to() {
         let find = ToleranceSearch { measure: MEASURE, most: 40_000, step: 50, promised: None };
         assert_eq!(border(find, &mut |_| None), None);

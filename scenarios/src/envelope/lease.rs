@@ -61,7 +61,7 @@ impl LeaseTradeOff {
         let numbers = OwnNumbers { lease: Some(lease), pause: None, ..numbers.clone() };
         let fault = ScalableFault::Pause;
         let mut probe = |amount| {
-            let scenario = numbers.put_into(fault.scenario(amount));
+            let scenario = numbers.put_into_worst_case(fault.scenario(amount));
             Probe::of(entry, &scenario, seeds.clone(), stop)
         };
         let step = u64::try_from((lease / PARTS).as_millis()).unwrap_or(u64::MAX).max(1);

@@ -36,6 +36,8 @@ pub struct RunCounts {
     pub messages: u64,
     /// The number of disk writes that the servers made.
     pub disk_writes: u64,
+    /// The number of times that the servers synced their disks.
+    pub syncs: u64,
     /// The number of operations that the storage refused for an old token.
     pub rejected_stale: u64,
     /// The writes to the guarded data, and how many of them were lost.
@@ -85,6 +87,7 @@ impl PooledMeasures {
             grants: latencies.count(),
             messages: measures.messages,
             disk_writes: measures.disk_writes,
+            syncs: measures.syncs,
             rejected_stale: measures.rejected_stale,
             updates: measures.updates,
             jobs: measures.jobs,

@@ -149,6 +149,8 @@ impl Sink for Online {
     fn sent(&mut self, _: Time, _: NodeId, _: NodeId, _: &PacketOf<Erased>) {}
     fn delivered(&mut self, _: Time, _: Time, _: (NodeId, NodeId), _: &PacketOf<Erased>) {}
     fn wrote(&mut self, _: NodeId) {}
+
+    fn synced(&mut self, _: NodeId) {}
     fn fired(&mut self, _: Time, _: NodeId, _: &TimerOf<Erased>) {}
     fn bite(&mut self, _: usize, _: u64) {}
 }

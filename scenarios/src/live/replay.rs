@@ -37,6 +37,8 @@ pub(super) trait Sink {
     fn delivered(&mut self, at: Time, sent: Time, nodes: (NodeId, NodeId), body: &PacketOf<Erased>);
     /// A node writes to its disk.
     fn wrote(&mut self, node: NodeId);
+    /// A node syncs its disk.
+    fn synced(&mut self, node: NodeId);
     /// A timer fires.
     fn fired(&mut self, at: Time, node: NodeId, timer: &TimerOf<Erased>);
     /// A fault is felt so many times.
@@ -301,6 +303,7 @@ impl Replay {
             }
             Effect::Write(_) => sink.wrote(node.id),
             Effect::Sync => {
+                sink.synced(node.id);
                 bite_all(&node.faults.stalled, sink);
                 bite_all(&node.faults.lying, sink);
             }

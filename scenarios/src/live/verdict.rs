@@ -74,6 +74,10 @@ impl Sink for Judge {
         self.observer.disk_write(node);
     }
 
+    fn synced(&mut self, node: NodeId) {
+        self.observer.sync(node);
+    }
+
     fn fired(&mut self, at: Time, node: NodeId, timer: &TimerOf<Erased>) {
         self.observer.record(at, || TraceEvent::Fired { node, timer: format!("{timer:?}") });
     }

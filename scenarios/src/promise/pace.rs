@@ -103,10 +103,14 @@ fn change(pace: Pace, scenario: &Scenario) -> Result<Duration, String> {
     let stored = scenario.storage_sync_time.unwrap_or(sync);
     // A storage that fences reads keeps their tokens, too.
     let data = messages(4, scenario.workload.storage_timeout).saturating_add(stored * 2);
-    let lock = messages(pace.messages, pace.repeat).saturating_add(sync.saturating_mul(2));
     // To ask whose the lock is takes as long as to take it.
     let rounds = scenario.workload.depth + u32::from(scenario.workload.asks_owner);
-    Ok(data.saturating_add(lock.saturating_mul(rounds)))
+    let lock = messages(pace.messages, pace.repeat).saturating_mul(rounds);
+    // A request waits for its own sync and for the one under way, and so does what servers say to each other about it.
+    // Each inner hold takes two requests.
+    let requests = rounds + scenario.workload.depth.saturating_sub(1);
+    let syncs = pace.messages.saturating_sub(2).max(2).saturating_mul(requests);
+    Ok(data.saturating_add(lock).saturating_add(sync.saturating_mul(syncs)))
 }
 
 /// The share of messages that are lost on the worst link, in percent.

@@ -7,19 +7,21 @@
 //! except for the few that are common to nearly all of them ([`COMMON`]), where they are set for
 //! several locks.
 
+mod check;
+
+pub(super) use check::{check, check_of_node};
+
 use super::Scenario;
 use super::budget::RunBudget;
-use super::error::FormError;
 use super::form::{Form, Named, Sometimes};
 use locklab_protocols::family::Description;
 use locklab_protocols::{locks, text};
-use locklab_sim::names;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 use std::time::Duration;
 use toml::Spanned;
 
@@ -173,10 +175,25 @@ pub struct KnownLocks<'a> {
 /// The shelf, described once.
 static SHELF: LazyLock<Vec<Description>> = LazyLock::new(locks::descriptions);
 
+/// The locks of this program, and those on the shelf that it does not know by another meaning.
+static OF_PROGRAM: OnceLock<Vec<Description>> = OnceLock::new();
+
 impl KnownLocks<'static> {
     /// The locks on the shelf.
     pub fn shelf() -> Self {
         Self::borrowed(&SHELF)
+    }
+
+    /// The locks that scenario files may name: the program's own, and those on the shelf, which the catalogue names.
+    pub fn of_program() -> Self {
+        Self::borrowed(OF_PROGRAM.get_or_init(|| SHELF.clone()))
+    }
+
+    /// Names the program's own locks.
+    pub(crate) fn add_to_program(own: Vec<Description>) {
+        let others = SHELF.iter().filter(|other| own.iter().all(|lock| lock.name != other.name));
+        let named = OF_PROGRAM.set(own.iter().chain(others).cloned().collect());
+        assert!(named.is_ok(), "the locks of a program are named once, before anything else");
     }
 }
 
@@ -376,218 +393,4 @@ pub(super) fn form(settings: &LockSettings) -> LockForm {
         (placed(name), Spanned::new(0..0, LockFormValue::Of(table.collect())))
     });
     all.chain(of).collect()
-}
-
-/// The settings of a file, held against what the locks have that it is read for.
-pub(super) fn check(
-    form: LockForm,
-    servers: Option<&Spanned<usize>>,
-    listed: &[Spanned<String>],
-    locks: &KnownLocks<'_>,
-) -> Result<LockSettings, FormError> {
-    let readers = locks.readers(listed);
-    let (settings, places) = read(form, listed, locks)?;
-    number_of_servers(servers, &readers, locks)?;
-    servers_twice(servers, &readers, &places)?;
-    go_together(&settings, servers, &readers, &places)?;
-    Ok(settings)
-}
-
-/// The settings of one node, held against the same and against those of `all`.
-pub(super) fn check_of_node(
-    form: LockForm,
-    all: &LockSettings,
-    servers: Option<usize>,
-    listed: &[Spanned<String>],
-    locks: &KnownLocks<'_>,
-) -> Result<LockSettings, FormError> {
-    let readers = locks.readers(listed);
-    let (settings, places) = read(form, listed, locks)?;
-    let counts = |key: &&(String, String)| readers.iter().any(|lock| lock.servers_key == key.1);
-    if let Some(key) = places.keys().find(counts) {
-        let text = format!("`{}` is one number for all nodes; set it in `[lock]`", key.1);
-        return Err(FormError::new(places[key].clone(), text));
-    }
-    let servers = servers.map(|servers| Spanned::new(0..0, servers));
-    go_together(&all.with(&settings), servers.as_ref(), &readers, &places)?;
-    Ok(settings)
-}
-
-/// The settings of a table of a file, and where each stands.
-fn read(
-    form: LockForm,
-    listed: &[Spanned<String>],
-    locks: &KnownLocks<'_>,
-) -> Result<(LockSettings, Places), FormError> {
-    let readers = locks.readers(listed);
-    let mut settings = LockSettings::default();
-    let mut places = Places::new();
-    for (key, entry) in form {
-        let place = entry.span();
-        match entry.into_inner() {
-            LockFormValue::Setting(value) => {
-                // One of several locks may do without; a setting that is for nobody is a mistake. So
-                // it is whichever of them the file is read for.
-                let some_have = locks.listed(listed).any(|lock| has(lock, key.as_ref()));
-                for lock in &readers {
-                    let value = Spanned::new(place.clone(), value.clone());
-                    one(&key, &value, lock, some_have, locks)?;
-                }
-                known(&key, locks)?;
-                places.insert((String::new(), key.as_ref().clone()), key.span());
-                settings.all.insert(key.into_inner(), value);
-            }
-            LockFormValue::Of(table) => {
-                let named = named(&key, listed, locks)?;
-                for (setting, value) in &table {
-                    let place = (key.as_ref().clone(), setting.as_ref().clone());
-                    places.insert(place, setting.span());
-                    known(setting, locks)?;
-                    let some_have = named.iter().any(|lock| has(lock, setting.as_ref()));
-                    for lock in &named {
-                        one(setting, value, lock, some_have, locks)?;
-                    }
-                }
-                let table = table.into_iter();
-                let table = table.map(|(key, value)| (key.into_inner(), value.into_inner()));
-                settings.of.insert(key.into_inner(), table.collect());
-            }
-        }
-    }
-    Ok((settings, places))
-}
-
-/// The places of settings, by the table in which they stand (nothing for `[lock]`) and their keys.
-type Places = BTreeMap<(String, String), std::ops::Range<usize>>;
-
-/// A key that some lock has.
-fn known(key: &Spanned<String>, locks: &KnownLocks<'_>) -> Result<(), FormError> {
-    let keys = locks.keys();
-    if keys.contains(key.as_ref().as_str()) || COMMON.contains(&key.as_ref().as_str()) {
-        return Ok(());
-    }
-    let wrong = FormError::new(key.span(), names::unknown("key", key.as_ref(), keys));
-    Err(wrong.help("`list settings` shows what locks can be set to"))
-}
-
-/// The locks of which a table speaks: the one of that name, or those of a family.
-fn named<'l>(
-    name: &Spanned<String>,
-    listed: &[Spanned<String>],
-    locks: &'l KnownLocks<'_>,
-) -> Result<Vec<&'l Description>, FormError> {
-    let text = name.as_ref().as_str();
-    let named: Vec<&Description> = match locks.get(text) {
-        Some(lock) => vec![lock],
-        None => locks.all.iter().filter(|lock| family_of(lock) == text).collect(),
-    };
-    if named.is_empty() {
-        let names = locks.all.iter().flat_map(|lock| [lock.name.to_owned(), family_of(lock)]);
-        let known: BTreeSet<String> = names.collect();
-        let known = known.iter().map(String::as_str);
-        return Err(FormError::new(name.span(), names::unknown("protocol", text, known)));
-    }
-    let meets = |lock: &&Description| {
-        listed.is_empty() || listed.iter().any(|name| name.as_ref() == lock.name)
-    };
-    if !named.iter().any(meets) {
-        let wrong = FormError::new(name.span(), format!("`{text}` does not meet this scenario"));
-        return Err(wrong.help("`protocols` lists the only locks that it is for"));
-    }
-    Ok(named)
-}
-
-/// One setting for one lock.
-fn one(
-    key: &Spanned<String>,
-    value: &Spanned<Value>,
-    lock: &Description,
-    for_all: bool,
-    locks: &KnownLocks<'_>,
-) -> Result<(), FormError> {
-    let name = key.as_ref().as_str();
-    match lock.settings.iter().find(|setting| setting.key == name) {
-        Some(setting) => setting
-            .values
-            .check(value.as_ref())
-            .map_err(|why| FormError::new(value.span(), format!("`{name}` {why}"))),
-        None if for_all && COMMON.contains(&name) => Ok(()),
-        None => {
-            let have = locks.with_setting(name);
-            if have.is_empty() {
-                return known(key, locks);
-            }
-            let text = format!(
-                "`{}` has no setting `{name}`; locks that have it: {}",
-                lock.name,
-                have.join(", ")
-            );
-            let help = format!(
-                "set it in `[lock.NAME]` of a lock that has it, or name the locks that the \
-                 scenario is for with `protocols`; `list settings {}` shows what it has",
-                lock.name
-            );
-            Err(FormError::new(key.span(), text).help(help))
-        }
-    }
-}
-
-/// The number of servers can be chosen by every lock that the scenario is read for.
-fn number_of_servers(
-    servers: Option<&Spanned<usize>>,
-    readers: &[&Description],
-    locks: &KnownLocks<'_>,
-) -> Result<(), FormError> {
-    let Some(servers) = servers else { return Ok(()) };
-    let Some(lock) = readers.iter().find(|lock| !lock.chooses_servers) else { return Ok(()) };
-    let choose = locks.all.iter().filter(|lock| lock.chooses_servers).map(|lock| lock.name);
-    let choose: Vec<&str> = choose.collect();
-    let text = format!(
-        "the number of `servers` of `{}` is not to be chosen; locks that can choose: {}",
-        lock.name,
-        choose.join(", ")
-    );
-    let help = "set `servers` in `[lock.NAME]` of a lock that can choose, or name the locks that \
-                the scenario is for with `protocols`";
-    Err(FormError::new(servers.span(), text).help(help))
-}
-
-/// The number of servers is said once for all locks: `servers`, or the lock's own setting in
-/// `[lock]`. One that is said of fewer locks goes before.
-fn servers_twice(
-    servers: Option<&Spanned<usize>>,
-    readers: &[&Description],
-    places: &Places,
-) -> Result<(), FormError> {
-    let Some(_) = servers else { return Ok(()) };
-    let twice = readers.iter().find_map(|lock| {
-        Some((lock.servers_key, places.get(&(String::new(), lock.servers_key.to_owned()))?))
-    });
-    let Some((key, place)) = twice else { return Ok(()) };
-    let text = format!("`{key}` for all locks, and `servers` too, says how many servers there are");
-    let help = "leave one of them out, or set the number of one lock in `[lock.NAME]`";
-    Err(FormError::new(place.clone(), text).help(help))
-}
-
-/// Each lock can be built with all its settings together.
-fn go_together(
-    settings: &LockSettings,
-    servers: Option<&Spanned<usize>>,
-    readers: &[&Description],
-    places: &Places,
-) -> Result<(), FormError> {
-    for lock in readers {
-        let number = servers.map(|servers| *servers.as_ref());
-        if let Err((key, why)) = (lock.check)(lock.name, &settings.of(lock), number) {
-            let tables = [lock.name.to_owned(), family_of(lock), String::new()];
-            let said = tables.into_iter().find_map(|table| places.get(&(table, key.clone())));
-            let place = match (said, servers) {
-                (Some(said), _) => said.clone(),
-                (None, Some(servers)) if key == "servers" => servers.span(),
-                (None, _) => Default::default(),
-            };
-            return Err(FormError::new(place, format!("`{key}` of `{}` {why}", lock.name)));
-        }
-    }
-    Ok(())
 }

@@ -18,7 +18,7 @@ use super::form::Lasts;
 use super::lock::{self, KnownLocks, LockForm, LockSettings};
 use super::{Scenario, span};
 use locklab_protocols::application::Workload;
-use locklab_protocols::contract::Span;
+use locklab_protocols::contract::{Side, Span};
 use locklab_protocols::id::{ClientId, NodeId, ServerId};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
@@ -184,7 +184,7 @@ impl Others<'_> {
                 works_on: form.works_on.map(|lasts| lasts.0),
                 reads: form.reads.map(Spanned::into_inner),
                 sections: form.sections.map(Spanned::into_inner),
-                lock: self.lock(form.lock)?,
+                lock: self.lock(Side::Client, form.lock)?,
             };
             Ok((ClientId(id), settings))
         };
@@ -198,13 +198,13 @@ impl Others<'_> {
     ) -> Result<BTreeMap<ServerId, ServerSettings>, FormError> {
         let one = |(key, form): (Spanned<String>, ServerForm)| {
             let id = number(&key, "server", self.servers)?;
-            Ok((ServerId(id), ServerSettings { lock: self.lock(form.lock)? }))
+            Ok((ServerId(id), ServerSettings { lock: self.lock(Side::Server, form.lock)? }))
         };
         forms.into_iter().map(one).collect()
     }
 
-    fn lock(&self, form: LockForm) -> Result<LockSettings, FormError> {
-        lock::check_of_node(form, self.lock, self.servers, self.listed, self.known)
+    fn lock(&self, side: Side, form: LockForm) -> Result<LockSettings, FormError> {
+        lock::check_of_node(side, form, self.lock, self.servers, self.listed, self.known)
     }
 }
 

@@ -4,8 +4,9 @@
 //! Whoever has other ones asks about those: the faults stay what they are, and last as long as hers do. What is known to
 //! come out of a scenario is not known of hers, so it is expected no more; what a lock promises there is.
 
-use super::{Scenario, at};
-use crate::program;
+use super::{KnownLocks, Scenario, at};
+use locklab_protocols::contract::Span;
+use locklab_protocols::id::ClientId;
 use locklab_sim::fault::{ClockRate, FaultSpec, Lasting, StrikeTime, Target};
 use locklab_sim::network::Delay;
 use std::time::Duration;
@@ -40,6 +41,32 @@ impl OwnNumbers {
         *self == Self::default()
     }
 
+    /// Puts them into a scenario that asks for the worst case, as those of an envelope do. It was made for the usual
+    /// numbers, and stays as hard: work that outlasted the usual lease outlasts this one, and a pause may fall anywhere
+    /// between two renewals.
+    #[must_use]
+    pub fn put_into_worst_case(&self, scenario: Scenario) -> Scenario {
+        let mut scenario = self.put_into(scenario);
+        let lease = self.lease.unwrap_or(USUAL_LEASE);
+        if lease > USUAL_LEASE {
+            let of_all = self.hold.is_none().then_some((&mut scenario.workload.hold, TURNS));
+            let own = scenario
+                .client
+                .values_mut()
+                .filter_map(|own| Some((own.hold.as_mut()?, own.sections?)));
+            for (hold, turns) in own.chain(of_all).filter(|(hold, _)| hold.longest > USUAL_LEASE) {
+                let longer = stretch(hold, lease);
+                scenario.heal_at += longer * turns.min(SECTIONS);
+                scenario.settle += longer * turns;
+                scenario.progress_within += longer * turns;
+            }
+        }
+        if self.lease.is_some() || self.hold.is_some() {
+            pause_in_an_old_session(&mut scenario, lease);
+        }
+        scenario
+    }
+
     /// Puts them into a scenario, which keeps its name.
     #[must_use]
     pub fn put_into(&self, mut scenario: Scenario) -> Scenario {
@@ -50,7 +77,7 @@ impl OwnNumbers {
         scenario.sometimes.clear();
         scenario.sometimes_of.clear();
         // A scenario about locks without a lease stays one.
-        let lease = self.lease.filter(|_| program::known_locks().can_set("lease", &scenario));
+        let lease = self.lease.filter(|_| KnownLocks::of_program().can_set("lease", &scenario));
         if let Some(lease) = lease {
             scenario.lock.set_everywhere("lease", humantime::format_duration(lease).to_string());
             // Two leases may go by until somebody who waits is served.
@@ -86,6 +113,33 @@ impl OwnNumbers {
                 .fault(at(Duration::ZERO), rate(Target::Clients, 100 - percent));
         }
         scenario
+    }
+}
+
+/// Makes work take as many of these leases as it took of the usual one, and returns how much longer that is.
+fn stretch(hold: &mut Span, lease: Duration) -> Duration {
+    let before = hold.longest;
+    let [shortest, longest] = [hold.shortest, before].map(|time| {
+        let millis = time.as_millis() * lease.as_millis() / USUAL_LEASE.as_millis();
+        Duration::from_millis(u64::try_from(millis).unwrap_or(u64::MAX))
+    });
+    *hold = (shortest..=longest).into();
+    longest - before
+}
+
+/// Lets a pause that waits for the second section of the run wait for the second one of the last client, which takes a
+/// break of up to half a lease before it. In the first sections all sessions are new, and have their full time.
+fn pause_in_an_old_session(scenario: &mut Scenario, lease: Duration) {
+    let last = ClientId::at(scenario.clients - 1);
+    let (think, hold) = (scenario.workload.think, scenario.workload.hold);
+    for fault in &mut scenario.faults {
+        if let (StrikeTime::Event { at, .. }, FaultSpec::Pause(_)) = (&mut fault.when, &fault.kind)
+        {
+            *at = Target::Client(last).into();
+            scenario.client.entry(last).or_default().think =
+                Some((think.shortest..=think.longest + lease / 2).into());
+            scenario.heal_at += lease + hold.longest * TURNS;
+        }
     }
 }
 

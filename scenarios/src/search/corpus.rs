@@ -9,9 +9,8 @@
 //! On disk each plan is a scenario file; the seed of its run is the number in its name.
 
 use super::{SearchedRun, mutate};
-use crate::program;
 use crate::registry::RegisteredLock;
-use crate::scenario::Scenario;
+use crate::scenario::{KnownLocks, Scenario};
 use locklab_protocols::contract::Trigger;
 use locklab_protocols::spec::Goal;
 use locklab_protocols::text::Mistake;
@@ -102,7 +101,7 @@ impl Corpus {
         let mut files = files.map_err(unread)?;
         files.retain(|file| file.extension().is_some_and(|extension| extension == "toml"));
         files.sort();
-        let known = program::known_locks();
+        let known = KnownLocks::of_program();
         let mut corpus = Self::default();
         for file in files {
             let scenario = Scenario::load(&file, &known).map_err(|error| error.to_string())?;

@@ -239,6 +239,7 @@ impl<'a> StoryWriter<'a> {
                 | Event::Milestone(_)
                 | Event::Queue(_)
                 | Event::Doubts(_)
+                | Event::Session(_)
                 | Event::Modes { .. },
                 _,
             ) => {}

@@ -73,3 +73,11 @@ fn what_could_not_be_decided_is_decided_with_more_steps() {
         assert_eq!(patient.run(&scenario, 1, record()), known.run(&scenario, 1, record()));
     }
 }
+
+#[test]
+fn more_steps_for_its_check_do_not_make_a_run_hold_that_was_given_up() {
+    let scenario = Scenario { most_events: 2_000, ..Scenario::default() };
+    let lock = Registry::shelf().with_budget(10).build("ttl", &scenario).expect("it is known");
+    let verdicts = lock.run(&scenario, 1, Recording::Nothing).verdicts;
+    assert!(verdicts.values().all(|one| matches!(one, Verdict::Unknown { .. })), "{verdicts:?}");
+}

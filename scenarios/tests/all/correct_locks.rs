@@ -6,7 +6,7 @@ use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::suite::compare;
 use std::sync::atomic::AtomicBool;
 
-/// What a client counted in its first life is beyond what the second one begins with.
+/// The count of a client in its first life is beyond the one that the second one begins with.
 const RESTARTS_AFTER_MUCH_WORK: &str = r#"
 clients = 2
 heal_at = "17s"
@@ -56,6 +56,29 @@ protocols = ["shedlock", "ttl-naive", "ttl-watchdog-silent"]
 storage_sync_time = "11s"
 "#;
 
+/// A turn takes so many syncs of a log that the last in line gives up before it has had its own, each time.
+const SLOW_LOG_AND_INNER_HOLDS: &str = r#"
+protocols = ["curator", "hazelcast"]
+clients = 6
+sync_time = "200ms"
+heal_at = "1s"
+settle = "90s"
+
+[workload]
+depth = 2
+think = { least = "300ms", most = "468ms" }
+hold = { least = "26ms", most = "100ms" }
+"#;
+
+/// Copies of three renewals come faster than the server syncs them.
+const BURIED_BY_RENEWALS: &str = r#"
+protocols = ["ttl-watchdog", "ttl-watchdog-silent"]
+clients = 1
+sync_time = "388ms"
+workload = { locks = 3, locks_at_once = 3, hold = "20s" }
+network = { delay = "900ms" }
+"#;
+
 fn nothing_is_wrong(name: &str, text: &str) {
     let text = format!("name = \"{name}\"\n{text}");
     let scenario = Scenario::from_toml("some.toml", &text).expect("a scenario");
@@ -93,4 +116,27 @@ fn servers_without_time_for_each_other_promise_nothing() {
 #[test]
 fn a_write_that_outlasts_the_lease_is_no_fault_of_the_lock() {
     nothing_is_wrong("write-longer-than-the-lease", WRITE_LONGER_THAN_THE_LEASE);
+}
+
+#[test]
+fn a_line_that_outlasts_patience_is_no_fault_of_the_lock() {
+    nothing_is_wrong("slow-log-and-inner-holds", SLOW_LOG_AND_INNER_HOLDS);
+}
+
+#[test]
+fn a_disk_that_cannot_keep_up_with_renewals_is_no_fault_of_the_lock() {
+    nothing_is_wrong("buried-by-renewals", BURIED_BY_RENEWALS);
+}
+
+/// This back-off draws a number. A client that overlooks the answer does not ask again before its patience ends.
+#[test]
+fn every_client_that_backs_off_asks_again() {
+    for lock in Registry::shelf().descriptions() {
+        if lock.settings.iter().any(|setting| setting.key == "backoff") {
+            let name = lock.name;
+            let settings = r#"{ backoff = "decorrelated-jitter", acquire_timeout = "60s" }"#;
+            let text = format!("clients = 4\nprotocols = [\"{name}\"]\nlock.{name} = {settings}");
+            nothing_is_wrong("backs-off", &text);
+        }
+    }
 }

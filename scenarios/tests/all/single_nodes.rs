@@ -50,6 +50,14 @@ fn what_is_wrong_with_one_node_is_said_with_its_place() {
         ("[client.1.lock]\nlease = \"soon\"", "some.toml:3: `lease` `soon` is no duration"),
         ("[client.1.lock]\nleese = \"1s\"", "some.toml:3: unknown key `leese`"),
         (
+            "[client.1.lock.ttl]\npersist = \"never\"",
+            "some.toml:3: only servers of `ttl` read `persist`",
+        ),
+        (
+            "[server.1.lock.ttl]\ndrift_percent = 1",
+            "some.toml:3: only clients of `ttl` read `drift_percent`",
+        ),
+        (
             "[client.1.lock.redlock]\nservers = 3",
             "some.toml:3: `servers` is one number for all nodes; set it in `[lock]`",
         ),

@@ -2,9 +2,11 @@
 
 use super::Fault;
 use super::does::FaultAction;
+use super::extremes::Extremes;
 use super::kinds::FaultSpec;
 use super::lasting::Lasting;
 use super::sampler::Sampler;
+use super::tier::Tier;
 use locklab_protocols::text::Mistake;
 
 /// One kind of fault: a value that stands in scenario files beside `when`, and what is to be known
@@ -27,6 +29,12 @@ pub trait FaultKind: Clone + Into<FaultSpec> {
 
     /// Only some locks can feel it. A search draws it from a stream of chance of its own, for these.
     const FEW_FEEL_IT: bool = false;
+
+    /// Only a lock that looks at a wall clock can feel it.
+    const NEEDS_WALL_CLOCK: bool = false;
+
+    /// How often one meets it.
+    fn tier(&self) -> Tier;
 
     /// Its action, and the nodes or links that it strikes.
     fn does(&self) -> FaultAction<'_>;
@@ -58,6 +66,10 @@ pub trait FaultKind: Clone + Into<FaultSpec> {
     fn draw_typical(_: &mut Sampler<'_>) -> Option<Fault> {
         None
     }
+
+    /// Gives it values that its own draw leaves out, from tiny to absurd. `on_storage` asks a kind that harms disks to
+    /// strike the storage.
+    fn exaggerate(&mut self, _: &mut Extremes<'_>, _on_storage: bool) {}
 
     /// Weaker or plainer ones, to be tried when a failure is made small.
     fn weaker(&self) -> Vec<Self> {
@@ -125,6 +137,8 @@ pub struct KindInfo {
     pub reported_by_nodes: bool,
     /// Only some locks can feel it.
     pub few_feel_it: bool,
+    /// Only a lock that looks at a wall clock can feel it.
+    pub needs_wall_clock: bool,
     draw: fn(&mut Sampler<'_>, Lasting, bool) -> FaultSpec,
     draw_typical: fn(&mut Sampler<'_>) -> Option<Fault>,
 }
@@ -138,6 +152,7 @@ impl KindInfo {
             may_last_for_ever: K::MAY_LAST_FOR_EVER,
             reported_by_nodes: K::REPORTED_BY_NODES,
             few_feel_it: K::FEW_FEEL_IT,
+            needs_wall_clock: K::NEEDS_WALL_CLOCK,
             draw: |from, lasting, by_event| K::draw(from, lasting, by_event).into(),
             draw_typical: K::draw_typical,
         }

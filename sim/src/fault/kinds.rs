@@ -2,9 +2,11 @@
 
 use super::Fault;
 use super::does::FaultAction;
+use super::extremes::Extremes;
 use super::kind::{FaultKind, KindInfo};
 use super::lasting::Lasting;
 use super::strike_time::StrikeTime;
+use super::tier::Tier;
 use locklab_protocols::text::Mistake;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -86,6 +88,20 @@ macro_rules! kinds {
             pub fn lasting_mut(&mut self) -> &mut Lasting {
                 match self {
                     $(Self::$kind(kind) => kind.lasting_mut(),)*
+                }
+            }
+
+            /// How often one meets it.
+            pub fn tier(&self) -> Tier {
+                match self {
+                    $(Self::$kind(kind) => kind.tier(),)*
+                }
+            }
+
+            /// See [`FaultKind::exaggerate`].
+            pub fn exaggerate(&mut self, from: &mut Extremes<'_>, on_storage: bool) {
+                match self {
+                    $(Self::$kind(kind) => kind.exaggerate(from, on_storage),)*
                 }
             }
 
@@ -246,6 +262,17 @@ mod tests {
             let error = refused.expect_err("no kind is a number").to_string();
             assert!(!error.contains("unknown field"), "{name}: {error}");
         }
+    }
+
+    #[test]
+    fn a_crash_is_as_rare_as_what_it_loses() {
+        let tier = |more: &str| {
+            let text = format!("when = \"1s\"\ncrash = {{ target = \"all\"{more} }}");
+            toml::from_str::<Fault>(&text).expect("a crash").kind.tier()
+        };
+        assert_eq!(tier(""), Tier::Everyday);
+        assert_eq!(tier(", for = \"ever\""), Tier::Rare);
+        assert_eq!(tier(", disk = \"wiped\""), Tier::Disaster);
     }
 
     #[test]

@@ -15,12 +15,14 @@ pub(super) struct LastSync {
 }
 
 impl LastSync {
-    /// Joins the sync that waits for the disk, or else asks for another one.
-    pub(super) fn join(&mut self, now: Time, takes: Duration) {
-        if self.begins <= now {
+    /// Joins the sync that waits for the disk, or else asks for another one, and returns true then.
+    pub(super) fn join(&mut self, now: Time, takes: Duration) -> bool {
+        let is_new = self.begins <= now;
+        if is_new {
             self.begins = self.ends.max(now);
             self.ends = self.begins + takes;
         }
+        is_new
     }
 }
 
@@ -31,10 +33,8 @@ mod tests {
     #[test]
     fn what_comes_during_a_sync_shares_the_next_one() {
         let mut sync = LastSync::default();
-        let ends = [100, 103, 109, 110, 150].map(|now| {
-            sync.join(Time(now), Duration::from_nanos(10));
-            sync.ends.0
-        });
-        assert_eq!(ends, [110, 120, 120, 130, 160]);
+        let ends = [100, 103, 109, 110, 150]
+            .map(|now| (sync.join(Time(now), Duration::from_nanos(10)), sync.ends.0));
+        assert_eq!(ends, [(true, 110), (true, 120), (false, 120), (true, 130), (true, 160)]);
     }
 }

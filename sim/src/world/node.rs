@@ -1,33 +1,15 @@
 //! The state of one node that the world keeps beside the node's own.
 
 use super::group_commit::LastSync;
+use super::timers::Timers;
 use crate::chance::Chance;
 use crate::clock::Clocks;
 use crate::fault::NodeFaults;
-use crate::queue::Place;
-use locklab_protocols::contract::{Clock, Protocol, Reading};
+use locklab_protocols::contract::{Clock, Protocol};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::system::{PacketOf, SystemEffect, TimerOf};
 use locklab_protocols::time::Time;
-use std::collections::{BTreeMap, VecDeque};
-
-/// A timer that runs.
-///
-/// Most timers never fire: they are armed anew before that. So one that is put off keeps its entry
-/// in the queue, and is queued again, at the place that it took when it was put off, when that
-/// entry comes.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Armed {
-    /// Tells this arming from earlier and later ones of the same timer.
-    pub(super) generation: u64,
-    pub(super) clock: Clock,
-    pub(super) deadline: Reading,
-    /// The moment at which it is due, and its place among what is due then; `None` if its clock
-    /// stands still.
-    pub(super) due: Option<(Time, Place)>,
-    /// The arming of which there is an entry in the queue, and when that comes.
-    pub(super) queued: Option<(u64, Time)>,
-}
+use std::collections::VecDeque;
 
 /// A question that a step asked.
 #[derive(Clone, Copy, Debug)]
@@ -76,7 +58,7 @@ pub(super) struct NodeState<P: Protocol> {
     /// The sync for which its messages wait, with group commit.
     pub(super) last_sync: LastSync,
     pub(super) clocks: Clocks,
-    pub(super) timers: BTreeMap<TimerOf<P>, Armed>,
+    pub(super) timers: Timers<TimerOf<P>>,
     /// Effects of its last step that have not been applied yet.
     pub(super) pending: VecDeque<SystemEffect<P>>,
     pub(super) questions: VecDeque<Question>,
@@ -103,7 +85,7 @@ impl<P: Protocol> NodeState<P> {
             syncing: false,
             last_sync: LastSync::default(),
             clocks: Clocks::default(),
-            timers: BTreeMap::new(),
+            timers: Timers::new(),
             pending: VecDeque::new(),
             questions: VecDeque::new(),
             withheld_timers: VecDeque::new(),

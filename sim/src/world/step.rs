@@ -1,9 +1,11 @@
 //! A node takes a step, and its effects are applied, one by one.
 
-use super::node::{Armed, Busy, NodeState, Question, Withheld, WithheldMessage};
+use super::node::{Busy, NodeState, Question, Withheld, WithheldMessage};
+use super::timers::Armed;
 use super::{Next, World};
 use crate::outcome::TraceEvent;
 use crate::owners::{OwnerWatch, is_pending};
+use crate::queue::Queue;
 use locklab_protocols::contract::{Clock, Effect, Event, HostEvent, Input, Protocol, TimerExpiry};
 use locklab_protocols::id::{Incarnation, NodeId};
 use locklab_protocols::system::{EffectSink, PacketOf, SystemEffect, SystemInput, TimerOf};
@@ -64,7 +66,7 @@ impl<P: Protocol> World<P> {
         }
         armed.queued = None;
         if armed.generation != generation {
-            self.queue_timer(slot, timer);
+            Self::queue_timer(&mut self.queue, slot, timer, armed);
             return;
         }
         if node.held_up() {
@@ -167,7 +169,7 @@ impl<P: Protocol> World<P> {
     fn next_withheld(&mut self, slot: usize) -> Option<Withheld<P>> {
         let node = &mut self.nodes[slot];
         while let Some((timer, generation)) = node.withheld_timers.front() {
-            if node.timers.get(timer).is_some_and(|armed| armed.generation == *generation) {
+            if node.timers.get_mut(timer).is_some_and(|armed| armed.generation == *generation) {
                 break;
             }
             node.withheld_timers.pop_front();
@@ -245,12 +247,11 @@ impl<P: Protocol> World<P> {
         let generation = self.generations;
         let due = node.clocks.due(clock, deadline).map(|due| due.max(self.now));
         let due = due.map(|due| (due, self.queue.take_place()));
-        let queued = node.timers.get(&timer).and_then(|armed| armed.queued);
-        let armed = Armed { generation, clock, deadline, due, queued };
-        node.timers.insert(timer.clone(), armed);
-        let comes_first = |(at, _)| queued.is_some_and(|(_, entry)| entry <= at);
+        let armed =
+            node.timers.arm(&timer, Armed { generation, clock, deadline, due, queued: None });
+        let comes_first = |(at, _)| armed.queued.is_some_and(|(_, entry)| entry <= at);
         if due.is_some_and(|due| !comes_first(due)) {
-            self.queue_timer(slot, timer);
+            Self::queue_timer(&mut self.queue, slot, timer, armed);
         }
     }
 
@@ -259,39 +260,31 @@ impl<P: Protocol> World<P> {
     }
 
     /// Puts a timer into the queue, at the place that it has.
-    fn queue_timer(&mut self, slot: usize, timer: TimerOf<P>) {
-        let Some(armed) = self.nodes[slot].timers.get_mut(&timer) else { return };
+    fn queue_timer(queue: &mut Queue<Next<P>>, slot: usize, timer: TimerOf<P>, armed: &mut Armed) {
         let Some((due, place)) = armed.due else { return };
         let generation = armed.generation;
         armed.queued = Some((generation, due));
-        self.queue.push_in_place(due, place, Next::Due { slot, timer, generation });
+        queue.push_in_place(due, place, Next::Due { slot, timer, generation });
     }
 
     /// After a change of a node's clocks: asks anew when each of its timers is due. Says how many
     /// timers that concerned.
     pub(super) fn rearm(&mut self, slot: usize, clocks: &[Clock]) -> u64 {
         let node = &mut self.nodes[slot];
-        let mut changed = 0;
-        for (timer, armed) in &mut node.timers {
-            if !clocks.contains(&armed.clock) {
-                continue;
-            }
-            changed += 1;
+        let timers = node.timers.by_clocks(clocks);
+        let changed = timers.len() as u64;
+        for timer in timers {
+            let armed = node.timers.get_mut(&timer).expect("it runs");
             self.generations += 1;
             armed.generation = self.generations;
-            armed.due = None;
+            let due = node.clocks.due(armed.clock, armed.deadline);
+            armed.due = due.map(|due| (due.max(self.now), self.queue.take_place()));
             armed.queued = None;
-            if let Some(due) = node.clocks.due(armed.clock, armed.deadline) {
-                let (due, place) = (due.max(self.now), self.queue.take_place());
-                let (timer, generation) = (timer.clone(), armed.generation);
-                armed.due = Some((due, place));
-                armed.queued = Some((generation, due));
-                self.queue.push_in_place(due, place, Next::Due { slot, timer, generation });
-            }
+            Self::queue_timer(&mut self.queue, slot, timer, armed);
         }
         // What was due before the change stays due: it is withheld, not lost.
         for (timer, generation) in &mut node.withheld_timers {
-            if let Some(armed) = node.timers.get(timer) {
+            if let Some(armed) = node.timers.get_mut(timer) {
                 *generation = armed.generation;
             }
         }
@@ -321,8 +314,8 @@ impl<P: Protocol> World<P> {
             }
             _ => {
                 node.syncing = false;
-                if in_group {
-                    node.last_sync.join(self.now, self.plan.sync_time);
+                if !in_group || node.last_sync.join(self.now, self.plan.sync_time) {
+                    self.observer.sync(id);
                 }
                 if node.faults.lying.is_empty() {
                     self.system.sync(id);

@@ -1,14 +1,11 @@
 //! A run of a lock without its types is the run of the lock: the same hash, verdicts, measures and
 //! trace, also when servers crash, lose what they wrote, and fault plans aim at the leader.
 
-use locklab_protocols::contract::Erased;
-use locklab_protocols::family::Family;
-use locklab_protocols::locks::{self, Visitor};
+use locklab_protocols::locks;
 use locklab_sim::fault::{
     Crash, DiskLoss, Fault, FaultSpec, Lasting, Loss, Pause, StrikeTime, Target, Targets,
 };
-use locklab_sim::outcome::RunOutcome;
-use locklab_sim::{Plan, Recording, run};
+use locklab_sim::{Plan, Recording, simulator, untyped_simulator};
 use std::time::Duration;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -45,27 +42,21 @@ fn plan() -> Plan {
     Plan { faults, ..Plan::default() }
 }
 
-/// Runs every lock of the shelf, typed and erased.
-struct Compare(Vec<&'static str>);
-
-impl Visitor for Compare {
-    fn visit<F: Family>(&mut self, _: &'static str) {
-        for lock in F::locks() {
-            let plan = plan();
-            let erased = Erased::new(lock.usual.clone());
-            for seed in 1..=3 {
-                let typed: RunOutcome = run(&lock.usual, &plan, seed, Recording::Everything);
-                let outcome = run(&erased, &plan, seed, Recording::Everything);
-                assert!(typed == outcome, "{erased:?}, seed {seed}: {}", typed.hash);
-            }
-            self.0.push(locklab_protocols::contract::Protocol::name(&erased));
-        }
-    }
-}
-
 #[test]
 fn an_erased_lock_runs_as_the_typed_one() {
-    let mut compare = Compare(Vec::new());
-    locks::visit(&mut compare);
-    assert!(compare.0.contains(&"raft"), "{:?}", compare.0);
+    let (shelf, plan) = (locks::descriptions(), plan());
+    assert!(shelf.iter().any(|lock| lock.name == "raft"));
+    for lock in &shelf {
+        let build = lock.build.expect("it has a family");
+        let usual = build(lock, &Default::default(), None).expect("the usual settings are right");
+        assert!(
+            !(lock.fields)(&usual).is_empty() || lock.settings.is_empty(),
+            "its type is found again"
+        );
+        for seed in 1..=3 {
+            let typed = simulator(&usual).run(&plan, seed, Recording::Everything);
+            let outcome = untyped_simulator(&usual).run(&plan, seed, Recording::Everything);
+            assert!(typed == outcome, "{usual:?}, seed {seed}: {}", typed.hash);
+        }
+    }
 }

@@ -1,6 +1,6 @@
 //! The output of a transcript: effects and events as text.
 
-use crate::contract::{Doubt, Effect, Event, Milestone, QueueEntry, TimerExpiry};
+use crate::contract::{Doubt, Effect, Event, Milestone, QueueEntry, SessionEvent, TimerExpiry};
 use crate::prelude::*;
 use std::fmt::{Debug, Display, Write};
 
@@ -58,6 +58,12 @@ pub(crate) fn print<M: Display, T: Debug, C>(
         }
         Effect::Notify(Event::Slot(SlotEvent::Taken { slot })) => {
             (format!("{node}: slot {slot} is here"), Todo::Nothing)
+        }
+        Effect::Notify(Event::Session(SessionEvent::Renewed { session, lease, .. })) => {
+            (format!("{node}: session {session} lasts {lease:?} from now"), Todo::Nothing)
+        }
+        Effect::Notify(Event::Session(SessionEvent::Attached { session, lock, .. })) => {
+            (format!("{node}: {lock} ends with session {session}"), Todo::Nothing)
         }
         Effect::Notify(event) => (format!("{node}: {event:?}"), Todo::Nothing),
         Effect::Disarm(timer) => return Todo::Disarm(timer),

@@ -26,26 +26,6 @@ const HEAL: u64 = 14_000 * MILLI;
 /// The time at which a run ends.
 const END: u64 = 24_000 * MILLI;
 
-/// The parts of a system's debug text on modes where nobody uses any, and on applications that stop at once. They are
-/// left out, so that what a plain lock does has the same hash whether others have more or not.
-const WITHOUT_MORE: [&str; 15] = [
-    ", readers: Readers({})",
-    ", reads: 0",
-    ", reads: None",
-    ", six_modes: None",
-    ", upgrades: 0",
-    ", upgrades: None",
-    ", sharing: Alone",
-    ", works_on: 0ns",
-    ", asks_owner: false",
-    ", skips_locked: false",
-    ", asked: 0, released: 0",
-    ", asked: 1, released: 0",
-    ", asked: 0, released: 1",
-    ", confirms: None",
-    ", purpose: None",
-];
-
 /// The number of observations after which the memory of the monitors is hashed again.
 const MONITORS_EVERY: u64 = 50;
 
@@ -372,8 +352,7 @@ impl<P: Protocol> World<P> {
             let disk = StableHasher::hash_of(&self.system.disk(node));
             self.take_down(&disk);
         }
-        let system = format!("{:?}", self.system);
-        self.take_down(&WITHOUT_MORE.iter().fold(system, |text, unused| text.replace(unused, "")));
+        self.take_down(&format!("{:?}", self.system));
         self.take_down_monitors();
         let verdicts = self.monitors.verdicts(Time(END));
         self.take_down(&format!("{verdicts:?}"));

@@ -51,7 +51,7 @@ fn table(value: Value) -> Map<String, Value> {
 fn a_type_describes_its_settings() {
     let described = settings(&usual());
     let lines = described.iter().map(|setting| {
-        let Setting { key, about, values, default } = setting;
+        let Setting { key, about, values, default, .. } = setting;
         format!("{key}: {about} {values}; {default}")
     });
     assert_eq!(

@@ -33,6 +33,8 @@ const RULES: SessionRules = SessionRules {
     name: "consul",
     belief: Belief::UntilTold,
     renewals: 2,
+    // Only `/session/renew` does.
+    grant_renews: false,
     leases: 2,
     expiry: Clock::Monotonic,
     leader_late: Duration::ZERO,

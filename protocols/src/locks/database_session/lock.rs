@@ -70,14 +70,17 @@ pub struct DatabaseLock {
     /// The time after which the server gives up a client from which nothing comes, not even answers to its probes
     /// (`tcp_keepalives_idle` and its companions); never if there is none. Linux takes 2 hours 11 minutes by default.
     #[serde(with = "optional_duration")]
-    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
     pub keepalive: Option<Duration>,
     /// True if the client looks at its connection while it holds a lock, and tells the application when that was closed.
     /// Drivers do not by themselves.
+    #[schemars(extend("read_by" = "clients"))]
     pub watches_connection: bool,
     /// True if a table has a counter that grows with each grant, in the same transaction: the fencing token.
+    #[schemars(extend("read_by" = "servers"))]
     pub counter: bool,
     /// The pooler in transaction mode through which clients come.
+    #[schemars(extend("read_by" = "servers"))]
     pub transaction_pooler: TransactionPooler,
     /// True if the lock ends with its transaction, and not with a statement of its own or the session:
     /// `pg_advisory_xact_lock`, and `@LockOwner = 'Transaction'`.

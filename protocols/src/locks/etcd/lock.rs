@@ -27,6 +27,8 @@ const RULES: SessionRules = SessionRules {
     name: "etcd",
     belief: Belief::SinceAnswer(100),
     renewals: 3,
+    // Only a keep-alive renews a lease.
+    grant_renews: false,
     leases: 1,
     expiry: Clock::Monotonic,
     leader_late: Duration::from_millis(500),

@@ -30,6 +30,8 @@ const RULES: SessionRules = SessionRules {
     name: "hazelcast",
     belief: Belief::UntilTold,
     renewals: 10,
+    // A waiter is served without a word from it. Whoever finds the lock free is treated so too, which is the worse case.
+    grant_renews: false,
     leases: 1,
     expiry: Clock::Wall,
     leader_late: Duration::from_secs(1),

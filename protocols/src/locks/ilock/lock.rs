@@ -44,7 +44,7 @@ pub struct ILock {
     /// The time without a heartbeat after which a member is removed, with the locks of its clients
     /// (`hazelcast.max.no.heartbeat.seconds`).
     #[serde(with = "duration")]
-    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
     pub lease: Duration,
 }
 

@@ -58,12 +58,13 @@ pub struct RecordLock {
     pub lease: Duration,
     /// True if the record has a number that grows with each new holder, which is then the fencing token. The
     /// version number that Amazon's client writes is random, and fences nothing.
+    #[schemars(extend("read_by" = "clients"))]
     pub counter: bool,
     /// The time until reads show a write: zero for consistent reads, which both libraries make; more for eventually
     /// consistent ones, or those from a cache. Conditions of writes always see the newest record. The server goes by it,
     /// for all clients alike.
     #[serde(with = "duration")]
-    #[schemars(with = "String", extend("least" = "0s", "most" = "1day"))]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "1day", "read_by" = "servers"))]
     pub read_lag: Duration,
 }
 

@@ -5,8 +5,9 @@ use super::lock_table::{Consequence, Operation, SessionId};
 use super::log::{Index, Proposal};
 use super::message::RaftMessage;
 use super::server::{Outbox, RaftServer, RaftTimer};
-use crate::contract::LeaseEvent;
+use crate::contract::{LeaseEvent, SessionEvent};
 use crate::id::ServerId;
+use std::time::Duration;
 
 impl RaftServer {
     /// Commits what a majority has, if it is of the current term: an entry of an older term could
@@ -47,6 +48,9 @@ impl RaftServer {
                     self.create_counters(operation);
                     let same_token = self.settings.service.rules().same_token;
                     self.table.apply(index, operation, same_token, &mut then);
+                    if !self.settings.service.rules().grant_renews {
+                        self.table.keep_deadlines(operation, &mut then);
+                    }
                     self.delete_counters(&then);
                     self.plan_checkpoints(operation, &then, out);
                     self.begin_lock_delays(&then, out);
@@ -78,22 +82,37 @@ impl RaftServer {
                     out.disarm(RaftTimer::Session(session, before));
                 }
                 out.arm(RaftTimer::Session(session, version), self.settings.session_time());
+                self.report_session(session, self.settings.session_time().shortest, out);
             }
             Consequence::Ended(session, version) => {
                 out.disarm(RaftTimer::Session(session, version));
             }
             Consequence::Granted(lock, owner) => {
-                out.events.push(LeaseEvent::Granted { lock, owner, lease });
+                out.notify(LeaseEvent::Granted { lock, owner, lease });
+                if !self.settings.service.rules().grant_renews
+                    && let Some(hold) = self.table.hold(lock)
+                {
+                    out.notify(SessionEvent::Attached { owner, session: hold.session.0, lock });
+                }
             }
             Consequence::Renewed(lock, owner) => {
-                out.events.push(LeaseEvent::Renewed { lock, owner, lease });
+                out.notify(LeaseEvent::Renewed { lock, owner, lease });
             }
             Consequence::Released(lock, owner) => {
-                out.events.push(LeaseEvent::Released { lock, owner, by: owner });
+                out.notify(LeaseEvent::Released { lock, owner, by: owner });
             }
             Consequence::Expired(lock, owner) | Consequence::Deleted(lock, owner) => {
-                out.events.push(LeaseEvent::Expired { lock, owner });
+                out.notify(LeaseEvent::Expired { lock, owner });
             }
+        }
+    }
+
+    /// Reports that the lease of a session begins, where a later grant will not begin it anew.
+    fn report_session(&self, id: SessionId, lease: Duration, out: &mut Outbox) {
+        if !self.settings.service.rules().grant_renews
+            && let Some(session) = self.table.session(id)
+        {
+            out.notify(SessionEvent::Renewed { owner: session.owner, session: id.0, lease });
         }
     }
 
@@ -109,7 +128,8 @@ impl RaftServer {
             out.arm(RaftTimer::Session(id, session.version), time);
             let owner = session.owner;
             let renewed = |lock: &_| LeaseEvent::Renewed { lock: *lock, owner, lease };
-            out.events.extend(session.holds.iter().map(renewed));
+            session.holds.iter().for_each(|lock| out.notify(renewed(lock)));
+            self.report_session(id, time.shortest, out);
         }
     }
 

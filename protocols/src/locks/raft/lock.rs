@@ -295,8 +295,8 @@ impl Protocol for Raft {
     }
 
     fn semantics(&self) -> Semantics {
-        let SessionRules { reentrant, sharing, .. } = *self.settings.service.rules();
-        let usual = Semantics::default();
+        let SessionRules { reentrant, sharing, grant_renews, .. } = *self.settings.service.rules();
+        let usual = Semantics { lease_precedes_grant: !grant_renews, ..Semantics::default() };
         Semantics { reentrant, fenced: true, renews: true, confirms: true, sharing, ..usual }
     }
 

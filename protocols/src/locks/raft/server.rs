@@ -13,7 +13,7 @@ use super::message::RaftMessage;
 use super::read::Answered;
 use super::settings::RaftSettings;
 use super::snapshot::Installing;
-use crate::contract::{Clock, Disk, Effects, Input, InputOf, LeaseEvent, Node, Span};
+use crate::contract::{Clock, Disk, Effects, Event, Input, InputOf, Node, Span};
 use crate::id::{Incarnation, LockId, NodeId, ServerId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -72,13 +72,17 @@ pub struct RaftServer {
 /// The effects of a step, by kind.
 #[derive(Default)]
 pub(super) struct Outbox {
-    pub(super) events: Vec<LeaseEvent>,
+    events: Vec<Event>,
     changes: Vec<RaftChange>,
     timers: Vec<(RaftTimer, Option<Span>)>,
     messages: Vec<(NodeId, RaftMessage)>,
 }
 
 impl Outbox {
+    pub(super) fn notify(&mut self, event: impl Into<Event>) {
+        self.events.push(event.into());
+    }
+
     pub(super) fn send(&mut self, to: impl Into<NodeId>, message: RaftMessage) {
         self.messages.push((to.into(), message));
     }

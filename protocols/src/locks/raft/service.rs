@@ -5,9 +5,8 @@
 //! whoever uses a lock they differ in when a session ends, in how long its holder believes in it, and in who
 //! comes next. These rules say it; each stands in the folder of its lock, with its sources.
 //!
-//! Two things are the same here for all and are not the same there. A renewal is an entry in the log, and in these
-//! services it touches the leader's clock alone: it costs less there. And a grant comes with a full lease, where they
-//! wait for the next renewal: so the first lease of an owner may be longer here, by up to the time between two renewals.
+//! One thing is the same here for all and is not the same there. A renewal is an entry in the log, and in these
+//! services it touches the leader's clock alone: it costs less there.
 
 use super::Raft;
 use crate::contract::{Clock, Sharing};
@@ -32,6 +31,8 @@ pub struct SessionRules {
     pub belief: Belief,
     /// The number of renewals in a lease.
     pub renewals: u32,
+    /// True if a grant gives the session its full time again. Otherwise an owner begins with what its last renewal has left.
+    pub grant_renews: bool,
     /// The time that the leader gives a session after each renewal, in leases.
     pub leases: u32,
     /// The leader's clock by which a session ends.
@@ -129,6 +130,7 @@ const REFERENCE: SessionRules = SessionRules {
     name: "raft",
     belief: Belief::SinceSent,
     renewals: 3,
+    grant_renews: true,
     leases: 1,
     expiry: Clock::Monotonic,
     leader_late: Duration::ZERO,

@@ -22,14 +22,15 @@ pub struct RaftSettings {
     pub lease: Duration,
     /// The part of the lease that a client does not use, in percent, in case clocks drift.
     #[schemars(range(min = 0, max = 99))]
+    #[schemars(extend("read_by" = "clients"))]
     pub drift_percent: u32,
     /// The time for which nobody gets a lock after its owner has lost its session.
     #[serde(with = "duration")]
-    #[schemars(with = "String", extend("least" = "0s", "most" = "60s"))]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "60s", "read_by" = "servers"))]
     pub lock_delay: Duration,
     /// The time that a client waits for a lock before it gives up; zero if it only tries.
     #[serde(with = "duration")]
-    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
     pub acquire_timeout: Duration,
     /// The time without an answer after which a client asks the next server.
     #[schemars(skip)]
@@ -37,7 +38,7 @@ pub struct RaftSettings {
     /// The interval at which a waiting client asks for the holder of the lock, in case a grant was
     /// lost.
     #[serde(with = "duration")]
-    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days", "read_by" = "clients"))]
     pub query_every: Duration,
     /// The time for which a server believes in a leader that it does not hear from (section 5.2).
     /// After that it campaigns within the same time again, at a random moment.
@@ -50,51 +51,58 @@ pub struct RaftSettings {
     /// more than eight times as many rows, an eighth of the rows counts instead. Half as many
     /// entries are kept behind a snapshot for followers that are a little late.
     #[schemars(range(min = 1, max = 1_000_000_000))]
+    #[schemars(extend("read_by" = "servers"))]
     pub snapshot_every: u64,
     /// The maximum number of rows of the lock table in one `InstallSnapshot`.
     #[schemars(range(min = 1, max = 1_000_000))]
+    #[schemars(extend("read_by" = "servers"))]
     pub snapshot_chunk: usize,
     /// The maximum number of entries in one `AppendEntries`.
     #[schemars(range(min = 1, max = 1_000_000))]
+    #[schemars(extend("read_by" = "servers"))]
     pub append_limit: usize,
     /// The interval at which a leader hands over to another server; never if there is none. If it
     /// is shorter than a lease, the lock of a dead owner never comes free.
     #[serde(with = "optional_duration")]
-    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days", "read_by" = "servers"))]
     pub transfer_every: Option<Duration>,
     /// The interval at which a leader removes a server from the configuration, or adds the removed
     /// one again; never if there is none.
     #[serde(with = "optional_duration")]
-    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days", "read_by" = "servers"))]
     pub reconfigure_every: Option<Duration>,
     /// The number of the server that campaigns first, and so leads until it fails: a leader placed near its clients. With
     /// 0 chance decides.
     #[schemars(range(min = 0, max = 99))]
+    #[schemars(extend("read_by" = "servers"))]
     pub first_leader: u16,
     /// The time for which a client remembers that the servers called it the owner, and answers its application
     /// (`asks_owner`) without asking them again.
     #[serde(with = "duration")]
-    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
     pub owner_cache: Duration,
     /// True if a client takes the word of its own server, which may be behind, that it is the owner (`asks_owner`): a read
     /// of ZooKeeper without `sync`, a serializable one of etcd, a stale one of Consul.
+    #[schemars(extend("read_by" = "clients"))]
     pub stale_reads: bool,
     /// The interval at which the leader writes into the log how much of each lease is used up, so that the next leader
     /// gives only the rest; never if there is none, as by default in etcd, or if the lease is no longer.
     #[serde(with = "optional_duration")]
-    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
     pub checkpoint_every: Option<Duration>,
     /// True if the token is a counter of the lock itself, and not an index of the log: the sequence number of ZooKeeper's
     /// node instead of `czxid`, Consul's `LockIndex` instead of `ModifyIndex`.
+    #[schemars(extend("read_by" = "servers"))]
     pub counter: bool,
     /// True if the key of a lock, with its counter, is deleted when its owner's session ends: Consul's behaviour `delete`
     /// instead of `release`. It shows only with `counter`.
+    #[schemars(extend("read_by" = "servers"))]
     pub deletes_key: bool,
     /// The interval at which the leader deletes the parent nodes, with their counters, of locks that nobody has or waits
     /// for; never if there is none. Curator makes them containers, which ZooKeeper reaps each minute. It shows only with
     /// `counter`.
     #[serde(with = "optional_duration")]
-    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
     pub reap_every: Option<Duration>,
 }
 

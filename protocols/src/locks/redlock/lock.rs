@@ -66,7 +66,7 @@ pub struct Redlock {
     /// The time for which a server stays away after a restart. It helps only if it is not shorter
     /// than the lease and the lock delay together.
     #[serde(with = "duration")]
-    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "servers"))]
     pub restart_delay: Duration,
 }
 

@@ -66,7 +66,8 @@ impl Node for SemaphoreClient {
                     fx.send(ServerId(1), SemaphoreMessage::Take(request, now));
                 }
             }
-            Input::Message { .. } | Input::Drawn(_) => {}
+            Input::Drawn(draw) => self.claims.drawn(draw, &mut effects),
+            Input::Message { .. } => {}
         }
         self.pass_on(effects, fx);
     }

@@ -40,6 +40,7 @@ use serde::{Deserialize, Serialize};
 pub struct Semaphore {
     /// The number of its permits.
     #[schemars(range(min = 1, max = 1000))]
+    #[schemars(extend("read_by" = "servers"))]
     pub permits: u32,
     /// The settings that all locks with a lease on such servers share.
     #[serde(flatten)]

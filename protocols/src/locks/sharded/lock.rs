@@ -62,12 +62,12 @@ pub struct ShardedLock {
     /// The interval at which each server takes a slot from the one before it, as when machines are replaced one after the
     /// other; never if there is none.
     #[serde(with = "optional_duration")]
-    #[schemars(with = "String", extend("least" = "1s", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "1s", "most" = "365days", "read_by" = "servers"))]
     pub moves_every: Option<Duration>,
     /// The time without an answer after which the other servers take a server for slow, and one that has less than half as
     /// much to do relieves it of a slot; never if there is none.
     #[serde(with = "optional_duration")]
-    #[schemars(with = "String", extend("least" = "1ms", "most" = "500ms"))]
+    #[schemars(with = "String", extend("least" = "1ms", "most" = "500ms", "read_by" = "servers"))]
     pub slow_after: Option<Duration>,
 }
 

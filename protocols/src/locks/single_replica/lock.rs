@@ -57,7 +57,7 @@ pub struct SingleReplica {
     pub lease: Duration,
     /// The interval at which a new version is rolled out; never if there is none.
     #[serde(with = "optional_duration")]
-    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days", "read_by" = "servers"))]
     pub rollout_every: Option<Duration>,
 }
 
@@ -226,6 +226,10 @@ impl Protocol for SingleReplica {
             promises.push(Promise::of(Guarantee::Progress, served));
         }
         promises
+    }
+
+    fn is_renewal(&self, message: &PodMessage) -> bool {
+        self.kind == ReplicaKind::Deployment && matches!(message, PodMessage::Runs(_))
     }
 
     fn semantics(&self) -> Semantics {

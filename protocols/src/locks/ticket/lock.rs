@@ -11,6 +11,7 @@
 mod client;
 #[cfg(test)]
 mod conformance;
+mod models;
 mod server;
 
 pub(crate) use client::REPEAT;
@@ -19,6 +20,7 @@ pub use server::{Line, Lines, Ticket, TicketServer};
 
 use crate::contract::Pace;
 use crate::family::{Family, ListedLock};
+use crate::model::{ModelConfig, ModelSize};
 use crate::prelude::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -88,6 +90,10 @@ impl Family for Locks {
     fn locks() -> Vec<ListedLock<TicketLock>> {
         let about = "one server that serves requests in order; no lease";
         vec![ListedLock { about, usual: TicketLock::default() }]
+    }
+
+    fn models(size: ModelSize) -> Vec<ModelConfig<TicketLock>> {
+        models::all(size)
     }
 }
 

@@ -120,6 +120,7 @@ impl Family for Locks {
         &[
             ("setnx", "ttl-naive"),
             ("redis", "ttl"),
+            ("valkey", "ttl"),
             ("redis-py", "ttl"),
             ("redisson", "ttl-watchdog-silent"),
             ("rlock", "ttl-watchdog-silent"),

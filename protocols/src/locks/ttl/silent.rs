@@ -54,7 +54,7 @@ fn renewals_arrive(settings: &RedisSettings) -> Vec<Assumption> {
 /// Returns the promises of the lock. The drift counts for requests only: a holder has no validity.
 pub(super) fn promises(settings: &RedisSettings) -> Vec<Promise> {
     let mut promises =
-        vec![Promise::of(Guarantee::GrantExclusion, []), settings.lease_kept(settings.lease)];
+        vec![Promise::of(Guarantee::GrantExclusion, []), settings.lease_kept(settings.lease, true)];
     promises.extend(settings.progress(Duration::ZERO));
     promises.extend(settings.fenced());
     let while_renewed = |guarantee| Promise { guarantee, assumes: renewals_arrive(settings) };

@@ -59,6 +59,7 @@ pub struct TtlReplicated {
     #[serde(flatten)]
     pub settings: RedisSettings,
     /// True if a grant is answered only when the replica has it.
+    #[schemars(extend("read_by" = "servers"))]
     pub wait_for_replica: bool,
     /// The time without an acknowledgement after which a grant that waits for one is refused.
     #[schemars(skip)]

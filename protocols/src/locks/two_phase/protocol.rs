@@ -178,6 +178,10 @@ impl Protocol for TwoPhase {
         Semantics { fenced: true, renews: self.settings.lease.is_some(), ..Semantics::default() }
     }
 
+    fn is_renewal(&self, message: &TwoPhaseMessage) -> bool {
+        matches!(message, TwoPhaseMessage::Renew { .. })
+    }
+
     fn takes_sets(&self) -> bool {
         true
     }

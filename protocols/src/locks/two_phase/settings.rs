@@ -83,6 +83,7 @@ pub struct TwoPhaseSettings {
     pub without_lease: bool,
     /// The part of the lease that a client does not use, in percent, in case clocks drift.
     #[schemars(range(min = 0, max = 99))]
+    #[schemars(extend("read_by" = "clients"))]
     pub drift_percent: u32,
     /// The time that the coordinator waits for votes if no attempt may wait for a lock.
     #[schemars(skip)]
@@ -99,7 +100,7 @@ pub struct TwoPhaseSettings {
     pub repeat: Duration,
     /// The time without success after which a client refuses an acquire.
     #[serde(with = "duration")]
-    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
     pub acquire_timeout: Duration,
     /// The time without an answer after which a client reports a release as unknown.
     #[schemars(skip)]

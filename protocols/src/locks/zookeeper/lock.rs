@@ -48,6 +48,8 @@ const RULES: SessionRules = SessionRules {
     name: "zookeeper",
     belief: Belief::UntilTold,
     renewals: 3,
+    // Every request does, and a waiter that is woken lists the children before it takes the lock for its own.
+    grant_renews: true,
     leases: 1,
     expiry: Clock::Monotonic,
     leader_late: Duration::from_secs(2),

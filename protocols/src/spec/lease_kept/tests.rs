@@ -264,3 +264,47 @@ fn without_a_granted_lease_nothing_is_proved() {
     let stranger = History::new().leased(1, 1, 10).takes(2, 1, None);
     assert!(is_idle(&stranger.judge(renewing())));
 }
+
+#[test]
+fn of_a_lease_that_ran_before_its_grant_only_a_part_is_owed() {
+    let is_broken = |history: History, ends| {
+        let history =
+            history.acquires(1, 1).leased(1, 1, 10_000).owners(1, [1]).granted(1, 1, None);
+        let history = history.at(100).pauses(1).at(ends).expired(1, 1).owners(1, []);
+        history.judge(LeaseKept { renewals: Renewals::AllTheTime, ..renewing() }).is_broken()
+    };
+    assert!(is_broken(History::new(), 3000));
+    assert!(!is_broken(History::new(), 3500));
+    assert!(!is_broken(History::new().host(ClientId(1), HostEvent::Afflicted), 200));
+}
+
+#[test]
+fn an_own_release_is_excused_only_if_it_ends_a_second_grant() {
+    let released = |history: History| {
+        let (lock, owner) = (LockId(1), history.owner(1));
+        let history = history.see(ServerId(1), LeaseEvent::Released { lock, owner, by: owner });
+        history.owners(1, []).judge(plain())
+    };
+    let over = holds().at(10_000).expired(1, 1).owners(1, []);
+    assert!(!released(over.at(11_000).leased(1, 1, 10_000).owners(1, [1])).is_broken());
+    let down = server(holds().at(1000), HostEvent::Crashed).owners(1, []);
+    let back = server(down.at(2000), HostEvent::Started(Incarnation(2))).owners(1, [1]);
+    assert!(released(back).is_broken(), "it is the lease in which the owner believes");
+}
+
+#[test]
+fn a_lock_is_owed_for_as_long_as_its_own_session_whatever_touches_its_owner() {
+    let is_broken = |ends| {
+        let history = History::new().host(ClientId(1), HostEvent::Afflicted).acquires(1, 1);
+        let (owner, lease) = (history.owner(1), Duration::from_secs(10));
+        let renewed = |session| SessionEvent::Renewed { owner, session, lease };
+        let history = history.see(ServerId(1), renewed(7)).at(2000).see(ServerId(1), renewed(8));
+        let attached = SessionEvent::Attached { owner, session: 7, lock: LockId(1) };
+        let history = history.at(4000).leased(1, 1, 10_000).see(ServerId(1), attached);
+        let history = history.owners(1, [1]).granted(1, 1, None);
+        let history = history.at(ends).expired(1, 1).owners(1, []);
+        history.judge(LeaseKept { renewals: Renewals::AllTheTime, ..renewing() }).is_broken()
+    };
+    assert!(is_broken(9800));
+    assert!(!is_broken(10_000));
+}

@@ -260,3 +260,43 @@ fn a_reader_beside_a_writer_does_not_fit() {
     let free = takes(back(back(two(), 1), 2).at(6), 3, Mode::Exclusive).at(7);
     assert_eq!(read(back(free, 3).at(8), 1).at(9).judge(modes()), Verdict::Held);
 }
+
+/// The account may list an owner before its server has reported the grant.
+#[test]
+fn a_late_report_of_a_renewal_does_not_make_the_next_grant_a_second_one() {
+    let asks = || History::new().acquires(1, 1);
+    let late = asks().renewed(1, 1, 1000).owners(1, [1]).leased(1, 1, 1000);
+    assert!(!late.judge(plain()).is_broken());
+    let twice = asks().owners(1, [1]).renewed(1, 1, 1000).leased(1, 1, 1000);
+    assert!(twice.break_of(plain()).ends_with("which had it already"));
+}
+
+#[test]
+fn an_owner_that_lost_a_lock_and_got_it_again_keeps_others_out() {
+    let lost = lease_ended(held().owners(1, [1]).at(5).lost(1, 1), 1).owners(1, []);
+    let again = lost.at(6).acquires(1, 1).at(7).owners(1, [1]).leased(1, 1, 1000);
+    assert!(then_granted_to_2(again.at(8).granted(1, 1, None)).judge(plain()).is_broken());
+}
+
+#[test]
+fn a_lease_may_end_and_begin_again_without_a_change_of_the_account() {
+    let asks = held().owners(1, [1]).at(5).lost(1, 1).at(6).acquires(1, 1);
+    let again = asks.at(7).expired(1, 1).expired(1, 2).leased(1, 1, 1000).at(8).granted(1, 1, None);
+    assert!(!again.judge(plain()).is_broken());
+}
+
+#[test]
+fn a_grant_alone_ends_no_lease() {
+    let asks = held().owners(1, [1]).at(5).lost(1, 1).at(6).acquires(1, 1);
+    assert!(asks.at(7).leased(1, 1, 1000).at(8).granted(1, 1, None).judge(plain()).is_broken());
+}
+
+#[test]
+fn a_hold_that_is_replaced_in_one_step_ends_once() {
+    let asks = held().owners(1, [1]).at(5).lost(1, 1).at(6).acquires(1, 1).at(7);
+    let (lock, owner) = (LockId(1), asks.owner(1));
+    let replaced = asks.see(ServerId(1), LeaseEvent::Released { lock, owner, by: owner });
+    let again = replaced.leased(1, 1, 1000).at(8).granted(1, 1, None);
+    assert!(!again.judge(plain()).is_broken());
+    assert!(then_granted_to_2(again).judge(plain()).is_broken());
+}

@@ -52,14 +52,14 @@ enum Timer<S, C> {
 
 const LOCKS: [LockId; 2] = [LockId(1), LockId(2)];
 
-type Letter<P> = (NodeId, NodeId, <P as Protocol>::Message);
+type Envelope<P> = (NodeId, NodeId, <P as Protocol>::Message);
 type AnyTimer<P> = Timer<TimerOf<<P as Protocol>::Server>, TimerOf<<P as Protocol>::Client>>;
 
 pub(super) struct Host<P: Hosted> {
     protocol: P,
     pub(super) servers: Vec<Machine<P::Server>>,
     clients: Vec<Machine<P::Client>>,
-    letters: VecDeque<Letter<P>>,
+    letters: VecDeque<Envelope<P>>,
     timers: BTreeMap<AnyTimer<P>, Duration>,
     now: Duration,
     /// The number of effects of servers so far.

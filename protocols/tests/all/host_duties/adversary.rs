@@ -47,14 +47,14 @@ enum Hears {
 const LOCK: LockId = LockId(1);
 
 /// A message on its way: sender, receiver, content.
-type Letter<P> = (NodeId, NodeId, <P as Protocol>::Message);
+type Envelope<P> = (NodeId, NodeId, <P as Protocol>::Message);
 
 pub(crate) struct Adversary<P: Protocol> {
     protocol: P,
     servers: Vec<Machine<P::Server>>,
     clients: Vec<Machine<P::Client>>,
     hears: Vec<Hears>,
-    letters: Vec<Letter<P>>,
+    in_flight: Vec<Envelope<P>>,
     server_timers: Vec<(ServerId, <P::Server as Node>::Timer)>,
     client_timers: Vec<(ClientId, <P::Client as Node>::Timer)>,
     now: Reading,
@@ -71,7 +71,7 @@ impl<P: Protocol> Adversary<P> {
             servers: (0..servers).map(|_| Machine::default()).collect(),
             clients: (0..3).map(|_| Machine::default()).collect(),
             hears: vec![Hears::Idle; 3],
-            letters: Vec::new(),
+            in_flight: Vec::new(),
             server_timers: Vec::new(),
             client_timers: Vec::new(),
             now: Reading(0),
@@ -85,15 +85,15 @@ impl<P: Protocol> Adversary<P> {
 
     pub(crate) fn play(&mut self, a_move: &Move) {
         match a_move {
-            Move::Deliver(index) if !self.letters.is_empty() => {
-                let letter = self.letters.swap_remove(index.index(self.letters.len()));
-                self.deliver(letter);
+            Move::Deliver(index) if !self.in_flight.is_empty() => {
+                let envelope = self.in_flight.swap_remove(index.index(self.in_flight.len()));
+                self.deliver(envelope);
             }
-            Move::DeliverCopy(index) if !self.letters.is_empty() => {
-                self.deliver(index.get(&self.letters).clone());
+            Move::DeliverCopy(index) if !self.in_flight.is_empty() => {
+                self.deliver(index.get(&self.in_flight).clone());
             }
-            Move::Drop(index) if !self.letters.is_empty() => {
-                self.letters.swap_remove(index.index(self.letters.len()));
+            Move::Drop(index) if !self.in_flight.is_empty() => {
+                self.in_flight.swap_remove(index.index(self.in_flight.len()));
             }
             Move::FireServer(index) if !self.server_timers.is_empty() => {
                 let (id, timer) = index.get(&self.server_timers).clone();
@@ -161,7 +161,7 @@ impl<P: Protocol> Adversary<P> {
         self.step_client(id, Input::Command(command));
     }
 
-    fn deliver(&mut self, (from, to, body): Letter<P>) {
+    fn deliver(&mut self, (from, to, body): Envelope<P>) {
         match to {
             NodeId::Server(id) => self.step_server(id, Input::Message { from, body }),
             NodeId::Client(id) => self.step_client(id, Input::Message { from, body }),
@@ -182,7 +182,7 @@ impl<P: Protocol> Adversary<P> {
         let effects: Vec<_> = take(&mut fx);
         for effect in effects {
             match effect {
-                Effect::Send { to, body } => self.letters.push((id.into(), to, body)),
+                Effect::Send { to, body } => self.in_flight.push((id.into(), to, body)),
                 Effect::Arm { timer, .. } => self.server_timers.push((id, timer)),
                 Effect::Write(change) => self.servers[id.index()].write(change),
                 Effect::Sync => self.servers[id.index()].sync(),
@@ -201,7 +201,7 @@ impl<P: Protocol> Adversary<P> {
         let effects: Vec<_> = take(&mut fx);
         for effect in effects {
             match effect {
-                Effect::Send { to, body } => self.letters.push((id.into(), to, body)),
+                Effect::Send { to, body } => self.in_flight.push((id.into(), to, body)),
                 Effect::Arm { timer, .. } => self.client_timers.push((id, timer)),
                 Effect::Notify(Event::Lock(event)) => self.hear(id, event),
                 Effect::ReadClock(clock) => self.step_client(id, Input::Clock(clock, self.now)),

@@ -110,7 +110,7 @@ impl ProbeStore {
 
     /// The scenario of an amount, with somebody's own numbers.
     fn scenario(&self, over: ScalableFault, amount: u64) -> Scenario {
-        conditions(&self.numbers, over).put_into(over.scenario(amount))
+        conditions(&self.numbers, over).put_into_worst_case(over.scenario(amount))
     }
 
     /// Writes the file, if there is one.

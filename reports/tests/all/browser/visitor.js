@@ -74,6 +74,9 @@
     check(rare.includes("danger-server-gone") && !rare.includes("danger-pause"), "dangers can be chosen by tier");
     ask(document.querySelector("select.products"), "redis");
     const [rows, columns] = [shown(".compact tr[data-on]"), shown(".where th[data-on]")];
+    const broke = document.querySelector(".where tr:not([hidden]) td:not([hidden]) .broken");
+    check(/[a-z]{4}/.test(innerWidth > 1200 ? broke.textContent : broke.title), `of a few locks it is said in words what broke: ${broke.textContent}`);
+    check(!isWide || broke.offsetWidth > 100, `and words have room: ${broke.offsetWidth}`);
     check(columns.includes("ttl") && !columns.includes("ticket") && rows.length === columns.length, `and locks by product: ${columns}`);
     ask(document.querySelector("select.products"), "");
     ask(document.getElementById("tier"), "");
@@ -120,7 +123,12 @@
     check(caption().includes("no-lost-update breaks"), `and to where it goes worse: ${caption()}`);
     if (pictures > 1) check(caption(1).includes("refuses"), `while the fence refuses: ${caption(1)}`);
     const boxes = shown.map((one) => one.querySelector("svg.body"));
-    const heights = boxes.map((box) => box.querySelector(".break-line").getAttribute("y1"));
+    if (innerWidth > 1200) check(boxes.every((box) => box.querySelector("text.row tspan")), "the words stand beside each picture");
+    const numbers = [...boxes[0].querySelectorAll(".number")].map((one) => `${one.getAttribute("x")} ${one.getAttribute("y")}`);
+    check(new Set(numbers).size === numbers.length, "no number stands on another one");
+    const seen = boxes.filter((box) => box.checkVisibility());
+    check(seen.length === (innerWidth > 1200 ? pictures : 1), `a phone shows one run at a time: ${seen.length}`);
+    const heights = seen.map((box) => `${box.querySelector(".dot.fault").getAttribute("cy")} ${box.querySelector(".break-line").getAttribute("y1")} of ${box.getAttribute("height")}`);
     check(new Set(heights).size === 1, `the same moment stands at the same height: ${heights}`);
     const [dot, arrow] = [boxes[0].querySelector(".dot"), boxes[0].querySelector(".message .arrow")];
     check(["x", "y"].every((axis) => arrow.getAttribute(`${axis}1`) === dot.getAttribute(`c${axis}`)), "a request begins at its event");
@@ -214,7 +222,7 @@
     only.value = "U";
     only.dispatchEvent(new Event("change"));
     const shown = [...document.querySelectorAll(".where tr[data-name]")].filter((row) => !row.hidden);
-    check(shown.length > 0 && shown.every((row) => row.textContent.includes("U")), "scenarios can be chosen by guarantee");
+    check(shown.length > 0 && shown.every((row) => row.querySelector("[title*=no-lost-update]")), "scenarios can be chosen by guarantee");
     await go("matrix");
     check(detail.hidden, "it closes");
     await go("pair/raft/%3Cscript%3E");
@@ -269,7 +277,8 @@
     check(troubles.length === 0, `no trouble: ${troubles.join("; ")}`);
     const paint = performance.getEntriesByType("paint").find((entry) => entry.name === "first-contentful-paint");
     if (paint && !("axe" in globalThis)) check(paint.startTime < 2000, `first paint after ${Math.round(paint.startTime)} ms`);
-    if ("axe" in globalThis) {
+    // It takes longer than all the rest, and a page with a fault has failed anyway.
+    if ("axe" in globalThis && found.every((line) => line.startsWith("ok: "))) {
       // It looks at each element for long, and the rows of a matrix are alike.
       document.querySelectorAll("tbody tr:nth-child(n + 12)").forEach((row) => row.remove());
       const { violations } = await axe.run(document);

@@ -20,11 +20,11 @@ const LANE: u64 = 34;
 
 const STYLE: &str = "\
 text { font: 13px system-ui, sans-serif; fill: #24292f }
-.lane { stroke: #d0d7de } .holds { fill: #2da44e } .owns { fill: #54aeff } .still { fill: #afb8c1 }
+.lane { stroke: #d0d7de } .holds { fill: #2b6fd6 } .owns { fill: #4fd0b4 } .still { fill: #afb8c1 }
 .twice { fill: #cf222e; fill-opacity: .13 } .break { stroke: #cf222e; stroke-dasharray: 4 3 }
 .said { fill: #cf222e } .written { fill: #2da44e } .late { fill: #cf222e }
 @media (prefers-color-scheme: dark) {
-  text { fill: #e6edf3 } .lane { stroke: #484f58 } .owns { fill: #1f6feb } .still { fill: #59636e }
+  text { fill: #e6edf3 } .lane { stroke: #484f58 } .holds { fill: #6aa5ff } .owns { fill: #1d8a74 } .still { fill: #59636e }
   .said { fill: #ff7b72 }
 }";
 

@@ -5,7 +5,7 @@
 
 use super::made::{LOCKS, lock_pages, with_made_parts};
 use super::markdown::code_blocks;
-use super::{Page, all};
+use super::{BOOK, Page, all};
 use crate::program::{command, comparison, stderr, stdout};
 use locklab::scenarios::scenario::Scenario;
 use std::os::unix::process::CommandExt;
@@ -163,6 +163,33 @@ real! {
 #[test]
 fn each_lock_has_a_real_page() {
     hold(&lock_pages());
+    // The locks are the last part of the summary, and a new one joins them by its title.
+    let summary = Page::read(&format!("{BOOK}/SUMMARY.md"));
+    let mut wanted = summary.text.clone();
+    for page in lock_pages() {
+        let link = &page.path[BOOK.len() + 1..];
+        if !wanted.contains(link) {
+            let title = page.text.lines().find_map(|line| line.strip_prefix("# "));
+            wanted += &format!("- [{}]({link})\n", title.expect("a page has a title"));
+        }
+    }
+    summary.hold_against(&wanted);
+}
+
+#[test]
+fn the_sample_report_is_real() {
+    let mut line = "locklab compare --quiet --seeds 10 --html sample.html".to_owned();
+    for lock in ["ttl", "ttl-replicated", "redlock", "etcd", "kubernetes-lease", "postgres"] {
+        line += &format!(" --protocol {lock}");
+    }
+    for danger in [false, true].into_iter().flat_map(locklab::advice::usual_dangers) {
+        line += &format!(" --scenario {}", danger.scenario.name);
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    printed(folder.path(), &line);
+    let made = std::fs::read_to_string(folder.path().join("sample.html")).expect("it was written");
+    assert!(made.contains("Which lock may I use?"));
+    Page::read(&format!("{BOOK}/sample.html")).hold_against(&made);
 }
 
 #[test]

@@ -6,7 +6,7 @@
 //! everything is absurd is outside of every promise.
 //!
 //! Left out is only what a run cannot bear: applications that do nothing for less than
-//! [`BREATH`] at a time, and so many nodes or so long a time that one run takes as long as a
+//! [`SHORT`] at a time, and so many nodes or so long a time that one run takes as long as a
 //! thousand others.
 
 use super::faults::FaultDraw;
@@ -15,20 +15,17 @@ use crate::any_lock::AnyLock;
 use crate::registry::RegisteredLock;
 use crate::scenario::{COMMON, ClientSettings, KnownLocks, Scenario, ServerSettings};
 use locklab_protocols::application::{Arrivals, Choice, LockOrder, Workload};
-use locklab_protocols::contract::{Fencing, Span};
+use locklab_protocols::contract::{Fencing, Side, Span};
 use locklab_protocols::family::{Description, Values};
 use locklab_protocols::id::{ClientId, ServerId};
 use locklab_protocols::text::parse_duration;
 use locklab_sim::chance::Chance;
-use locklab_sim::fault::{DiskLoss, Fault, FaultSpec, Lasting, StrikeTime, Target, Targets};
+use locklab_sim::fault::{Extremes, Lasting, StrikeTime, Target, Targets};
 use locklab_sim::network::{Delay, Link, Network, Topology};
 use std::time::Duration;
 
-/// The shortest time for which an application waits before it asks for something again.
-const BREATH: Duration = Duration::from_millis(5);
-
-/// The longest time that a run waits for something, and so about half of its length.
-const LONG: Duration = Duration::from_secs(120);
+const SHORT: Duration = Extremes::SHORT;
+const LONG: Duration = Extremes::LONG;
 
 /// The largest number of servers or clients.
 const MOST_NODES: u64 = 12;
@@ -62,27 +59,12 @@ impl Draw {
         }
     }
 
-    /// A number of any order of magnitude, or one of the ends.
     fn number(&mut self, least: u64, most: u64) -> u64 {
-        let orders = u64::from((most / least.max(1)).checked_ilog2().unwrap_or_default());
-        match self.chance.below(12) {
-            0 => least,
-            1 => most,
-            _ => {
-                let order = self.chance.between(0, orders);
-                let from = least.max(1).saturating_mul(1 << order);
-                self.chance.between(from, from.saturating_mul(2)).clamp(least, most)
-            }
-        }
+        Extremes(&mut self.chance).number(least, most)
     }
 
-    /// A time of any order of magnitude above a millisecond, or one of the ends.
     fn time(&mut self, least: Duration, most: Duration) -> Duration {
-        match self.chance.below(12) {
-            0 => least,
-            1 => most,
-            _ => millis(self.number(1, 100_000)).clamp(least, most),
-        }
+        Extremes(&mut self.chance).time(least, most)
     }
 
     fn times(&mut self, least: Duration, most: Duration) -> Span {
@@ -160,10 +142,10 @@ impl Draw {
         let orders = [LockOrder::Global, LockOrder::Own, LockOrder::Set];
         self.odd(percent, &mut workload.order, |draw| draw.one_of(&orders));
         self.odd(percent / 2, &mut workload.depth, |draw| draw.number(1, 20) as u32);
-        self.odd(percent, &mut workload.think, |draw| draw.times(BREATH, LONG));
+        self.odd(percent, &mut workload.think, |draw| draw.times(SHORT, LONG));
         self.odd(percent, &mut workload.hold, |draw| draw.times(Duration::ZERO, LONG));
-        self.odd(percent, &mut workload.retry, |draw| draw.times(BREATH, LONG));
-        self.odd(percent, &mut workload.storage_timeout, |draw| draw.time(BREATH, LONG));
+        self.odd(percent, &mut workload.retry, |draw| draw.times(SHORT, LONG));
+        self.odd(percent, &mut workload.storage_timeout, |draw| draw.time(SHORT, LONG));
         let sections = |draw: &mut Self| Some(draw.number(1, 1_000) as u32);
         self.odd(percent / 2, &mut workload.sections, sections);
         self.odd(percent, &mut workload.aged, |_| true);
@@ -173,7 +155,7 @@ impl Draw {
     fn odd_load(&mut self, percent: u32, scenario: &mut Scenario) {
         self.odd(percent, &mut scenario.service_time, Self::delay);
         self.odd(percent, &mut scenario.workload.arrivals, |draw| {
-            let interval = draw.time(BREATH, LONG);
+            let interval = draw.time(SHORT, LONG);
             draw.one_of(&[
                 Arrivals::Fixed(interval),
                 Arrivals::Poisson(interval),
@@ -189,16 +171,20 @@ impl Draw {
     /// Sets one node up otherwise than the others.
     fn odd_nodes(&mut self, percent: u32, lock: &Description, scenario: &mut Scenario) {
         let mut own = ClientSettings::default();
-        self.odd(percent, &mut own.think, |draw| Some(draw.times(BREATH, LONG)));
+        self.odd(percent, &mut own.think, |draw| Some(draw.times(SHORT, LONG)));
         self.odd(percent, &mut own.hold, |draw| Some(draw.times(Duration::ZERO, LONG)));
-        self.odd(percent, &mut own.retry, |draw| Some(draw.times(BREATH, LONG)));
+        self.odd(percent, &mut own.retry, |draw| Some(draw.times(SHORT, LONG)));
         self.odd(percent, &mut own.works_on, |draw| Some(draw.time(Duration::ZERO, LONG)));
         self.odd(percent, &mut own.sections, |draw| Some(draw.number(1, 1_000) as u32));
         let mut of_server = ServerSettings::default();
         let settings = lock.settings.iter().filter(|setting| setting.key != lock.servers_key);
         for setting in settings.filter(|_| self.chance.percent(percent / 4)).collect::<Vec<_>>() {
             let value = self.value(&setting.values);
-            let table = if self.chance.percent(50) { &mut own.lock } else { &mut of_server.lock };
+            let drawn = if self.chance.percent(50) { Side::Client } else { Side::Server };
+            let table = match setting.read_by.unwrap_or(drawn) {
+                Side::Client => &mut own.lock,
+                Side::Server => &mut of_server.lock,
+            };
             table.set_of(lock.name, &*setting.key, value);
         }
         if own != ClientSettings::default() {
@@ -241,17 +227,7 @@ impl Draw {
     }
 
     fn delay(&mut self) -> Delay {
-        let most = self.time(millis(1), LONG / 10);
-        let less = self.time(millis(1), most);
-        match self.chance.below(4) {
-            0 => Delay::Constant(less),
-            1 => Delay::Uniform(less.min(most), most),
-            2 => Delay::Exponential { mean: less, most },
-            _ => {
-                let sigma_percent = self.number(1, 500) as u32;
-                Delay::LogNormal { median: less, sigma_percent, most }
-            }
-        }
+        Extremes(&mut self.chance).delay()
     }
 
     /// Adds faults, whatever they do to promises.
@@ -270,10 +246,11 @@ impl Draw {
         }
         for mut fault in drawn {
             if self.chance.percent(30) {
-                self.odd_fault(&mut fault);
+                let on_storage = self.chance.percent(30);
+                fault.kind.exaggerate(&mut Extremes(&mut self.chance), on_storage);
             }
             if fault.when.moment().is_some() && self.chance.percent(30) {
-                let every = self.time(BREATH * 2, LONG / 4);
+                let every = self.time(SHORT * 2, LONG / 4);
                 fault.when = StrikeTime::Recurring { first: fault.when.into(), every };
                 *fault.kind.lasting_mut() = Lasting::For(every * 2 / 3);
             }
@@ -282,37 +259,5 @@ impl Draw {
             scenario = with.checked(known).unwrap_or(scenario);
         }
         scenario
-    }
-
-    /// Gives a fault values that its own draw leaves out.
-    fn odd_fault(&mut self, fault: &mut Fault) {
-        let storage = self.chance.percent(30).then(|| Targets::from(Target::Storage));
-        match &mut fault.kind {
-            FaultSpec::Crash(crash) => {
-                let losses = [DiskLoss::Kept, DiskLoss::UnsyncedLost, DiskLoss::Wiped];
-                crash.disk = self.one_of(&losses);
-                crash.target = storage.unwrap_or_else(|| crash.target.clone());
-                self.odd(40, &mut crash.lasting, |_| Lasting::ForEver);
-            }
-            FaultSpec::DiskLie(lie) => {
-                lie.target = storage.unwrap_or_else(|| lie.target.clone());
-            }
-            FaultSpec::ClockRate(rate) => rate.percent = self.number(1, 10_000) as u32,
-            FaultSpec::ClockJump(jump) => jump.by.by = self.time(millis(1), LONG * 30),
-            FaultSpec::ClockStrobe(strobe) => strobe.every = self.time(BREATH, LONG),
-            FaultSpec::Slow(slow) => slow.step = self.time(Duration::ZERO, LONG / 10),
-            FaultSpec::Delay(slow) => slow.by = self.delay(),
-            FaultSpec::Reorder(reorder) => reorder.by = self.time(Duration::ZERO, LONG),
-            FaultSpec::Loss(loss) => loss.percent = self.number(1, 100) as u32,
-            FaultSpec::Duplicate(twice) => twice.percent = self.number(1, 100) as u32,
-            FaultSpec::Pause(_)
-            | FaultSpec::Cut(_)
-            | FaultSpec::Partition(_)
-            | FaultSpec::ClockFreeze(_)
-            | FaultSpec::DiskStall(_)
-            | FaultSpec::EndSession(_)
-            | FaultSpec::DeleteLock(_)
-            | FaultSpec::RenewalLoss(_) => {}
-        }
     }
 }

@@ -1,7 +1,7 @@
 //! Wall clocks stand still.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets};
+use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
 use serde::{Deserialize, Serialize};
 
 /// Wall clocks stand still.
@@ -19,6 +19,11 @@ impl FaultKind for ClockFreeze {
     const NAME: &'static str = "clock-freeze";
     const ABOUT: &'static str = "wall clocks stand still";
     const GROUP: Group = Group::Clocks;
+    const NEEDS_WALL_CLOCK: bool = true;
+
+    fn tier(&self) -> Tier {
+        Tier::Rare
+    }
 
     fn does(&self) -> FaultAction<'_> {
         FaultAction::ToNodes(&self.target, NodeFault::ClockFrozen)

@@ -1,9 +1,10 @@
 //! Wall clocks are set forward or back.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets};
+use crate::fault::{Extremes, FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
 use crate::text::Shift;
 use serde::{Deserialize, Serialize};
+use std::time::Duration;
 
 /// Wall clocks are set forward or back.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -22,6 +23,11 @@ impl FaultKind for ClockJump {
     const NAME: &'static str = "clock-jump";
     const ABOUT: &'static str = "wall clocks are set forward or back";
     const GROUP: Group = Group::Clocks;
+    const NEEDS_WALL_CLOCK: bool = true;
+
+    fn tier(&self) -> Tier {
+        Tier::Rare
+    }
 
     fn does(&self) -> FaultAction<'_> {
         FaultAction::ToNodes(&self.target, NodeFault::ClockSet(self.by))
@@ -42,5 +48,9 @@ impl FaultKind for ClockJump {
     fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
         let by = from.shift();
         Self { target: from.nodes(by_event), by, lasting }
+    }
+
+    fn exaggerate(&mut self, from: &mut Extremes<'_>, _: bool) {
+        self.by.by = from.time(Duration::from_millis(1), Extremes::LONG * 30);
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::bounds::CLOCK_RATE;
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets};
+use crate::fault::{Extremes, FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
 use locklab_protocols::text::Mistake;
 use serde::{Deserialize, Serialize};
 
@@ -23,6 +23,10 @@ impl FaultKind for ClockRate {
     const NAME: &'static str = "clock-rate";
     const ABOUT: &'static str = "clocks run fast or slow";
     const GROUP: Group = Group::Clocks;
+
+    fn tier(&self) -> Tier {
+        Tier::Rare
+    }
 
     fn does(&self) -> FaultAction<'_> {
         FaultAction::ToNodes(&self.target, NodeFault::ClockRate(self.percent))
@@ -47,5 +51,9 @@ impl FaultKind for ClockRate {
     fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
         let percent = from.one_of(&[50, 90, 95, 99, 101, 105, 110, 200]);
         Self { target: from.nodes(by_event), percent, lasting }
+    }
+
+    fn exaggerate(&mut self, from: &mut Extremes<'_>, _: bool) {
+        self.percent = from.number(1, 10_000) as u32;
     }
 }

@@ -1,7 +1,7 @@
 //! Wall clocks jump to and fro.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets};
+use crate::fault::{Extremes, FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
 use crate::text::{Shift, duration};
 use locklab_protocols::text::Mistake;
 use serde::{Deserialize, Serialize};
@@ -27,6 +27,11 @@ impl FaultKind for ClockStrobe {
     const NAME: &'static str = "clock-strobe";
     const ABOUT: &'static str = "wall clocks jump to and fro";
     const GROUP: Group = Group::Clocks;
+    const NEEDS_WALL_CLOCK: bool = true;
+
+    fn tier(&self) -> Tier {
+        Tier::Rare
+    }
 
     fn does(&self) -> FaultAction<'_> {
         let (by, every) = (self.by, self.every);
@@ -58,5 +63,9 @@ impl FaultKind for ClockStrobe {
     fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
         let (by, every) = (from.shift(), from.millis(20, 500));
         Self { target: from.nodes(by_event), by, every, lasting }
+    }
+
+    fn exaggerate(&mut self, from: &mut Extremes<'_>, _: bool) {
+        self.every = from.time(Extremes::SHORT, Extremes::LONG);
     }
 }

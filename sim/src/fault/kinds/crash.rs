@@ -1,7 +1,7 @@
 //! Processes die and come back.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Target, Targets};
+use crate::fault::{Extremes, FaultAction, Lasting, NodeFault, Sampler, Target, Targets, Tier};
 use serde::{Deserialize, Serialize};
 
 /// Processes die and come back.
@@ -44,6 +44,14 @@ impl FaultKind for Crash {
     const MAY_LAST_FOR_EVER: bool = true;
     const REPORTED_BY_NODES: bool = true;
 
+    fn tier(&self) -> Tier {
+        match (self.disk, self.lasting) {
+            (DiskLoss::Wiped, _) => Tier::Disaster,
+            (DiskLoss::UnsyncedLost, _) | (_, Lasting::ForEver) => Tier::Rare,
+            (DiskLoss::Kept, Lasting::For(_) | Lasting::UntilHeal) => Tier::Everyday,
+        }
+    }
+
     fn does(&self) -> FaultAction<'_> {
         FaultAction::ToNodes(&self.target, NodeFault::Crashed(self.disk))
     }
@@ -81,6 +89,17 @@ impl FaultKind for Crash {
                 Self { target, lasting: Lasting::ForEver, disk: DiskLoss::Kept, flush: false }
             }
             _ => Self { target: from.nodes(by_event), lasting, disk: DiskLoss::Kept, flush: false },
+        }
+    }
+
+    fn exaggerate(&mut self, from: &mut Extremes<'_>, on_storage: bool) {
+        let losses = [DiskLoss::Kept, DiskLoss::UnsyncedLost, DiskLoss::Wiped];
+        self.disk = losses[from.0.below(3) as usize];
+        if on_storage {
+            self.target = Target::Storage.into();
+        }
+        if from.0.percent(40) {
+            self.lasting = Lasting::ForEver;
         }
     }
 

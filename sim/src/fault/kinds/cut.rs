@@ -1,7 +1,9 @@
 //! Links between two groups are cut, both ways or one way, with what is in flight on them.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, Fault, FaultAction, Lasting, Sampler, StrikeTime, Target, Targets};
+use crate::fault::{
+    Between, Fault, FaultAction, Lasting, Sampler, StrikeTime, Target, Targets, Tier,
+};
 use crate::links::LinkFault;
 use locklab_protocols::contract::Trigger;
 use serde::{Deserialize, Serialize};
@@ -55,6 +57,10 @@ impl FaultKind for Cut {
     const ABOUT: &'static str =
         "links between two groups are cut, with what is in flight; both ways or one way";
     const GROUP: Group = Group::Partitions;
+
+    fn tier(&self) -> Tier {
+        Tier::Rare
+    }
 
     fn does(&self) -> FaultAction<'_> {
         let between = match self.one_way {

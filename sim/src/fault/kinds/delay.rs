@@ -1,7 +1,7 @@
 //! Messages take longer.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, FaultAction, Lasting, Sampler, Targets};
+use crate::fault::{Between, Extremes, FaultAction, Lasting, Sampler, Targets, Tier};
 use crate::links::LinkFault;
 use crate::network::Delay;
 use serde::{Deserialize, Serialize};
@@ -29,6 +29,10 @@ impl FaultKind for SlowLinks {
     const ABOUT: &'static str = "messages take longer";
     const GROUP: Group = Group::Messages;
 
+    fn tier(&self) -> Tier {
+        Tier::Everyday
+    }
+
     fn does(&self) -> FaultAction<'_> {
         FaultAction::ToLinks(Between::OneWay(&self.from, &self.to), LinkFault::Delay(self.by))
     }
@@ -50,5 +54,9 @@ impl FaultKind for SlowLinks {
         let most = from.one_of_millis(&[20, 150, 900]);
         let by = Delay::Uniform(Duration::from_millis(1), most);
         Self { from: from.end(by_event), to: from.end(by_event), by, lasting }
+    }
+
+    fn exaggerate(&mut self, from: &mut Extremes<'_>, _: bool) {
+        self.by = from.delay();
     }
 }

@@ -1,7 +1,7 @@
 //! Disks say that a sync is done and do nothing.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets};
+use crate::fault::{Extremes, FaultAction, Lasting, NodeFault, Sampler, Target, Targets, Tier};
 use serde::{Deserialize, Serialize};
 
 /// Disks say that a sync is done and do nothing.
@@ -19,6 +19,10 @@ impl FaultKind for DiskLie {
     const NAME: &'static str = "disk-lie";
     const ABOUT: &'static str = "disks say that a sync is done and do nothing";
     const GROUP: Group = Group::Disks;
+
+    fn tier(&self) -> Tier {
+        Tier::Disaster
+    }
 
     fn does(&self) -> FaultAction<'_> {
         FaultAction::ToNodes(&self.target, NodeFault::DiskLies)
@@ -38,6 +42,14 @@ impl FaultKind for DiskLie {
 
     /// The data must survive the storage, or they say nothing of the lock.
     fn draw(from: &mut Sampler<'_>, lasting: Lasting, _: bool) -> Self {
-        Self { target: from.server().into(), lasting }
+        // Peers keep on their own disks what servers would.
+        let target = if from.servers == 0 { from.client() } else { from.server() };
+        Self { target: target.into(), lasting }
+    }
+
+    fn exaggerate(&mut self, _: &mut Extremes<'_>, on_storage: bool) {
+        if on_storage {
+            self.target = Target::Storage.into();
+        }
     }
 }

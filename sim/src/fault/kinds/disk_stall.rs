@@ -1,7 +1,7 @@
 //! Disks take no write and finish no sync.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets};
+use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
 use serde::{Deserialize, Serialize};
 
 /// Disks take no write and finish no sync.
@@ -19,6 +19,10 @@ impl FaultKind for DiskStall {
     const NAME: &'static str = "disk-stall";
     const ABOUT: &'static str = "disks take no write and finish no sync";
     const GROUP: Group = Group::Disks;
+
+    fn tier(&self) -> Tier {
+        Tier::Everyday
+    }
 
     fn does(&self) -> FaultAction<'_> {
         FaultAction::ToNodes(&self.target, NodeFault::DiskStalled)

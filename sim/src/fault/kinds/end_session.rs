@@ -1,7 +1,7 @@
 //! An operator ends sessions of clients, whose processes live on.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets};
+use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
 use locklab_protocols::contract::OperatorAct;
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +21,10 @@ impl FaultKind for EndSession {
     const ABOUT: &'static str = "an operator ends sessions of clients, whose processes live on";
     const GROUP: Group = Group::Operators;
     const FEW_FEEL_IT: bool = true;
+
+    fn tier(&self) -> Tier {
+        Tier::Rare
+    }
 
     fn does(&self) -> FaultAction<'_> {
         FaultAction::ToNodes(&self.target, NodeFault::Operated(OperatorAct::EndSession))

@@ -2,7 +2,7 @@
 
 use crate::bounds::LOSS;
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, FaultAction, Lasting, Sampler, Targets};
+use crate::fault::{Between, Extremes, FaultAction, Lasting, Sampler, Targets, Tier};
 use crate::links::LinkFault;
 use locklab_protocols::text::Mistake;
 use serde::{Deserialize, Serialize};
@@ -29,6 +29,10 @@ impl FaultKind for Loss {
     const ABOUT: &'static str = "a share of the messages is lost";
     const GROUP: Group = Group::Messages;
 
+    fn tier(&self) -> Tier {
+        Tier::Everyday
+    }
+
     fn does(&self) -> FaultAction<'_> {
         let policy = LinkFault::Loss { percent: self.percent };
         FaultAction::ToLinks(Between::OneWay(&self.from, &self.to), policy)
@@ -54,6 +58,10 @@ impl FaultKind for Loss {
     fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
         let (percent, from, to) = from.share(by_event);
         Self { from, to, percent, lasting }
+    }
+
+    fn exaggerate(&mut self, from: &mut Extremes<'_>, _: bool) {
+        self.percent = from.number(1, 100) as u32;
     }
 
     /// Of all messages: that needs no chance.

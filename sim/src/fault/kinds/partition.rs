@@ -1,7 +1,7 @@
 //! The network falls into parts.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, FaultAction, Lasting, Sampler, Target, Targets};
+use crate::fault::{Between, FaultAction, Lasting, Sampler, Target, Targets, Tier};
 use crate::links::LinkFault;
 use locklab_protocols::id::{ClientId, ServerId};
 use locklab_protocols::text::Mistake;
@@ -39,6 +39,10 @@ impl FaultKind for Partition {
     const ABOUT: &'static str =
         "the network falls into sides, or into a bridge or a ring of majorities";
     const GROUP: Group = Group::Partitions;
+
+    fn tier(&self) -> Tier {
+        Tier::Rare
+    }
 
     fn does(&self) -> FaultAction<'_> {
         let between = match self.shape {

@@ -1,7 +1,9 @@
 //! Nodes stand still, as in a GC pause: time and their mailboxes go on.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Fault, FaultAction, Lasting, NodeFault, Sampler, StrikeTime, Target, Targets};
+use crate::fault::{
+    Fault, FaultAction, Lasting, NodeFault, Sampler, StrikeTime, Target, Targets, Tier,
+};
 use locklab_protocols::contract::Trigger;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -22,6 +24,10 @@ impl FaultKind for Pause {
     const ABOUT: &'static str = "nodes stand still, as in a GC pause; time and mailboxes go on";
     const GROUP: Group = Group::Pauses;
     const REPORTED_BY_NODES: bool = true;
+
+    fn tier(&self) -> Tier {
+        Tier::Everyday
+    }
 
     fn does(&self) -> FaultAction<'_> {
         FaultAction::ToNodes(&self.target, NodeFault::Paused)

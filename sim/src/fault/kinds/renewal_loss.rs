@@ -1,7 +1,7 @@
 //! Renewals are lost, and no other message.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, FaultAction, Lasting, Sampler, Targets};
+use crate::fault::{Between, FaultAction, Lasting, Sampler, Targets, Tier};
 use crate::links::LinkFault;
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +26,10 @@ impl FaultKind for RenewalLoss {
     const ABOUT: &'static str = "renewals of leases and sessions are lost, and no other message";
     const GROUP: Group = Group::Messages;
     const FEW_FEEL_IT: bool = true;
+
+    fn tier(&self) -> Tier {
+        Tier::Everyday
+    }
 
     fn does(&self) -> FaultAction<'_> {
         FaultAction::ToLinks(Between::OneWay(&self.from, &self.to), LinkFault::RenewalLoss)

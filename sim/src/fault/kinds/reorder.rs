@@ -2,7 +2,7 @@
 
 use crate::bounds::REORDER;
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, FaultAction, Lasting, Sampler, Targets};
+use crate::fault::{Between, Extremes, FaultAction, Lasting, Sampler, Targets, Tier};
 use crate::links::LinkFault;
 use crate::text::duration;
 use locklab_protocols::text::Mistake;
@@ -34,6 +34,10 @@ impl FaultKind for Reorder {
     const ABOUT: &'static str = "a share of the messages is overtaken by later ones";
     const GROUP: Group = Group::Messages;
 
+    fn tier(&self) -> Tier {
+        Tier::Everyday
+    }
+
     fn does(&self) -> FaultAction<'_> {
         let policy = LinkFault::Reorder { percent: self.percent, by: self.by };
         FaultAction::ToLinks(Between::OneWay(&self.from, &self.to), policy)
@@ -59,5 +63,9 @@ impl FaultKind for Reorder {
     fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
         let (percent, one, other) = from.share(by_event);
         Self { from: one, to: other, percent, by: from.millis(5, 1_500), lasting }
+    }
+
+    fn exaggerate(&mut self, from: &mut Extremes<'_>, _: bool) {
+        self.by = from.time(Duration::ZERO, Extremes::LONG);
     }
 }

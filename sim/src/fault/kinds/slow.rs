@@ -1,7 +1,7 @@
 //! Every step of the nodes takes longer.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets};
+use crate::fault::{Extremes, FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
 use crate::text::duration;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -25,6 +25,10 @@ impl FaultKind for Slow {
     const ABOUT: &'static str = "every step of a node takes longer";
     const GROUP: Group = Group::Pauses;
 
+    fn tier(&self) -> Tier {
+        Tier::Everyday
+    }
+
     fn does(&self) -> FaultAction<'_> {
         FaultAction::ToNodes(&self.target, NodeFault::Slow(self.step))
     }
@@ -45,5 +49,9 @@ impl FaultKind for Slow {
     fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
         let step = from.one_of_millis(&[1, 10, 60]);
         Self { target: from.nodes(by_event), step, lasting }
+    }
+
+    fn exaggerate(&mut self, from: &mut Extremes<'_>, _: bool) {
+        self.step = from.time(Duration::ZERO, Extremes::LONG / 10);
     }
 }

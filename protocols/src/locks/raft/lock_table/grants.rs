@@ -1,6 +1,6 @@
 //! The order of grants: first come, first served, and a set of locks whole.
 
-use super::command::{Answer, Reply, Sequence, SessionId};
+use super::command::{Answer, Operation, Reply, Sequence, SessionId};
 use super::{Consequence, Hold, LockTable};
 use crate::contract::{LockSet, Mode};
 use crate::id::{LockId, Token};
@@ -109,6 +109,26 @@ impl LockTable {
             }
         }
         Answer::Granted { token }
+    }
+
+    /// Takes back the renewals that came with the grants of an operation, for a service whose grants renew nothing.
+    pub(in crate::locks::raft) fn keep_deadlines(
+        &mut self,
+        applied: &Operation,
+        then: &mut Vec<Consequence>,
+    ) {
+        if matches!(applied, Operation::KeepAlive { .. }) {
+            return;
+        }
+        then.retain(|consequence| match consequence {
+            // Version 0 is that of a session that begins.
+            Consequence::Prolonged(id, 1..) => {
+                self.sessions.entry(*id).and_modify(|session| session.version -= 1);
+                false
+            }
+            Consequence::Renewed(..) => false,
+            _ => true,
+        });
     }
 
     pub(super) fn free(&mut self, index: Index, id: LockId, then: &mut Vec<Consequence>) {

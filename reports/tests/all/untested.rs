@@ -1,0 +1,132 @@
+//! No command speaks well of what it has not put to the test.
+
+use crate::program::{locklab_in, stderr, stdout};
+use tempfile::TempDir;
+
+/// A folder in which commands run one after the other.
+struct Folder(TempDir);
+
+impl Folder {
+    fn with(files: &[(&str, &str)]) -> Self {
+        let folder = tempfile::tempdir().expect("a folder");
+        for (name, text) in files {
+            std::fs::write(folder.path().join(name), text).expect("it can be written");
+        }
+        Self(folder)
+    }
+
+    /// Runs a command that must end with this code and say these words, however its lines are broken.
+    #[track_caller]
+    fn says(&self, line: &str, code: i32, words: &str) {
+        let output = locklab_in(self.0.path(), &line.split(' ').collect::<Vec<_>>());
+        let said = stdout(&output) + &stderr(&output);
+        assert_eq!(output.status.code(), Some(code), "{said}");
+        assert!(said.split_whitespace().collect::<Vec<_>>().join(" ").contains(words), "{said}");
+    }
+}
+
+/// A keep-alive of etcd comes each third of a lease, so 40 s of 60 are all that an owner can count on.
+#[test]
+fn a_pause_may_fall_just_before_a_renewal() {
+    let here = Folder::with(&[]);
+    here.says(
+        "run danger-pause etcd --lease 60s --pause 50s --seeds 10",
+        0,
+        "mutual-exclusion broken",
+    );
+    here.says(
+        "run danger-pause etcd --lease 60s --pause 39s --seeds 10",
+        0,
+        "mutual-exclusion held",
+    );
+}
+
+#[test]
+fn a_long_job_outlasts_a_longer_lease_too() {
+    for scenario in ["danger-partition", "envelope-partition-100000"] {
+        let line = format!("run {scenario} zookeeper --lease 60s --seeds 5");
+        Folder::with(&[]).says(&line, 0, "mutual-exclusion broken");
+    }
+}
+
+#[test]
+fn numbers_that_an_envelope_cannot_use_are_refused() {
+    let here = Folder::with(&[]);
+    here.says("envelope kubernetes-lease --over pause --lease 50ms", 2, "--lease 50ms");
+    here.says("envelope etcd --over loss --pause 100s", 2, "--over pause");
+    here.says("lease etcd --leases 10s --rtt 3s --seeds 1", 3, "not tested");
+}
+
+#[test]
+fn a_history_without_an_answer_does_not_hold() {
+    let line =
+        r#"{"client":1,"lock":1,"action":"acquire","called":3,"returned":9,"outcome":"unknown"}"#;
+    Folder::with(&[("h.jsonl", line)]).says("judge h.jsonl", 3, "not-exercised");
+}
+
+#[test]
+fn a_guarantee_that_was_asked_for_must_be_judged() {
+    Folder::with(&[]).says(
+        "run calm ttl --seeds 2 --guarantee no-double-run",
+        3,
+        "not put to the test",
+    );
+}
+
+#[test]
+fn runs_that_were_given_up_make_no_baseline_and_can_be_played_again() {
+    let here = Folder::with(&[("cut.toml", "name = 'cut'\nmost_events = 300")]);
+    let compare = "compare --protocol ttl --seeds 2 --json r.json --scenario";
+    here.says(
+        &format!("{compare} calm --first-seed 50 --most-events 500"),
+        3,
+        "--seed 50 --most-events 500",
+    );
+    here.says(&format!("{compare} cut.toml"), 3, "unknown");
+    here.says("gate --baseline b.json --json r.json --update", 2, "nothing held or broke");
+    here.says("load etcd --scenario cut.toml --seeds 1", 3, "cut short");
+}
+
+#[test]
+fn a_part_is_not_the_whole() {
+    let here = Folder::with(&[]);
+    here.says("compare --protocol ttl --scenario calm --shard 1/4 --json r.json", 0, "part 1/4");
+    here.says("report r.json", 3, "only part 1 of 4");
+    here.says("gate --baseline b.json --json r.json --update", 2, "part 1/4");
+}
+
+#[test]
+fn inner_grants_serve_no_arrival() {
+    let deep = "name = 'deep'\nclients = 10\n[workload]\nlocks = 1000\nhold = '100ms'\ndepth = 3";
+    let here = Folder::with(&[
+        ("deep.toml", deep),
+        ("few.toml", "name = 'few'\n[workload]\nsections = 5"),
+    ]);
+    here.says("load curator --scenario deep.toml --seeds 1 --rate 100", 0, "100 36 %");
+    here.says("load curator --scenario few.toml", 2, "`sections`");
+}
+
+#[test]
+fn a_lock_with_which_no_work_gets_done_is_named() {
+    let line = "choose --harm damage --have redis-py --pause 4s --hold 60s --seeds 1";
+    Folder::with(&[]).says(line, 0, "No work gets done with ttl");
+}
+
+#[test]
+fn a_harmless_fault_does_not_excuse_a_lock_that_is_taken_away() {
+    let scenario = r#"
+        name = "taken"
+        clients = 2
+        workload = { hold = "9s" }
+        [[fault]]
+        when = "500ms"
+        duplicate = { percent = 20, for = "20s" }
+        [[fault]]
+        when = { event = "granted", after = "200ms" }
+        end-session = { target = "holder" }
+    "#;
+    let here = Folder::with(&[("taken.toml", scenario)]);
+    for lock in ["etcd", "consul", "hazelcast"] {
+        here.says(&format!("run taken.toml {lock}"), 0, "lease-kept broken");
+    }
+}

@@ -1,0 +1,54 @@
+//! A lock of a family, with the simulator that was compiled for it.
+
+use super::AnyLock;
+use crate::scenario::Scenario;
+use locklab_protocols::contract::{Erased, Promise, Protocol, Semantics};
+use locklab_sim::{Recording, RunOutcome, Schedule, Simulator};
+use std::fmt;
+
+/// A lock that is asked without its types, and run with them.
+pub(crate) struct SimulatedLock {
+    pub(crate) lock: Erased,
+    pub(crate) simulator: Box<dyn Simulator>,
+}
+
+impl AnyLock for SimulatedLock {
+    fn name(&self) -> &str {
+        Protocol::name(&self.lock)
+    }
+
+    fn servers(&self) -> usize {
+        Protocol::servers(&self.lock)
+    }
+
+    fn promises(&self) -> Vec<Promise> {
+        Protocol::promises(&self.lock)
+    }
+
+    fn semantics(&self) -> Semantics {
+        Protocol::semantics(&self.lock)
+    }
+
+    fn run(&self, scenario: &Scenario, seed: u64, record: Recording<'_>) -> RunOutcome {
+        self.simulator.run(&scenario.plan(), seed, record)
+    }
+
+    fn write_down(
+        &self,
+        scenario: &Scenario,
+        seed: u64,
+        record: Recording<'_>,
+    ) -> (RunOutcome, Schedule) {
+        self.simulator.write_down(&scenario.plan(), seed, record)
+    }
+
+    fn play(&self, scenario: &Scenario, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
+        self.simulator.play(&scenario.plan(), schedule, record)
+    }
+}
+
+impl fmt::Debug for SimulatedLock {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.lock.fmt(f)
+    }
+}

@@ -1,0 +1,55 @@
+//! Draws values from tiny to absurd, for plans that know no promise.
+
+use crate::chance::Chance;
+use crate::network::Delay;
+use std::time::Duration;
+
+/// Draws values of which each order of magnitude is as likely as any other.
+#[derive(Debug)]
+pub struct Extremes<'a>(pub &'a mut Chance);
+
+impl Extremes<'_> {
+    /// The shortest time after which something happens again: a run cannot bear less.
+    pub const SHORT: Duration = Duration::from_millis(5);
+
+    /// The longest time that a run waits for something, and so about half of its length.
+    pub const LONG: Duration = Duration::from_secs(120);
+
+    /// A number of any order of magnitude, or one of the ends.
+    pub fn number(&mut self, least: u64, most: u64) -> u64 {
+        let orders = u64::from((most / least.max(1)).checked_ilog2().unwrap_or_default());
+        match self.0.below(12) {
+            0 => least,
+            1 => most,
+            _ => {
+                let order = self.0.between(0, orders);
+                let from = least.max(1).saturating_mul(1 << order);
+                self.0.between(from, from.saturating_mul(2)).clamp(least, most)
+            }
+        }
+    }
+
+    /// A time of any order of magnitude above a millisecond, or one of the ends.
+    pub fn time(&mut self, least: Duration, most: Duration) -> Duration {
+        match self.0.below(12) {
+            0 => least,
+            1 => most,
+            _ => Duration::from_millis(self.number(1, 100_000)).clamp(least, most),
+        }
+    }
+
+    /// A delay of any distribution.
+    pub fn delay(&mut self) -> Delay {
+        let most = self.time(Duration::from_millis(1), Self::LONG / 10);
+        let less = self.time(Duration::from_millis(1), most);
+        match self.0.below(4) {
+            0 => Delay::Constant(less),
+            1 => Delay::Uniform(less.min(most), most),
+            2 => Delay::Exponential { mean: less, most },
+            _ => {
+                let sigma_percent = self.number(1, 500) as u32;
+                Delay::LogNormal { median: less, sigma_percent, most }
+            }
+        }
+    }
+}
