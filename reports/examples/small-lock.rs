@@ -103,9 +103,19 @@ fn adapt(mistake: &str) {
             "lost-too-soon" if asked["op"] == "init" => {
                 println!("{}", json!({ "event": "lost", "lock": asked["locks"][0] }));
             }
+            "floods-errors" if asked["op"] == "acquire" => {
+                eprint!("{}", "x".repeat(1 << 20));
+                std::process::exit(7)
+            }
             "says-nothing" if asked["op"] == "acquire" => continue,
             "exits" if asked["op"] == "acquire" => std::process::exit(7),
             _ => {}
+        }
+        if mistake == "loses-at-once" && answer["result"] == "granted" {
+            // In one write, so that the host reads both together.
+            let lost = json!({ "event": "lost", "lock": asked["lock"] });
+            stdout().write_all(format!("{answer}\n{lost}\n").as_bytes()).expect("somebody reads");
+            continue;
         }
         println!("{answer}");
         if mistake == "answers-twice" {
@@ -132,7 +142,7 @@ impl Client {
                 let renews = self.mistake == "says-it-renews";
                 json!({
                     "result": "ready", "name": "small-lock", "version": "1", "leases": true, "tokens": true,
-                    "renews": renews,
+                    "renews": renews, "reentrant": self.mistake == "does-not-count",
                 })
             }
             Some("acquire") => self.acquire(&lock, asked["wait_ms"].as_u64().unwrap_or(0)),
@@ -173,6 +183,15 @@ impl Client {
             "waits-for-ever" => wait * 1000,
             _ => wait,
         };
+        if self.mistake == "does-not-count"
+            && self.ask(&format!("owner {lock}")) == Some(self.me.clone())
+        {
+            return json!({ "result": "granted", "token": 1 });
+        }
+        let early = match self.mistake.as_str() {
+            "token-too-early" => self.ask("take tokens - 0"),
+            _ => None,
+        };
         let until = Instant::now() + Duration::from_millis(wait);
         loop {
             match self.ask(&format!("take {lock} {} {lease}", self.me)).as_deref() {
@@ -185,7 +204,7 @@ impl Client {
                 }
                 Some(_) if self.mistake == "no-token" => return json!({ "result": "granted" }),
                 Some(token) => {
-                    let token: u64 = token.parse().unwrap_or(0);
+                    let token: u64 = early.as_deref().unwrap_or(token).parse().unwrap_or(0);
                     let valid = if self.mistake == "valid-in-seconds" { 1 } else { self.lease };
                     return json!({ "result": "granted", "token": token, "valid_ms": valid });
                 }

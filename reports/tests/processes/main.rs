@@ -79,6 +79,8 @@ fn on_linux() -> Vec<(&'static str, fn())> {
         outsiders::what_others_left_in_the_temporary_folder_hangs_nobody_and_stays,
         real::a_pause_past_its_lease_breaks_it_and_a_fence_saves_the_data,
         real::what_happens_to_its_connections_and_servers_is_felt,
+        real::who_is_told_of_a_loss_with_the_grant_writes_nothing,
+        real::on_other_servers_it_is_said_that_nothing_is_promised,
         real::an_adapter_that_is_right_passes_every_check,
         real::every_mistake_of_an_adapter_is_named,
         real::an_adapter_that_offends_ends_its_run_and_is_named,

@@ -121,7 +121,7 @@ pub(crate) fn an_adapter_that_is_right_passes_every_check() {
 }
 
 /// Each with words that its complaint must have.
-const MISTAKES: [(&str, &str); 19] = [
+const MISTAKES: [(&str, &str); 22] = [
     ("prints", "no line of the protocol"),
     ("answers-twice", "answered before"),
     ("says-nothing", "flushed"),
@@ -141,6 +141,9 @@ const MISTAKES: [(&str, &str); 19] = [
     ("lease-twice-as-long", "though the lease is"),
     ("always-done", "not held any more"),
     ("lost-too-soon", "never held"),
+    ("loses-at-once", "that nobody took from it"),
+    ("token-too-early", "do not grow"),
+    ("does-not-count", "the first release freed it"),
 ];
 
 pub(crate) fn every_mistake_of_an_adapter_is_named() {
@@ -162,18 +165,50 @@ pub(crate) fn an_adapter_that_offends_ends_its_run_and_is_named() {
         ("floods", "floods"),
         ("exits", "it ended with code 7"),
         ("answers-twice", "which is not open"),
+        ("floods-errors", "it ended with code 7"),
     ] {
         let output = Place::new(mistake).run(&["real", "--quiet", "--scenario", "calm"]);
         let page = text(&output);
         assert_eq!(output.status.code(), Some(2), "{page}");
         assert!(page.contains("adapter `small`") && page.contains(words), "{mistake}: {page}");
+        assert!(page.len() < 10_000, "{mistake}: {} bytes", page.len());
     }
+}
+
+/// A library may be too careful, and give up a lock that it has. That harms nobody.
+pub(crate) fn who_is_told_of_a_loss_with_the_grant_writes_nothing() {
+    let place = Place::new("loses-at-once");
+    let file = place.0.path().join("report.json");
+    let file = file.to_str().expect("a path of text");
+    let page = text(&place.run(&["real", "--scenario", "calm", "--for", "1s", "--json", file]));
+    let report = std::fs::read_to_string(file).expect("it is written");
+    let report: serde_json::Value = serde_json::from_str(&report).expect("JSON");
+    let cells = report["cells"].as_array().expect("cells");
+    for (guarantee, verdict) in [("linearizable", "held"), ("no-lost-update", "not-exercised")] {
+        let cell = cells.iter().find(|cell| cell["guarantee"] == guarantee).expect("a cell");
+        assert_eq!(cell["verdict"], verdict, "{cell}: {page}");
+    }
+}
+
+pub(crate) fn on_other_servers_it_is_said_that_nothing_is_promised() {
+    let place = Place::new("");
+    let other = place.0.path().join("other.toml");
+    std::fs::copy(place.0.path().join("servers.toml"), &other).expect("copied");
+    let other = other.to_str().expect("a path of text");
+    let page =
+        text(&place.run(&["real", "--scenario", "calm", "--for", "500ms", "--server", other]));
+    assert!(page.contains("other.toml\" to `servers`") && !page.contains("[[promise]]"), "{page}");
 }
 
 /// One that hangs is no offence: its library may wait for an answer that never comes. But nobody is served.
 pub(crate) fn an_adapter_that_hangs_hangs_nobody() {
     let place = Place::new("says-nothing");
-    let output = place.run(&["real", "--quiet", "--scenario", "calm", "--for", "500ms"]);
+    let file = place.0.path().join("report.json");
+    let json = file.to_str().expect("a path of text");
+    let output =
+        place.run(&["real", "--quiet", "--scenario", "calm", "--for", "500ms", "--json", json]);
+    let report = std::fs::read_to_string(&file).expect("it is written");
+    assert!(report.contains("the adapter of c1 hangs"), "{report}");
     let page = text(&output);
     assert!(row(&page, "calm").contains("progress"), "{page}");
     assert!(page.contains("the adapter of c1 hangs"), "{page}");
@@ -198,15 +233,47 @@ pub(crate) fn nothing_real_is_left_when_its_host_is_killed() {
 }
 
 pub(crate) fn a_wrong_description_is_said_with_its_place() {
-    let place = Place::new("");
-    let file = place.0.path().join("adapter.toml");
-    let right = std::fs::read_to_string(&file).expect("it is there");
-    for (from, to, words) in [
-        ("lease = \"500ms\"", "lease = 500", "adapter.toml:3"),
-        ("command", "comand", "adapter.toml:2"),
-        ("client-pause-at-most", "client-paus-at-most", "client-pause-at-most"),
-        ("name = \"small\"", "name = 7", "adapter.toml:1"),
+    let (adapter, servers) = ("adapter.toml", "servers.toml");
+    for (file, from, to, words) in [
+        (adapter, "lease = \"500ms\"", "lease = 500", "adapter.toml:3"),
+        (adapter, "500ms", "10ms", "adapter.toml:3: `lease` is shorter"),
+        (adapter, "command", "comand", "adapter.toml:2"),
+        (adapter, "client-pause-at-most", "client-paus-at-most", "client-pause-at-most"),
+        (adapter, "name = \"small\"", "name = 7", "adapter.toml:1"),
+        (adapter, "servers = [", "servers = [\"reddis\", ", "adapter.toml:4"),
+        (
+            adapter,
+            "servers = [",
+            "simulated_as = \"tll\"
+servers = [",
+            "adapter.toml:4",
+        ),
+        (
+            adapter,
+            "assumes",
+            "servers = [\"smal\"]
+assumes",
+            "adapter.toml:7",
+        ),
+        (servers, "{port}", "{prot}", "servers.toml:5"),
+        (
+            servers,
+            "version",
+            "count = 100000000000
+version",
+            "servers.toml:4: `count`",
+        ),
+        (
+            servers,
+            "version",
+            "files = { \"../up\" = \"\" }
+version",
+            "servers.toml:4: `../up`",
+        ),
     ] {
+        let place = Place::new("");
+        let file = place.0.path().join(file);
+        let right = std::fs::read_to_string(&file).expect("it is there");
         std::fs::write(&file, right.replace(from, to)).expect("written");
         let output = place.run(&["real"]);
         let page = text(&output);

@@ -13,9 +13,12 @@
 
 use super::promises::WrittenPromise;
 use super::recipe::Recipe;
+use super::shipped::recipe;
 use crate::input::read_input;
+use crate::program;
 use crate::scenario::ScenarioError;
 use locklab_protocols::contract::Promise;
+use locklab_sim::names::unknown;
 use locklab_sim::text::duration;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -87,6 +90,37 @@ fn one_second() -> Duration {
     Duration::from_secs(1)
 }
 
+impl AdapterFile {
+    /// Checks what its types cannot. An error is the words of the file that are wrong, and why.
+    fn check(&self) -> Result<(), (String, String)> {
+        for (key, is_wrong, why) in [
+            ("name", self.name.is_empty(), "is empty"),
+            ("command", self.command.is_empty(), "is empty"),
+            ("servers", self.servers.is_empty(), "is empty"),
+            ("lease", self.lease < Duration::from_millis(100), "is shorter than 100ms"),
+        ] {
+            if is_wrong {
+                return Err((format!("{key} ="), format!("`{key}` {why}")));
+            }
+        }
+        if let Some(lock) = &self.simulated_as {
+            program::locks().entry(lock).map_err(|why| (format!("{lock:?}"), why.to_string()))?;
+        }
+        let mut names = Vec::new();
+        for called in &self.servers {
+            names.push(recipe(called).map_err(|why| (format!("{called:?}"), why))?.name);
+        }
+        let mut promised = self.promises.iter().flat_map(WrittenPromise::servers);
+        match promised.find(|name| !names.contains(name)) {
+            Some(name) => {
+                let why = unknown("recipe of this adapter", name, names.iter().map(String::as_str));
+                Err((format!("{name:?}"), why))
+            }
+            None => Ok(()),
+        }
+    }
+}
+
 impl Adapter {
     /// Reads the adapter at a path: the folder of one, its file, or a program by itself.
     ///
@@ -110,16 +144,10 @@ impl Adapter {
         let text = String::from_utf8(bytes).map_err(|_| ScenarioError::not_text(&called))?;
         let about: AdapterFile = toml::from_str(&text)
             .map_err(|error| ScenarioError::of_toml(&called, &text, &error))?;
-        let wrong = match () {
-            () if about.command.is_empty() => Some("`command` is empty"),
-            () if about.servers.is_empty() => Some("`servers` is empty"),
-            () if about.lease < Duration::from_millis(100) => Some("`lease` is shorter than 100ms"),
-            () => None,
-        };
-        if let Some(wrong) = wrong {
-            let help = "`locklab adapter new my-lock` makes one to begin with";
-            return Err(ScenarioError::of_file(&called, wrong.to_owned(), help));
-        }
+        let help = "`locklab adapter new my-lock` makes one to begin with";
+        about
+            .check()
+            .map_err(|(words, why)| ScenarioError::of_words((&called, &text), &words, why, help))?;
         Ok(Self { about, files: AdapterFiles::Folder(folder) })
     }
 
@@ -162,9 +190,14 @@ impl Adapter {
         Self { about, files: AdapterFiles::Shipped(files) }
     }
 
+    /// Returns true if its description names these servers.
+    pub fn is_for(&self, servers: &Recipe) -> bool {
+        self.about.servers.contains(&servers.called)
+    }
+
     /// Its promises on these servers, with this lease: none on others than it is meant for.
     pub fn promises(&self, servers: &Recipe, lease: Duration) -> Vec<Promise> {
-        let is_for = self.about.servers.contains(&servers.called);
+        let is_for = self.is_for(servers);
         let here = self.about.promises.iter();
         let here = here.filter(|promise| is_for && promise.is_for(&servers.name));
         here.map(|promise| promise.with_lease(lease)).collect()

@@ -4,7 +4,7 @@ use super::line_protocol::{AdapterLine, AdapterRequest};
 use crate::live::control::{End, ProcessControl};
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use std::fs::File;
-use std::io::{self, ErrorKind, Read, Write};
+use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -43,9 +43,16 @@ pub(super) struct HeardLines {
     count: usize,
 }
 
+/// So many bytes at the end of a log are looked at.
+const END_OF_A_LOG: u64 = 2_000;
+
 /// The last lines that a process wrote into its log.
 pub(super) fn last_words(log: &Path) -> Vec<String> {
-    let said = std::fs::read(log).unwrap_or_default();
+    let mut said = Vec::new();
+    let _nothing_said = File::open(log).and_then(|mut file| {
+        file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(END_OF_A_LOG)))?;
+        file.take(END_OF_A_LOG).read_to_end(&mut said)
+    });
     let said = String::from_utf8_lossy(&said);
     let mut last: Vec<String> = said.lines().rev().take(6).map(str::to_owned).collect();
     last.reverse();

@@ -28,8 +28,10 @@ use super::servers::{RunFolders, Servers};
 use super::{RealError, RealOptions};
 use crate::live::clocks::Epoch;
 use crate::scenario::Scenario;
+use locklab_protocols::contract::Guarantee;
 use locklab_protocols::contract::{Event, HostEvent, LockEvent, Semantics};
 use locklab_protocols::id::{ClientId, Incarnation, NodeId, ServerId};
+use locklab_protocols::spec::Verdict;
 use locklab_protocols::time::Time;
 use locklab_sim::Plan;
 use locklab_sim::chance::Chance;
@@ -235,7 +237,6 @@ impl Host<'_> {
             self.hear_all()?;
             self.look_after_servers()?;
         }
-        self.note_who_hangs();
         Ok(false)
     }
 
@@ -355,6 +356,7 @@ impl Host<'_> {
     /// Ends all processes, and judges what happened if nothing went wrong.
     fn finish(mut self, ended: Result<bool, RealError>) -> Result<PlayedRun, RealError> {
         let end = self.time();
+        let hanging = if matches!(ended, Ok(false)) { self.who_hangs() } else { Vec::new() };
         self.count_clock_readings();
         for (fault, felt) in self.proxy.bites().into_iter().enumerate() {
             self.engine.bite_often(fault, felt);
@@ -365,8 +367,17 @@ impl Host<'_> {
         let interrupted = ended?;
         let bites = self.engine.bites();
         let (seed, steps) = (self.seed, self.steps);
-        let outcomes =
-            self.views.into_iter().map(|view| view.finish(seed, steps, end, bites.clone()));
+        self.notes.extend(hanging.iter().cloned());
+        let outcomes = self.views.into_iter().map(|view| {
+            let (fence, mut outcome) = view.finish(seed, steps, end, bites.clone());
+            // Notes are in no report, and whoever reads one must not take this for a flaw of the lock.
+            if let Some(Verdict::Broken { reason, .. }) =
+                outcome.verdicts.get_mut(&Guarantee::Progress)
+            {
+                hanging.iter().for_each(|hangs| *reason += &format!("; {hangs}"));
+            }
+            (fence, outcome)
+        });
         Ok(PlayedRun {
             lock: self.lock,
             outcomes: outcomes.collect(),

@@ -39,6 +39,8 @@ struct PossibleHold {
     asked: Time,
     /// The first moment at which a fault was upon its owner.
     troubled: Option<Time>,
+    /// True once its owner takes it for lost: the host gives it back, and may hear of the next grant first.
+    is_let_go: bool,
 }
 
 impl PossibleHolds {
@@ -58,7 +60,7 @@ impl PossibleHolds {
         let (over, mut stay): (Vec<_>, Vec<_>) =
             all.into_iter().partition(|one| one.owner != owner && self.can_be_over(one, now));
         stay.retain(|one| one.owner != owner);
-        stay.push(PossibleHold { owner, asked, troubled: None });
+        stay.push(PossibleHold { owner, asked, troubled: None, is_let_go: false });
         self.locks.insert(lock, stay);
         over.into_iter().map(|one| one.owner).collect()
     }
@@ -67,7 +69,7 @@ impl PossibleHolds {
         let servers = self.servers_troubled.filter(|since| *since >= hold.asked);
         let troubled = [hold.troubled, servers].into_iter().flatten().min();
         match self.rule {
-            _ if self.clocks_wrong => true,
+            _ if self.clocks_wrong || hold.is_let_go => true,
             ReleaseRule::AfterLease(lease) => now.since(hold.asked) >= lease,
             ReleaseRule::AfterSilence(lease) => {
                 troubled.is_some_and(|at| now.since(at) >= lease / 4)
@@ -83,6 +85,12 @@ impl PossibleHolds {
         let Some(place) = all.iter().position(|one| one.owner == owner) else { return false };
         let one = all.swap_remove(place);
         !held && self.can_be_over(&one, now)
+    }
+
+    /// An owner takes a lock for lost, so the host gives it back.
+    pub(super) fn let_go(&mut self, lock: LockId, owner: Owner) {
+        let all = self.locks.entry(lock).or_default();
+        all.iter_mut().filter(|one| one.owner == owner).for_each(|one| one.is_let_go = true);
     }
 
     /// A fault is upon a client.
@@ -125,6 +133,15 @@ mod tests {
         assert!(locks.granted(L1, owner(2), at(8), at(9)).is_empty(), "two have it");
         assert_eq!(locks.granted(L1, owner(3), at(9), at(10)), [owner(1)]);
         assert_eq!(locks.granted(L1, owner(1), at(9), at(18)), [owner(2)]);
+    }
+
+    #[test]
+    fn what_its_owner_takes_for_lost_may_be_free_at_once() {
+        let mut locks = PossibleHolds::new(ReleaseRule::AfterLease(SECOND));
+        locks.granted(L1, owner(1), at(0), at(0));
+        locks.let_go(L1, owner(1));
+        assert_eq!(locks.granted(L1, owner(2), at(0), at(1)), [owner(1)]);
+        assert!(locks.granted(L1, owner(3), at(0), at(2)).is_empty(), "two have it");
     }
 
     #[test]

@@ -174,6 +174,11 @@ fn time(text: &str) -> Result<Amount, String> {
 }
 
 impl WrittenPromise {
+    /// The only servers on which it is promised; none if it is on all.
+    pub fn servers(&self) -> &[String] {
+        &self.servers
+    }
+
     /// Returns true if it is promised on these servers.
     pub fn is_for(&self, servers: &str) -> bool {
         self.servers.is_empty() || self.servers.iter().any(|name| name == servers)

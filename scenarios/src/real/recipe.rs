@@ -144,6 +144,9 @@ pub struct ProcessRecipe {
     pub clean: Vec<String>,
 }
 
+/// So many processes of one kind a recipe may have.
+const MOST_ALIKE: usize = 99;
+
 fn one() -> usize {
     1
 }
@@ -234,12 +237,20 @@ impl Recipe {
         let read: Self = toml::from_str(&text)
             .map_err(|error| ScenarioError::of_toml(&called, &text, &error))?;
         let help = "`locklab adapter servers redis` prints one to begin with";
-        read.check().map_err(|why| ScenarioError::of_file(&called, why, help))?;
+        read.check()
+            .map_err(|(words, why)| ScenarioError::of_words((&called, &text), &words, why, help))?;
         Ok(read)
     }
 
-    /// Checks what its types cannot: that commands are there, and every place stands for something.
-    pub(super) fn check(&self) -> Result<(), String> {
+    /// Checks what its types cannot: that commands are there, and every place stands for something. An error is the
+    /// words of the file that are wrong, and why.
+    pub(super) fn check(&self) -> Result<(), (String, String)> {
+        if let Some(one) = self.processes.iter().find(|one| !(1..=MOST_ALIKE).contains(&one.count))
+        {
+            let why =
+                format!("`count` of `{}` is {}, but takes 1 to {MOST_ALIKE}", one.name, one.count);
+            return Err((format!("count = {}", one.count), why));
+        }
         let count = self.each().count();
         let is_place = |place: &str| {
             let (number, rest) = place.split_once('.').unwrap_or((place, ""));
@@ -253,20 +264,33 @@ impl Recipe {
             (1..=count).contains(&other) && (is_known || is_link)
         };
         if count == 0 {
-            return Err("it has no `[[process]]`".to_owned());
+            return Err((String::new(), "it has no `[[process]]`".to_owned()));
         }
         for process in self.each() {
             let name = &process.name;
-            if process.start.is_empty() || process.version.is_empty() {
-                return Err(format!("`start` or `version` of `{name}` is empty"));
+            for (key, words) in [("start", &process.start), ("version", &process.version)] {
+                if words.is_empty() {
+                    return Err((format!("{key} = []"), format!("`{key}` of `{name}` is empty")));
+                }
+            }
+            let is_name = |file: &&String| Path::new(file).file_name() == Some(file.as_ref());
+            if let Some(file) = process.files.keys().find(|file| !is_name(file)) {
+                return Err((
+                    file.clone(),
+                    format!("`{file}` is no name of a file in the folder of `{name}`"),
+                ));
             }
             let commands =
                 process.prepare.iter().flatten().chain(&process.start).chain(&process.clean);
             let checks = [Some(&process.ready), process.leads.as_ref(), process.flush.as_ref()];
             let checks = checks.into_iter().flatten().flat_map(|check| &check.run);
             for text in commands.chain(process.files.values()).chain(checks) {
-                filled(text, &mut |place| is_place(place).then(String::new))
-                    .map_err(|why| format!("{why} in `{name}`"))?;
+                let mut last = String::new();
+                let mut value = |place: &str| {
+                    last = format!("{{{place}}}");
+                    is_place(place).then(String::new)
+                };
+                filled(text, &mut value).map_err(|why| (last, format!("{why} in `{name}`")))?;
             }
         }
         Ok(())

@@ -164,6 +164,9 @@ impl Site {
                 probe.join(" "),
                 PROBED_WITHIN.as_secs()
             )),
+            Ok(Some(false)) | Err(_) if adapter.about.install.is_empty() => {
+                Some(format!("its probe `{}` fails", probe.join(" ")))
+            }
             Ok(Some(false)) | Err(_) => Some(format!("not installed: `{}`", adapter.about.install)),
         }
     }

@@ -84,9 +84,21 @@ impl ScenarioError {
         Self::unplaced(file, format!("cannot be read: {error}"), help)
     }
 
-    /// Something is wrong with the file as a whole.
-    pub(crate) fn of_file(file: &str, why: String, help: &str) -> Self {
-        Self::unplaced(file, why, help)
+    /// Something is wrong where these words first stand, outside of comments; or with the whole file, if they do not.
+    pub(crate) fn of_words(
+        (file, text): (&str, &str),
+        words: &str,
+        why: String,
+        help: &str,
+    ) -> Self {
+        let is_said =
+            |at: &usize| !text[..*at].rsplit('\n').next().is_some_and(|line| line.contains('#'));
+        match text.match_indices(words).map(|(at, _)| at).find(is_said) {
+            Some(at) if !words.is_empty() => {
+                Self::placed(file, text, at..at + words.len(), why, Some(help.to_owned()))
+            }
+            _ => Self::unplaced(file, why, help),
+        }
     }
 
     /// The file is no text.

@@ -33,6 +33,8 @@ pub(super) struct Results {
     versions: BTreeMap<String, String>,
     notes: BTreeSet<String>,
     failed: Vec<String>,
+    /// True if an adapter has promises, and ran on other servers than they are for.
+    is_elsewhere: bool,
 }
 
 impl Results {
@@ -51,12 +53,21 @@ impl Results {
             versions: BTreeMap::new(),
             notes: BTreeSet::new(),
             failed: Vec::new(),
+            is_elsewhere: false,
             report: report.clone(),
         };
         let mut told = BTreeSet::new();
         for (task, run) in runs {
             let name = name_of(&task.adapter, &task.recipe);
             let again = command.command(&task.adapter, &task.recipe, &task.scenario.name);
+            if !task.adapter.about.promises.is_empty() && !task.adapter.is_for(&task.recipe) {
+                all.is_elsewhere = true;
+                all.notes.insert(format!(
+                    "{name}: nothing is promised on these servers, so nothing that breaks makes this command fail; \
+                     add \"{}\" to `servers` in the adapter's description to change that",
+                    task.recipe.called
+                ));
+            }
             match run {
                 Err(RealError::Stopped) => {}
                 Err(error) => all.failed.push(format!("{name} in {}: {error}", task.scenario.name)),
@@ -122,7 +133,8 @@ impl Results {
         if let Some(partial) = self.report.partial {
             page += &format!("{}\n", terminal.wrap(&progress(partial, &self.report), 0));
         }
-        if self.report.asks_nothing() && self.report.partial.is_none() && self.failed.is_empty() {
+        let is_whole = self.report.partial.is_none() && self.failed.is_empty();
+        if self.report.asks_nothing() && is_whole && !self.is_elsewhere {
             page += "note: nothing is promised, so nothing that breaks makes this command fail; `[[promise]]` in the \
                      adapter's description changes that\n";
         }

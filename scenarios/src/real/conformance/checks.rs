@@ -70,7 +70,13 @@ fn grants(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
     if !adapter.says_held()? {
         return failed("`check` does not say `held` right after the grant");
     }
-    match adapter.releases()? {
+    let outcome = adapter.releases()?;
+    if adapter.lost {
+        return failed(
+            "it said `lost` of a lock that it had just got, and that nobody took from it",
+        );
+    }
+    match outcome {
         // Some libraries do not say what their release did.
         ReleaseOutcome::Done | ReleaseOutcome::Unknown => Ok(Outcome::Passed),
         ReleaseOutcome::Failed => {
@@ -83,6 +89,9 @@ fn tokens(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
     for _ in 0..2 {
         let mut adapter = env.holder()?;
         adapter.releases()?;
+    }
+    if env.abilities.tokens {
+        overtake(env)?;
     }
     let all = &env.tokens;
     if !env.abilities.tokens {
@@ -99,6 +108,27 @@ fn tokens(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
         return failed(format!("the tokens of one grant after the other do not grow: {known:?}"));
     }
     Ok(Outcome::Passed)
+}
+
+/// Lets a client have the lock before one that asked earlier, where there is no line. A token that was drawn with the request,
+/// and not with the grant, is too small then.
+fn overtake(env: &mut TestEnvironment<'_>) -> Result<(), Outcome> {
+    let mut waiter = env.adapter()?;
+    let mut holder = env.holder()?;
+    let wait_ms = u64::try_from(env.lease.as_millis()).unwrap_or(u64::MAX) * 3;
+    waiter.begin(AdapterOperation::Acquire { lock: waiter.lock.clone(), wait_ms });
+    std::thread::sleep(env.lease / 10);
+    waiter.process.control.stop();
+    holder.releases()?;
+    if let (AdapterResult::Granted { .. }, _) = env.acquire(&mut holder, env.lease / 10, false)? {
+        holder.releases()?;
+    }
+    waiter.process.control.go_on();
+    if let Some((AdapterResult::Granted { token, .. }, _)) = waiter.answer(env.lease * 4)? {
+        env.tokens.push(token);
+        waiter.releases()?;
+    }
+    Ok(())
 }
 
 fn refuses(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
@@ -150,11 +180,16 @@ fn two_locks(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
 }
 
 fn reentrant(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
+    let mut second = env.adapter()?;
     let mut holder = env.holder()?;
     let (again, _) = env.acquire(&mut holder, env.lease / 5, false)?;
     let is_granted = matches!(again, AdapterResult::Granted { .. });
     if is_granted {
         holder.releases()?;
+        let (other, _) = env.acquire(&mut second, env.lease / 10, false)?;
+        if env.abilities.reentrant && matches!(other, AdapterResult::Granted { .. }) {
+            return failed("a holder took its lock twice, and the first release freed it");
+        }
     }
     holder.releases()?;
     match (env.abilities.reentrant, is_granted) {

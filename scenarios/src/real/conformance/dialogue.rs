@@ -168,7 +168,6 @@ impl<'a> TestEnvironment<'a> {
         match &result {
             AdapterResult::Granted { token, .. } => {
                 self.tokens.push(*token);
-                adapter.lost = false;
             }
             AdapterResult::Refused { why, .. } if must => {
                 let why = why.as_deref().unwrap_or("it does not say why");
@@ -252,6 +251,7 @@ impl AdapterUnderTest {
                     AdapterLine::Notice(_) => {}
                     AdapterLine::Answer(answer) => match self.open.take() {
                         Some((id, asked)) if id == answer.id => {
+                            self.lost &= !matches!(answer.result, AdapterResult::Granted { .. });
                             found = Some((answer.result, asked.elapsed()));
                         }
                         _ => {

@@ -32,20 +32,25 @@ impl Host<'_> {
         Ok(())
     }
 
-    /// Reads what all adapters have said until now. What was lost goes first.
+    /// Reads what all adapters have said until now. What was lost goes first, though never before its own grant.
     pub(super) fn hear_all(&mut self) -> Result<(), RealError> {
         let mut answers = Vec::new();
-        let mut notices = Vec::new();
+        let (mut notices, mut later) = (Vec::new(), Vec::new());
         for (client, one) in self.clients.iter_mut().enumerate() {
             if one.stands() {
                 continue;
             }
             let Some(adapter) = &mut one.adapter else { continue };
             let HeardLines { lines, offence, over, .. } = adapter.hear();
+            let mut is_granted = false;
             for line in lines {
                 match line {
+                    AdapterLine::Notice(notice) if is_granted => later.push((client, notice)),
                     AdapterLine::Notice(notice) => notices.push((client, notice)),
-                    AdapterLine::Answer(answer) => answers.push((client, answer)),
+                    AdapterLine::Answer(answer) => {
+                        is_granted = matches!(answer.result, AdapterResult::Granted { .. });
+                        answers.push((client, answer));
+                    }
                 }
             }
             if let Some(offence) = offence {
@@ -59,23 +64,27 @@ impl Host<'_> {
         for (client, notice) in notices {
             self.notice(client, &notice)?;
         }
+        // A grant that is over already came before those that are not.
+        answers.sort_by_key(|(client, _)| later.iter().all(|(other, _)| other != client));
         for (client, answer) in answers {
             self.answer(client, answer)?;
+            for (_, notice) in later.extract_if(.., |(other, _)| *other == client) {
+                self.notice(client, &notice)?;
+            }
         }
         Ok(())
     }
 
     /// Names the adapters that owe an answer for a lease longer than an acquire may wait.
-    pub(super) fn note_who_hangs(&mut self) {
+    pub(super) fn who_hangs(&self) -> Vec<String> {
         let (now, patience) = (self.time(), self.waits + self.lease);
-        for one in self.clients.iter().filter(|one| one.adapter.is_some() && !one.stands()) {
-            if one.asked.is_some_and(|(_, _, at)| now.since(at) > patience) {
-                let id = one.id;
-                self.notes.insert(format!(
-                    "the adapter of {id} hangs: its last request was never answered"
-                ));
-            }
-        }
+        let running = self.clients.iter().filter(|one| one.adapter.is_some() && !one.stands());
+        running
+            .filter(|one| one.asked.is_some_and(|(_, _, at)| now.since(at) > patience))
+            .map(|one| {
+                format!("the adapter of {} hangs: its last request was never answered", one.id)
+            })
+            .collect()
     }
 
     /// An adapter did what no adapter may do: what, with its last words.
@@ -117,6 +126,7 @@ impl Host<'_> {
         one.checks = None;
         one.asks.push_back(Ask::LetGo(lock));
         one.inputs.push_back(Next::Hear(event));
+        self.possible_holds.let_go(lock, one.owner());
         self.see(self.slot_of(client), event)?;
         self.ask_next(client)
     }
@@ -190,14 +200,9 @@ impl Host<'_> {
             (Ask::Resource(request), AdapterResult::Written { version }) => {
                 self.resource(client, request, StorageReply::Written(Version(version)))
             }
-            // The application asks again for a read; a write may have been done, and is not repeated.
-            (Ask::Resource(request), AdapterResult::Unknown { .. }) => match request.operation {
-                StorageOperation::Read => Ok(()),
-                StorageOperation::Write { .. } => {
-                    self.views.iter_mut().for_each(|view| view.in_doubt(request));
-                    self.resource(client, request, StorageReply::Stale(Token::default()))
-                }
-            },
+            (Ask::Resource(request), AdapterResult::Unknown { .. }) => {
+                self.in_doubt(client, request)
+            }
             (Ask::Resource(request), AdapterResult::Rejected) => {
                 self.resource(client, request, StorageReply::Stale(Token::default()))
             }
@@ -256,6 +261,18 @@ impl Host<'_> {
             one.inputs.push_back(Next::Hear(event));
         }
         Ok(())
+    }
+
+    /// Nobody knows what became of a request to an adapter's own resource. The application asks again for a read; a write
+    /// may have been done, and is not repeated.
+    fn in_doubt(&mut self, client: usize, request: Request) -> Result<(), RealError> {
+        match request.operation {
+            StorageOperation::Read => Ok(()),
+            StorageOperation::Write { .. } => {
+                self.views.iter_mut().for_each(|view| view.in_doubt(request));
+                self.resource(client, request, StorageReply::Stale(Token::default()))
+            }
+        }
     }
 
     /// An adapter's own resource answers.

@@ -131,6 +131,9 @@ impl ManagedServer {
 
     /// Fills its empty folder.
     pub(super) fn prepare(&mut self) -> Result<(), RealError> {
+        if let (Some(name), true, None) = (&self.recipe.user, geteuid().is_root(), self.user()) {
+            return Err(self.failed(&format!("is to run as `{name}`, and there is no such user")));
+        }
         let owned = |path: &Path| match self.user() {
             Some((user, group)) => chown(path, Some(user), Some(group)).map_err(io::Error::from),
             None => Ok(()),
