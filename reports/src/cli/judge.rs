@@ -60,9 +60,12 @@ enum HistoryFormat {
 impl Judge {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let text = read_text(&self.file)?;
-        let history = self.read(&text)?;
+        let mut history = self.read(&text)?;
+        // Whoever says what kind of lock it is needs no guess.
+        history.semaphore &= self.kind.is_none();
         if history.operations.is_empty() {
-            return Err(CliError::unfit("a history", &self.file, &"there is no operation in it"));
+            let why = "there is no operation in it that may have happened";
+            return Err(CliError::unfit("a history", &self.file, &why));
         }
         let page = self.html.as_deref().map(Output::at).transpose()?;
         let prefix = self.prefix.as_deref().map(Output::at).transpose()?;

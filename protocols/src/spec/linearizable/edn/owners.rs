@@ -147,6 +147,11 @@ impl Owners {
                 })
             })
         };
-        (1..=largest).find(explains).unwrap_or(u64::MAX)
+        // The last process follows one of the others.
+        let numbers = self.processes.iter().filter_map(Process::number);
+        let mut steps: Vec<u64> =
+            numbers.map(|one| largest - one).filter(|step| *step > 0).collect();
+        steps.sort_unstable();
+        steps.into_iter().find(explains).unwrap_or(u64::MAX)
     }
 }
