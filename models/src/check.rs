@@ -101,13 +101,14 @@ pub fn check<P: Protocol>(
             goes_on.get()
         };
         let mut pass = breadth_first(&left, limits, &mut watch);
-        if pass.broken.is_none() && pass.stopped && goes_on.get() {
+        if pass.as_ref().is_some_and(|pass| pass.broken.is_none() && pass.stopped) && goes_on.get()
+        {
             pass = depth_first(&left, limits, &mut watch);
         }
-        if pass.contradicted {
+        let Some(mut pass) = pass else {
             left.alike.clear();
             continue;
-        }
+        };
         let over = pass.broken.is_none();
         if let Some(found) = pass.broken.take() {
             left.watch.retain(|other| *other != found.0);
@@ -126,7 +127,7 @@ pub fn check<P: Protocol>(
     }
 }
 
-/// One search.
+/// One search. There is none where nodes turned out not to be alike: the ways that it found are no runs, and cannot be told.
 struct Pass {
     broken: Option<(Guarantee, CheckOutcome)>,
     unique: usize,
@@ -138,8 +139,6 @@ struct Pass {
     /// The guarantees that were never put to the test, if the search has seen everything.
     not_exercised: Vec<(Guarantee, String)>,
     stopped: bool,
-    /// Set, if nodes were not alike that should have been.
-    contradicted: bool,
 }
 
 impl Pass {
@@ -158,9 +157,12 @@ fn breadth_first<P: Protocol>(
     configuration: &ModelConfig<P>,
     limits: Limits,
     watch: &mut impl FnMut(SearchProgress) -> bool,
-) -> Pass {
+) -> Option<Pass> {
     let model = LockModel::new(configuration.clone());
     let found = shortest_while(&model, limits.breadth, watch);
+    if model.contradiction().is_some() {
+        return None;
+    }
     let way_to = |place: usize| {
         let mut ways = found.landmarks.iter();
         ways.find(|(other, _)| *other == place).map(|(_, way)| tell(&model, way))
@@ -169,7 +171,7 @@ fn breadth_first<P: Protocol>(
     let outcome = |(guarantee, way): (Guarantee, Vec<SystemAction>)| {
         (guarantee, broken(&model, guarantee, &way))
     };
-    Pass {
+    Some(Pass {
         broken: found.broken.map(outcome),
         unique: found.unique,
         generated: found.generated,
@@ -179,8 +181,7 @@ fn breadth_first<P: Protocol>(
         landmarks,
         not_exercised: if found.exhausted { model.not_exercised() } else { Vec::new() },
         stopped: !found.exhausted,
-        contradicted: model.contradiction().is_some(),
-    }
+    })
 }
 
 fn missed<P: Protocol>(model: &LockModel<P>) -> Vec<Goal> {
@@ -207,7 +208,7 @@ fn depth_first<P: Protocol>(
     configuration: &ModelConfig<P>,
     limits: Limits,
     watch: &mut impl FnMut(SearchProgress) -> bool,
-) -> Pass {
+) -> Option<Pass> {
     let checker = LockModel::new(configuration.clone())
         .checker()
         .threads(limits.threads)
@@ -227,6 +228,9 @@ fn depth_first<P: Protocol>(
     // stateright cannot be told to stop: its threads are left alone.
     let checker = if stopped { checker } else { checker.join() };
     let model = checker.model();
+    if model.contradiction().is_some() {
+        return None;
+    }
     let cuts = model.cuts().reached();
     let broken = configuration.watch.iter().find_map(|guarantee| {
         let way: Vec<SystemAction> = checker.discovery(guarantee.name())?.into_actions();
@@ -234,7 +238,7 @@ fn depth_first<P: Protocol>(
     });
     let stopped = broken.is_none() && (stopped || checker.state_count() >= limits.states);
     let is_over = broken.is_none() && !stopped;
-    Pass {
+    Some(Pass {
         stopped,
         not_exercised: if is_over { model.not_exercised() } else { Vec::new() },
         broken,
@@ -244,8 +248,7 @@ fn depth_first<P: Protocol>(
         cuts,
         missed: missed(model),
         landmarks: passed(model, |_| None),
-        contradicted: model.contradiction().is_some(),
-    }
+    })
 }
 
 /// Monitors say when something was; here everything is at once.

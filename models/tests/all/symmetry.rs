@@ -1,13 +1,14 @@
 //! Nodes that are alike: a search that takes only one of all states that differ by who is who sees
 //! all the others by it, and finds the same.
 
-use locklab_models::{LockModel, SystemAction, SystemState, shortest, tell};
+use locklab_models::{CheckOutcome, LockModel, SystemAction, SystemState, shortest, tell};
 use locklab_protocols::contract::{Erased, Fencing, Guarantee, Portable};
+use locklab_protocols::family::Family;
 use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::locks;
 use locklab_protocols::locks::raft::models::RaftSize;
 use locklab_protocols::locks::two_phase::models::TwoPhaseSize;
-use locklab_protocols::model::ModelConfig;
+use locklab_protocols::model::{ModelConfig, ModelSize};
 use stateright::Model;
 use std::collections::BTreeSet;
 
@@ -92,4 +93,17 @@ fn nodes_that_are_not_alike_are_not_taken_for_each_other() {
     let report = locklab_models::check(&configuration, limits, |_| true);
     configuration.alike.clear();
     assert_eq!(report, locklab_models::check(&configuration, limits, |_| true));
+}
+
+/// Consul's model takes followers for alike, which they are not, and finds a break before that search is over. The way there is
+/// no run.
+#[test]
+fn a_break_is_told_only_from_a_search_that_was_not_contradicted() {
+    let mut configuration = locks::consul::Locks::models(ModelSize::default()).remove(0).erased();
+    configuration.watch.push(Guarantee::MutualExclusion);
+    let model = LockModel::new(configuration.clone());
+    assert!(shortest(&model, usize::MAX).broken.is_some() && model.contradiction().is_some());
+    let limits = locklab_models::Limits { threads: 1, breadth: 1_000_000, states: 1_000_000 };
+    let mut outcomes = locklab_models::check(&configuration, limits, |_| true).outcomes.into_iter();
+    assert!(outcomes.any(|(_, outcome)| matches!(outcome, CheckOutcome::Broken { .. })));
 }
