@@ -30,8 +30,11 @@ const MOST_MEMORY: &str = "128";
 /// In KiB, as the system counts it.
 const ADDRESSES: u64 = 1 << 20;
 
-/// The time that a run may take.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// The seconds of processor time that a run may take: a busy machine makes it wait, and gives it no more work.
+const SECONDS: u64 = 5;
+
+/// The time after which a run that uses no processor is taken to hang.
+const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Scenarios in which each number is within its bounds, and all together are absurd: each took
 /// minutes or gigabytes once.
@@ -67,7 +70,7 @@ const ABSURD: [(&str, &str); 6] = [
 #[expect(clippy::disallowed_methods, reason = "a process has real time, not that of a simulation")]
 fn ended(file: &Path, lock: &str, seed: u64) -> String {
     let program = std::env::var_os("LOCKLAB_PROGRAM");
-    let bounded = format!("ulimit -v {ADDRESSES}; exec \"$0\" \"$@\"");
+    let bounded = format!("ulimit -v {ADDRESSES}; ulimit -t {SECONDS}; exec \"$0\" \"$@\"");
     let mut command = Command::new("sh");
     command.args(["-c", &bounded]);
     command.arg(program.unwrap_or_else(|| env!("CARGO_BIN_EXE_locklab").into()));
