@@ -73,12 +73,7 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), String> {
             let late = standstill(scenario, NodeKind::Clients) + scenario.workload.works_on;
             within(most, late, "a client may stand still for")
         }
-        Assumption::ServerPauseAtMost(most) => {
-            let serves = scenario.service_time.most();
-            let stands =
-                standstill(scenario, NodeKind::Servers).max(scenario.sync_time).max(serves);
-            within(most, stands, "a server may stand still for")
-        }
+        Assumption::ServerPauseAtMost(most) => server_pause(most, scenario),
         Assumption::SyncAtMost(most) => within(most, scenario.sync_time, "a sync takes"),
         Assumption::DelayAtMost(most) => within(most, delay(scenario), "a message may take"),
         Assumption::UsualDelayAtMost(most) => {
@@ -141,6 +136,12 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), String> {
         Assumption::NoSessionEnded => no_operator(scenario, OperatorAct::EndSession),
         Assumption::NoLockDeleted => no_operator(scenario, OperatorAct::DeleteLocks),
     }
+}
+
+/// A server that waits for its disk, or works on a message, stands still for everybody else.
+fn server_pause(most: Duration, scenario: &Scenario) -> Result<(), String> {
+    let busy = scenario.sync_time.max(scenario.service_time.most());
+    within(most, standstill(scenario, NodeKind::Servers).max(busy), "a server may stand still for")
 }
 
 fn no_operator(scenario: &Scenario, act: OperatorAct) -> Result<(), String> {

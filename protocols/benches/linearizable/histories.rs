@@ -194,7 +194,7 @@ impl HistoryBuilder {
         };
     }
 
-    /// Goes on until everybody has done all that he will.
+    /// Goes on until all clients have done what they will.
     fn wind_up(&mut self) {
         while 2 * self.returned < self.limit {
             self.go_on();

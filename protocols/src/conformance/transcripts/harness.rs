@@ -271,24 +271,36 @@ impl<P: Conformance> Harness<P> {
 }
 
 impl<P: Conformance> Harness<P> {
+    /// Makes the client that a word names acquire, read or release locks.
+    fn command(
+        &mut self,
+        verb: &str,
+        word: &str,
+        locks: &[&str],
+        out: &mut String,
+    ) -> Result<(), String> {
+        let NodeId::Client(id) = node(word)? else {
+            return Err("only clients do".to_owned());
+        };
+        let named = locks.iter().map(|word| lock(word)).collect::<Result<Vec<_>, _>>()?;
+        let locks = if named.is_empty() { vec![LOCK] } else { named };
+        if verb == "release" {
+            for lock in locks {
+                self.step_client(id, Input::Command(Command::Release { lock }), out);
+            }
+        } else {
+            let mode = if verb == "read" { Mode::READ } else { Mode::Exclusive };
+            let locks = locks.into_iter().collect::<LockSet>().in_mode(mode);
+            self.step_client(id, Input::Command(Command::Acquire { locks }), out);
+        }
+        Ok(())
+    }
+
     /// Plays one command and appends its output.
     pub(crate) fn play(&mut self, words: &[&str], out: &mut String) -> Result<(), String> {
         match *words {
             [verb @ ("acquire" | "read" | "release"), word, ref locks @ ..] => {
-                let NodeId::Client(id) = node(word)? else {
-                    return Err("only clients do".to_owned());
-                };
-                let named = locks.iter().map(|word| lock(word)).collect::<Result<Vec<_>, _>>()?;
-                let locks = if named.is_empty() { vec![LOCK] } else { named };
-                if verb == "release" {
-                    for lock in locks {
-                        self.step_client(id, Input::Command(Command::Release { lock }), out);
-                    }
-                } else {
-                    let mode = if verb == "read" { Mode::READ } else { Mode::Exclusive };
-                    let locks = locks.into_iter().collect::<LockSet>().in_mode(mode);
-                    self.step_client(id, Input::Command(Command::Acquire { locks }), out);
-                }
+                self.command(verb, word, locks, out)?;
             }
             ["deliver", ref in_flight @ ..] => {
                 for number in self.meant(in_flight)? {

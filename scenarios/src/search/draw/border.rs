@@ -74,19 +74,7 @@ impl Draw {
                 let kind = ClockJump { target, by, lasting }.into();
                 scenario.faults.extend((!most.is_zero()).then_some(Fault { when, kind }));
             }
-            Assumption::ServersGoneAtMost(most) => {
-                for number in 1..=most {
-                    let (target, lasting) = (Target::Server(ServerId(number)), Lasting::ForEver);
-                    let kind = Crash {
-                        target: target.into(),
-                        lasting,
-                        disk: DiskLoss::Kept,
-                        flush: false,
-                    };
-                    let when = StrikeTime::At(self.moment(scenario));
-                    scenario.faults.push(Fault { when, kind: kind.into() });
-                }
-            }
+            Assumption::ServersGoneAtMost(most) => self.lose_servers(most, scenario),
             Assumption::UsualLossAtMostPercent(most) => scenario.network.loss_percent = most,
             Assumption::HoldAtMost(most) => {
                 let hold = &mut scenario.workload.hold;
@@ -120,6 +108,16 @@ impl Draw {
             | Assumption::StorageComesBack
             | Assumption::NoSessionEnded
             | Assumption::NoLockDeleted => {}
+        }
+    }
+
+    /// Lets so many servers die for good.
+    fn lose_servers(&mut self, count: u32, scenario: &mut Scenario) {
+        for number in 1..=count {
+            let (target, lasting) = (Target::Server(ServerId(number)).into(), Lasting::ForEver);
+            let kind = Crash { target, lasting, disk: DiskLoss::Kept, flush: false };
+            let when = StrikeTime::At(self.moment(scenario));
+            scenario.faults.push(Fault { when, kind: kind.into() });
         }
     }
 
