@@ -36,8 +36,8 @@ pub trait Family: Sized + 'static {
     }
 
     /// The settings of the type that this lock of the family has no use for: it does not have them.
-    fn unused(_: &Self::Protocol) -> &'static [&'static str] {
-        &[]
+    fn unused(_: &Self::Protocol) -> Vec<&'static str> {
+        Vec::new()
     }
 
     /// Flags that leave other settings without a meaning, each with these.
@@ -316,7 +316,7 @@ fn build_with<F: Family>(
     values: &Map<String, Value>,
     servers: Option<usize>,
 ) -> Result<F::Protocol, (String, String)> {
-    check_keys(values, F::unused(usual), F::voids())?;
+    check_keys(values, &F::unused(usual), F::voids())?;
     let protocol = settings::configured_with(usual, known, values)?;
     let servers = servers.filter(|_| !values.contains_key(F::servers_key()));
     let chosen = servers.and_then(|servers| F::on_servers(&protocol, servers));

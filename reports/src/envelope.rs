@@ -14,11 +14,16 @@ pub use lease::{LeaseReport, LeaseRow, LeaseTime, time};
 pub use state::{EnvelopeState, EnvelopeStateError, ProbeKey};
 
 use crate::ReplayCommands;
+use locklab_protocols::contract::{Guarantee, Span};
 use locklab_scenarios::envelope::{AmountUnit, FaultBorder, Measure, Promised, ScalableFault};
+use locklab_scenarios::story::span;
 use serde::{Deserialize, Serialize};
 
 /// The name and the version of the format.
 pub const SCHEMA: &str = "locklab/envelope/1";
+
+/// The guarantees that a fence keeps where a lock alone does not.
+const FENCE_DECIDES: [Guarantee; 2] = [Guarantee::FencedWrites, Guarantee::NoLostUpdate];
 
 /// The amounts of each fault that each lock tolerates.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -189,6 +194,21 @@ impl EnvelopeReport {
     /// The rows that belong side by side: those of one kind of fault and one measure.
     pub fn charts(&self) -> impl Iterator<Item = &[EnvelopeRow]> {
         self.rows.chunk_by(|one, other| (&one.over, &one.measure) == (&other.over, &other.measure))
+    }
+
+    /// Says what a chart takes for granted, and nobody has asked for: how long holders work, and that there is a fence.
+    pub fn conditions(&self, row: &EnvelopeRow) -> Option<String> {
+        let scenario = row.fault()?.scenario(0);
+        let Span { shortest, longest } = scenario.workload.hold;
+        let hold = match self.numbers.contains("--lease") && row.fault()?.outlasts_leases() {
+            true => "Some holders work for longer than a lease (--hold).".to_owned(),
+            false => format!("Holders work for {} to {} (--hold).", span(shortest), span(longest)),
+        };
+        let hold = (!self.numbers.contains("--hold")).then_some(hold);
+        let fence = Guarantee::named(&row.measure).filter(|one| FENCE_DECIDES.contains(one));
+        let fence = fence.map(|_| "With a fence: the storage refuses old tokens.".to_owned());
+        let said: Vec<String> = fence.into_iter().chain(hold).collect();
+        (!said.is_empty()).then(|| said.join(" "))
     }
 
     /// Says how much is missing, if it was stopped.

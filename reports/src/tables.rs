@@ -22,7 +22,7 @@ mod summary_table;
 
 use crate::terminal::{Terminal, TextStyle};
 
-pub use comparison::comparison;
+pub use comparison::{comparison, in_short};
 pub(crate) use comparison::{not_run, progress};
 pub use detail::detail;
 pub use findings::findings;

@@ -55,6 +55,7 @@ files! {
     "delayed-write"
     "delayed-write-unfenced"
     "delayed-write-within-lease"
+    "delayed-write-outlives-its-writer"
     "lock-delay-covers-late-write"
     "lock-delay-too-short"
     "slow-holder"

@@ -115,7 +115,7 @@ pub fn search(
             let (entry, seed) = (&entries[place], first_seed + number);
             let kept = || corpus.as_ref().and_then(|corpus| corpus.mutation(entry, seed));
             let scenario = go_on().then(|| kept().unwrap_or_else(|| draw(entry, seed)))?;
-            look(entry, seed, scenario)
+            look(entry, seed, registry.budget().given_to(scenario))
         };
         let block: Vec<Option<SearchedRun>> = (next..end).into_par_iter().map(one).collect();
         let mut added = Vec::new();

@@ -93,7 +93,7 @@ impl Monitor for GrantExclusion {
     }
 
     fn verdict(&self, _: Time, _: &RunState) -> Verdict {
-        let idle = (!self.contended).then_some("the servers gave no lock to two owners");
+        let idle = (!self.contended).then_some("no server told that a lock changed hands");
         self.broken.verdict_unless(idle)
     }
 }

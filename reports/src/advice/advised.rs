@@ -1,6 +1,6 @@
 //! The answer to somebody who asked: the locks that fit, each with a reason, or why none does.
 
-use super::dangers::{Danger, Needs};
+use super::dangers::{DANGER, Danger, LONGEST_WORK, Needs};
 use super::ranking::{DangerOutcome, RankedLock};
 use crate::terminal::many;
 use locklab_protocols::contract::Sharing;
@@ -44,19 +44,27 @@ const HINT: &str = "A lock alone does not keep a holder that stood still from wr
                     lock in the very transaction that writes, if the data is in that database.";
 
 /// The hint that a fence needs more than a storage that checks.
-const TOKEN_HINT: &str = "Your library must hand you the token, and many do not: not redis-py's Lock, nor Redisson's RLock \
-                          (its RFencedLock does).";
+const TOKEN_HINT: &str = "Your library must hand you the token, and many do not. A fence guards only the storage that checks \
+                          it: what a late holder does elsewhere, such as a charge, needs an idempotency key \
+                          (`run payment-by-a-late-holder ttl`).";
 
 impl AdvisedLock {
-    /// The command to go on with. Without a fence all depends on the pause, and it finds the longest one that the lock
-    /// bears with these options; otherwise it shows the lock's page.
+    /// The command to go on with. Without a fence all depends on the pause, and it finds the longest one after which the
+    /// holder is still alone; otherwise it tells the run in which the holder stands still.
     pub fn command(&self, needs: Needs, options: &str) -> String {
         let (call, name) = (program::call(), &self.name);
-        if needs.fence || !needs.nothing_lost {
-            return format!("{call} about {name}");
-        }
         let pause = humantime::format_duration(needs.pause).to_string().replace(' ', "");
-        format!("{call} envelope {name} --over pause --pause {pause}{options}")
+        if needs.fence || !needs.nothing_lost {
+            let fenced = if needs.fence { "-fenced" } else { "" };
+            return format!("{call} run {DANGER}pause{fenced} {name} --pause {pause}{options}");
+        }
+        let hold = match options.contains("--hold") {
+            true => String::new(),
+            false => format!(" --hold {}s", LONGEST_WORK.as_secs()),
+        };
+        format!(
+            "{call} envelope {name} --over pause --guarantee mutual-exclusion --pause {pause}{options}{hold}"
+        )
     }
 }
 
@@ -118,7 +126,7 @@ fn none(ranked: &[RankedLock], dangers: &[Danger], needs: Needs) -> String {
     if !ranked.iter().any(|lock| lock.works) {
         return "With these numbers none of these locks is granted to anybody.".to_owned();
     }
-    // What did no harm and is not advised has nothing that a fence could check.
+    // What did no harm and is not advised has tokens on which no fence can rely.
     let bare = ranked.iter().filter(|lock| lock.works && !lock.is_harmful(dangers));
     let bare: Vec<&str> = bare.map(|lock| lock.name.as_str()).collect();
     let harm = harm(needs);

@@ -43,15 +43,12 @@ const HEAL: Duration = Duration::from_secs(60);
 /// The time in which somebody who waits must be served after that: longer than any of the locks needs after a crash.
 const SERVED_WITHIN: Duration = Duration::from_secs(90);
 
+/// The longest time that a holder works, in all dangers that are not about long work.
+pub(super) const LONGEST_WORK: Duration = Duration::from_secs(2);
+
 /// The dangers, the most frequent first.
 pub fn dangers(needs: Needs) -> Vec<Danger> {
     let short = span(needs.pause);
-    let at = |event, nth, millis| StrikeTime::Event {
-        event,
-        nth,
-        at: Targets::default(),
-        after: Duration::from_millis(millis),
-    };
     // Its power is gone, so nobody closes its connections.
     let machine = Crash {
         target: Target::Subject.into(),
@@ -120,6 +117,11 @@ pub fn dangers(needs: Needs) -> Vec<Danger> {
     all.into_iter().chain(late_replica).chain([partition(needs)]).collect()
 }
 
+/// Returns the moment so many milliseconds after the `nth` event of a kind.
+fn at(event: Trigger, nth: u32, millis: u64) -> StrikeTime {
+    StrikeTime::Event { event, nth, at: Targets::default(), after: Duration::from_millis(millis) }
+}
+
 /// A client whose work takes longer than a lease is cut off in the midst of it, with a minority of the servers.
 fn partition(needs: Needs) -> Danger {
     let name = "a partition cuts off a long job";
@@ -156,8 +158,7 @@ fn late_replica(danger: Danger) -> Option<Danger> {
     let can_wait = |lock: &&RegisteredLock| has(lock, "wait_for_replica") || has(lock, "standby");
     let mut replicated = program::locks().entries().iter().filter(can_wait).peekable();
     replicated.peek()?;
-    let first =
-        |event| StrikeTime::Event { event, nth: 1, at: Targets::default(), after: Duration::ZERO };
+    let first = |event| at(event, 1, 0);
     let cut = Cut {
         from: Target::Subject.into(),
         to: Target::Servers.into(),
@@ -208,8 +209,7 @@ pub fn find_danger(name: &str) -> Option<Scenario> {
 
 /// Three clients that work for a second or two each time.
 fn scenario(needs: Needs, name: &str) -> Scenario {
-    let millis = Duration::from_millis;
-    let hold = (millis(1_000)..=millis(2_000)).into();
+    let hold = (LONGEST_WORK / 2..=LONGEST_WORK).into();
     let heal_at = HEAL.max(needs.pause + HEAL / 2);
     Scenario::new(name)
         .clients(3)

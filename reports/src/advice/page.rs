@@ -73,7 +73,10 @@ fn legend(dangers: &[Danger], needs: Needs, seeds: u64, terminal: &Terminal) -> 
 fn seconds(time: Duration) -> String {
     match (time.as_millis() + 5) / 10 {
         hundredths @ 0..100 => format!("0.{hundredths:02}"),
-        hundredths => format!("{}.{}", hundredths / 100, hundredths % 100 / 10),
+        _ => {
+            let tenths = (time.as_millis() + 50) / 100;
+            format!("{}.{}", tenths / 10, tenths % 10)
+        }
     }
 }
 

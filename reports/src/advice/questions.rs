@@ -64,7 +64,7 @@ impl Answers {
             when[0]
         };
         let (some, answer) = match lossy.len() == locks.len() {
-            true => ("each of them".to_owned(), "Not alone."),
+            true => (format!("every {product} lock here"), "Not alone."),
             false => (listed(lossy.iter().map(|lock| &*lock.name)), "Not with all."),
         };
         let calm = |lock: &&AnsweredLock| {
@@ -113,13 +113,14 @@ impl Answers {
             })
             .collect();
         let reasons = format!(
-            "The storage must refuse old tokens on reads and writes, the library must give them, and the server sync each \
-             grant{synced}. Then no update was lost in everyday dangers with {}.{but}{bare}",
+            "No fence takes back a charge: that needs an idempotency key. The storage must refuse old tokens on reads and \
+             writes, the library give them, and the server sync each grant{synced}. Then no update was lost in everyday \
+             dangers with {}.{but}{bare}",
             listed(safe.iter().copied())
         );
         AnsweredQuestion {
             question,
-            answer: "Then yes, with care.".to_owned(),
+            answer: "Yes, for your own data.".to_owned(),
             is_yes: true,
             reasons,
         }
@@ -226,7 +227,7 @@ mod tests {
         assert!(!alone.is_yes && alone.reasons.contains("stands still for 15 s"), "{alone:?}");
         assert!(fenced.is_yes, "{fenced:?}");
         assert!(fenced.reasons.ends_with("with ttl. redlock gives no token."), "{fenced:?}");
-        for condition in ["reads and writes", "appendfsync always"] {
+        for condition in ["reads and writes", "appendfsync always", "idempotency key"] {
             assert!(fenced.reasons.contains(condition), "{fenced:?}");
         }
         assert!(others.answer == "etcd.", "{others:?}");

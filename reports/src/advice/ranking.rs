@@ -30,8 +30,8 @@ pub enum DangerOutcome {
 pub struct RankedLock {
     /// Its name.
     pub name: String,
-    /// True if its grants carry a number that it promises to grow, by which a fence can tell a late holder.
-    pub has_tokens: bool,
+    /// True if its grants carry a number that a fence takes for a token, and that it does not promise to grow.
+    pub has_unsure_tokens: bool,
     /// True if it was granted when nothing went wrong, and what was written then was put to the test.
     pub works: bool,
     /// The outcome of each danger, in their order.
@@ -112,11 +112,11 @@ impl DangerOutcome {
 }
 
 impl RankedLock {
-    /// Returns true if it can be advised: it works, it did no harm in everyday dangers, and where a fence is to save what
-    /// was written, it has tokens for one.
+    /// Returns true if it can be advised: it works, it did no harm in everyday dangers, and it does not owe that to
+    /// tokens that may repeat. A lock without any does beside a fence what it does alone.
     pub fn is_advisable(&self, dangers: &[Danger], needs: Needs) -> bool {
-        let has_fence = !(needs.fence && needs.nothing_lost) || self.has_tokens;
-        self.works && has_fence && !self.is_harmful(dangers)
+        let is_lucky = needs.fence && needs.nothing_lost && self.has_unsure_tokens;
+        self.works && !is_lucky && !self.is_harmful(dangers)
     }
 
     /// Returns true if it did harm in everyday dangers, or without any.
@@ -185,9 +185,8 @@ fn of_lock(name: &str, comparison: &Comparison, dangers: &[Danger], needs: Needs
         let of_it = |row: &&MeasureRow| row.protocol == name && row.scenario == calm.scenario.name;
         comparison.measures.iter().find(of_it)
     });
-    let promises_tokens = |cell: &Cell| {
-        cell.protocol == name && cell.guarantee == Guarantee::TokenOrder && cell.promised
-    };
+    let of_tokens = |cell: &&Cell| cell.protocol == name && cell.guarantee == Guarantee::TokenOrder;
+    let tokens = || comparison.cells.iter().filter(of_tokens);
     let wait = calm.and_then(|row| row.acquire_latency).map(|latency| latency.p99);
     let is_tested = |cell: &Cell| {
         cell.protocol == name
@@ -198,7 +197,8 @@ fn of_lock(name: &str, comparison: &Comparison, dangers: &[Danger], needs: Needs
     RankedLock {
         name: name.to_owned(),
         works: wait.is_some() && comparison.cells.iter().any(is_tested),
-        has_tokens: comparison.cells.iter().any(promises_tokens),
+        has_unsure_tokens: tokens().any(|cell| cell.not_exercised_runs < cell.runs)
+            && !tokens().any(|cell| cell.promised),
         outcomes: dangers.iter().map(outcome).collect(),
         wait,
         messages_milli: calm
@@ -279,6 +279,13 @@ mod tests {
         assert!(matches!(paused, DangerOutcome::DoneTwice(_)), "{paused:?}");
         let fenced = Needs { fence: true, ..PAYMENT };
         assert_eq!(fitting(fenced, &["kubernetes-lease", "etcd"]), ["etcd"]);
+    }
+
+    #[test]
+    fn a_fence_takes_nothing_from_a_lock_that_needs_none() {
+        for needs in [PAYMENT, Needs { fence: true, ..PAYMENT }] {
+            assert_eq!(fitting(needs, &["kubernetes-lease", "statefulset"]), ["statefulset"]);
+        }
     }
 
     /// A cache that is rebuilt. Kleppmann, 2016: where a lock only saves work, one Redis will do, perhaps with a replica;

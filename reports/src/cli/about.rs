@@ -40,7 +40,8 @@ impl About {
 
 fn of_lock(lock: &RegisteredLock, terminal: &Terminal) -> String {
     let (name, call) = (lock.name(), program::call());
-    let mut text = format!("{}  {}\n", terminal.paint(TextStyle::Bold, name), lock.about());
+    let head = terminal.wrap(&format!("{name}: {}", lock.about()), 2);
+    let mut text = head.replacen(name, &terminal.paint(TextStyle::Bold, name), 1) + "\n";
     let others = &lock.description().also_called;
     if !others.is_empty() {
         let _ = writeln!(text, "{}", terminal.wrap(&format!("also: {}", others.join(", ")), 6));
@@ -79,9 +80,7 @@ const FEW: usize = 3;
 fn commands(fits: impl Fn(&Adapter) -> bool) -> String {
     let fitting = locklab_scenarios::real::adapters().into_iter().filter(fits);
     let call = program::call();
-    fitting
-        .map(|Adapter { about, .. }| format!("  {call} real {}    # {}\n", about.name, about.about))
-        .collect()
+    fitting.map(|Adapter { about, .. }| format!("  {call} real {}\n", about.name)).collect()
 }
 
 /// A page as a terminal shows it: its headings set off, its paragraphs as wide as there is room.

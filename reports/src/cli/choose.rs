@@ -121,19 +121,20 @@ impl Choose {
 
     /// Asks what was not said.
     fn ask(&mut self) -> Result<(), CliError> {
-        let twice =
-            "If two do the work at once, is that only a waste (w), or does it do damage (d)? [d] ";
+        let twice = "If two do the work at once, is that a waste (w) or damage (d)? [d] ";
         self.harm =
             Some(if chosen(twice, ["d", "w"])? == "w" { Harm::Waste } else { Harm::Damage });
-        let fence = "Can what the lock guards refuse reads and writes with a token that is older than the last one? \
-                     (y/n) [n] ";
+        let fence = "Can your storage refuse reads and writes with an old token? (y/n) [n] ";
         self.fence |= chosen(fence, ["n", "y"])? == "y";
         let pause = answer("For how long may a process stand still, at worst? [15s] ")?;
         if !pause.is_empty() {
             self.pause = parse_duration(&pause).map_err(|wrong| CliError::Asked(wrong.into()))?;
         }
         let known = products().into_iter().collect::<Vec<_>>().join(", ");
-        let have = answer(&format!("What do you run already ({known})? [anything] "))?;
+        let have = answer(&format!(
+            "{}\nWhich of these do you run already? [anything] ",
+            Terminal::of_stdout().wrap(&known, 0)
+        ))?;
         let named = have.split([',', ' ']).filter(|name| !name.is_empty());
         self.have.extend(named.map(str::to_owned));
         Ok(())

@@ -12,7 +12,7 @@ use crate::exit::Exit;
 use crate::markdown::markdown;
 use crate::merge::Shard;
 use crate::report::{CellAssessment, Report, ReportContext, ReportShard, Seeds};
-use crate::tables::comparison;
+use crate::tables::{comparison, in_short};
 use crate::terminal::Terminal;
 use clap::{Args, value_parser};
 use std::path::PathBuf;
@@ -112,7 +112,8 @@ impl Compare {
             note(self.quiet, text);
         }
         let text = match self.format {
-            Format::Table => comparison(&report, terminal),
+            Format::Table => in_short(&report, terminal),
+            Format::Details => comparison(&report, terminal),
             Format::Json => report.to_json(),
             Format::Markdown => markdown(&report),
         };

@@ -8,7 +8,7 @@ use crate::exit::Exit;
 use crate::html;
 use crate::merge::{ReportPart, merge};
 use crate::summary::{self, Summary};
-use crate::tables::comparison;
+use crate::tables::in_short;
 use crate::terminal::Terminal;
 use crate::visible::visible_path;
 use crate::visible::visible_record;
@@ -54,7 +54,7 @@ impl Merge {
             page.write(|file| file.write_all(text.as_bytes()));
         }
         super::note(self.quiet, &format!("{} parts make one whole", self.parts.len()));
-        output::print(&comparison(&report, terminal));
+        output::print(&in_short(&report, terminal));
         Ok(Exit::of(&report))
     }
 

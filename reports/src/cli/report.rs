@@ -8,7 +8,7 @@ use super::stop::end_on_ctrl_c;
 use super::{load_report, output};
 use crate::exit::Exit;
 use crate::markdown;
-use crate::tables::comparison;
+use crate::tables::{comparison, in_short};
 use crate::terminal::Terminal;
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
@@ -34,8 +34,10 @@ pub(super) struct Report {
 /// The format of printed results.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub(super) enum Format {
-    /// Tables for a terminal
+    /// Tables for a terminal; of all locks in all scenarios, only the answers and what is wrong
     Table,
+    /// All tables: what holds, what breaks where, what it costs
+    Details,
     /// The record itself, for programs
     Json,
     /// Text for a pull request
@@ -62,7 +64,8 @@ impl Report {
         let text = match self.format {
             Format::Json => report.to_json(),
             Format::Markdown => markdown::markdown(&report),
-            Format::Table => comparison(&report, terminal),
+            Format::Table => in_short(&report, terminal),
+            Format::Details => comparison(&report, terminal),
         };
         output::print(&text);
         if let Some(shard) = &report.shard {

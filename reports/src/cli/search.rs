@@ -4,6 +4,7 @@ mod page;
 
 use super::error::CliError;
 use super::output::{self, Output};
+use super::run_budget::BudgetOptions;
 use super::stop::{runs_are_made, stop_runs_on_ctrl_c};
 use super::{named, note};
 use crate::exit::Exit;
@@ -68,6 +69,8 @@ pub(super) struct Search {
     /// Where the check of a history cannot decide, make it again with so many times the usual steps
     #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
     budget: u32,
+    #[command(flatten)]
+    run_budget: BudgetOptions,
     /// Leave findings as they were found
     #[arg(long)]
     no_shrink: bool,
@@ -107,7 +110,9 @@ struct Gone {
 
 impl Search {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
-        let registry = named::protocols(&self.protocols)?.with_budget(self.budget);
+        let registry = named::protocols(&self.protocols)?
+            .with_budget(self.budget)
+            .within(self.run_budget.budget());
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let html = self.html.as_deref().map(Output::at).transpose()?;
         output::folder_at(&self.out)?;

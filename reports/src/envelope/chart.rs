@@ -17,6 +17,9 @@ pub fn chart(envelope: &EnvelopeReport, terminal: &Terminal) -> String {
         let Some(over) = rows[0].fault() else { continue };
         let title = format!("{}: {}", over.name(), rows[0].measure);
         let _ = writeln!(page, "{}", terminal.paint(TextStyle::Bold, &title));
+        if let Some(conditions) = envelope.conditions(&rows[0]) {
+            let _ = writeln!(page, "{}", terminal.wrap(&conditions, 0));
+        }
         let _ = writeln!(page, "{}\n", terminal.wrap(&format!("{} ...", over.about()), 0));
         let names = rows.iter().map(|row| row.protocol.chars().count()).max().unwrap_or(0);
         for row in rows {

@@ -31,8 +31,18 @@ pub(super) fn section(report: &Report) -> Option<Markup> {
                     }
                 }
             }
+            p class="small dim" {
+                "Choose a field to see how it came to that. "
+                b { "two owners" } ": two worked at once, and nothing was lost. "
+                b { "not served" } ": somebody still waited a minute and a half after it was over. "
+                b { "\u{2013}" } ": it did not strike this lock as it is set up here. "
+            }
             div class="scroll" tabindex="0" role="region" aria-label="Locks and dangers" {
                 (table(&answers.dangers, &shown))
+            }
+            p class="small dim" {
+                "Most leases last 10 s here; a lock that bears the pause waits longer than that for a silent owner. "
+                b { "wait" } ": for a turn among three clients that work for 1 to 2 s each."
             }
             @if !more.is_empty() {
                 details {
@@ -41,14 +51,6 @@ pub(super) fn section(report: &Report) -> Option<Markup> {
                         (table(&answers.dangers, &more))
                     }
                 }
-            }
-            p class="small dim" {
-                "Choose a field to see how it came to that. "
-                b { "two owners" } ": two worked at once, and nothing was lost. "
-                b { "not served" } ": somebody still waited a minute and a half after it was over. "
-                b { "\u{2013}" } ": it did not strike this lock as it is set up here. "
-                "Most leases last 10 s here; a lock that bears the pause waits longer than that for a silent owner. "
-                b { "wait" } ": for a turn among three clients that work for 1 to 2 s each."
             }
         }
     })
@@ -96,7 +98,7 @@ fn table(dangers: &[Danger], locks: &[&AnsweredLock]) -> Markup {
                         @if lock.has_tokens {
                             (half(lock, &lock.fenced, &shown, dangers))
                         } @else {
-                            td colspan=(shown.len()) class="half none" { "gives no token that could be refused" }
+                            td colspan=(shown.len()) class="half none" { "gives no token that is sure to grow" }
                         }
                         (costs(lock))
                     }

@@ -78,7 +78,10 @@ fn table(ranked: &[RankedLock], dangers: &[Danger], seeds: u64) -> Markup {
                         0 => format!("{}: {words}, {}", danger.name, many(seeds, "run")),
                         runs => format!("{}: {words} in {runs} of {}", danger.name, many(seeds, "run")),
                     };
-                    td { span class={ "word " (class) } title=(title) { (words) } }
+                    td { span class={ "word " (class) } title=(title) {
+                        (words)
+                        @if (1..seeds).contains(&runs) { " " (runs) "/" (seeds) }
+                    } }
                 }
                 td class="num cost" { (lock.wait.map_or_else(|| "\u{2013}".to_owned(), span)) }
                 td class="num cost" {

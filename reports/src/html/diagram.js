@@ -272,7 +272,7 @@ function rows(diagram, at) {
     // Where there is no room for words, numbers stand for the lines of the list below. Those of one dot stand below each other.
     const earlier = at.rows.slice(0, position).filter((other) => other.at === row.at && other.node === row.node).length;
     const number = !at.wide && dot
-      && svg("text", { class: "number", x: x - 9, y: row.y - 6 + 13 * earlier, "text-anchor": "end" }, position + 1);
+      && svg("text", { class: "number", x: x - 13, y: row.y - 6 + 13 * earlier, "text-anchor": "end" }, position + 1);
     const band = { x: at.right + 8, y: row.top - 11, width: at.wide ? at.label + 10 : 0,
       height: Math.max(20, row.said.length * 16 + 6) };
     const broken = mark === "break" && [svg("rect", { class: "break-band", ...band }),

@@ -49,17 +49,18 @@ pub fn envelope(envelope: &EnvelopeReport) -> String {
                 li { (sample(None, None)) " broke, or was not put to the test" }
                 li { (sample(Some(WIDE / 2), Some(WIDE / 2))) " promised up to the mark" }
             }
-            @for rows in envelope.charts() { (chart(rows, *seeds)) }
+            @for rows in envelope.charts() { (chart(rows, envelope.conditions(&rows[0]), *seeds)) }
         }
     };
     super::page(title, body, "{}", "")
 }
 
 /// One kind of fault and one measure, all locks side by side.
-fn chart(rows: &[EnvelopeRow], seeds: u64) -> Markup {
+fn chart(rows: &[EnvelopeRow], conditions: Option<String>, seeds: u64) -> Markup {
     let over = rows[0].fault();
     html! {
         h2 { (rows[0].over) ": " (rows[0].measure) }
+        @if let Some(conditions) = conditions { p { (conditions) } }
         @if let Some(over) = over { p class="dim" { (over.about()) " ..." } }
         div class="scroll" tabindex="0" role="region" aria-label=(format!("{}: {}", rows[0].over, rows[0].measure)) {
             table class="envelope" {

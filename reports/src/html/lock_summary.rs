@@ -105,11 +105,9 @@ impl<'a> Seen<'a> {
             let point = SummaryPoint { tone: Rating::Good, text, scenarios: Vec::new() };
             ("Safe for efficiency;".to_owned(), point)
         } else {
-            let text = "Even without faults two clients held it at once: a section that outlasts \
-                        the lease is enough."
-                .to_owned();
+            let text = "Even without faults two clients held it at once.".to_owned();
             let point = SummaryPoint { tone: Rating::Bad, text, scenarios: broken };
-            ("For efficiency only where sections are short;".to_owned(), point)
+            ("For efficiency, though two may hold it without any fault;".to_owned(), point)
         }
     }
 
@@ -131,7 +129,7 @@ impl<'a> Seen<'a> {
         };
         let tried = |fencing: &str| cells.iter().any(|(_, where_)| where_.fencing == fencing);
         let [none, writes, full] = ["none", "writes", "reads-and-writes"].map(broken_with);
-        let has_tokens = !self.cells("token-order").is_empty();
+        let has_tokens = self.has_tokens();
         let (total, broken) =
             (cells.len(), cells.iter().filter(|(cell, _)| is_broken(cell)).count());
         let (tone, headline, text, scenarios) = if cells.is_empty() {
@@ -139,15 +137,16 @@ impl<'a> Seen<'a> {
             (Rating::Dim, "nothing can be said of correctness.", text, Vec::new())
         } else if broken == 0 {
             let text = format!("No update was lost ({}).", many(total, "scenario"));
-            (Rating::Good, "for correctness nothing broke here.", text, Vec::new())
+            (Rating::Good, "no update was lost here.", text, Vec::new())
         } else if !has_tokens {
             let text = format!(
-                "Updates were lost in {broken} of {}. It gives no tokens, so no storage can tell a \
-                 stale holder.",
+                "Updates were lost in {broken} of {}. It gives no token that is sure to grow, so no \
+                 storage can tell a stale holder.",
                 many(total, "scenario")
             );
             let all = [none, writes, full].concat();
-            (Rating::Bad, "not for correctness.", text, all)
+            let (tone, headline) = self.without_a_fence(&all);
+            (tone, headline, text, all)
         } else if !full.is_empty() {
             let text = format!(
                 "Even a storage that checks the tokens of reads and writes lost updates, in {}: \
@@ -174,10 +173,36 @@ impl<'a> Seen<'a> {
         (headline.to_owned(), SummaryPoint { tone, text, scenarios })
     }
 
-    /// Weighs scenarios in which a fence did not help by the most frequent of them: a wiped disk is no pause.
+    /// Returns true if it gives tokens, and promises that they grow; of a lock that promises nothing, the first will do.
+    fn has_tokens(&self) -> bool {
+        let promises = &self.protocol.promises;
+        let is_sure =
+            promises.is_empty() || promises.iter().any(|one| one.guarantee == "token-order");
+        is_sure && !self.cells("token-order").is_empty()
+    }
+
+    /// Returns the tier of the most frequent of these scenarios: a wiped disk is no pause.
+    fn most_frequent(&self, names: &[String]) -> Option<Tier> {
+        let named = self.report.scenarios.iter().filter(|scenario| names.contains(&scenario.name));
+        named.map(|scenario| scenario.tier).min().flatten()
+    }
+
+    /// Weighs scenarios in which a lock without tokens lost updates.
+    fn without_a_fence(&self, lossy: &[String]) -> (Rating, &'static str) {
+        match self.most_frequent(lossy) {
+            Some(Tier::Disaster) => {
+                (Rating::Notable, "no update was lost, short of a disaster such as wiped disks.")
+            }
+            Some(Tier::Rare) => {
+                (Rating::Notable, "no update was lost, except in some rare faults.")
+            }
+            Some(Tier::Calm | Tier::Everyday) | None => (Rating::Bad, "not for correctness."),
+        }
+    }
+
+    /// Weighs scenarios in which a fence did not help.
     fn despite_a_fence(&self, lossy: &[String]) -> (Rating, &'static str) {
-        let lossy = self.report.scenarios.iter().filter(|scenario| lossy.contains(&scenario.name));
-        match lossy.map(|scenario| scenario.tier).min().flatten() {
+        match self.most_frequent(lossy) {
             Some(Tier::Disaster) => (
                 Rating::Notable,
                 "for correctness with a fence, short of a disaster such as wiped disks.",
@@ -341,6 +366,23 @@ mod tests {
         let (seeds, calls) = (Seeds::all(1, 20), &ReplayCommands::default());
         let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
         for (protocol, words) in report.protocols.iter().zip(["rare faults", "short of a disaster"])
+        {
+            let headline = lock_summary(&report, protocol).headline;
+            assert!(headline.contains(words), "{headline}");
+        }
+    }
+
+    #[test]
+    fn a_summary_agrees_with_the_first_screen() {
+        let locks = ["kubernetes-lease", "statefulset"];
+        let registry = &Registry::shelf().only(&locks).expect("they are on the shelf");
+        let named =
+            |name| locklab_scenarios::catalogue::find(name).expect("it is in the catalogue");
+        let scenarios = &["gc-pause-past-lease-unfenced", "server-wiped"].map(named)[..];
+        let found = compare(registry, scenarios, 1..21, &|_| {}, &AtomicBool::new(false));
+        let (seeds, calls) = (Seeds::all(1, 20), &ReplayCommands::default());
+        let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
+        for (protocol, words) in report.protocols.iter().zip(["not for correctness", "a disaster"])
         {
             let headline = lock_summary(&report, protocol).headline;
             assert!(headline.contains(words), "{headline}");

@@ -66,7 +66,7 @@ fn opening(report: &Report) -> Markup {
             @if report.is_of_processes() {
                 ", for real: " (runs) " runs. "
             } @else {
-                ", each pair with " (report.seeds) ": " (runs) " runs, all on the same faults. "
+                " where these are for them, with " (report.seeds) ": " (runs) " runs. "
             }
             (broken) " of " (report.sampled().count()) " verdicts are that a guarantee broke."
             @if !report.checks.is_empty() {
@@ -83,7 +83,7 @@ fn opening(report: &Report) -> Markup {
             @if report.partial.is_none() {
                 @if report.asks_nothing() {
                     p class="banner" {
-                        "Nothing is promised here, so what breaks is no mistake of a lock, and the command does not fail."
+                        "Nothing is promised here, so the command does not fail, whatever breaks."
                     }
                 } @else {
                     p class="banner good" { "\u{2713} All is as promised and expected." }

@@ -1,6 +1,7 @@
 //! The whole page of a comparison at a terminal.
 
 use super::answers::answers;
+use super::findings::wrong_cells;
 use super::harms::harms;
 use super::{SummaryTable, detail, findings, glance, measures, models};
 use crate::checks;
@@ -60,6 +61,25 @@ pub fn comparison(report: &Report, terminal: &Terminal) -> String {
         page += &format!("The model checker: {}\n", checks::summary(&report.checks));
     }
     page
+}
+
+/// So many locks a person reads through. The tables of more fill a thousand lines, and scroll the answers away.
+const READABLE: usize = 8;
+
+/// The page of a report at a terminal, as far as people read it: of many locks the answers, and what is not as it should be.
+pub fn in_short(report: &Report, terminal: &Terminal) -> String {
+    let shown = &*visible_record(report);
+    let answers = answers(shown, terminal);
+    if answers.is_empty() || report.protocols.len() <= READABLE || !report.checks.is_empty() {
+        return comparison(report, terminal);
+    }
+    let table = SummaryTable::of(shown);
+    let wrong = wrong_cells(&table, &shown.calls(), terminal);
+    let left_out = not_run(shown).into_iter().chain(cut_short(shown));
+    let left_out: String = left_out.map(|line| terminal.wrap(&line, 4) + "\n").collect();
+    let more = "Each guarantee in each scenario, with costs and the commands that tell each break: `--html FILE`, \
+                `--format details`, or `--protocol LOCK`.";
+    format!("{answers}{left_out}{}\n{wrong}\n{}\n", terminal.wrap(more, 0), summary(&table))
 }
 
 /// The scenarios in which costs are shown.
@@ -162,7 +182,8 @@ fn summary(table: &SummaryTable<'_>) -> String {
         (false, Some(_)) => format!("some of the {}", report.seeds),
     };
     let mut text = format!(
-        "{runs} runs: {}, {}, {seeds}.\n{found} of {cells} cells broke; {outcome}.",
+        "{}: {}, {}, {seeds}.\n{found} of {cells} cells broke; {outcome}.",
+        many(runs, "run"),
         many(table.protocols.len(), "protocol"),
         many(table.scenarios.len(), "scenario")
     );

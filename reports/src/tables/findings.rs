@@ -19,6 +19,16 @@ pub fn findings(summary: &SummaryTable<'_>, calls: &ReplayCommands, terminal: &T
         page += &format!("{}\n", terminal.paint(TextStyle::Dim, legend));
         page += &tell(&known, summary.report.seeds, calls, terminal, |found| found.line(terminal));
     }
+    page + &wrong_cells(summary, calls, terminal)
+}
+
+/// The cells that are not as they should be.
+pub(super) fn wrong_cells(
+    summary: &SummaryTable<'_>,
+    calls: &ReplayCommands,
+    terminal: &Terminal,
+) -> String {
+    let mut page = String::new();
     let wrong = found(summary, ReportCell::is_complaint);
     if !wrong.is_empty() {
         let width = terminal.width.min(100);

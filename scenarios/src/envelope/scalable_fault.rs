@@ -222,7 +222,7 @@ impl ScalableFault {
     }
 
     /// Returns true if its sections are longer than a lease: those that clocks and partitions strike.
-    fn outlasts_leases(self) -> bool {
+    pub fn outlasts_leases(self) -> bool {
         match self {
             Self::ClockRate
             | Self::ClientClockRate

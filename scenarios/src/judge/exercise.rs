@@ -31,6 +31,7 @@ use crate::any_lock::AnyLock;
 use crate::catalogue;
 use crate::promise;
 use crate::scenario::{KnownLocks, Scenario};
+use locklab_protocols::application::Arrivals;
 use locklab_protocols::contract::{Assumption, Guarantee, OperatorAct, Semantics, Trigger};
 use locklab_protocols::spec::Goal;
 use locklab_sim::fault::{Between, Fault, FaultAction, FaultSpec};
@@ -55,7 +56,10 @@ pub enum Demand {
 pub fn demand(guarantee: Guarantee, lock: &dyn AnyLock, scenario: &Scenario) -> Demand {
     if !can_be_tried(guarantee, lock, scenario) {
         Demand::Nothing
-    } else if scenario.faults.iter().all(|fault| can_strike(fault, lock))
+    } else if scenario
+        .faults
+        .iter()
+        .all(|fault| can_strike(fault, lock) || moves_jobs(fault, scenario))
         && scenario.sometimes.iter().all(|goal| is_known_to(*goal, lock.semantics()))
     {
         match is_a_stranger(lock.name(), &scenario.name) {
@@ -95,6 +99,13 @@ fn can_be_tried(guarantee: Guarantee, lock: &dyn AnyLock, scenario: &Scenario) -
         Guarantee::Progress => scenario.workload.sections.is_none(),
         Guarantee::LeaseKept => true,
     }
+}
+
+/// Returns true if a fault sets clocks by which jobs are due: applications feel that, whatever their lock is.
+fn moves_jobs(fault: &Fault, scenario: &Scenario) -> bool {
+    matches!(scenario.workload.arrivals, Arrivals::Scheduled(_))
+        && !fault.kind.harm().clocks_jump_by.is_zero()
+        && promise::strikes(fault).contains(&"clients")
 }
 
 /// Returns true if a kind of fault can be felt by this lock.

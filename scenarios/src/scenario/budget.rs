@@ -1,5 +1,6 @@
 //! The budget of a run: what its scenario says that it may use up, or whoever runs it.
 
+use super::Scenario;
 use super::error::FormError;
 use super::form::{Form, placed};
 use locklab_sim::least_memory;
@@ -14,6 +15,15 @@ pub struct RunBudget {
 }
 
 impl RunBudget {
+    /// Puts it in the place of what a scenario says.
+    pub fn given_to(self, scenario: Scenario) -> Scenario {
+        Scenario {
+            most_events: self.most_events.unwrap_or(scenario.most_events),
+            most_memory: self.most_memory.unwrap_or(scenario.most_memory),
+            ..scenario
+        }
+    }
+
     /// Puts it in the place of what a file says.
     pub(super) fn replace(self, form: &mut Form) {
         if let Some(most) = self.most_events {

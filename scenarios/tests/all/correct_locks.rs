@@ -1,6 +1,6 @@
 //! Scenarios in which correct locks were once found guilty: nothing may be wrong in them with any lock.
 
-use locklab_scenarios::judge::Assessment;
+use locklab_scenarios::judge::{Assessment, Cell, Judgement};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::suite::compare;
@@ -126,6 +126,37 @@ fn a_line_that_outlasts_patience_is_no_fault_of_the_lock() {
 #[test]
 fn a_disk_that_cannot_keep_up_with_renewals_is_no_fault_of_the_lock() {
     nothing_is_wrong("buried-by-renewals", BURIED_BY_RENEWALS);
+}
+
+#[test]
+fn statements_that_arrive_twice_are_no_fault_of_the_lock() {
+    let copies =
+        "network = { duplicate_percent = 100 }\nworkload = { hold = \"0s\", think = \"50ms\" }";
+    nothing_is_wrong("copies", &format!("protocols = [\"shedlock\"]\nclients = 4\n{copies}"));
+}
+
+fn cells_of_ttl(text: &str) -> Vec<Cell> {
+    let scenario = Scenario::from_toml("some.toml", &format!("name = \"some\"\n{text}"));
+    let ttl = Registry::shelf().only(&["ttl"]).expect("it is on the shelf");
+    compare(&ttl, &[scenario.expect("a scenario")], 1..5, &|_| {}, &AtomicBool::new(false)).cells
+}
+
+#[test]
+fn scheduled_jobs_feel_the_clocks_of_clients_whatever_their_lock_is() {
+    let jump = r#"fault = [{ when = "2s", clock-jump = { target = "clients", by = "+1s" } }]"#;
+    let cells = cells_of_ttl(&format!("workload.arrivals.scheduled = \"2s\"\n{jump}"));
+    assert!(cells.iter().any(|cell| cell.verdict == Judgement::Held));
+    assert!(cells.iter().all(|cell| cell.assessment == Assessment::AsExpected), "{cells:?}");
+}
+
+#[test]
+fn nothing_holds_under_a_fault_of_which_a_part_was_left_out() {
+    let holds = |second: &str| {
+        let pause = format!(r#"{{ target = ["client 1", "{second}"], for = "3s" }}"#);
+        let cells = cells_of_ttl(&format!(r#"fault = [{{ when = "2s", pause = {pause} }}]"#));
+        cells.iter().any(|cell| cell.verdict == Judgement::Held)
+    };
+    assert!(holds("server 1") && !holds("server 7"));
 }
 
 /// This back-off draws a number. A client that overlooks the answer does not ask again before its patience ends.

@@ -349,7 +349,7 @@ fn strike<E>(
     let mut resets = Vec::new();
     let (touched, struck) = match kind.does() {
         FaultAction::ToNodes(targets, what) => {
-            let set = host.aim(targets, subject);
+            let set = aim_at_all(host, targets, subject);
             (set.clone(), Some((set, what)))
         }
         FaultAction::ToLinks(between, policy) => {
@@ -399,6 +399,13 @@ fn strike<E>(
     }
     strobe(host, strike);
     Ok(())
+}
+
+/// The nodes that the targets stand for; none if one of them stands for nobody, for a run must not count as one with a fault
+/// of which a part was left out.
+fn aim_at_all<E>(host: &dyn Host<Error = E>, targets: &Targets, subject: Option<usize>) -> NodeSet {
+    let mut each = targets.0.iter().map(|target| host.aim(&(*target).into(), subject));
+    each.find(NodeSet::is_empty).unwrap_or_else(|| host.aim(targets, subject))
 }
 
 /// The pairs of groups that a fault of links stands between: the senders and the receivers.

@@ -174,7 +174,8 @@ impl fmt::Display for Target {
     }
 }
 
-/// One target or several; in a file a string or a list of strings. Everybody if left out.
+/// One target or several; in a file a string or a list of strings. Everybody if left out. A fault of nodes strikes
+/// only when each of them stands for some node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Targets(pub Vec<Target>);
 

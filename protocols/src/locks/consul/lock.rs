@@ -68,16 +68,8 @@ impl Family for Locks {
         &["consul"]
     }
 
-    fn unused(_: &Raft) -> &'static [&'static str] {
-        &[
-            "drift_percent",
-            "acquire_timeout",
-            "query_every",
-            "transfer_every",
-            "reconfigure_every",
-            "checkpoint_every",
-            "reap_every",
-        ]
+    fn unused(_: &Raft) -> Vec<&'static str> {
+        Raft::lacks_all_but(&["counter", "deletes_key", "lock_delay", "stale_reads"])
     }
 
     fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {

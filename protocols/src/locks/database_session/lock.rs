@@ -329,16 +329,16 @@ impl Family for Locks {
     }
 
     /// The row that is locked is where the counter is.
-    fn unused(protocol: &DatabaseLock) -> &'static [&'static str] {
+    fn unused(protocol: &DatabaseLock) -> Vec<&'static str> {
         match protocol.kind {
-            DatabaseLockKind::Postgres => &["engine", "nodes"],
+            DatabaseLockKind::Postgres => vec!["engine", "nodes"],
             DatabaseLockKind::SelectForUpdate => {
-                &["counter", "until_commit", "shared", "standby", "nodes"]
+                vec!["counter", "until_commit", "shared", "standby", "nodes"]
             }
             DatabaseLockKind::MySql => {
-                &["transaction_pooler", "until_commit", "shared", "engine", "standby"]
+                vec!["transaction_pooler", "until_commit", "shared", "engine", "standby"]
             }
-            DatabaseLockKind::SqlServer => &["transaction_pooler", "engine", "standby", "nodes"],
+            DatabaseLockKind::SqlServer => vec!["transaction_pooler", "engine", "standby", "nodes"],
         }
     }
 

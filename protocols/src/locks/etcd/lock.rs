@@ -39,6 +39,9 @@ const RULES: SessionRules = SessionRules {
     sharing: Sharing::Alone,
 };
 
+/// The lease that etcd grants to whoever asks for less: one and a half election timeouts, in whole seconds.
+const SHORTEST_LEASE: Duration = Duration::from_secs(2);
+
 /// The family of this lock, which has no other member.
 #[derive(Debug)]
 pub struct Locks;
@@ -55,23 +58,16 @@ impl Family for Locks {
         &["etcd"]
     }
 
-    fn unused(_: &Raft) -> &'static [&'static str] {
-        &[
-            "drift_percent",
-            "lock_delay",
-            "transfer_every",
-            "reconfigure_every",
-            "counter",
-            "deletes_key",
-            "reap_every",
-        ]
+    fn unused(_: &Raft) -> Vec<&'static str> {
+        Raft::lacks_all_but(&["acquire_timeout", "checkpoint_every", "query_every", "stale_reads"])
     }
 
     fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
         Some(protocol.on(servers))
     }
 
-    fn settled(protocol: Raft) -> Result<Raft, (String, String)> {
+    fn settled(mut protocol: Raft) -> Result<Raft, (String, String)> {
+        protocol.settings.lease = protocol.settings.lease.max(SHORTEST_LEASE);
         protocol.settled()
     }
 

@@ -28,7 +28,7 @@ use std::time::Duration;
 /// The rules of Hazelcast about sessions.
 const RULES: SessionRules = SessionRules {
     name: "hazelcast",
-    belief: Belief::UntilTold,
+    belief: Belief::UntilUsed,
     renewals: 10,
     // A waiter is served without a word from it. Whoever finds the lock free is treated so too, which is the worse case.
     grant_renews: false,
@@ -62,18 +62,8 @@ impl Family for Locks {
         &[("fencedlock", "hazelcast"), ("hazelcast-fenced-lock", "hazelcast")]
     }
 
-    fn unused(_: &Raft) -> &'static [&'static str] {
-        &[
-            "drift_percent",
-            "lock_delay",
-            "transfer_every",
-            "reconfigure_every",
-            "stale_reads",
-            "checkpoint_every",
-            "counter",
-            "deletes_key",
-            "reap_every",
-        ]
+    fn unused(_: &Raft) -> Vec<&'static str> {
+        Raft::lacks_all_but(&["acquire_timeout", "query_every"])
     }
 
     fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {

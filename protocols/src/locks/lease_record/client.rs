@@ -83,6 +83,10 @@ impl RecordClient {
             return fx.notify(LockEvent::Released { lock, outcome: Ending::Failed });
         };
         fx.disarm(RecordTimer::Over(lock, rests_on));
+        if !self.settings.release_on_cancel {
+            self.forget(lock, fx);
+            return fx.notify(LockEvent::Released { lock, outcome: Ending::Unknown });
+        }
         self.locks.insert(lock, RecordStage::Returns(version, false));
         self.next(lock, fx);
     }

@@ -24,8 +24,8 @@
 //! # What is modelled
 //!
 //! The database is one server that syncs each write: an API server with its etcd, or a table that is read
-//! consistently, which may be away and come back. The times are shares of the lease, as the defaults of the two
-//! libraries have them. Both libraries wait for as long as they are told to; here that is for ever.
+//! consistently, which may be away and come back. Unless they are set, the times are shares of the lease, as the
+//! defaults of the two libraries have them. Both libraries wait for as long as they are told to; here that is for ever.
 
 mod client;
 #[cfg(test)]
@@ -40,7 +40,7 @@ use crate::contract::Pace;
 use crate::family::{Draw, DrawnFrom, Family, ListedLock};
 use crate::model::{ModelConfig, ModelSize};
 use crate::prelude::*;
-use crate::text::duration;
+use crate::text::{duration, optional_duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -66,6 +66,20 @@ pub struct RecordLock {
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "1day", "read_by" = "servers"))]
     pub read_lag: Duration,
+    /// The time for which a leader tries to renew before it gives up (`RenewDeadline`); two thirds of the lease if there is
+    /// none, as 10 s are of client-go's 15 s.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "20ms", "most" = "1day", "read_by" = "clients"))]
+    pub renew_deadline: Option<Duration>,
+    /// The time between two renewals, and the shortest between two looks of a candidate (`RetryPeriod`); two fifteenths of the
+    /// lease if there is none, as 2 s are of client-go's 15 s.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "10ms", "most" = "1day", "read_by" = "clients"))]
+    pub retry_period: Option<Duration>,
+    /// True if a leader that is done takes its name out of the record (`ReleaseOnCancel`, which client-go leaves off).
+    /// Otherwise the next one waits for a whole lease.
+    #[schemars(extend("read_by" = "clients"))]
+    pub release_on_cancel: bool,
 }
 
 /// The libraries that lock by records.
@@ -83,8 +97,15 @@ pub enum LeaseRecipe {
 impl RecordLock {
     /// Returns the lock by these rules, with the usual settings.
     pub fn with(recipe: LeaseRecipe) -> Self {
-        let counter = recipe == LeaseRecipe::KubernetesLease;
-        Self { recipe, lease: Duration::from_secs(10), counter, read_lag: Duration::ZERO }
+        Self {
+            recipe,
+            lease: Duration::from_secs(10),
+            counter: recipe == LeaseRecipe::KubernetesLease,
+            read_lag: Duration::ZERO,
+            renew_deadline: None,
+            retry_period: None,
+            release_on_cancel: true,
+        }
     }
 
     /// Returns how long a client waits between two looks at a record that another one holds. client-go stretches its
@@ -99,7 +120,7 @@ impl RecordLock {
     /// Returns the time without an answer after which a request is sent again.
     pub(crate) fn repeat(&self) -> Duration {
         match self.recipe {
-            LeaseRecipe::KubernetesLease => self.lease * 2 / 15,
+            LeaseRecipe::KubernetesLease => self.retry_period.unwrap_or(self.lease * 2 / 15),
             LeaseRecipe::DynamoDb => self.lease / 20,
         }
     }
@@ -115,7 +136,7 @@ impl RecordLock {
     /// Returns the time after which a holder gives up a renewal, and the lock.
     pub(crate) fn deadline(&self) -> Duration {
         match self.recipe {
-            LeaseRecipe::KubernetesLease => self.lease * 2 / 3,
+            LeaseRecipe::KubernetesLease => self.renew_deadline.unwrap_or(self.lease * 2 / 3),
             LeaseRecipe::DynamoDb => self.lease,
         }
     }
@@ -126,16 +147,22 @@ impl RecordLock {
     fn slack(&self, rate: u32) -> Option<Duration> {
         // By what the libraries document, and not by what the client does: a mistake there must not change the promise.
         let believed = match self.recipe {
-            LeaseRecipe::KubernetesLease => self.lease * 12 / 15,
+            LeaseRecipe::KubernetesLease => {
+                let deadline = self.renew_deadline.map_or(self.lease * 10, |set| set * 15);
+                let period = self.retry_period.map_or(self.lease * 2, |set| set * 15);
+                (deadline + period) / 15
+            }
             LeaseRecipe::DynamoDb => self.lease,
         };
         (self.lease * 100 / (100 + rate)).checked_sub(believed * 100 / (100 - rate))
     }
 
     /// Returns the promises that no two clients believe in the lock at a time: one with true clocks, and one with the
-    /// worst clocks that the lease covers.
+    /// worst clocks that the lease covers. There are none where a holder believes for longer than the lease.
     fn exclusion(&self) -> Vec<Promise> {
-        let bound = (0..50).take_while(|rate| self.slack(*rate).is_some()).last().unwrap_or(0);
+        let Some(bound) = (0..50).take_while(|rate| self.slack(*rate).is_some()).last() else {
+            return Vec::new();
+        };
         let at = |rate| {
             let slack = self.slack(rate).unwrap_or_default();
             let mut assumes = vec![
@@ -178,6 +205,9 @@ pub enum RecordMessage {
     Delete(LockId),
 }
 
+/// The renew deadlines that a search draws; those that do not fit the lease are drawn again.
+const WITHIN_A_LEASE: DrawnFrom = DrawnFrom::OneOf(&["500ms", "3s", "6s", "9s"]);
+
 /// The family: one lock for each recipe.
 #[derive(Debug)]
 pub struct Locks;
@@ -214,9 +244,29 @@ impl Family for Locks {
         ]
     }
 
-    /// A `Lease` object always counts its holders.
-    fn unused(protocol: &RecordLock) -> &'static [&'static str] {
-        if protocol.recipe == LeaseRecipe::KubernetesLease { &["counter"] } else { &[] }
+    /// A `Lease` object always counts its holders, and the times of Amazon's client follow from its lease.
+    fn unused(protocol: &RecordLock) -> Vec<&'static str> {
+        match protocol.recipe {
+            LeaseRecipe::KubernetesLease => vec!["counter"],
+            LeaseRecipe::DynamoDb => vec!["renew_deadline", "retry_period", "release_on_cancel"],
+        }
+    }
+
+    /// Refuses the times that client-go refuses (`NewLeaderElector`).
+    fn settled(lock: RecordLock) -> Result<RecordLock, (String, String)> {
+        let refused = |key: &str, why: &str| Err((key.to_owned(), why.to_owned()));
+        match (lock.renew_deadline, lock.retry_period) {
+            (Some(deadline), _) if deadline >= lock.lease => {
+                refused("renew_deadline", "must be shorter than the lease")
+            }
+            (Some(deadline), _) if deadline <= lock.repeat() * 6 / 5 => {
+                refused("renew_deadline", "must be longer than 1.2 retry periods")
+            }
+            (None, Some(period)) if lock.deadline() <= period * 6 / 5 => {
+                refused("retry_period", "must fit 1.2 times into the renew deadline")
+            }
+            _ => Ok(lock),
+        }
     }
 
     fn models(size: ModelSize) -> Vec<ModelConfig<RecordLock>> {
@@ -227,6 +277,9 @@ impl Family for Locks {
         vec![
             Draw { key: "counter", percent: 50, from: DrawnFrom::OneOf(&["true"]) },
             Draw { key: "read_lag", percent: 15, from: DrawnFrom::OneOf(&["100ms", "1s", "15s"]) },
+            Draw { key: "renew_deadline", percent: 25, from: WITHIN_A_LEASE },
+            Draw { key: "retry_period", percent: 25, from: DrawnFrom::OneOf(&["100ms", "2s"]) },
+            Draw { key: "release_on_cancel", percent: 15, from: DrawnFrom::OneOf(&["false"]) },
         ]
     }
 }
@@ -299,8 +352,9 @@ impl Protocol for RecordLock {
                 Promise::of(Guarantee::NoLostUpdate, fenced(Fencing::ReadsAndWrites)),
             ]);
         }
-        // Whoever reads late may find each time that another one was quicker.
-        if self.read_lag.is_zero() {
+        // Whoever reads late may find each time that another one was quicker, and a leader that leaves its name in the
+        // record is the first to have it again.
+        if self.read_lag.is_zero() && self.release_on_cancel {
             promises.push(Promise { guarantee: Guarantee::Progress, assumes: served });
         }
         promises

@@ -1,9 +1,11 @@
 //! The configurations of these locks that a model checker searches.
 
-use super::{LeaseRecipe, RecordLock};
+use super::{LeaseRecipe, RecordLock, RecordTimer};
 use crate::contract::{Fencing, Guarantee};
 use crate::id::LockId;
 use crate::model::{ModelConfig, ModelSize, StateConstraint};
+use crate::spec::Goal;
+use crate::system::SystemTimer;
 use std::sync::Arc;
 
 /// A record can be written any number of times, so a search needs an end.
@@ -19,21 +21,30 @@ pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<RecordLock>> {
     if !size.has_one_server() {
         return Vec::new();
     }
-    let of = |recipe, counter| {
-        let lock = RecordLock { counter, ..RecordLock::with(recipe) };
-        let fencing = if counter { Fencing::ReadsAndWrites } else { Fencing::None };
-        let mut config = ModelConfig::new(lock, size.clients(), 1, fencing);
-        if !counter {
+    let of = |lock: RecordLock, sections| {
+        let fencing = if lock.counter { Fencing::ReadsAndWrites } else { Fencing::None };
+        let mut config = ModelConfig::new(lock, size.clients(), sections, fencing);
+        if !lock.counter {
             // Without a token nothing is said of writes that mutual exclusion does not say already.
             config.watch.retain(|guarantee| !ABOUT_WRITES.contains(guarantee));
         }
         bounded(config.with_alike_nodes(2).on_connections().with_second_tries())
     };
-    vec![
-        of(LeaseRecipe::KubernetesLease, true),
-        of(LeaseRecipe::DynamoDb, false),
-        of(LeaseRecipe::DynamoDb, true),
-    ]
+    let [kubernetes, dynamodb] =
+        [LeaseRecipe::KubernetesLease, LeaseRecipe::DynamoDb].map(RecordLock::with);
+    // `leaseTransitions` stays as it is when a leader leads again, which takes a second acquire: with one it would
+    // pass for a token.
+    let mut once = of(kubernetes, 1);
+    once.watch.retain(|guarantee| *guarantee != Guarantee::TokenOrder);
+    let mut again = of(RecordLock { release_on_cancel: false, ..kubernetes }, 2);
+    (again.watch, again.breaks) = (vec![Guarantee::TokenOrder], vec![Guarantee::TokenOrder]);
+    again.goals = vec![Goal::Granted];
+    if let Some(constraint) = &mut again.constraint {
+        constraint.about += ", and no leader gives up by its clock";
+        constraint.fires =
+            Arc::new(|timer| !matches!(timer, SystemTimer::Client(RecordTimer::Over(..))));
+    }
+    vec![once, again, of(dynamodb, 1), of(RecordLock { counter: true, ..dynamodb }, 1)]
 }
 
 fn bounded(mut config: ModelConfig<RecordLock>) -> ModelConfig<RecordLock> {

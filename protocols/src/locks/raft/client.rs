@@ -90,6 +90,8 @@ pub struct RaftClient {
     questioning: bool,
     /// The locks that it holds, with the number of releases that free each.
     held: BTreeMap<LockId, u32>,
+    /// The locks of a session that is over, while the application has not been told.
+    lost: BTreeSet<LockId>,
     /// The lock of which it asks whether it is still its own, and the number of the first question about that.
     confirms: Option<(LockId, u64)>,
     /// The locks of which the servers have said of late that they are its own.
@@ -115,6 +117,7 @@ impl RaftClient {
             question: 0,
             questioning: false,
             held: BTreeMap::new(),
+            lost: BTreeSet::new(),
             confirms: None,
             cached: BTreeSet::new(),
         }
@@ -145,6 +148,12 @@ impl RaftClient {
 
     fn command(&mut self, command: Command, fx: &mut Fx) {
         match command {
+            Command::Acquire { locks } if !self.lost.is_empty() => {
+                self.tell_of_losses(fx);
+                locks
+                    .iter()
+                    .for_each(|lock| fx.notify(LockEvent::Refused { lock, definite: true }));
+            }
             Command::Acquire { locks } => {
                 let sequence = self.ask(Asked::Acquire(locks), fx);
                 if !self.settings.acquire_timeout.is_zero() {
@@ -154,6 +163,7 @@ impl RaftClient {
             }
             Command::Release { lock } => {
                 let Some(depth) = self.held.get_mut(&lock) else {
+                    self.lost.remove(&lock);
                     // It was lost before, and the servers may or may not have freed it by now.
                     fx.notify(LockEvent::Released { lock, outcome: Ending::Unknown });
                     return;

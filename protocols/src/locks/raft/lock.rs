@@ -147,6 +147,11 @@ impl Raft {
         Self { servers: 3, settings }
     }
 
+    /// Returns the settings that a service lacks: of those that not all services have, all but its own.
+    pub(crate) fn lacks_all_but(own: &[&str]) -> Vec<&'static str> {
+        OF_SOME_SERVICES.into_iter().filter(|key| !own.contains(key)).collect()
+    }
+
     /// Returns the settings that a search draws for a service that people run.
     pub(crate) fn service_draws() -> Vec<Draw> {
         vec![
@@ -189,9 +194,15 @@ impl Family for Locks {
         vec![ListedLock { about, usual: Raft::default() }]
     }
 
-    /// Returns the settings that only some of the services have.
-    fn unused(_: &Raft) -> &'static [&'static str] {
-        &["lock_delay", "checkpoint_every", "counter", "deletes_key", "reap_every"]
+    fn unused(_: &Raft) -> Vec<&'static str> {
+        Raft::lacks_all_but(&[
+            "acquire_timeout",
+            "drift_percent",
+            "query_every",
+            "reconfigure_every",
+            "stale_reads",
+            "transfer_every",
+        ])
     }
 
     fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
@@ -224,6 +235,21 @@ impl Family for Locks {
         1
     }
 }
+
+/// The settings that not every service has.
+const OF_SOME_SERVICES: [&str; 11] = [
+    "acquire_timeout",
+    "checkpoint_every",
+    "counter",
+    "deletes_key",
+    "drift_percent",
+    "lock_delay",
+    "query_every",
+    "reap_every",
+    "reconfigure_every",
+    "stale_reads",
+    "transfer_every",
+];
 
 /// An interval at which a leader does something: leases may end in it or not.
 const INTERVAL: DrawnFrom = DrawnFrom::OfLease { percent: 10, more: Duration::from_secs(15) };

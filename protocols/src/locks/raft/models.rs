@@ -171,7 +171,7 @@ pub fn raft_configs(size: ModelSize) -> Vec<ModelConfig<Raft>> {
 }
 
 /// Returns the configurations of a service that people run: two clients contend, and the session of a holder may
-/// end. What only servers say to each other is searched with the reference lock.
+/// end; or it does not, and then no two of them believe in the lock. What only servers say to each other is searched with the reference lock.
 pub fn of_service(service: &Raft, size: ModelSize) -> Vec<ModelConfig<Raft>> {
     if !size.has_several_servers() {
         return Vec::new();
@@ -186,15 +186,18 @@ pub fn of_service(service: &Raft, size: ModelSize) -> Vec<ModelConfig<Raft>> {
         server_timers: 0,
         ..extensions::SECOND_LEADER
     };
-    let mut config = raft(one_leader);
-    let bounded = config.setting.protocol.settings;
-    let settings = raft::RaftSettings {
-        snapshot_every: bounded.snapshot_every,
-        append_limit: bounded.append_limit,
-        ..service.settings
+    let of_size = |size: RaftSize| {
+        let mut config = raft(size);
+        let bounded = config.setting.protocol.settings;
+        let settings = raft::RaftSettings {
+            snapshot_every: bounded.snapshot_every,
+            append_limit: bounded.append_limit,
+            ..service.settings
+        };
+        config.setting.protocol = Raft { servers: size.servers, settings };
+        config
     };
-    config.setting.protocol = Raft { servers: one_leader.servers, settings };
-    vec![config]
+    [one_leader, RaftSize { expiries: 0, ..one_leader }].map(of_size).into()
 }
 
 /// Returns the groups of nodes that are alike. Without clients, and before anything has happened,

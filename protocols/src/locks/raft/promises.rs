@@ -114,7 +114,7 @@ impl RaftSettings {
         promises.extend(match self.service.rules().belief {
             Belief::SinceSent => self.held_with_a_margin(),
             Belief::SinceAnswer(_) => self.held_with_late_answers(),
-            Belief::UntilTold => self.held_while_renewed(),
+            Belief::UntilTold | Belief::UntilUsed => self.held_while_renewed(),
         });
         promises.iter_mut().for_each(|promise| self.assume_that_sessions_last(promise));
         promises

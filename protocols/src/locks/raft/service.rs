@@ -61,6 +61,8 @@ pub enum Belief {
     SinceAnswer(u32),
     /// Until a server says that the session is over.
     UntilTold,
+    /// Until the application uses a lock the next time. The client hears that its session is over, and nobody listens.
+    UntilUsed,
 }
 
 impl LockService {

@@ -142,7 +142,7 @@ impl RaftSettings {
         let used = match self.service.rules().belief {
             Belief::SinceSent => 100_u32.saturating_sub(self.drift_percent),
             Belief::SinceAnswer(used) => used,
-            Belief::UntilTold => 100,
+            Belief::UntilTold | Belief::UntilUsed => 100,
         };
         percent(self.lease, used, 100)
     }

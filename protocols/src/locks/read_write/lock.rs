@@ -93,8 +93,8 @@ impl Family for Locks {
     }
 
     /// Its server always writes before it answers, and frees a lock as soon as its lease is over.
-    fn unused(_: &ReadWrite) -> &'static [&'static str] {
-        &["persist", "lock_delay"]
+    fn unused(_: &ReadWrite) -> Vec<&'static str> {
+        vec!["persist", "lock_delay"]
     }
 
     fn settled(protocol: ReadWrite) -> Result<ReadWrite, (String, String)> {

@@ -82,8 +82,8 @@ impl Family for Locks {
     }
 
     /// Its server always writes before it answers, and knows no other clocks than those of clients.
-    fn unused(_: &Semaphore) -> &'static [&'static str] {
-        &["persist", "lock_delay", "expiry"]
+    fn unused(_: &Semaphore) -> Vec<&'static str> {
+        vec!["persist", "lock_delay", "expiry"]
     }
 
     fn settled(protocol: Semaphore) -> Result<Semaphore, (String, String)> {

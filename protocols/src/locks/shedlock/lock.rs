@@ -213,6 +213,8 @@ impl Protocol for ShedLock {
             Assumption::UsualDelayAtMost(client::PATIENCE / 8),
             Assumption::SyncAtMost(client::PATIENCE / 8),
             Assumption::UsualLossAtMostPercent(0),
+            // The second copy of a statement locks the row for a run that is over, or was told that it may not begin.
+            Assumption::NoDuplication,
         ];
         let mut promises = vec![Promise::of(Guarantee::GrantExclusion, [disks]), self.exclusion()];
         if self.lock_at_least.is_zero() {

@@ -135,4 +135,15 @@ impl Node for Kubelet {
             _ => {}
         }
     }
+
+    /// There are no sessions; but anybody can evict a pod.
+    fn operated(&self, act: OperatorAct) -> Vec<(NodeId, PodMessage)> {
+        let running = self.pods.values().filter(|(_, phase)| *phase == PodPhase::Runs);
+        match act {
+            OperatorAct::EndSession => Vec::new(),
+            OperatorAct::DeleteLocks => {
+                running.map(|(pod, _)| (ServerId(1).into(), PodMessage::Evict(*pod))).collect()
+            }
+        }
+    }
 }

@@ -21,6 +21,7 @@ impl fmt::Display for PodMessage {
             Self::Runs(pod) => write!(f, "{} runs", of(pod)),
             Self::Stop(pod) => write!(f, "stop {}", of(pod)),
             Self::Ended(pod) => write!(f, "{} has ended", of(pod)),
+            Self::Evict(pod) => write!(f, "evict {}", of(pod)),
             Self::Gone(pod) => write!(f, "{} is known to have ended", of(pod)),
         }
     }

@@ -12,15 +12,16 @@
 //!
 //! Clients are nodes on which the pod can run, with their kubelets: an acquire says that a node has room, a grant that the
 //! pod runs there, and a release that it is done, as a pod is that is drained. The server is the control plane. It hears of
-//! each pod by heartbeats, and there are two ways to lose one:
+//! each pod by heartbeats, and there are three ways to lose one:
 //!
 //! - *The node is silent.* After some time the control plane taints it and deletes its pods (kubernetes/website, "Taints and
 //!   Tolerations": 300 s, after the 40 s or so in which a node counts as well). A Deployment has its replacement at once. A
 //!   StatefulSet waits for the node, for ever if need be ("Force Delete StatefulSet Pods").
 //! - *A rollout.* A Deployment starts the new pod before it ends the old one: `maxSurge` is 25 %, which for one replica is
 //!   rounded up to one. A StatefulSet ends the old pod first.
+//! - *An eviction*, which is the fault `delete-lock`. The old pod is told to end, and a Deployment does not wait for that.
 //!
-//! An eviction is as a rollout here. A node that hears nothing lets its pods run, and a pod that is told to go is gone at
+//! A node that hears nothing lets its pods run, and a pod that is told to go is gone at
 //! once: give the application time with `works_on`. Nobody deletes pods by force, which would make of a StatefulSet
 //! a Deployment.
 
@@ -106,6 +107,8 @@ pub enum PodMessage {
     Ended(Pod),
     /// The control plane knows that it has ended.
     Gone(Pod),
+    /// It is to be evicted: what an operator says who drains its node, or deletes it.
+    Evict(Pod),
 }
 
 /// The family: one lock for each kind of workload.
@@ -166,8 +169,8 @@ impl Family for Locks {
     }
 
     /// A StatefulSet waits for its node, however long that takes.
-    fn unused(protocol: &SingleReplica) -> &'static [&'static str] {
-        if protocol.kind == ReplicaKind::StatefulSet { &["lease"] } else { &[] }
+    fn unused(protocol: &SingleReplica) -> Vec<&'static str> {
+        if protocol.kind == ReplicaKind::StatefulSet { vec!["lease"] } else { Vec::new() }
     }
 }
 
@@ -216,6 +219,7 @@ impl Protocol for SingleReplica {
             let served = [
                 disks,
                 Assumption::ClientsStayUp,
+                Assumption::NoLockDeleted,
                 Assumption::ServersGoneAtMost(0),
                 Assumption::StorageComesBack,
                 Assumption::HoldAtMost(Duration::from_secs(60)),

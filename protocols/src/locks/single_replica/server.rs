@@ -149,6 +149,20 @@ impl ControlPlane {
         }
     }
 
+    /// Tells a pod to end, and replaces it: at once, or after it has ended.
+    fn evict(&mut self, pod: Pod, fx: &mut Effects<Self>) {
+        let mut replica = self.replica(pod.lock);
+        if replica.current != Some(pod) {
+            return;
+        }
+        replica.leaving.insert(pod);
+        if self.replaces_early() {
+            replica.current = None;
+        }
+        self.keep(pod.lock, replica, None, fx);
+        fx.send(pod.owner.client, PodMessage::Stop(pod));
+    }
+
     /// Replaces every pod by one of a new version: before the old one has ended, or after that.
     fn roll_out(&mut self, fx: &mut Effects<Self>) {
         for (lock, mut replica) in self.replicas.0.clone() {
@@ -211,6 +225,7 @@ impl Node for ControlPlane {
             Input::Message { body: PodMessage::Ready(pod), .. } => self.ready(pod, fx),
             Input::Message { body: PodMessage::Runs(pod), .. } => self.runs(pod, fx),
             Input::Message { body: PodMessage::Ended(pod), .. } => self.ended(pod, fx),
+            Input::Message { body: PodMessage::Evict(pod), .. } => self.evict(pod, fx),
             Input::Fired(ControlTimer::Silent(pod)) => self.silent(pod, fx),
             Input::Fired(ControlTimer::Rollout) => self.roll_out(fx),
             _ => {}

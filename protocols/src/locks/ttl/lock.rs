@@ -129,8 +129,8 @@ impl Family for Locks {
     }
 
     /// Returns what the copied code does not know: a margin, for its clients count no validity, and other waits.
-    fn unused(protocol: &Ttl) -> &'static [&'static str] {
-        if protocol.policy == Policy::Naive { &["drift_percent", "backoff"] } else { &[] }
+    fn unused(protocol: &Ttl) -> Vec<&'static str> {
+        if protocol.policy == Policy::Naive { vec!["drift_percent", "backoff"] } else { Vec::new() }
     }
 
     fn settled(protocol: Ttl) -> Result<Ttl, (String, String)> {

@@ -66,10 +66,10 @@ impl Family for Locks {
     }
 
     /// Returns whatever has to do with time for the lock that has neither lease nor timeout.
-    fn unused(protocol: &TwoPhase) -> &'static [&'static str] {
+    fn unused(protocol: &TwoPhase) -> Vec<&'static str> {
         match protocol.settings.conflict.has_timeouts() {
-            true => &[],
-            false => &["lease", "without_lease", "drift_percent", "acquire_timeout"],
+            true => Vec::new(),
+            false => vec!["lease", "without_lease", "drift_percent", "acquire_timeout"],
         }
     }
 

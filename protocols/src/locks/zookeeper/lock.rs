@@ -6,7 +6,7 @@
 //!
 //! | lock | when its server is out of reach |
 //! | --- | --- |
-//! | `zookeeper` | the holder goes on until it is told that its session has expired, which a server must do |
+//! | `zookeeper` | the holder goes on, also when its session has expired: only listeners are told, and it has none |
 //! | `curator` | the holder stops when Curator reports `SUSPENDED`: after two thirds of the session timeout in silence |
 //! | `curator-read-write` | the same |
 //!
@@ -46,7 +46,7 @@ use std::time::Duration;
 /// The rules of ZooKeeper about sessions, and those of a client that follows the recipe and no more.
 const RULES: SessionRules = SessionRules {
     name: "zookeeper",
-    belief: Belief::UntilTold,
+    belief: Belief::UntilUsed,
     renewals: 3,
     // Every request does, and a waiter that is woken lists the children before it takes the lock for its own.
     grant_renews: true,
@@ -97,15 +97,14 @@ impl Family for Locks {
         ]
     }
 
-    fn unused(_: &Raft) -> &'static [&'static str] {
-        &[
-            "drift_percent",
-            "lock_delay",
-            "transfer_every",
-            "reconfigure_every",
-            "checkpoint_every",
-            "deletes_key",
-        ]
+    fn unused(_: &Raft) -> Vec<&'static str> {
+        Raft::lacks_all_but(&[
+            "acquire_timeout",
+            "counter",
+            "query_every",
+            "reap_every",
+            "stale_reads",
+        ])
     }
 
     fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {

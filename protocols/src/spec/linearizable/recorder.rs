@@ -278,6 +278,8 @@ impl Recorder {
             return;
         };
         if self.decided.is_some() {
+            // Or its calls would pile up, and make each further one slower.
+            watch.search = None;
             return;
         }
         match watch.end(due.open.id, due.outcome) {

@@ -45,7 +45,7 @@
     const section = document.getElementById("answers");
     const [alone, fenced, others] = [...section.querySelectorAll(".questions article")].map((one) => one.textContent);
     check(/May I use a Redis lock for payments\?\s*Not alone/.test(alone), `a lock is not for payments: ${alone}`);
-    check(/fence\?\s*Then yes/.test(fenced) && others.length > 40, `but with a fence: ${fenced} ${others}`);
+    check(/fence\?\s*Yes, for your own data.*idempotency key/.test(fenced) && others.length > 40, `but with a fence: ${fenced} ${others}`);
     const table = section.querySelector("table").getBoundingClientRect();
     const isWide = innerWidth > 1000;
     check(!isWide || table.bottom < innerHeight, `all of it is on the first screen: ${table.bottom} of ${innerHeight}`);
@@ -62,6 +62,8 @@
     const [place, head, name] = [box.getBoundingClientRect(), edge("thead th"), edge("tbody tr:not(.group) th")];
     check(Math.abs(head.top - place.top) < 2 && Math.abs(name.left - place.left) < 2, "the headings of a matrix stay");
     check(!isWide || box.scrollWidth <= box.clientWidth, `all locks are in view: ${box.scrollWidth} of ${box.clientWidth}`);
+    const holds = document.querySelector("#matrix .scroll");
+    check(!isWide || holds.scrollWidth <= holds.clientWidth, `all guarantees are in view: ${holds.scrollWidth} of ${holds.clientWidth}`);
     check(!isWide || name.width > 200, `names of scenarios have room: ${name.width}`);
     box.scrollTo({ left: 0, top: 0, behavior: "instant" });
     const ask = (select, value) => {

@@ -14,6 +14,9 @@ use crate::locks::raft::message::{Holder, Query, RaftMessage};
 impl RaftClient {
     /// Asks whether a lock is still its own, until somebody answers.
     pub(super) fn ask_whose(&mut self, lock: LockId, fx: &mut Fx) {
+        if self.lost.contains(&lock) {
+            return self.tell_of_losses(fx);
+        }
         if self.cached.contains(&lock) && self.held.contains_key(&lock) {
             return fx.notify(LockEvent::Confirmed { lock });
         }

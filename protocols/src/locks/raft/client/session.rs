@@ -143,8 +143,16 @@ impl RaftClient {
         }
     }
 
+    /// Tells the application of the locks that went with a session.
+    pub(super) fn tell_of_losses(&mut self, fx: &mut Fx) {
+        for lock in std::mem::take(&mut self.lost) {
+            fx.notify(LockEvent::Lost { lock });
+        }
+    }
+
     /// Gives up the session, which is over or may be: no request in it can be relied on.
     pub(super) fn lose_session(&mut self, fx: &mut Fx) {
+        let is_in_use = self.confirms.is_some() || !self.asked.is_empty();
         self.attempts.given_up = self.session();
         self.standing = Standing::None;
         self.confirms = None;
@@ -156,8 +164,9 @@ impl RaftClient {
         fx.disarm(RaftClientTimer::Query);
         self.attempts.unanswered = None;
         self.questioning = false;
-        for lock in std::mem::take(&mut self.held).into_keys() {
-            fx.notify(LockEvent::Lost { lock });
+        self.lost.extend(std::mem::take(&mut self.held).into_keys());
+        if is_in_use || self.settings.service.rules().belief != Belief::UntilUsed {
+            self.tell_of_losses(fx);
         }
         for (sequence, asked) in std::mem::take(&mut self.asked) {
             match asked {
