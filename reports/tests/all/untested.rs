@@ -130,3 +130,20 @@ fn a_harmless_fault_does_not_excuse_a_lock_that_is_taken_away() {
         here.says(&format!("run taken.toml {lock}"), 0, "lease-kept broken");
     }
 }
+
+#[test]
+fn a_search_can_be_given_another_budget() {
+    let search = "search --protocol ttl --runs 4 --quiet --most-events 50";
+    Folder::with(&[]).says(search, 3, "the budget of 50 events");
+}
+
+#[test]
+fn who_says_that_it_is_a_mutex_is_not_told_that_it_may_be_a_semaphore() {
+    let holds = |process| {
+        let head = format!(":f :acquire :process {process} :value 1");
+        format!("{{:type :invoke {head}}} {{:type :ok {head}}}\n")
+    };
+    let here = Folder::with(&[("two.edn", &(holds(0) + &holds(1)))]);
+    here.says("judge two.edn", 3, "may be the history of a semaphore");
+    here.says("judge two.edn --as mutex", 1, "linearizable broken");
+}

@@ -48,3 +48,34 @@ fn readers_that_share_a_lock_get_more_done() {
     let (with, without) = grants_with_and_without("sqlserver", "database-shared-mode");
     assert!(with * 10 > without * 12, "{with} and {without}");
 }
+
+#[test]
+fn etcd_grants_no_lease_under_two_seconds() {
+    let waits = |lease| waits("etcd", &named("holder-gone").set("lease", lease));
+    assert_eq!(waits("500ms"), waits("2s"));
+    assert_ne!(waits("3s"), waits("2s"));
+}
+
+#[test]
+fn a_leader_that_does_not_release_keeps_the_others_waiting_for_a_lease() {
+    let longest = |releases: bool| {
+        let mut scenario =
+            Scenario::default().set_of("kubernetes-lease", "release_on_cancel", releases);
+        scenario.workload.sections = Some(1);
+        waits("kubernetes-lease", &scenario).longest().expect("it serves").as_secs()
+    };
+    assert!(longest(true) < 10 && longest(false) >= 10);
+}
+
+#[test]
+fn times_that_client_go_refuses_are_refused() {
+    for (setting, words) in [
+        ("renew_deadline = \"10s\"", "shorter than the lease"),
+        ("renew_deadline = \"1s\"", "longer than 1.2 retry periods"),
+        ("retry_period = \"6s\"", "1.2 times into the renew deadline"),
+    ] {
+        let text = format!("name = \"times\"\n[lock.kubernetes-lease]\n{setting}");
+        let error = Scenario::from_toml("times.toml", &text).expect_err("refused").to_string();
+        assert!(error.starts_with("times.toml:3") && error.contains(words), "{error}");
+    }
+}

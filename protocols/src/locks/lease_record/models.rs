@@ -39,6 +39,7 @@ pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<RecordLock>> {
     let mut again = of(RecordLock { release_on_cancel: false, ..kubernetes }, 2);
     (again.watch, again.breaks) = (vec![Guarantee::TokenOrder], vec![Guarantee::TokenOrder]);
     again.goals = vec![Goal::Granted];
+    again.setting.fencing = Fencing::None;
     if let Some(constraint) = &mut again.constraint {
         constraint.about += ", and no leader gives up by its clock";
         constraint.fires =
