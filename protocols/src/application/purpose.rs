@@ -2,8 +2,6 @@
 //!
 //! A broken guarantee is the language of locks. Whoever has to choose one asks if a customer is charged twice.
 
-use super::arrivals::Arrivals;
-use super::workload::Workload;
 use crate::contract::Guarantee;
 use serde::{Deserialize, Serialize};
 
@@ -20,33 +18,22 @@ pub enum Purpose {
     Cache,
 }
 
-impl Workload {
-    /// Returns what a broken guarantee means for whoever depends on the work, in words that go on with "in 3 of
-    /// 20 runs": nothing, if the work has no purpose that is known.
-    pub fn harms(&self) -> &'static [(Guarantee, &'static str)] {
-        match (self.purpose, self.arrivals) {
-            (Some(Purpose::Payment), _) => &[
+impl Purpose {
+    /// Returns what a broken guarantee means for whoever depends on such work.
+    pub(super) fn harms(self) -> &'static [(Guarantee, &'static str)] {
+        match self {
+            Self::Payment => &[
                 (Guarantee::NoDoubleRun, "charged twice"),
                 (Guarantee::NoLostUpdate, "lost a payment from the books"),
             ],
-            (Some(Purpose::Leader), _) => &[
+            Self::Leader => &[
                 (Guarantee::MutualExclusion, "had two leaders at once"),
                 (Guarantee::NoLostUpdate, "let a former leader undo the work of the next"),
             ],
-            (Some(Purpose::Cache), _) => &[
+            Self::Cache => &[
                 (Guarantee::MutualExclusion, "rebuilt the cache twice at once"),
                 (Guarantee::NoLostUpdate, "put an old value over a newer one"),
             ],
-            (None, Arrivals::Scheduled(_)) => &[
-                (Guarantee::NoDoubleRun, "did a job twice"),
-                (Guarantee::MutualExclusion, "did two jobs at once"),
-            ],
-            (None, Arrivals::Closed | Arrivals::Fixed(_) | Arrivals::Poisson(_)) => &[],
         }
-    }
-
-    /// Returns true if some of the work is to be done once: it is scheduled, or a payment.
-    pub fn has_jobs(&self) -> bool {
-        self.purpose == Some(Purpose::Payment) || matches!(self.arrivals, Arrivals::Scheduled(_))
     }
 }

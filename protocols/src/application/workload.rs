@@ -2,7 +2,7 @@
 
 use super::arrivals::Arrivals;
 use super::purpose::Purpose;
-use crate::contract::Span;
+use crate::contract::{Guarantee, Span};
 use crate::id::{ClientId, LockId};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -60,6 +60,24 @@ pub struct Workload {
 }
 
 impl Workload {
+    /// Returns what a broken guarantee means for whoever depends on the work, in words that go on with "in 3 of
+    /// 20 runs": nothing, if the work has no purpose that is known.
+    pub fn harms(&self) -> &'static [(Guarantee, &'static str)] {
+        match (self.purpose, self.arrivals) {
+            (Some(purpose), _) => purpose.harms(),
+            (None, Arrivals::Scheduled(_)) => &[
+                (Guarantee::NoDoubleRun, "did a job twice"),
+                (Guarantee::MutualExclusion, "did two jobs at once"),
+            ],
+            (None, Arrivals::Closed | Arrivals::Fixed(_) | Arrivals::Poisson(_)) => &[],
+        }
+    }
+
+    /// Returns true if some of the work is to be done once: it is scheduled, or a payment.
+    pub fn has_jobs(&self) -> bool {
+        self.purpose == Some(Purpose::Payment) || matches!(self.arrivals, Arrivals::Scheduled(_))
+    }
+
     /// Returns the work of one client.
     pub(super) fn of(self: Arc<Self>, client: ClientId) -> Arc<Self> {
         self.own.get(&client).cloned().unwrap_or(self)
