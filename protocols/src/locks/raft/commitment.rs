@@ -1,10 +1,10 @@
 //! Commitment (section 5.4.2), and the application of committed entries.
 
-use super::election::State;
 use super::lock_table::{Consequence, Operation, SessionId};
 use super::log::{Index, Proposal};
 use super::message::RaftMessage;
 use super::server::{Outbox, RaftServer, RaftTimer};
+use super::state::State;
 use crate::contract::{LeaseEvent, SessionEvent};
 use crate::id::ServerId;
 use std::time::Duration;

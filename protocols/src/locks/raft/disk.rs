@@ -5,7 +5,6 @@
 
 use super::lock_table::LockTable;
 use super::log::{Configuration, Index, Log, Position, Slot, Term};
-use super::snapshot::Snapshot;
 use crate::contract::{AGED, Disk};
 use crate::id::ServerId;
 use serde::{Deserialize, Serialize};
@@ -22,6 +21,17 @@ pub struct RaftDisk {
     pub log: Log,
     /// The latest snapshot, its own or one from a leader.
     pub snapshot: Option<Arc<Snapshot>>,
+}
+
+/// The state that the log led to, up to an entry.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct Snapshot {
+    /// The last entry that it covers.
+    pub last: Position,
+    /// The configuration at that entry.
+    pub configuration: Configuration,
+    /// The lock table, including the sessions.
+    pub table: LockTable,
 }
 
 /// A write, which changes the persistent state.

@@ -8,33 +8,11 @@ mod tests;
 use super::disk::RaftChange;
 use super::log::Term;
 use super::message::{Election, RaftMessage, RequestVote, Vote};
-use super::replication::Leader;
 use super::server::{Outbox, RaftServer, RaftTimer};
+use super::state::State;
 use crate::id::ServerId;
 use std::collections::BTreeSet;
 use std::time::Duration;
-
-/// The state of a server (section 5.1).
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum State {
-    /// A server that answers leaders and candidates.
-    Follower {
-        /// The leader that it has heard from within an election timeout.
-        leader: Option<ServerId>,
-    },
-    /// A server that asks which servers would vote for it.
-    PreCandidate {
-        /// The servers that would, itself included.
-        votes: BTreeSet<ServerId>,
-    },
-    /// A server that asks for votes.
-    Candidate {
-        /// The servers that voted for it, itself included.
-        votes: BTreeSet<ServerId>,
-    },
-    /// A server that has won an election.
-    Leader(Box<Leader>),
-}
 
 impl RaftServer {
     /// Returns true if the server believes that it leads.

@@ -31,6 +31,8 @@
 //!
 //! | module | concern |
 //! | --- | --- |
+//! | `disk`, `state`, `server` | the state of figure 2: persistent, volatile, and both as a server |
+//! | `step` | which input goes to which of the rules below |
 //! | `election` | terms, votes, pre-votes, stepping down |
 //! | `replication` | entries and conflicts |
 //! | `commitment` | the commit index, and applying entries |
@@ -41,11 +43,14 @@
 //! | [`lock_table`] | the replicated state machine: sessions, locks, queues |
 //! | `client` | sessions, leases, finding the leader |
 //! | `agreement` | the invariants, checked after every step |
-//! | `lock_delay` | locks that nobody gets for a while, for services that have it |
-//! | `checkpoint` | what is left of a lease after a change of leader, for services that keep it |
-//! | `counters` | tokens that each lock counts by itself, for services that have them |
+//! | `lock_delay` | locks that nobody gets for a while, if `lock_delay` is set |
+//! | `checkpoint` | what is left of a lease after a change of leader, if `checkpoint_every` is set |
+//! | `counters` | tokens that each lock counts by itself, if `counter` is set |
 //! | `promises` | what is promised, and when |
-//! | [`service`] | what sets etcd, ZooKeeper and Consul apart |
+//! | [`service`] | the rules about sessions, of which each service hands in its own |
+//!
+//! No code here asks which service it runs for. What sets etcd, ZooKeeper, Consul and Hazelcast apart is a value in
+//! their folders: their rules, and which of these mechanisms their settings can turn on.
 
 mod agreement;
 mod checkpoint;
@@ -56,6 +61,7 @@ mod conformance;
 mod counters;
 mod disk;
 mod election;
+mod index;
 mod lock_delay;
 pub mod lock_table;
 pub mod log;
@@ -69,18 +75,17 @@ mod server;
 pub mod service;
 mod settings;
 mod snapshot;
+mod state;
+mod step;
 #[cfg(test)]
 mod testing;
 
 pub use client::{Asked, RaftClient, RaftClientTimer};
-pub use disk::{RaftChange, RaftDisk};
-pub use election::State;
-pub use read::{Answered, Read};
-pub use replication::{Leader, Progress};
+pub use disk::{RaftChange, RaftDisk, Snapshot};
 pub use server::{RaftServer, RaftTimer};
 pub use service::LockService;
 pub use settings::RaftSettings;
-pub use snapshot::{Installing, Sending, Snapshot};
+pub use state::{Answered, Installing, Leader, Progress, Read, Sending, State};
 
 use crate::contract::{Accord, Facts, Mode, Promise, Protocol, Role, Semantics, Servers};
 use crate::family::{Draw, DrawnFrom, Family, ListedLock};

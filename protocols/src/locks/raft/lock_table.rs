@@ -30,7 +30,7 @@ pub use command::{Answer, LeaseCheckpoint, Operation, RaftRequest, Reply, Sequen
 pub use readers::Readers;
 pub use session::Session;
 
-use super::log::Index;
+use super::index::Index;
 use crate::id::{LockId, Owner, Token};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};

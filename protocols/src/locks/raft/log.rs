@@ -7,6 +7,8 @@
 #[cfg(test)]
 mod tests;
 
+pub use super::index::Index;
+
 use super::lock_table::Operation;
 use crate::id::ServerId;
 use crate::stable_hash::StableHasher;
@@ -29,30 +31,6 @@ impl Term {
 }
 
 impl fmt::Display for Term {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
-/// The position of an entry in the log; the first is 1.
-#[derive(
-    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
-)]
-pub struct Index(pub u64);
-
-impl Index {
-    /// Returns the next index.
-    pub fn next(self) -> Self {
-        Self(self.0 + 1)
-    }
-
-    /// Returns the index before; 0 stays 0.
-    pub fn previous(self) -> Self {
-        Self(self.0.saturating_sub(1))
-    }
-}
-
-impl fmt::Display for Index {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
     }

@@ -13,11 +13,10 @@
 #[cfg(test)]
 mod tests;
 
-use super::election::State;
 use super::log::{Configuration, Index, Proposal};
 use super::message::RaftMessage;
-use super::replication::Progress;
 use super::server::{Outbox, RaftServer, RaftTimer};
+use super::state::{Progress, State};
 use crate::id::ServerId;
 
 impl RaftServer {

@@ -6,35 +6,10 @@
 //! committed; and that it was still the leader when the question came, which a majority confirms by
 //! answering a broadcast that was sent after that.
 
-use super::election::State;
-use super::log::Index;
 use super::message::{Holder, Query, RaftMessage};
 use super::server::{Outbox, RaftServer};
+use super::state::{Answered, Read, State};
 use crate::id::{ClientId, ServerId};
-
-/// A question that waits for its answer.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Read {
-    /// The client that asks.
-    pub client: ClientId,
-    /// The lock in question, and the number of the question.
-    pub query: Query,
-    /// The broadcast that a majority must answer first.
-    pub round: u64,
-    /// The commit index when the question came; `None` while the leader does not know it.
-    pub read_index: Option<Index>,
-}
-
-/// The record of an answer.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Answered {
-    /// The client that asked.
-    pub client: ClientId,
-    /// The number of the question.
-    pub number: u64,
-    /// The last entry that the answer takes into account.
-    pub applied: Index,
-}
 
 impl RaftServer {
     /// Returns the questions that wait for their answers.

@@ -4,74 +4,15 @@
 mod tests;
 
 use super::disk::RaftChange;
-use super::election::State;
 use super::lock_table::Operation;
 use super::log::{Index, LogEntry, Proposal};
 use super::message::{AppendEntries, Appended, Conflict, RaftMessage};
-use super::read::Read;
 use super::server::{Outbox, RaftServer, RaftTimer};
-use super::snapshot::Sending;
+use super::state::{Leader, State};
 use crate::id::{ClientId, ServerId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-
-/// The volatile state of a leader (figure 2).
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Leader {
-    /// The progress of each server to which it replicates.
-    pub(super) followers: BTreeMap<ServerId, Progress>,
-    /// Its first entry. Once that is committed, it knows what is committed (section 8).
-    pub(super) first: Index,
-    /// The number of its broadcasts so far.
-    pub(super) round: u64,
-    /// The proposals that go into the log with the next write.
-    pub(super) proposals: Vec<Proposal>,
-    /// The questions that wait for their answers.
-    pub(super) reads: Vec<Read>,
-    /// The server to which it hands over.
-    pub(super) transfer: Option<ServerId>,
-    /// Set until the first quorum check after the hand-over began.
-    pub(super) transfer_is_new: bool,
-    /// A server without a vote that catches up before it gets one.
-    pub(super) learner: Option<ServerId>,
-}
-
-/// The progress of a follower, as its leader knows it.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Progress {
-    /// The index of the next entry to send to it.
-    pub next_index: Index,
-    /// The index of the last entry that it is known to have.
-    pub match_index: Index,
-    /// The newest broadcast that it answered.
-    pub round: u64,
-    /// Set if it was heard from since the last quorum check.
-    pub heard: bool,
-    /// The snapshot that is being sent to it.
-    pub sending: Option<Sending>,
-}
-
-impl Leader {
-    /// Returns the number of broadcasts since its election.
-    pub fn round(&self) -> u64 {
-        self.round
-    }
-}
-
-impl Progress {
-    /// Returns the progress of a new follower, which is first sent what comes after the leader's
-    /// last entry.
-    pub(super) fn after(last: Index) -> Self {
-        Self {
-            next_index: last.next(),
-            match_index: Index::default(),
-            round: 0,
-            heard: false,
-            sending: None,
-        }
-    }
-}
 
 impl RaftServer {
     /// Returns the state of the leader; `None` if the server does not lead.

@@ -4,44 +4,14 @@
 #[cfg(test)]
 mod tests;
 
-use super::disk::RaftChange;
-use super::election::State;
-use super::lock_table::{LockRow, LockTable};
-use super::log::{Configuration, Index, Position};
+use super::disk::{RaftChange, Snapshot};
+use super::lock_table::LockTable;
+use super::log::Index;
 use super::message::{InstallSnapshot, Installed, RaftMessage};
 use super::server::{Outbox, RaftServer};
+use super::state::{Installing, Sending, State};
 use crate::id::ServerId;
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-
-/// The state that the log led to, up to an entry.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub struct Snapshot {
-    /// The last entry that it covers.
-    pub last: Position,
-    /// The configuration at that entry.
-    pub configuration: Configuration,
-    /// The lock table, including the sessions.
-    pub table: LockTable,
-}
-
-/// A snapshot on its way to a server.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Sending {
-    /// The snapshot. It stays the same until the server has it, even if newer ones are taken.
-    pub snapshot: Arc<Snapshot>,
-    /// The number of its rows that the server has.
-    pub offset: usize,
-}
-
-/// A snapshot that has arrived in part.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Installing {
-    /// The last entry that it covers.
-    pub last: Position,
-    /// The rows that have arrived.
-    pub rows: Vec<LockRow>,
-}
 
 /// The maximum number of rows that are copied for each entry of the log.
 const ROWS_FOR_AN_ENTRY: u64 = 8;

@@ -4,7 +4,7 @@ use super::command::{Answer, Operation, Reply, Sequence, SessionId};
 use super::{Consequence, Hold, LockTable};
 use crate::contract::{LockSet, Mode};
 use crate::id::{LockId, Token};
-use crate::locks::raft::log::Index;
+use crate::locks::raft::index::Index;
 use std::collections::VecDeque;
 
 impl LockTable {

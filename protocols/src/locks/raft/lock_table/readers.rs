@@ -7,7 +7,7 @@
 
 use super::{Answer, Consequence, Hold, LockTable, SessionId};
 use crate::id::{ClientId, LockId, Owner};
-use crate::locks::raft::log::Index;
+use crate::locks::raft::index::Index;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};

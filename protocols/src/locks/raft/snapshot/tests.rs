@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::id::{ClientId, Owner};
-use crate::locks::raft::lock_table::Operation;
-use crate::locks::raft::log::Term;
+use crate::locks::raft::lock_table::{LockRow, Operation};
+use crate::locks::raft::log::{Position, Term};
 use crate::locks::raft::testing::{hears, leader, server};
 
 #[test]
