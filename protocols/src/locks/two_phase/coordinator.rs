@@ -5,31 +5,21 @@
 //! is told, an abort is only sent (presumed abort). A commit is repeated until all participants
 //! have acknowledged it, and then forgotten; the attempt has *ended*.
 
-mod log;
 mod requests;
 
-pub use log::{Commit, CoordinatorLog, LogChange};
+pub use super::effects::CoordinatorTimer;
+pub use super::log::{Commit, CoordinatorLog, LogChange};
 pub use requests::{CommitStage, Requests};
 
+use super::effects::{Fx, ServerChange, ServerTimer};
 use super::message::{
     Age, AttemptId, Decision, ParticipantVote, Preparation, Tokens, TwoPhaseMessage,
     TwoPhaseRequest,
 };
-use super::server::{Fx, ServerChange, ServerTimer};
 use super::settings::TwoPhaseSettings;
 use crate::contract::{Clock, Disk, Milestone};
 use crate::id::{Incarnation, LockId, ServerId};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The timers of a coordinator.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub enum CoordinatorTimer {
-    /// Not all votes came in time.
-    Votes(AttemptId),
-    /// Not all acknowledgements came in time.
-    Acknowledgements(AttemptId),
-}
 
 /// An attempt that is being voted on.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

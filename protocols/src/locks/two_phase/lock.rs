@@ -74,14 +74,18 @@ pub mod participant;
 mod agreement;
 #[cfg(test)]
 mod conformance;
+mod effects;
+mod ledger;
+mod log;
 mod protocol;
 mod server;
 mod settings;
 #[cfg(test)]
 mod testing;
 
+pub use effects::{ServerChange, ServerTimer};
 pub use protocol::{Locks, TwoPhase};
-pub use server::{ServerChange, ServerDisk, ServerTimer, TwoPhaseServer};
+pub use server::{ServerDisk, TwoPhaseServer};
 pub use settings::{ConflictPolicy, Placement, TwoPhaseSettings};
 
 use crate::id::{Incarnation, ServerId};

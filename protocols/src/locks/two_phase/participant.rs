@@ -7,35 +7,23 @@
 //! *committed* attempt belongs to the owner until it is released or its lease ends.
 
 mod leases;
-mod ledger;
 mod queue;
 mod termination;
 #[cfg(test)]
 mod tests;
 
-pub use ledger::{Ledger, LedgerChange, ParticipantHold, Prepared, Record};
+pub use super::effects::ParticipantTimer;
+pub use super::ledger::{Ledger, LedgerChange, ParticipantHold, Prepared, Record};
 pub use queue::Blocker;
 
 use self::queue::Verdict;
 use super::attempt_number;
+use super::effects::{Fx, ServerChange, ServerTimer};
 use super::message::{AttemptId, ParticipantVote, Preparation, Tokens, TwoPhaseMessage};
-use super::server::{Fx, ServerChange, ServerTimer};
 use super::settings::{ConflictPolicy, TwoPhaseSettings};
 use crate::contract::{Clock, Disk, Doubt, Event, LeaseEvent, Milestone, Party, QueueEntry};
 use crate::id::{Incarnation, LockId, ServerId};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The timers of a participant.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub enum ParticipantTimer {
-    /// The attempt has waited for its locks for too long.
-    Waiting(AttemptId),
-    /// The participant has been in doubt for too long.
-    Doubt(AttemptId),
-    /// The lease of this number on a lock ends.
-    Lease(LockId, u64),
-}
 
 /// A participant, which guards locks.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -1,16 +1,15 @@
 //! The servers: the first ones are coordinators, the others are participants.
 
-use super::coordinator::{Coordinator, CoordinatorLog, CoordinatorTimer, LogChange};
+use super::coordinator::Coordinator;
+use super::effects::{Fx, ServerChange, ServerTimer};
+use super::ledger::Ledger;
+use super::log::CoordinatorLog;
 use super::message::{Decision, TwoPhaseMessage};
-use super::participant::{Ledger, LedgerChange, Participant, ParticipantTimer};
+use super::participant::Participant;
 use super::settings::TwoPhaseSettings;
-use crate::contract::{Disk, EffectList, Effects, Input, InputOf, Node};
+use crate::contract::{Disk, Effects, Input, InputOf, Node};
 use crate::id::{NodeId, ServerId};
 use serde::{Deserialize, Serialize};
-use std::fmt;
-
-/// The effects of a server.
-pub(super) type Fx = EffectList<TwoPhaseMessage, ServerTimer, ServerChange>;
 
 /// A server, in one of the two roles.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -19,25 +18,6 @@ pub enum TwoPhaseServer {
     Coordinator(Coordinator),
     /// A server that guards locks.
     Participant(Participant),
-}
-
-/// A timer of a server.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum ServerTimer {
-    /// A timer of a coordinator.
-    Coordinator(CoordinatorTimer),
-    /// A timer of a participant.
-    Participant(ParticipantTimer),
-}
-
-/// Shows only the inner timer, because a server has only one of the two roles.
-impl fmt::Debug for ServerTimer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Coordinator(timer) => timer.fmt(f),
-            Self::Participant(timer) => timer.fmt(f),
-        }
-    }
 }
 
 /// The disk of a server, of which each role uses its own part.
@@ -52,15 +32,6 @@ impl ServerDisk {
     pub(super) fn aged() -> Self {
         Self { log: CoordinatorLog::default(), ledger: Ledger::aged() }
     }
-}
-
-/// A write of a server.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub enum ServerChange {
-    /// A write of a coordinator to its log.
-    Coordinator(LogChange),
-    /// A write of a participant to its ledger.
-    Participant(LedgerChange),
 }
 
 impl Disk for ServerDisk {

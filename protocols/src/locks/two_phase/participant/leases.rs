@@ -7,8 +7,8 @@
 use super::{LedgerChange, Participant, ParticipantTimer};
 use crate::contract::LeaseEvent;
 use crate::id::{LockId, NodeId};
+use crate::locks::two_phase::effects::{Fx, ServerTimer};
 use crate::locks::two_phase::message::{TwoPhaseMessage, TwoPhaseRequest};
-use crate::locks::two_phase::server::{Fx, ServerTimer};
 
 impl Participant {
     /// Begins the lease on a committed lock, or begins it anew.

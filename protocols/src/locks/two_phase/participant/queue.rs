@@ -1,7 +1,7 @@
 //! The policies for conflicts: which attempts wait for prepared or committed locks.
 
-use super::ledger::{Ledger, Record};
 use crate::id::LockId;
+use crate::locks::two_phase::ledger::{Ledger, Record};
 use crate::locks::two_phase::message::{Age, AttemptId, Preparation, TwoPhaseRequest};
 use crate::locks::two_phase::settings::ConflictPolicy;
 use std::collections::BTreeSet;

@@ -10,8 +10,8 @@
 use super::{LedgerChange, Participant, ParticipantTimer, Record};
 use crate::contract::Milestone;
 use crate::id::ServerId;
+use crate::locks::two_phase::effects::{Fx, ServerTimer};
 use crate::locks::two_phase::message::{AttemptId, Decision, ParticipantVote, TwoPhaseMessage};
-use crate::locks::two_phase::server::{Fx, ServerTimer};
 
 impl Participant {
     /// Begins to be in doubt about an attempt.

@@ -5,9 +5,9 @@
 //! or it is over. So an abort costs no write, and a commit is forgotten when no participant can ask
 //! for it any more.
 
+use super::message::{AttemptId, Tokens, TwoPhaseRequest};
 use crate::contract::Disk;
 use crate::id::LockId;
-use crate::locks::two_phase::message::{AttemptId, Tokens, TwoPhaseRequest};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! The ledger that a participant keeps on disk: prepared attempts, the owners of locks, and tokens.
 
+use super::message::{AttemptId, Preparation, Tokens, TwoPhaseRequest};
 use crate::contract::{AGED, AGED_LOCKS, Disk};
 use crate::id::{LockId, Owner, ServerId, Token};
-use crate::locks::two_phase::message::{AttemptId, Preparation, Tokens, TwoPhaseRequest};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -69,7 +69,7 @@ pub enum LedgerChange {
 
 impl Ledger {
     /// Returns the ledger, without locks, of a participant that has proposed tokens for years.
-    pub(in crate::locks::two_phase) fn aged() -> Self {
+    pub(super) fn aged() -> Self {
         let tokens = (0..AGED_LOCKS).map(|index| (LockId::at(index), Token(AGED))).collect();
         Self { tokens, ..Self::default() }
     }
