@@ -31,21 +31,23 @@
 mod client;
 #[cfg(test)]
 mod conformance;
+mod disk;
 mod lock_manager;
 mod message;
 mod models;
 mod pair;
 mod promises;
 mod server;
+mod state;
 
 pub use client::{DatabaseClient, RepeatStatement};
+pub use disk::{DatabaseDisk, DatabaseRole, TableChange, TokenTable};
 pub use lock_manager::{Backend, LockManager, ManagedLock, SessionWaiter};
 pub use message::{
     ConnectionId, ConnectionRequest, DatabaseMessage, PairMessage, Statement, StatementResult,
     Timeline,
 };
-pub use pair::{DatabaseRole, PairState};
-pub use server::{DatabaseDisk, DatabaseServer, SessionTimer, TableChange, TokenTable};
+pub use state::{DatabaseServer, PairState, SessionTimer};
 
 use crate::family::{Draw, DrawnFrom, Family, ListedLock};
 use crate::model::{ModelConfig, ModelSize};

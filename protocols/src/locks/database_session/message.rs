@@ -1,6 +1,6 @@
 //! The messages between clients and databases, and between the two databases of a pair.
 
-use super::server::TokenTable;
+use super::disk::TokenTable;
 use crate::prelude::*;
 use serde::{Deserialize, Serialize};
 

@@ -6,10 +6,10 @@
 //! (Patroni by a lease in etcd, repmgr, an operator) waits for longer, and may stop the old primary first. Here nobody does,
 //! so that both may give locks while they do not hear each other.
 
-use super::server::{DatabaseServer, SessionTimer, TableChange};
-use super::{DatabaseMessage, PairMessage, Standby, StatementResult, Timeline, TokenTable};
+use super::disk::{DatabaseRole, TableChange, TokenTable};
+use super::state::{DatabaseServer, PairState, SessionTimer};
+use super::{DatabaseMessage, PairMessage, Standby, StatementResult, Timeline};
 use crate::prelude::*;
-use serde::{Deserialize, Serialize};
 
 /// The time without a word from its primary after which a standby takes over.
 pub(super) const SILENCE: Duration = Duration::from_secs(3);
@@ -17,54 +17,9 @@ pub(super) const SILENCE: Duration = Duration::from_secs(3);
 /// The time between two signs of life of a primary.
 const HEARTBEAT: Duration = Duration::from_millis(200);
 
-/// The part that a server plays.
-#[derive(
-    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
-)]
-pub enum DatabaseRole {
-    /// It gives locks.
-    #[default]
-    Primary,
-    /// It follows, and may take over.
-    Standby,
-    /// It was the primary, and needs a copy of what the new one has before it may take over again.
-    Outdated,
-}
-
-/// The state of one server of a pair.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct PairState {
-    me: ServerId,
-    role: DatabaseRole,
-    /// The timeline that it writes, or follows.
-    timeline: Timeline,
-    /// The number of the last change in it.
-    position: u64,
-    /// The answers of a primary that wait until the standby has a change: its number, the connection and the result.
-    unconfirmed: Vec<(u64, u64, StatementResult)>,
-    /// The number of signs of life that a standby has seen.
-    heard: u64,
-}
-
-impl PairState {
-    /// Begins in the role that the disk remembers, or else with the first server as the primary.
-    pub(super) fn new(me: ServerId, role: Option<(u64, DatabaseRole)>, is_pair: bool) -> Self {
-        let first = me == ServerId(1) || !is_pair;
-        let usual = (1, if first { DatabaseRole::Primary } else { DatabaseRole::Standby });
-        let (number, role) = role.unwrap_or(usual);
-        let timeline = Timeline { number, life: Incarnation::default() };
-        Self { me, role, timeline, position: 0, unconfirmed: Vec::new(), heard: 0 }
-    }
-}
-
 type Fx = Effects<DatabaseServer>;
 
 impl DatabaseServer {
-    /// Returns true if it gives locks.
-    pub fn is_primary(&self) -> bool {
-        self.pair.role == DatabaseRole::Primary
-    }
-
     fn tell_other(&self, body: PairMessage, fx: &mut Fx) {
         let other = ServerId(3 - self.pair.me.0);
         fx.send(other, DatabaseMessage::Pair(self.pair.timeline, body));

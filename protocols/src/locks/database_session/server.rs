@@ -1,15 +1,13 @@
 //! The server: sessions with their statements, on top of a lock manager that is all in memory.
 
+use super::disk::{DatabaseDisk, TableChange};
 use super::lock_manager::{Backend, LockManager, LockRequest, SessionWaiter};
-use super::pair::{DatabaseRole, PairState};
+use super::state::{DatabaseServer, ServedConnection, SessionTimer};
 use super::{
-    ConnectionId, ConnectionRequest, DatabaseLock, DatabaseLockKind, DatabaseMessage,
-    DeadlockCheck, Statement, StatementResult, TransactionPooler,
+    ConnectionId, ConnectionRequest, DatabaseLockKind, DatabaseMessage, DeadlockCheck, Statement,
+    StatementResult, TransactionPooler,
 };
-use crate::contract::{AGED, AGED_LOCKS};
 use crate::prelude::*;
-use serde::{Deserialize, Serialize};
-use std::collections::VecDeque;
 
 /// The number of probes without an answer after which a client is given up.
 const PROBES: u32 = 4;
@@ -17,135 +15,7 @@ const PROBES: u32 = 4;
 /// The number of sessions among which a pooler goes round.
 const LEAST_POOLED: u64 = 3;
 
-/// The counters of the locks: a table.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
-pub struct TokenTable(BTreeMap<LockId, Token>);
-
-impl TokenTable {
-    /// Returns the counters of locks that were in use for years.
-    pub(super) fn aged() -> Self {
-        Self((0..AGED_LOCKS).map(|index| (LockId::at(index), Token(AGED))).collect())
-    }
-}
-
-impl TokenTable {
-    pub(super) fn apply(&mut self, (lock, token): (LockId, Token)) {
-        self.0.insert(lock, token);
-    }
-}
-
-/// All that is on disk.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
-pub struct DatabaseDisk {
-    pub(super) tokens: TokenTable,
-    /// Its timeline and its role in a pair; `None` until they change for the first time.
-    pub(super) role: Option<(u64, DatabaseRole)>,
-}
-
-/// A write of a database.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub enum TableChange {
-    /// A counter has this value now.
-    Token(LockId, Token),
-    /// All counters are those of another server.
-    Copy(TokenTable),
-    /// The server has another role, in the timeline with this number.
-    Role(u64, DatabaseRole),
-}
-
-impl Disk for DatabaseDisk {
-    type Change = TableChange;
-
-    fn apply(&mut self, change: TableChange) {
-        match change {
-            TableChange::Token(lock, token) => self.tokens.apply((lock, token)),
-            TableChange::Copy(tokens) => self.tokens = tokens,
-            TableChange::Role(timeline, role) => self.role = Some((timeline, role)),
-        }
-    }
-}
-
-/// The timers of the server, most of them for the connection with this number.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub enum SessionTimer {
-    /// Its statement has waited for a lock as long as it may.
-    LockTimeout(u64),
-    /// It is time to look if its statement waits for ever.
-    DeadlockCheck(u64),
-    /// It is time to ask if the client is still there.
-    Probe(u64),
-    /// It is time for the next sign of life of a primary to its standby.
-    Heartbeat,
-    /// The standby has heard nothing since the sign of life with this number.
-    Silence(u64),
-}
-
-/// A connection of a client, as the server sees it.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct ServedConnection {
-    request: ConnectionRequest,
-    /// The number of its last statement.
-    statement: u64,
-    /// The result of that, once there is one.
-    result: Option<StatementResult>,
-    /// The session that executes its statements. Behind a pooler it has one only as long as it needs it.
-    backend: Option<Backend>,
-    /// The number of probes since the client was last heard.
-    unanswered: u32,
-}
-
-/// A database that gives locks.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct DatabaseServer {
-    pub(super) settings: DatabaseLock,
-    pub(super) life: Incarnation,
-    connections: BTreeMap<u64, ServedConnection>,
-    /// The number of connections that were ever accepted.
-    accepted: u64,
-    /// The sessions of the pool that nobody uses, the last one used last.
-    idle: VecDeque<Backend>,
-    /// The number of sessions in the pool.
-    pooled: u64,
-    locks: LockManager,
-    /// Free locks for which chance picks the next owner.
-    drawn_for: VecDeque<LockId>,
-    pub(super) tokens: TokenTable,
-    pub(super) pair: PairState,
-}
-
 impl DatabaseServer {
-    pub(super) fn new(settings: DatabaseLock, me: ServerId, disk: &DatabaseDisk) -> Self {
-        Self {
-            settings,
-            life: Incarnation::default(),
-            connections: BTreeMap::new(),
-            accepted: 0,
-            idle: VecDeque::new(),
-            pooled: 0,
-            locks: LockManager::default(),
-            drawn_for: VecDeque::new(),
-            tokens: disk.tokens.clone(),
-            pair: PairState::new(me, disk.role, settings.is_pair()),
-        }
-    }
-
-    /// Returns the locks that are held or awaited.
-    pub fn locks(&self) -> &LockManager {
-        &self.locks
-    }
-
-    /// Returns the clients that are connected, in the order in which they came.
-    pub fn clients(&self) -> impl Iterator<Item = Owner> + '_ {
-        self.connections.values().map(|connection| connection.request.owner)
-    }
-
-    /// Returns the sessions of clients at this server, each with a number that no other ever has.
-    pub(super) fn sessions(&self, me: ServerId) -> impl Iterator<Item = (ClientId, u64)> + '_ {
-        let life = (me.index() as u64) << 56 | u64::from(self.life.0) << 32;
-        let owned = self.connections.iter().filter(|_| !self.settings.is_pooled());
-        owned.map(move |(number, one)| (one.request.owner.client, life | number))
-    }
-
     fn id(&self, number: u64) -> ConnectionId {
         ConnectionId { life: self.life, number }
     }
