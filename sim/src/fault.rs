@@ -14,18 +14,21 @@ pub mod engine;
 
 mod does;
 mod extremes;
+mod harm;
 mod kind;
 mod kinds;
 mod lasting;
 mod node_faults;
 mod sampler;
 mod strike_time;
+mod struck;
 mod target;
 mod tier;
 
-pub use does::{Between, BrokenAssumptions, FaultAction, NodeFault};
+pub use does::{Between, DiskLoss, FaultAction, NodeFault, Shape};
 pub use extremes::Extremes;
-pub use kind::{FaultKind, Group, KindInfo};
+pub use harm::BrokenAssumptions;
+pub use kind::{FaultKind, Group};
 pub use kinds::*;
 pub use lasting::Lasting;
 pub use node_faults::NodeFaults;

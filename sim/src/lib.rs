@@ -36,6 +36,7 @@ pub mod outcome;
 pub mod owners;
 pub mod plan;
 pub mod queue;
+mod resolution;
 mod run;
 mod runtime;
 pub mod schedule;

@@ -4,18 +4,17 @@
 //! are kept to the nanosecond, and if there are more, all of them are only counted by their rounded
 //! lengths; of the seconds of a run the first hour has one by one, and the rest together.
 
+pub use crate::resolution::{rounded, second_of};
+
 use crate::load::{LoadOverTime, ServerLoad};
+use crate::resolution::LAST_SECOND;
 use crate::updates::Updates;
 use locklab_protocols::spec::JobCounts;
 use locklab_protocols::time::{Time, nanos};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-const SECOND: u64 = 1_000_000_000;
 const MILLI: u64 = 1_000_000;
-
-/// The last second that is told from those after it: a simulated hour.
-const LAST_SECOND: u64 = 3_600;
 
 /// So many durations are kept to the nanosecond, at the most.
 const EXACT: usize = 4_096;
@@ -98,11 +97,6 @@ pub struct Waited {
     pub served: u64,
 }
 
-/// The second of a run in which this moment is counted.
-pub fn second_of(moment: Time) -> u64 {
-    (moment.0 / SECOND).min(LAST_SECOND)
-}
-
 /// The seconds from one moment to another, each with how many milliseconds of it. What is cut off
 /// a millisecond in one second is counted in the next.
 fn parts(since: Time, until: Time) -> impl Iterator<Item = (u64, u64)> {
@@ -162,17 +156,10 @@ impl Durations {
     }
 }
 
-/// A duration in nanoseconds of which the first six binary digits are kept, rounded up: at most a
-/// thirty-second more than it was. So few values are left that any number of runs stays small.
-pub fn rounded(nanos: u64) -> u64 {
-    let spare = (64 - nanos.leading_zeros()).saturating_sub(6);
-    let unit = 1_u64 << spare;
-    nanos.checked_next_multiple_of(unit).unwrap_or(u64::MAX)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::resolution::SECOND;
 
     const BOUND: Duration = Duration::from_secs(2);
 
@@ -227,14 +214,5 @@ mod tests {
         assert!(durations.exact.capacity() <= EXACT, "{}", durations.exact.capacity());
         assert!(durations.rounded.len() < 1_000, "{}", durations.rounded.len());
         assert_eq!(durations.count(), 1_000_000);
-    }
-
-    #[test]
-    fn a_rounded_duration_is_at_most_a_thirty_second_more() {
-        for nanos in [0, 1, 63, 64, 65, 999, 1_000_003, 14_999_999_999, u64::MAX] {
-            let rounded = rounded(nanos);
-            assert!(rounded >= nanos && rounded - nanos <= nanos / 32, "{nanos} to {rounded}");
-        }
-        assert_eq!((rounded(63), rounded(65)), (63, 66));
     }
 }

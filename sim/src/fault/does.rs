@@ -1,16 +1,14 @@
-//! The action of a fault in the terms of a host, and what follows from it for promises.
+//! The action of a fault in the terms of a host.
 //!
 //! Many kinds of faults come down to few actions. A host knows these and no kinds: what it means
 //! there to stop a node, to crash it, to set its clock. A match over them is exhaustive everywhere,
 //! so a new action asks every host for its answer.
 
-use super::Lasting;
-use super::kinds::{Cut, DiskLoss, FaultSpec, ResetEnds, Shape};
 use super::target::Targets;
-use crate::aim::NodeSet;
 use crate::links::LinkFault;
 use crate::text::Shift;
 use locklab_protocols::contract::OperatorAct;
+use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// The action of a fault.
@@ -52,6 +50,21 @@ pub enum NodeFault {
     Operated(OperatorAct),
 }
 
+/// The loss of a disk at a crash.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum DiskLoss {
+    /// Nothing: the process died, the machine did not.
+    #[default]
+    Kept,
+    /// A power failure: what was not synced is gone.
+    UnsyncedLost,
+    /// The disk comes back empty.
+    Wiped,
+}
+
 /// The links that a fault strikes.
 #[derive(Clone, Copy, Debug)]
 pub enum Between<'a> {
@@ -65,82 +78,16 @@ pub enum Between<'a> {
     Shape(Shape),
 }
 
-/// The assumptions of promises about the world that a fault breaks; none by default.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct BrokenAssumptions {
-    /// The nodes that it strikes can stand still as long as it lasts.
-    pub stands_still: bool,
-    /// The processes that it strikes die, and their disks lose this.
-    pub kills: Option<DiskLoss>,
-    /// The disks that it strikes say that a sync is done and do nothing.
-    pub disks_lie: bool,
-    /// The wall clocks that it strikes are set by so much, or fall behind by it; zero if they are not.
-    pub clocks_jump_by: Duration,
-    /// The rates of clocks are wrong by so many percent.
-    pub rate_error_percent: u32,
-    /// A message can take longer by so much.
-    pub delays_by: Duration,
-    /// Links are cut.
-    pub cuts: bool,
-    /// Connections are closed by something between their ends.
-    pub resets: bool,
-    /// Messages are lost. What is on its way to a process that dies is lost with it.
-    pub loses: bool,
-    /// Messages arrive twice.
-    pub duplicates: bool,
-    /// An operator does this to what the servers keep for a client.
-    pub operator: Option<OperatorAct>,
-}
-
-impl FaultSpec {
-    /// The nodes that it strikes, if it is a fault of nodes and not of links.
-    pub fn on_nodes(&self) -> Option<&Targets> {
-        match self.does() {
-            FaultAction::ToNodes(targets, _) => Some(targets),
-            FaultAction::ToLinks(..) => None,
-        }
-    }
-
-    /// The groups of nodes that it names.
-    pub fn targets(&self) -> Vec<&Targets> {
-        match self.does() {
-            FaultAction::ToNodes(targets, _) => vec![targets],
-            FaultAction::ToLinks(Between::OneWay(from, to) | Between::BothWays(from, to), _) => {
-                vec![from, to]
-            }
-            FaultAction::ToLinks(Between::Sides(sides), _) => sides.iter().collect(),
-            FaultAction::ToLinks(Between::Shape(_), _) => Vec::new(),
-        }
-    }
-
-    /// The connections that it closes, of those that its links stand for: whose they are, and who hears of it.
-    pub(super) fn resets(&self, pairs: &[(NodeSet, NodeSet)]) -> Vec<(NodeSet, NodeSet)> {
-        let Self::Cut(Cut { reset: Some(ends), .. }) = self else { return Vec::new() };
-        let Some((from, to)) = pairs.first().cloned() else { return Vec::new() };
-        match ends {
-            ResetEnds::Both => vec![(from.clone(), to.clone()), (to, from)],
-            ResetEnds::From => vec![(to, from)],
-            ResetEnds::To => vec![(from, to)],
-        }
-    }
-
-    /// The assumptions of promises that it breaks.
-    pub fn harm(&self) -> BrokenAssumptions {
-        match self.does() {
-            FaultAction::ToNodes(_, NodeFault::ClockFrozen) => {
-                let clocks_jump_by = match self.lasting() {
-                    Lasting::For(time) => time,
-                    Lasting::UntilHeal | Lasting::ForEver => Duration::MAX,
-                };
-                BrokenAssumptions { clocks_jump_by, ..BrokenAssumptions::default() }
-            }
-            FaultAction::ToNodes(_, what) => what.harm(),
-            FaultAction::ToLinks(_, policy) => {
-                let resets = matches!(self, Self::Cut(Cut { reset: Some(_), .. }));
-                BrokenAssumptions { resets, ..of_links(policy) }
-            }
-        }
-    }
+/// Well-known partitions among servers (the names are Jepsen's).
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Shape {
+    /// A minority on one side, the majority on the other.
+    Halves,
+    /// Two halves that do not see each other, and one server that sees both.
+    Bridge,
+    /// Every server sees a majority, and no two see the same one.
+    MajoritiesRing,
 }
 
 impl NodeFault {
@@ -159,38 +106,5 @@ impl NodeFault {
             | Self::DiskLies
             | Self::Operated(_) => None,
         }
-    }
-
-    fn harm(self) -> BrokenAssumptions {
-        let none = BrokenAssumptions::default();
-        match self {
-            Self::Paused | Self::Slow(_) | Self::DiskStalled => {
-                BrokenAssumptions { stands_still: true, ..none }
-            }
-            Self::Crashed(disk) => BrokenAssumptions { kills: Some(disk), loses: true, ..none },
-            Self::ClockSet(shift) | Self::ClockStrobes { by: shift, .. } => {
-                BrokenAssumptions { clocks_jump_by: shift.by, ..none }
-            }
-            // By as much as it lasts, which the fault knows.
-            Self::ClockFrozen => none,
-            Self::ClockRate(percent) => {
-                BrokenAssumptions { rate_error_percent: percent.abs_diff(100), ..none }
-            }
-            Self::DiskLies => BrokenAssumptions { disks_lie: true, ..none },
-            Self::Operated(act) => BrokenAssumptions { operator: Some(act), ..none },
-        }
-    }
-}
-
-fn of_links(policy: LinkFault) -> BrokenAssumptions {
-    let none = BrokenAssumptions::default();
-    match policy {
-        LinkFault::Cut => BrokenAssumptions { cuts: true, ..none },
-        LinkFault::Loss { .. } => BrokenAssumptions { loses: true, ..none },
-        // To the lease it is as if its owner were cut off.
-        LinkFault::RenewalLoss => BrokenAssumptions { cuts: true, loses: true, ..none },
-        LinkFault::Duplicate { .. } => BrokenAssumptions { duplicates: true, ..none },
-        LinkFault::Delay(by) => BrokenAssumptions { delays_by: by.most(), ..none },
-        LinkFault::Reorder { by, .. } => BrokenAssumptions { delays_by: by, ..none },
     }
 }

@@ -1,17 +1,16 @@
 //! Everything about a kind of fault that no host needs to know.
 
-use super::Fault;
 use super::does::FaultAction;
 use super::extremes::Extremes;
-use super::kinds::FaultSpec;
 use super::lasting::Lasting;
 use super::sampler::Sampler;
+use super::strike_time::StrikeTime;
 use super::tier::Tier;
 use locklab_protocols::text::Mistake;
 
 /// One kind of fault: a value that stands in scenario files beside `when`, and what is to be known
 /// of it.
-pub trait FaultKind: Clone + Into<FaultSpec> {
+pub trait FaultKind: Clone {
     /// Its name, as scenario files spell it.
     const NAME: &'static str;
 
@@ -61,9 +60,9 @@ pub trait FaultKind: Clone + Into<FaultSpec> {
     /// subject.
     fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self;
 
-    /// Now and then a typical fault of this kind as a whole, in the place of one that is drawn
+    /// Now and then a typical fault of this kind with its time, in the place of one that is drawn
     /// freely.
-    fn draw_typical(_: &mut Sampler<'_>) -> Option<Fault> {
+    fn draw_typical(_: &mut Sampler<'_>) -> Option<(StrikeTime, Self)> {
         None
     }
 
@@ -119,52 +118,5 @@ impl Group {
             Self::Disks => "Disks",
             Self::Operators => "Operators",
         }
-    }
-}
-
-/// A kind of fault, without a fault of it.
-#[derive(Clone, Copy, Debug)]
-pub struct KindInfo {
-    /// Its name, as scenario files spell it.
-    pub name: &'static str,
-    /// Its meaning, in one line.
-    pub about: &'static str,
-    /// Its group in reports.
-    pub group: Group,
-    /// It may outlast the heal.
-    pub may_last_for_ever: bool,
-    /// The nodes that it strikes report its beginning and its end themselves.
-    pub reported_by_nodes: bool,
-    /// Only some locks can feel it.
-    pub few_feel_it: bool,
-    /// Only a lock that looks at a wall clock can feel it.
-    pub needs_wall_clock: bool,
-    draw: fn(&mut Sampler<'_>, Lasting, bool) -> FaultSpec,
-    draw_typical: fn(&mut Sampler<'_>) -> Option<Fault>,
-}
-
-impl KindInfo {
-    pub(super) const fn of<K: FaultKind>() -> Self {
-        Self {
-            name: K::NAME,
-            about: K::ABOUT,
-            group: K::GROUP,
-            may_last_for_ever: K::MAY_LAST_FOR_EVER,
-            reported_by_nodes: K::REPORTED_BY_NODES,
-            few_feel_it: K::FEW_FEEL_IT,
-            needs_wall_clock: K::NEEDS_WALL_CLOCK,
-            draw: |from, lasting, by_event| K::draw(from, lasting, by_event).into(),
-            draw_typical: K::draw_typical,
-        }
-    }
-
-    /// One of this kind, drawn. `by_event` says that the fault waits for an event.
-    pub fn draw(&self, from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> FaultSpec {
-        (self.draw)(from, lasting, by_event)
-    }
-
-    /// Now and then a typical fault of this kind as a whole.
-    pub fn draw_typical(&self, from: &mut Sampler<'_>) -> Option<Fault> {
-        (self.draw_typical)(from)
     }
 }

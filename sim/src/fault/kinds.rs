@@ -3,8 +3,9 @@
 use super::Fault;
 use super::does::FaultAction;
 use super::extremes::Extremes;
-use super::kind::{FaultKind, KindInfo};
+use super::kind::{FaultKind, Group};
 use super::lasting::Lasting;
+use super::sampler::Sampler;
 use super::strike_time::StrikeTime;
 use super::tier::Tier;
 use locklab_protocols::text::Mistake;
@@ -30,9 +31,7 @@ mod renewal_loss;
 mod reorder;
 mod slow;
 
-pub use crash::DiskLoss;
 pub use cut::ResetEnds;
-pub use partition::Shape;
 
 /// Makes the vocabulary of the list below: the enum, what is known of all kinds, and the form of a
 /// fault in a file, which has one key for its kind beside `when`.
@@ -177,6 +176,55 @@ kinds! {
     end_session: EndSession(EndSession),
     delete_lock: DeleteLock(DeleteLock),
     renewal_loss: RenewalLoss(RenewalLoss),
+}
+
+/// A kind of fault, without a fault of it.
+#[derive(Clone, Copy, Debug)]
+pub struct KindInfo {
+    /// Its name, as scenario files spell it.
+    pub name: &'static str,
+    /// Its meaning, in one line.
+    pub about: &'static str,
+    /// Its group in reports.
+    pub group: Group,
+    /// It may outlast the heal.
+    pub may_last_for_ever: bool,
+    /// The nodes that it strikes report its beginning and its end themselves.
+    pub reported_by_nodes: bool,
+    /// Only some locks can feel it.
+    pub few_feel_it: bool,
+    /// Only a lock that looks at a wall clock can feel it.
+    pub needs_wall_clock: bool,
+    draw: fn(&mut Sampler<'_>, Lasting, bool) -> FaultSpec,
+    draw_typical: fn(&mut Sampler<'_>) -> Option<Fault>,
+}
+
+impl KindInfo {
+    const fn of<K: FaultKind + Into<FaultSpec>>() -> Self {
+        Self {
+            name: K::NAME,
+            about: K::ABOUT,
+            group: K::GROUP,
+            may_last_for_ever: K::MAY_LAST_FOR_EVER,
+            reported_by_nodes: K::REPORTED_BY_NODES,
+            few_feel_it: K::FEW_FEEL_IT,
+            needs_wall_clock: K::NEEDS_WALL_CLOCK,
+            draw: |from, lasting, by_event| K::draw(from, lasting, by_event).into(),
+            draw_typical: |from| {
+                K::draw_typical(from).map(|(when, kind)| Fault { when, kind: kind.into() })
+            },
+        }
+    }
+
+    /// One of this kind, drawn. `by_event` says that the fault waits for an event.
+    pub fn draw(&self, from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> FaultSpec {
+        (self.draw)(from, lasting, by_event)
+    }
+
+    /// Now and then a typical fault of this kind as a whole.
+    pub fn draw_typical(&self, from: &mut Sampler<'_>) -> Option<Fault> {
+        (self.draw_typical)(from)
+    }
 }
 
 impl FaultSpec {

@@ -112,7 +112,7 @@ fn the_documentation_of_a_type_is_read() {
     let names: Vec<(&str, &str)> = crash.iter().map(|one| (&*one.name, &*one.of)).collect();
     assert_eq!(names[..3], [("target", "Targets"), ("for", "Lasting"), ("disk", "DiskLoss")]);
     assert_eq!(crash[0].about, "The nodes that it strikes.");
-    let losses = members("sim/src/fault/kinds/crash.rs", "DiskLoss");
+    let losses = members("sim/src/fault/does.rs", "DiskLoss");
     assert_eq!(losses[1].name, "unsynced-lost");
     let requests = members("scenarios/src/real/line_protocol.rs", "AdapterOperation");
     assert_eq!((&*requests[1].name, requests[1].fields.len()), ("acquire", 2));

@@ -1,7 +1,9 @@
 //! Processes die and come back.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Extremes, FaultAction, Lasting, NodeFault, Sampler, Target, Targets, Tier};
+use crate::fault::{
+    DiskLoss, Extremes, FaultAction, Lasting, NodeFault, Sampler, Target, Targets, Tier,
+};
 use serde::{Deserialize, Serialize};
 
 /// Processes die and come back.
@@ -19,21 +21,6 @@ pub struct Crash {
     /// Nobody dies where that can be avoided: somebody deletes what real servers keep, while they run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub flush: bool,
-}
-
-/// The loss of a disk at a crash.
-#[derive(
-    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
-)]
-#[serde(rename_all = "kebab-case")]
-pub enum DiskLoss {
-    /// Nothing: the process died, the machine did not.
-    #[default]
-    Kept,
-    /// A power failure: what was not synced is gone.
-    UnsyncedLost,
-    /// The disk comes back empty.
-    Wiped,
 }
 
 impl FaultKind for Crash {

@@ -1,9 +1,7 @@
 //! Links between two groups are cut, both ways or one way, with what is in flight on them.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{
-    Between, Fault, FaultAction, Lasting, Sampler, StrikeTime, Target, Targets, Tier,
-};
+use crate::fault::{Between, FaultAction, Lasting, Sampler, StrikeTime, Target, Targets, Tier};
 use crate::links::LinkFault;
 use locklab_protocols::contract::Trigger;
 use serde::{Deserialize, Serialize};
@@ -91,7 +89,7 @@ impl FaultKind for Cut {
 
     /// A holder is cut off just when it renews its lease, a third of it after the last time, and
     /// for so short a time that it has another chance before the lease is over.
-    fn draw_typical(from: &mut Sampler<'_>) -> Option<Fault> {
+    fn draw_typical(from: &mut Sampler<'_>) -> Option<(StrikeTime, Self)> {
         if !from.chance.percent(35) {
             return None;
         }
@@ -106,9 +104,8 @@ impl FaultKind for Cut {
             reset: None,
             lasting,
         };
-        Some(Fault {
-            when: StrikeTime::Event { event: Trigger::Granted, nth, at: Targets::default(), after },
-            kind: cut.into(),
-        })
+        let when =
+            StrikeTime::Event { event: Trigger::Granted, nth, at: Targets::default(), after };
+        Some((when, cut))
     }
 }

@@ -1,7 +1,7 @@
 //! The network falls into parts.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, FaultAction, Lasting, Sampler, Target, Targets, Tier};
+use crate::fault::{Between, FaultAction, Lasting, Sampler, Shape, Target, Targets, Tier};
 use crate::links::LinkFault;
 use locklab_protocols::id::{ClientId, ServerId};
 use locklab_protocols::text::Mistake;
@@ -20,18 +20,6 @@ pub struct Partition {
     /// Its duration.
     #[serde(rename = "for", default)]
     pub lasting: Lasting,
-}
-
-/// Well-known partitions among servers (the names are Jepsen's).
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Shape {
-    /// A minority on one side, the majority on the other.
-    Halves,
-    /// Two halves that do not see each other, and one server that sees both.
-    Bridge,
-    /// Every server sees a majority, and no two see the same one.
-    MajoritiesRing,
 }
 
 impl FaultKind for Partition {

@@ -1,9 +1,7 @@
 //! Nodes stand still, as in a GC pause: time and their mailboxes go on.
 
 use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{
-    Fault, FaultAction, Lasting, NodeFault, Sampler, StrikeTime, Target, Targets, Tier,
-};
+use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, StrikeTime, Target, Targets, Tier};
 use locklab_protocols::contract::Trigger;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -53,7 +51,7 @@ impl FaultKind for Pause {
     /// do harm in spite of a fence (a storage that forgets, a server that does) comes on top of it,
     /// so it must not be rare. Half of them end about when the lease does, for a write that
     /// arrives together with the first one of the next owner meets other things than a late one.
-    fn draw_typical(from: &mut Sampler<'_>) -> Option<Fault> {
+    fn draw_typical(from: &mut Sampler<'_>) -> Option<(StrikeTime, Self)> {
         if !from.chance.percent(50) {
             return None;
         }
@@ -65,10 +63,8 @@ impl FaultKind for Pause {
             false => from.chance.between(lease, lease * 2),
         };
         let lasting = Lasting::For(Duration::from_millis(lasts.min(from.heal_at)));
-        Some(Fault {
-            when: StrikeTime::Event { event, nth, at: Targets::default(), after: Duration::ZERO },
-            kind: Self { target: Target::Subject.into(), lasting }.into(),
-        })
+        let when = StrikeTime::Event { event, nth, at: Targets::default(), after: Duration::ZERO };
+        Some((when, Self { target: Target::Subject.into(), lasting }))
     }
 
     fn weaker(&self) -> Vec<Self> {

@@ -1,0 +1,90 @@
+//! The harm of a fault: which assumptions of promises it breaks.
+
+use super::does::{DiskLoss, FaultAction, NodeFault};
+use super::kinds::{Cut, FaultSpec};
+use super::lasting::Lasting;
+use crate::links::LinkFault;
+use locklab_protocols::contract::OperatorAct;
+use std::time::Duration;
+
+/// The assumptions of promises about the world that a fault breaks; none by default.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+pub struct BrokenAssumptions {
+    /// The nodes that it strikes can stand still as long as it lasts.
+    pub stands_still: bool,
+    /// The processes that it strikes die, and their disks lose this.
+    pub kills: Option<DiskLoss>,
+    /// The disks that it strikes say that a sync is done and do nothing.
+    pub disks_lie: bool,
+    /// The wall clocks that it strikes are set by so much, or fall behind by it; zero if they are not.
+    pub clocks_jump_by: Duration,
+    /// The rates of clocks are wrong by so many percent.
+    pub rate_error_percent: u32,
+    /// A message can take longer by so much.
+    pub delays_by: Duration,
+    /// Links are cut.
+    pub cuts: bool,
+    /// Connections are closed by something between their ends.
+    pub resets: bool,
+    /// Messages are lost. What is on its way to a process that dies is lost with it.
+    pub loses: bool,
+    /// Messages arrive twice.
+    pub duplicates: bool,
+    /// An operator does this to what the servers keep for a client.
+    pub operator: Option<OperatorAct>,
+}
+
+impl FaultSpec {
+    /// The assumptions of promises that it breaks.
+    pub fn harm(&self) -> BrokenAssumptions {
+        match self.does() {
+            FaultAction::ToNodes(_, NodeFault::ClockFrozen) => {
+                let clocks_jump_by = match self.lasting() {
+                    Lasting::For(time) => time,
+                    Lasting::UntilHeal | Lasting::ForEver => Duration::MAX,
+                };
+                BrokenAssumptions { clocks_jump_by, ..BrokenAssumptions::default() }
+            }
+            FaultAction::ToNodes(_, what) => what.harm(),
+            FaultAction::ToLinks(_, policy) => {
+                let resets = matches!(self, Self::Cut(Cut { reset: Some(_), .. }));
+                BrokenAssumptions { resets, ..of_links(policy) }
+            }
+        }
+    }
+}
+
+impl NodeFault {
+    fn harm(self) -> BrokenAssumptions {
+        let none = BrokenAssumptions::default();
+        match self {
+            Self::Paused | Self::Slow(_) | Self::DiskStalled => {
+                BrokenAssumptions { stands_still: true, ..none }
+            }
+            Self::Crashed(disk) => BrokenAssumptions { kills: Some(disk), loses: true, ..none },
+            Self::ClockSet(shift) | Self::ClockStrobes { by: shift, .. } => {
+                BrokenAssumptions { clocks_jump_by: shift.by, ..none }
+            }
+            // By as much as it lasts, which the fault knows.
+            Self::ClockFrozen => none,
+            Self::ClockRate(percent) => {
+                BrokenAssumptions { rate_error_percent: percent.abs_diff(100), ..none }
+            }
+            Self::DiskLies => BrokenAssumptions { disks_lie: true, ..none },
+            Self::Operated(act) => BrokenAssumptions { operator: Some(act), ..none },
+        }
+    }
+}
+
+fn of_links(policy: LinkFault) -> BrokenAssumptions {
+    let none = BrokenAssumptions::default();
+    match policy {
+        LinkFault::Cut => BrokenAssumptions { cuts: true, ..none },
+        LinkFault::Loss { .. } => BrokenAssumptions { loses: true, ..none },
+        // To the lease it is as if its owner were cut off.
+        LinkFault::RenewalLoss => BrokenAssumptions { cuts: true, loses: true, ..none },
+        LinkFault::Duplicate { .. } => BrokenAssumptions { duplicates: true, ..none },
+        LinkFault::Delay(by) => BrokenAssumptions { delays_by: by.most(), ..none },
+        LinkFault::Reorder { by, .. } => BrokenAssumptions { delays_by: by, ..none },
+    }
+}

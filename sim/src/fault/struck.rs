@@ -1,0 +1,39 @@
+//! The nodes and connections that a fault names, whatever its kind.
+
+use super::does::{Between, FaultAction};
+use super::kinds::{Cut, FaultSpec, ResetEnds};
+use super::target::Targets;
+use crate::aim::NodeSet;
+
+impl FaultSpec {
+    /// The nodes that it strikes, if it is a fault of nodes and not of links.
+    pub fn on_nodes(&self) -> Option<&Targets> {
+        match self.does() {
+            FaultAction::ToNodes(targets, _) => Some(targets),
+            FaultAction::ToLinks(..) => None,
+        }
+    }
+
+    /// The groups of nodes that it names.
+    pub fn targets(&self) -> Vec<&Targets> {
+        match self.does() {
+            FaultAction::ToNodes(targets, _) => vec![targets],
+            FaultAction::ToLinks(Between::OneWay(from, to) | Between::BothWays(from, to), _) => {
+                vec![from, to]
+            }
+            FaultAction::ToLinks(Between::Sides(sides), _) => sides.iter().collect(),
+            FaultAction::ToLinks(Between::Shape(_), _) => Vec::new(),
+        }
+    }
+
+    /// The connections that it closes, of those that its links stand for: whose they are, and who hears of it.
+    pub(super) fn resets(&self, pairs: &[(NodeSet, NodeSet)]) -> Vec<(NodeSet, NodeSet)> {
+        let Self::Cut(Cut { reset: Some(ends), .. }) = self else { return Vec::new() };
+        let Some((from, to)) = pairs.first().cloned() else { return Vec::new() };
+        match ends {
+            ResetEnds::Both => vec![(from.clone(), to.clone()), (to, from)],
+            ResetEnds::From => vec![(to, from)],
+            ResetEnds::To => vec![(from, to)],
+        }
+    }
+}

@@ -1,0 +1,35 @@
+//! The resolution in which a run is counted: moments by their seconds, durations by rounded lengths.
+
+use locklab_protocols::time::Time;
+
+pub(crate) const SECOND: u64 = 1_000_000_000;
+
+/// The last second that is told from those after it: a simulated hour.
+pub(crate) const LAST_SECOND: u64 = 3_600;
+
+/// The second of a run in which this moment is counted.
+pub fn second_of(moment: Time) -> u64 {
+    (moment.0 / SECOND).min(LAST_SECOND)
+}
+
+/// A duration in nanoseconds of which the first six binary digits are kept, rounded up: at most a
+/// thirty-second more than it was. So few values are left that any number of runs stays small.
+pub fn rounded(nanos: u64) -> u64 {
+    let spare = (64 - nanos.leading_zeros()).saturating_sub(6);
+    let unit = 1_u64 << spare;
+    nanos.checked_next_multiple_of(unit).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rounded_duration_is_at_most_a_thirty_second_more() {
+        for nanos in [0, 1, 63, 64, 65, 999, 1_000_003, 14_999_999_999, u64::MAX] {
+            let rounded = rounded(nanos);
+            assert!(rounded >= nanos && rounded - nanos <= nanos / 32, "{nanos} to {rounded}");
+        }
+        assert_eq!((rounded(63), rounded(65)), (63, 66));
+    }
+}
