@@ -25,16 +25,16 @@ use locklab_protocols::text::Mistake;
 mod baseline;
 mod cells;
 mod change;
+mod gated_measure;
 mod measures;
 mod models;
 #[cfg(test)]
 mod tests;
 
-pub use baseline::{Baseline, BaselineCell, BaselineMeasure, BaselinePair, BaselineScenario};
+pub use baseline::{Baseline, BaselineCell, BaselineModel, BaselinePair, BaselineScenario};
 pub use baseline::{BaselineError, SCHEMA};
 pub use change::{BaselineChange, ChangeReason};
-pub use measures::{GatedMeasure, Tolerances};
-pub use models::BaselineModel;
+pub use gated_measure::{BaselineMeasure, GatedMeasure, Tolerances};
 
 use crate::ReplayCommands;
 use crate::report::{CellAssessment, Report, ReportCell, ReportMeasures};

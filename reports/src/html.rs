@@ -23,7 +23,9 @@ mod lock_summary;
 mod models;
 mod overview;
 mod places;
+mod products;
 mod search;
+mod summary_point;
 
 pub use choice::choice;
 pub(crate) use data::runs as run_data;
@@ -31,8 +33,9 @@ pub use envelope::envelope;
 pub use explorer::explorer;
 pub use lease::leases;
 pub use load::load;
-pub use lock_summary::{LockSummary, Rating, SummaryPoint, lock_summary};
+pub use lock_summary::{LockSummary, lock_summary};
 pub use search::search;
+pub use summary_point::{Rating, SummaryPoint};
 
 use crate::report::{Report, ReportFailure};
 use crate::visible::{one_line, visible_record};

@@ -105,6 +105,8 @@ pub mod mutants;
 #[cfg(feature = "cli")]
 pub mod report;
 #[cfg(feature = "cli")]
+mod report_exit;
+#[cfg(feature = "cli")]
 pub mod staging;
 #[cfg(feature = "cli")]
 pub mod summary;

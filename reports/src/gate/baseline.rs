@@ -4,8 +4,8 @@
 //! protocol and scenario, so that a change of it can be read in a review.
 
 use super::Pair;
-use super::measures::{GatedMeasure, Tolerances};
-use super::models::BaselineModel;
+use super::gated_measure::{BaselineMeasure, GatedMeasure, Tolerances};
+use crate::checks::CheckedConfiguration;
 use crate::report::{Report, ReportCell, ReportVerdict, Seeds};
 use locklab_protocols::contract::Guarantee;
 use serde::{Deserialize, Serialize};
@@ -99,15 +99,20 @@ pub struct BaselineCell {
     pub promised: bool,
 }
 
-/// A measure, and where it lies.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+/// The known results of a configuration of the model checker.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct BaselineMeasure {
-    /// The number.
-    pub value: u64,
-    /// At least and at most this, with 95 % confidence, if that can be said.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub within: Option<(u64, u64)>,
+pub struct BaselineModel {
+    /// The protocol.
+    pub protocol: String,
+    /// The description of the configuration.
+    pub about: String,
+    /// The bounds of the search.
+    pub bounds: String,
+    /// The number of different states that it has seen.
+    pub states: u64,
+    /// The result for each guarantee.
+    pub cells: BTreeMap<Guarantee, ReportVerdict>,
 }
 
 fn is_zero(number: &u64) -> bool {
@@ -150,6 +155,27 @@ impl BaselineCell {
             seed: cell.first_broken_seed,
             promised: cell.promised,
         }
+    }
+}
+
+impl BaselineModel {
+    /// The baseline of each check that joined a report.
+    fn all_of(report: &Report) -> Vec<Self> {
+        let known = |check: &CheckedConfiguration| Self {
+            protocol: check.protocol.clone(),
+            about: check.about.clone(),
+            bounds: check.bounds.clone(),
+            states: check.states,
+            cells: report
+                .cells_of(check)
+                .filter_map(|cell| Some((cell.guarantee().ok()?, cell.verdict)))
+                .collect(),
+        };
+        report.checks.iter().map(known).collect()
+    }
+
+    pub(super) fn key(&self) -> (&str, &str) {
+        (&self.protocol, &self.about)
     }
 }
 

@@ -7,50 +7,13 @@
 #[cfg(test)]
 mod tests;
 
-use super::baseline::Baseline;
+use super::baseline::{Baseline, BaselineModel};
 use super::change::{BaselineChange, ChangeReason};
 use crate::checks::CheckedConfiguration;
 use crate::report::{CellAssessment, Report, ReportCell, ReportVerdict};
 use locklab_protocols::contract::Guarantee;
-use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
-
-/// The known results of a configuration of the model checker.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct BaselineModel {
-    /// The protocol.
-    pub protocol: String,
-    /// The description of the configuration.
-    pub about: String,
-    /// The bounds of the search.
-    pub bounds: String,
-    /// The number of different states that it has seen.
-    pub states: u64,
-    /// The result for each guarantee.
-    pub cells: BTreeMap<Guarantee, ReportVerdict>,
-}
 
 impl BaselineModel {
-    /// The baseline of each check that joined a report.
-    pub(super) fn all_of(report: &Report) -> Vec<Self> {
-        let known = |check: &CheckedConfiguration| Self {
-            protocol: check.protocol.clone(),
-            about: check.about.clone(),
-            bounds: check.bounds.clone(),
-            states: check.states,
-            cells: report
-                .cells_of(check)
-                .filter_map(|cell| Some((cell.guarantee().ok()?, cell.verdict)))
-                .collect(),
-        };
-        report.checks.iter().map(known).collect()
-    }
-
-    pub(super) fn key(&self) -> (&str, &str) {
-        (&self.protocol, &self.about)
-    }
-
     fn scenario(&self) -> String {
         format!("model: {}", self.about)
     }

@@ -3,6 +3,7 @@
 //! The two uses of a lock are told apart (Kleppmann 2016): for *efficiency* it is enough that
 //! work is seldom done twice; for *correctness* it must never happen, or the data must survive it.
 
+use super::summary_point::{Rating, SummaryPoint};
 use crate::advice::Tier;
 use crate::report::{Report, ReportCell, ReportProtocol, ReportScenario, ReportVerdict};
 use crate::terminal::many;
@@ -17,30 +18,6 @@ pub struct LockSummary {
     pub headline: String,
     /// The reasons, and what else there is to know.
     pub points: Vec<SummaryPoint>,
-}
-
-/// One thing to know of a lock.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SummaryPoint {
-    /// The rating of the point.
-    pub tone: Rating,
-    /// The text.
-    pub text: String,
-    /// The scenarios that show it.
-    pub scenarios: Vec<String>,
-}
-
-/// The rating of a point about a lock.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Rating {
-    /// For it.
-    Good,
-    /// Something to know before one relies on it.
-    Notable,
-    /// Against it.
-    Bad,
-    /// It cannot be said.
-    Dim,
 }
 
 /// Makes the summary of one protocol of a report.

@@ -2,7 +2,7 @@
 //! within which bounds. All of it is text, and needs no script.
 
 use super::command;
-use super::lock_summary::{Rating, SummaryPoint};
+use super::summary_point::{Rating, SummaryPoint};
 use crate::checks::{CheckVerdict, CheckedConfiguration, CheckedGuarantee, summary};
 use crate::report::{CellAssessment, Report, ReportCell, ReportVerdict};
 use crate::terminal::many;

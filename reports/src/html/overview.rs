@@ -1,13 +1,15 @@
 //! A report's page without scripts: the verdicts, the matrices, the costs, the findings.
 
-use super::lock_summary::{Rating, lock_summary};
+use super::lock_summary::lock_summary;
+use super::products::products;
+use super::summary_point::Rating;
 use super::{address, answers, command, costs, models, moment, pair_link, places, prose};
 use crate::report::{CellSource, Report, ReportCell, ReportVerdict};
 use crate::tables::{not_run, progress};
 use crate::terminal::many;
 use locklab_protocols::contract::Guarantee;
 use maud::{Markup, html};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 pub(super) fn body(report: &Report) -> Markup {
     html! {
@@ -188,20 +190,6 @@ fn glance(cells: &[&ReportCell]) -> GuaranteeSummary {
         ("none", "\u{2013}", String::new())
     };
     GuaranteeSummary { class, word, count, promised: cells.iter().any(|cell| cell.promised) }
-}
-
-/// The choice of a product: the locks of others are hidden, here and in the other tables. None if there is no choice.
-pub(super) fn products(report: &Report) -> Markup {
-    let known = report.protocols.iter().flat_map(|protocol| &protocol.runs_on);
-    let known: BTreeSet<&String> = known.collect();
-    html! {
-        @if known.len() > 1 {
-            label { "Locks on " select class="products" {
-                option value="" { "all products" }
-                @for product in known { option value=(product) { (product) } }
-            } }
-        }
-    }
 }
 
 fn matrix(report: &Report) -> Markup {

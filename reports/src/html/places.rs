@@ -1,7 +1,7 @@
 //! The breaks and their places: each scenario with each lock, by what goes wrong in it.
 
-use super::overview::products;
 use super::pair_link;
+use super::products::products;
 use crate::advice::Tier;
 use crate::report::{CellAssessment, Report, ReportCell, ReportScenario, ReportVerdict};
 use crate::tables::is_idle;

@@ -1,6 +1,5 @@
 //! The layout of a source tree: that of Locklab, or a crate of somebody's own.
 
-use super::tree::PROGRAM;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -9,6 +8,10 @@ const LIBRARY: &str = "protocols/src/lib.rs";
 
 /// The manifest of its program.
 const MANIFEST: &str = "reports/Cargo.toml";
+
+/// The name of the program in the copy: it is built beside that of the tree, and shares with it
+/// what both depend on.
+pub(super) const PROGRAM: &str = "locklab-planted";
 
 /// Where things are in a tree.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,6 +1,6 @@
 //! A copy of the tree with patches applied, as many at once as do not touch each other's lines.
 
-use super::layout::{Layout, with_whole_paths};
+use super::layout::{Layout, PROGRAM, with_whole_paths};
 use super::patch::Mutant;
 use locklab_protocols::stable_hash::StableHasher;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,10 +23,6 @@ pub fn is(id: &str) -> bool {
     PLANTED.get_or_init(|| std::env::var("LOCKLAB_PLANTED").unwrap_or_default()) == id
 }
 "#;
-
-/// The name of the program in the copy: it is built beside that of the tree, and shares with it
-/// what both depend on.
-pub(super) const PROGRAM: &str = "locklab-planted";
 
 /// Patches that are built together.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

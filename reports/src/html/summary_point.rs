@@ -1,0 +1,25 @@
+//! The points of which the summary of a lock is made, by its runs and by its models.
+
+/// One thing to know of a lock.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SummaryPoint {
+    /// The rating of the point.
+    pub tone: Rating,
+    /// The text.
+    pub text: String,
+    /// The scenarios that show it.
+    pub scenarios: Vec<String>,
+}
+
+/// The rating of a point about a lock.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Rating {
+    /// For it.
+    Good,
+    /// Something to know before one relies on it.
+    Notable,
+    /// Against it.
+    Bad,
+    /// It cannot be said.
+    Dim,
+}

@@ -1,0 +1,151 @@
+//! The exit code that follows from the cells of a report.
+
+use crate::exit::Exit;
+use crate::report::{CellAssessment, Report, ReportCell, ReportVerdict};
+use crate::tables::is_idle;
+use locklab_scenarios::catalogue;
+use locklab_scenarios::judge::exercise::is_a_stranger;
+
+impl Exit {
+    /// The exit of a comparison: the worst of its cells.
+    ///
+    /// That a guarantee is never put to the test where nothing is known of it is no complaint (a
+    /// scenario with one lock says nothing of deadlocks), unless nothing at all is put to the
+    /// test for that lock there, a lock or scenario that was asked for met nobody, or somebody stopped
+    /// it before all runs were made, or it is one part of several.
+    pub fn of(report: &Report) -> Self {
+        let cells: Vec<&ReportCell> = report.sampled().collect();
+        let is_whole =
+            report.partial.is_none() && report.shard.is_none() && report.unmet().is_empty();
+        Self::of_cells(&cells).max(if is_whole { Self::Fine } else { Self::Undecided })
+    }
+
+    /// The exit of one run. A break that is known to come on some seeds and not on this one
+    /// leaves the question open.
+    pub fn of_one_run(report: &Report) -> Self {
+        Self::of_cells_of_one_run(report.sampled())
+    }
+
+    fn of_cells_of_one_run<'a>(cells: impl Iterator<Item = &'a ReportCell>) -> Self {
+        let blind = |cell: &&ReportCell| cell.standing == CellAssessment::Blind;
+        let (missed, others): (Vec<&ReportCell>, Vec<&ReportCell>) = cells.partition(blind);
+        let rest = Self::of_cells(&others);
+        if missed.is_empty() { rest } else { rest.max(Self::Undecided) }
+    }
+
+    fn of_cells(cells: &[&ReportCell]) -> Self {
+        let worst = cells.iter().map(|cell| Self::of_cell(cell)).max().unwrap_or(Self::Fine);
+        let same =
+            |a: &&ReportCell, b: &&ReportCell| a.protocol == b.protocol && a.scenario == b.scenario;
+        let idle = |cells: &[&ReportCell]| {
+            is_idle(cells)
+                && !cells.iter().any(|cell| is_a_stranger(&cell.protocol, &cell.scenario))
+                && !cells.iter().all(|cell| has_nothing_to_show(cell))
+                && cells.iter().all(|cell| cell.expected != Some(ReportVerdict::NotExercised))
+        };
+        if cells.chunk_by(same).any(idle) { worst.max(Self::Undecided) } else { worst }
+    }
+
+    fn of_cell(cell: &ReportCell) -> Self {
+        match (cell.standing, cell.verdict) {
+            (CellAssessment::Blind, ReportVerdict::NotExercised)
+                if cell.expected != Some(ReportVerdict::Broken) =>
+            {
+                Self::Undecided
+            }
+            (CellAssessment::Regression | CellAssessment::Blind, _) => Self::Broken,
+            (CellAssessment::Undecided, _) => Self::Undecided,
+            (CellAssessment::AsExpected, ReportVerdict::Unknown)
+                if cell.expected != Some(ReportVerdict::Unknown) =>
+            {
+                Self::Undecided
+            }
+            (CellAssessment::AsExpected, _) => Self::Fine,
+        }
+    }
+}
+
+/// Returns true if a lock promises nothing in a scenario of the catalogue: its faults may be none to such a lock.
+fn has_nothing_to_show(cell: &ReportCell) -> bool {
+    !cell.promised && catalogue::names().any(|name| name == cell.scenario)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::{CellSource, ShareRange};
+
+    fn cell(
+        verdict: ReportVerdict,
+        expected: Option<ReportVerdict>,
+        standing: CellAssessment,
+    ) -> ReportCell {
+        ReportCell {
+            protocol: "ttl".to_owned(),
+            scenario: "calm".to_owned(),
+            guarantee: "progress".to_owned(),
+            source: CellSource::Simulation,
+            verdict,
+            expected,
+            promised: false,
+            standing,
+            why: String::new(),
+            runs: 1,
+            held_runs: 0,
+            broken_runs: 0,
+            unknown_runs: 0,
+            not_exercised_runs: 0,
+            missing_runs: 0,
+            break_rate: ShareRange { least: 0, most: 0 },
+            reason: String::new(),
+            first_broken_seed: None,
+            first_broken: None,
+            first_unknown: None,
+            first_not_exercised: None,
+            replay: None,
+        }
+    }
+
+    fn held() -> ReportCell {
+        cell(ReportVerdict::Held, None, CellAssessment::AsExpected)
+    }
+
+    fn exit(cells: &[ReportCell]) -> Exit {
+        Exit::of_cells(&cells.iter().collect::<Vec<&ReportCell>>())
+    }
+
+    #[test]
+    fn the_worst_cell_decides() {
+        let broken = cell(ReportVerdict::Broken, None, CellAssessment::Regression);
+        let unknown = cell(ReportVerdict::Unknown, None, CellAssessment::AsExpected);
+        assert_eq!(exit(&[held()]), Exit::Fine);
+        assert_eq!(exit(&[held(), unknown.clone()]), Exit::Undecided);
+        assert_eq!(exit(&[unknown, broken, held()]), Exit::Broken);
+    }
+
+    #[test]
+    fn an_expected_break_is_fine_and_a_missed_one_is_not() {
+        let expected = Some(ReportVerdict::Broken);
+        let found = cell(ReportVerdict::Broken, expected, CellAssessment::AsExpected);
+        let missed = cell(ReportVerdict::Held, expected, CellAssessment::Blind);
+        assert_eq!(exit(&[found]), Exit::Fine);
+        let both = [held(), missed];
+        assert_eq!(exit(&both), Exit::Broken);
+        assert_eq!(Exit::of_cells_of_one_run(both.iter()), Exit::Undecided);
+    }
+
+    #[test]
+    fn not_put_to_the_test_counts_where_something_was_expected_or_nothing_was_tested() {
+        let idle = cell(ReportVerdict::NotExercised, None, CellAssessment::AsExpected);
+        assert_eq!(exit(&[held(), idle.clone()]), Exit::Fine);
+        // In a scenario of the catalogue that is so of a lock that promises nothing there.
+        assert_eq!(exit(std::slice::from_ref(&idle)), Exit::Fine);
+        let promised = ReportCell { promised: true, ..idle.clone() };
+        assert_eq!(exit(&[promised]), Exit::Undecided);
+        let elsewhere = ReportCell { scenario: "mine".to_owned(), ..idle };
+        assert_eq!(exit(&[elsewhere]), Exit::Undecided);
+        let expected = Some(ReportVerdict::Held);
+        let wanted = cell(ReportVerdict::NotExercised, expected, CellAssessment::Blind);
+        assert_eq!(exit(&[held(), wanted]), Exit::Undecided);
+    }
+}
