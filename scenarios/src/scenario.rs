@@ -101,9 +101,11 @@ mod check;
 mod error;
 mod exceptions;
 mod form;
+mod known_names;
 mod lock;
 mod nodes;
 mod own_numbers;
+mod placed;
 mod span;
 mod workload;
 

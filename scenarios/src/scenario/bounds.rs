@@ -1,8 +1,6 @@
 //! The bounds of the numbers and durations in a scenario file.
 
-use super::error::FormError;
 use locklab_sim::bounds::{NETWORK_AND_FAULTS, NumberBounds};
-use toml::Spanned;
 
 const fn up_to(path: &'static str, most: u64, about: &'static str) -> NumberBounds {
     NumberBounds { path, about, least: 1, most }
@@ -147,12 +145,3 @@ pub const DURATIONS: [DurationBounds; 23] = [
     lasts("fault.clock-strobe.every", "1ns", "The time between two jumps."),
     lasts("fault.slow.step", "0s", "The time that each step of a slow node takes."),
 ];
-
-/// Refuses a number that is not within its bounds.
-pub(super) fn within<T: Copy + TryInto<u64>>(
-    bounds: &NumberBounds,
-    number: &Spanned<T>,
-) -> Result<(), FormError> {
-    let value = (*number.as_ref()).try_into().unwrap_or(u64::MAX);
-    bounds.check(value).map_err(|wrong| FormError::new(number.span(), wrong))
-}

@@ -1,9 +1,6 @@
 //! The budget of a run: what its scenario says that it may use up, or whoever runs it.
 
 use super::Scenario;
-use super::error::FormError;
-use super::form::{Form, placed};
-use locklab_sim::least_memory;
 
 /// A budget for runs, in place of what their scenarios say.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -23,28 +20,4 @@ impl RunBudget {
             ..scenario
         }
     }
-
-    /// Puts it in the place of what a file says.
-    pub(super) fn replace(self, form: &mut Form) {
-        if let Some(most) = self.most_events {
-            form.most_events = placed(most);
-        }
-        if let Some(most) = self.most_memory {
-            form.most_memory = placed(most);
-        }
-    }
-}
-
-/// Refuses a scenario whose nodes alone take more memory than a run may use.
-pub(super) fn has_room(form: &Form) -> Result<(), FormError> {
-    let (clients, most) = (*form.clients.as_ref(), *form.most_memory.as_ref());
-    let needed = least_memory(clients);
-    if needed <= most {
-        return Ok(());
-    }
-    let text = format!(
-        "`clients` is {clients}, which takes {needed} MiB of memory or more, but a run may use {most}"
-    );
-    let help = "raise `most_memory` in the file or `--most-memory` on the command line";
-    Err(FormError::new(form.clients.span(), text).help(help))
 }

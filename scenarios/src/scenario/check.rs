@@ -1,27 +1,29 @@
 //! Checks that make a well-formed file a scenario: everything that its types cannot say.
 
-use super::bounds::{CLIENTS, MOST_EVENTS, MOST_MEMORY, SERVERS, within};
-use super::budget::has_room;
+use super::bounds::{CLIENTS, MOST_EVENTS, MOST_MEMORY, SERVERS};
+use super::budget::RunBudget;
 use super::error::FormError;
-use super::form::{Form, Lasts, Named, Sometimes};
-use super::lock::{self, KnownLocks};
+use super::form::{Form, Sometimes};
+use super::known_names::{goal, protocol};
+use super::lock::{self, KnownLocks, LockFormValue, family_of};
 use super::nodes::Others;
-use super::{Exceptions, Expected, Scenario};
-use locklab_protocols::contract::Guarantee;
+use super::placed::{Lasts, Named, placed, within};
+use super::{Exceptions, Scenario};
 use locklab_protocols::spec::Goal;
 use locklab_sim::bounds::{DOUBLED, LOST};
 use locklab_sim::fault::{Fault, Lasting, Target};
-use locklab_sim::names;
+use locklab_sim::least_memory;
 use locklab_sim::network::Network;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::time::Duration;
 use toml::Spanned;
 
 /// Makes a scenario of a form.
 pub(super) fn check(mut form: Form, locks: &KnownLocks<'_>) -> Result<Scenario, FormError> {
-    locks.budget().replace(&mut form);
-    locks.pass_over_others(&mut form);
+    replace_budget(&mut form, locks.budget());
+    if locks.are_among_others() {
+        pass_over_others(&mut form, locks);
+    }
     let protocols = &locks.names();
     name(&form.name)?;
     counts(&form)?;
@@ -74,6 +76,29 @@ pub(super) fn check(mut form: Form, locks: &KnownLocks<'_>) -> Result<Scenario, 
     })
 }
 
+/// Puts a budget in the place of what a file says.
+fn replace_budget(form: &mut Form, budget: RunBudget) {
+    if let Some(most) = budget.most_events {
+        form.most_events = placed(most);
+    }
+    if let Some(most) = budget.most_memory {
+        form.most_memory = placed(most);
+    }
+}
+
+/// Takes out of a scenario what it says of other locks than these.
+fn pass_over_others(form: &mut Form, locks: &KnownLocks<'_>) {
+    let names = locks.names();
+    let is_known = |name: &Spanned<String>| names.contains(&name.as_ref().as_str());
+    form.expect.retain(|name, _| is_known(name));
+    form.sometimes
+        .retain(|name, said| matches!(said.as_ref(), Sometimes::Goal(_)) || is_known(name));
+    form.lock.retain(|name, said| {
+        let is_family = locks.all().any(|lock| family_of(lock) == *name.as_ref());
+        matches!(said.as_ref(), LockFormValue::Setting(_)) || is_family || is_known(name)
+    });
+}
+
 fn name(name: &Spanned<String>) -> Result<(), FormError> {
     let text = name.as_ref();
     let allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
@@ -101,6 +126,20 @@ fn counts(form: &Form) -> Result<(), FormError> {
     within(&MOST_MEMORY, &form.most_memory)?;
     has_room(form)?;
     form.workload.as_ref().check()
+}
+
+/// Refuses a scenario whose nodes alone take more memory than a run may use.
+fn has_room(form: &Form) -> Result<(), FormError> {
+    let (clients, most) = (*form.clients.as_ref(), *form.most_memory.as_ref());
+    let needed = least_memory(clients);
+    if needed <= most {
+        return Ok(());
+    }
+    let text = format!(
+        "`clients` is {clients}, which takes {needed} MiB of memory or more, but a run may use {most}"
+    );
+    let help = "raise `most_memory` in the file or `--most-memory` on the command line";
+    Err(FormError::new(form.clients.span(), text).help(help))
 }
 
 fn phases(
@@ -199,29 +238,6 @@ fn names_nodes(fault: &Spanned<Fault>, clients: usize) -> Result<(), FormError> 
     Ok(())
 }
 
-pub(super) fn protocol(name: &Spanned<String>, protocols: &[&str]) -> Result<(), FormError> {
-    if protocols.contains(&name.as_ref().as_str()) {
-        return Ok(());
-    }
-    let text = names::unknown("protocol", name.as_ref(), protocols.iter().copied());
-    Err(FormError::new(name.span(), text))
-}
-
-pub(super) fn guarantee(name: &Spanned<String>) -> Result<Guarantee, FormError> {
-    Guarantee::named(name.as_ref()).ok_or_else(|| {
-        let known = Guarantee::ALL.into_iter().map(Guarantee::name);
-        FormError::new(name.span(), names::unknown("guarantee", name.as_ref(), known))
-    })
-}
-
-pub(super) fn expected(name: &Spanned<String>) -> Result<Expected, FormError> {
-    let found = Expected::ALL.into_iter().find(|known| known.name() == name.as_ref());
-    found.ok_or_else(|| {
-        let known = Expected::ALL.into_iter().map(Expected::name);
-        FormError::new(name.span(), names::unknown("verdict", name.as_ref(), known))
-    })
-}
-
 fn exceptions(
     expect: Named<Named<String>>,
     protocols: &[&str],
@@ -260,21 +276,4 @@ fn goals(
         }
     }
     Ok((all, own))
-}
-
-pub(super) fn goal(
-    name: &Spanned<String>,
-    wanted: bool,
-    place: Range<usize>,
-) -> Result<Goal, FormError> {
-    let found = Goal::ALL.into_iter().find(|known| known.name() == name.as_ref());
-    let goal = found.ok_or_else(|| {
-        let known = Goal::ALL.into_iter().map(Goal::name);
-        FormError::new(name.span(), names::unknown("goal", name.as_ref(), known))
-    })?;
-    if wanted {
-        return Ok(goal);
-    }
-    let text = format!("the goal `{goal}` is asked for with `true`; leave the key out otherwise");
-    Err(FormError::new(place, text))
 }

@@ -16,8 +16,8 @@
 //! loss-told = true
 //! ```
 
-use super::check::{expected, goal, guarantee, protocol};
 use super::error::{FormError, ScenarioError};
+use super::known_names::{expected, goal, guarantee, protocol};
 use super::{Expected, Scenario};
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Goal;

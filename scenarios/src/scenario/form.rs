@@ -1,11 +1,12 @@
 //! The form of a scenario in a file. What can only be judged as a whole keeps its place, so that
 //! [`check`](super::check) can point at it.
 
-use super::bounds::{DEPTH, LOCKS, LOCKS_AT_ONCE, READS, SECTIONS, UPGRADES, within};
+use super::bounds::{DEPTH, LOCKS, LOCKS_AT_ONCE, READS, SECTIONS, UPGRADES};
 use super::error::FormError;
 use super::exceptions::PROMISED;
 use super::lock::{self, LockForm};
 use super::nodes::{self, ClientForm, Numbered, ServerForm};
+use super::placed::{Lasts, Named, placed, within};
 use super::workload::ArrivalsForm;
 use super::{Scenario, span};
 use locklab_protocols::application::{Choice, LockOrder, Purpose, Workload};
@@ -19,9 +20,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 use toml::Spanned;
-
-/// A table with names for keys, each with its place.
-pub(super) type Named<T> = BTreeMap<Spanned<String>, Spanned<T>>;
 
 /// A scenario file.
 #[derive(Serialize, Deserialize)]
@@ -77,11 +75,6 @@ pub(super) struct Form {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) sometimes: Named<Sometimes>,
 }
-
-/// A duration that keeps its place.
-#[derive(Clone, Copy, Serialize, Deserialize)]
-#[serde(transparent)]
-pub(super) struct Lasts(#[serde(with = "duration")] pub(super) Duration);
 
 /// The value of a key of `[sometimes]`: a goal of all, or the goals of one protocol.
 #[derive(Serialize)]
@@ -284,11 +277,6 @@ fn is_no_time(time: &Lasts) -> bool {
 
 fn is_none(share: &Spanned<u32>) -> bool {
     *share.as_ref() == 0
-}
-
-/// A value without a place.
-pub(super) fn placed<T>(value: T) -> Spanned<T> {
-    Spanned::new(0..0, value)
 }
 
 impl From<&Scenario> for Form {

@@ -13,7 +13,7 @@ pub(super) use check::{check, check_of_node};
 
 use super::Scenario;
 use super::budget::RunBudget;
-use super::form::{Form, Named, Sometimes};
+use super::placed::Named;
 use locklab_protocols::family::Description;
 use locklab_protocols::{locks, text};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -144,7 +144,7 @@ fn has(lock: &Description, key: &str) -> bool {
 }
 
 /// The name that stands for the locks of a lock's family.
-fn family_of(lock: &Description) -> String {
+pub(super) fn family_of(lock: &Description) -> String {
     format!("{}{FAMILY}", lock.family)
 }
 
@@ -248,22 +248,6 @@ impl<'a> KnownLocks<'a> {
     /// Returns true if a scenario may speak of other locks as well.
     pub(super) fn are_among_others(&self) -> bool {
         self.among_others
-    }
-
-    /// Takes out of a scenario what it says of other locks, if it may speak of them.
-    pub(super) fn pass_over_others(&self, form: &mut Form) {
-        if !self.among_others {
-            return;
-        }
-        let names = self.names();
-        let is_known = |name: &Spanned<String>| names.contains(&name.as_ref().as_str());
-        form.expect.retain(|name, _| is_known(name));
-        form.sometimes
-            .retain(|name, said| matches!(said.as_ref(), Sometimes::Goal(_)) || is_known(name));
-        form.lock.retain(|name, said| {
-            let is_family = self.all.iter().any(|lock| family_of(lock) == *name.as_ref());
-            matches!(said.as_ref(), LockFormValue::Setting(_)) || is_family || is_known(name)
-        });
     }
 
     /// The same for runs with this budget, whatever their scenarios say.

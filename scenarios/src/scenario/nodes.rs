@@ -12,10 +12,10 @@
 //! `lease` a server ends leases, and a client knows for how long to rely on one. A lock whose nodes are set differently
 //! promises nothing, for its promises are reckoned from the settings that all have.
 
-use super::bounds::{READS, SECTIONS, within};
+use super::bounds::{READS, SECTIONS};
 use super::error::FormError;
-use super::form::Lasts;
 use super::lock::{self, KnownLocks, LockForm, LockSettings};
+use super::placed::{Lasts, within};
 use super::{Scenario, span};
 use locklab_protocols::application::Workload;
 use locklab_protocols::contract::{Side, Span};

@@ -1,7 +1,7 @@
 //! The arrivals of a workload in a file: `"closed"`, `{ fixed = "100ms" }`, `{ poisson = "100ms" }` or
 //! `{ scheduled = "10s" }`.
 
-use super::form::Lasts;
+use super::placed::Lasts;
 use locklab_protocols::application::Arrivals;
 use locklab_sim::text::duration;
 use serde::de::{Error, MapAccess, Visitor};

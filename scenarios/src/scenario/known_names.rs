@@ -1,0 +1,49 @@
+//! The names that a file may use: of protocols, guarantees, verdicts and goals.
+
+use super::Expected;
+use super::error::FormError;
+use locklab_protocols::contract::Guarantee;
+use locklab_protocols::spec::Goal;
+use locklab_sim::names;
+use std::ops::Range;
+use toml::Spanned;
+
+pub(super) fn protocol(name: &Spanned<String>, protocols: &[&str]) -> Result<(), FormError> {
+    if protocols.contains(&name.as_ref().as_str()) {
+        return Ok(());
+    }
+    let text = names::unknown("protocol", name.as_ref(), protocols.iter().copied());
+    Err(FormError::new(name.span(), text))
+}
+
+pub(super) fn guarantee(name: &Spanned<String>) -> Result<Guarantee, FormError> {
+    Guarantee::named(name.as_ref()).ok_or_else(|| {
+        let known = Guarantee::ALL.into_iter().map(Guarantee::name);
+        FormError::new(name.span(), names::unknown("guarantee", name.as_ref(), known))
+    })
+}
+
+pub(super) fn expected(name: &Spanned<String>) -> Result<Expected, FormError> {
+    let found = Expected::ALL.into_iter().find(|known| known.name() == name.as_ref());
+    found.ok_or_else(|| {
+        let known = Expected::ALL.into_iter().map(Expected::name);
+        FormError::new(name.span(), names::unknown("verdict", name.as_ref(), known))
+    })
+}
+
+pub(super) fn goal(
+    name: &Spanned<String>,
+    wanted: bool,
+    place: Range<usize>,
+) -> Result<Goal, FormError> {
+    let found = Goal::ALL.into_iter().find(|known| known.name() == name.as_ref());
+    let goal = found.ok_or_else(|| {
+        let known = Goal::ALL.into_iter().map(Goal::name);
+        FormError::new(name.span(), names::unknown("goal", name.as_ref(), known))
+    })?;
+    if wanted {
+        return Ok(goal);
+    }
+    let text = format!("the goal `{goal}` is asked for with `true`; leave the key out otherwise");
+    Err(FormError::new(place, text))
+}

@@ -1,0 +1,31 @@
+//! Values of a file that keep their places, so that a message can point at them.
+
+use super::error::FormError;
+use locklab_sim::bounds::NumberBounds;
+use locklab_sim::text::duration;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use toml::Spanned;
+
+/// A table with names for keys, each with its place.
+pub(super) type Named<T> = BTreeMap<Spanned<String>, Spanned<T>>;
+
+/// A duration that keeps its place.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(super) struct Lasts(#[serde(with = "duration")] pub(super) Duration);
+
+/// A value without a place.
+pub(super) fn placed<T>(value: T) -> Spanned<T> {
+    Spanned::new(0..0, value)
+}
+
+/// Refuses a number that is not within its bounds.
+pub(super) fn within<T: Copy + TryInto<u64>>(
+    bounds: &NumberBounds,
+    number: &Spanned<T>,
+) -> Result<(), FormError> {
+    let value = (*number.as_ref()).try_into().unwrap_or(u64::MAX);
+    bounds.check(value).map_err(|wrong| FormError::new(number.span(), wrong))
+}
