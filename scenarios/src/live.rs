@@ -63,6 +63,7 @@ mod relay;
 mod replay;
 pub mod soak;
 mod verdict;
+mod words;
 
 pub use folder::janitor;
 pub use mailbox::Transport;

@@ -10,12 +10,22 @@ use locklab_protocols::storage::StorageDisk;
 use locklab_protocols::system::{
     ChangeOf, DiskOf, Packet, PacketOf, SystemChange, SystemDisk, SystemInput, SystemTimer, TimerOf,
 };
+use serde::Serialize;
 
 /// An input of a node, encoded.
 pub type EncodedInput = Input<Packet<Encoded>, SystemTimer<Encoded, Encoded>>;
 
 /// The content of the disk of a node, encoded.
 pub type EncodedDisk = SystemDisk<Encoded, Encoded>;
+
+/// A value in postcard's encoding.
+///
+/// # Errors
+///
+/// If it cannot be written down, as a sequence of unknown length.
+pub fn written<T: Serialize + ?Sized>(what: &T) -> postcard::Result<Vec<u8>> {
+    postcard::to_extend(what, Vec::new())
+}
 
 /// Encodes an input.
 pub fn encode_input(input: &SystemInput<Erased>) -> EncodedInput {

@@ -15,7 +15,7 @@
 //! the machine. No memory is set aside for a length that was only claimed.
 
 use super::codec::decode_packet;
-use super::journal::written;
+use super::codec::written;
 use locklab_protocols::contract::{Encoded, Erased, Value};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::system::Packet;

@@ -16,10 +16,10 @@ use super::mailbox::{
 };
 use super::node::{self, NodeError, on_this_thread};
 use super::plain_file;
-use crate::story::span;
+use super::words::{refused, said};
 use locklab_protocols::contract::{
-    Clock, Command, Disk, Effect, Effects, Ending, Erased, ErasedDisk, ErasedNode, Event, Input,
-    InputOf, LeaseEvent, LockEvent, Node, Protocol, Reading, TimerExpiry, Value,
+    Clock, Command, Disk, Effect, Effects, Erased, ErasedDisk, ErasedNode, Event, Input, InputOf,
+    Node, Protocol, Reading, TimerExpiry, Value,
 };
 use locklab_protocols::id::{ClientId, Incarnation, LockId, NodeId, ServerId};
 use locklab_protocols::stable_hash::StableHasher;
@@ -55,7 +55,7 @@ impl Base {
     }
 
     /// Everybody who may be there.
-    pub(super) fn everybody(self, servers: usize) -> Vec<(NodeId, SocketAddr)> {
+    fn everybody(self, servers: usize) -> Vec<(NodeId, SocketAddr)> {
         let servers = (0..servers).map(|index| NodeId::Server(ServerId::at(index)));
         let clients = (0..usize::from(CLIENTS)).map(|index| NodeId::Client(ClientId::at(index)));
         servers.chain(clients).map(|node| (node, self.address(node))).collect()
@@ -155,7 +155,8 @@ pub fn serve(
         host: std::process::id(),
     };
     let plan = Plan { clients: usize::from(CLIENTS), ..Plan::default() };
-    node::run_interactive(protocol, &plan, config, base, tell)
+    let (address, peers) = (base.address(config.node), base.everybody(protocol.servers()));
+    node::run_interactive(protocol, &plan, config, address, peers, tell)
 }
 
 /// Is a client until there are no more commands. `commands` are lines such as `acquire 1`,
@@ -335,58 +336,5 @@ impl InteractiveClient {
             }
         };
         self.timers.insert(timer, (clock, deadline));
-    }
-}
-
-/// The text with which a server tells a person of an event, if the event is for persons.
-pub(super) fn told(event: &Event) -> Option<String> {
-    // Lives started by hand are numbered by the time of day: too long to read.
-    Some(match event {
-        Event::Lease(LeaseEvent::Granted { lock, owner, lease }) => {
-            let lease = lease.map(|lease| format!(" for {}", span(lease))).unwrap_or_default();
-            format!("{lock} goes to {}{lease}", owner.client)
-        }
-        Event::Lease(LeaseEvent::Renewed { lock, owner, .. }) => {
-            format!("{lock} stays with {}: the lease counts anew", owner.client)
-        }
-        Event::Lease(LeaseEvent::Released { lock, owner, by }) => {
-            format!("{lock} is free: {} asked for it; it was with {}", by.client, owner.client)
-        }
-        Event::Lease(LeaseEvent::Expired { lock, owner }) => {
-            format!("{lock} is free: the lease of {} ran out", owner.client)
-        }
-        _ => return None,
-    })
-}
-
-/// The text with which a server or a client tells a person of what it refused.
-pub(super) fn refused(times: u64, why: &Refusal) -> String {
-    let also = match why {
-        Refusal::OtherRun => " (do all say the same lock, servers and port?)",
-        _ => "",
-    };
-    format!("refused what came in here, {times} times so far; the last because {why}{also}")
-}
-
-/// The text with which a client tells a person of an event.
-fn said(event: LockEvent) -> String {
-    match event {
-        LockEvent::Granted { lock, token: Some(token) } => {
-            format!("{lock} is yours, with token {token}")
-        }
-        LockEvent::Granted { lock, token: None } => format!("{lock} is yours"),
-        LockEvent::Refused { lock, definite: true } => format!("{lock} is not yours"),
-        LockEvent::Refused { lock, definite: false } => {
-            format!("{lock} is not yours, as far as anybody knows")
-        }
-        LockEvent::Lost { lock } => format!("{lock} is LOST: it is no longer yours"),
-        LockEvent::Confirmed { lock } => format!("{lock} is still yours"),
-        LockEvent::Released { lock, outcome: Ending::Done } => format!("{lock} is given back"),
-        LockEvent::Released { lock, outcome: Ending::Failed } => {
-            format!("{lock} was not yours any more")
-        }
-        LockEvent::Released { lock, outcome: Ending::Unknown } => {
-            format!("{lock} may or may not be free again: nobody knows")
-        }
     }
 }

@@ -13,7 +13,7 @@
 //! [`System`]: locklab_protocols::system::System
 
 use super::clocks::{Epoch, NodeClocks};
-use super::codec::{EncodedDisk, EncodedInput};
+use super::codec::{EncodedDisk, EncodedInput, written};
 use super::mailbox::Transport;
 use locklab_protocols::contract::{Effect, Erased, Event, Trigger};
 use locklab_protocols::id::{Incarnation, NodeId};
@@ -185,15 +185,6 @@ impl Barrier {
 /// Returns true if a node waits for its host after this event.
 pub fn is_halt(event: &Event, halts: &BTreeSet<Trigger>) -> bool {
     event.trigger().is_some_and(|trigger| halts.contains(&trigger))
-}
-
-/// A value in postcard's encoding.
-///
-/// # Errors
-///
-/// If it cannot be written down, as a sequence of unknown length.
-pub fn written<T: Serialize + ?Sized>(what: &T) -> postcard::Result<Vec<u8>> {
-    postcard::to_extend(what, Vec::new())
 }
 
 /// Writes one thing, whole.

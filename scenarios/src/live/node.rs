@@ -17,10 +17,9 @@ use super::clocks::{Epoch, NodeClocks};
 use super::codec::{disk_of_records, encode_disk, encode_input, record_of_disk};
 use super::disk::{DiskError, DiskFile};
 use super::frame::Envelope;
-use super::interactive::Base;
 use super::journal::{Control, DiskState, Entry, NodeConfig, Waits, hear, say};
 use super::mailbox::{Inbox, Outgoing, Port};
-use locklab_protocols::contract::{Clock, Erased, Input, Protocol, Reading, Trigger, Value};
+use locklab_protocols::contract::{Clock, Erased, Input, Reading, Trigger, Value};
 use locklab_protocols::id::{Incarnation, NodeId};
 use locklab_protocols::system::{
     Buffers, System, SystemConfig, SystemEffect, SystemInput, TimerOf,
@@ -90,12 +89,11 @@ pub(super) fn run_interactive(
     protocol: Erased,
     plan: &Plan,
     config: NodeConfig,
-    base: Base,
+    address: SocketAddr,
+    peers: Vec<(NodeId, SocketAddr)>,
     tell: Box<dyn Fn(&str)>,
 ) -> Result<(), NodeError> {
     on_this_thread(Box::pin(async {
-        let peers = base.everybody(protocol.servers());
-        let address = base.address(config.node);
         let setting = SystemConfig {
             protocol,
             clients: plan.clients,

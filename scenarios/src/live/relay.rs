@@ -6,8 +6,8 @@
 
 use super::clocks::Epoch;
 use super::codec::encode_packet;
+use super::codec::written;
 use super::frame::{self, Envelope, Refusal};
-use super::journal::written;
 use super::mailbox::{ConnectionLimiter, Deliver, Outgoing, Port, Refuse, Transport, take_in};
 use locklab_protocols::contract::{Encoded, Erased, Protocol};
 use locklab_protocols::id::NodeId;

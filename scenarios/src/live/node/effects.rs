@@ -3,8 +3,8 @@
 use super::{Armed, LiveNode, NodeError, Question};
 use crate::live::codec::{encode_packet, record_of_change, record_of_disk};
 use crate::live::frame::{self, Envelope};
-use crate::live::interactive::told;
 use crate::live::journal::{Barrier, Entry};
+use crate::live::words::told;
 use locklab_protocols::contract::{Clock, Effect, Erased, Input, TimerExpiry};
 use locklab_protocols::system::{SystemEffect, SystemInput, TimerOf};
 

@@ -2,9 +2,9 @@
 
 use super::{IncomingMessage, Journal, MAILBOX, Tell};
 use crate::live::frame::{self, Refusal};
-use crate::live::interactive::refused;
 use crate::live::journal::{Entry, NodeConfig, say};
 use crate::live::mailbox::{ConnectionLimiter, Deliver, Inbox, Port, take_in, told_less_and_less};
+use crate::live::words::refused;
 use locklab_protocols::contract::{Erased, Protocol};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::system::SystemConfig;
