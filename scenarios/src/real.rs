@@ -27,6 +27,7 @@ mod adapter;
 mod adapter_process;
 pub mod against_model;
 mod clock;
+mod commands;
 pub mod conformance;
 mod host;
 pub mod line_protocol;
@@ -40,6 +41,7 @@ mod scaled;
 pub mod series;
 mod servers;
 mod shipped;
+mod shipped_adapters;
 mod site;
 
 pub use adapter::{ADAPTER_FILE, Adapter, AdapterFile};
@@ -49,9 +51,8 @@ pub use recipe::{
 };
 pub use results::RealResults;
 pub use scaled::scaled;
-pub use shipped::{
-    adapter, adapters, copy_adapter, recipe, recipe_text, recipes, scenario, scenarios,
-};
+pub use shipped::{recipe, recipe_text, recipes, scenario, scenarios};
+pub use shipped_adapters::{adapter, adapters, copy_adapter};
 pub use site::Site;
 
 use crate::scenario::Scenario;

@@ -9,13 +9,15 @@
 
 mod checks;
 mod dialogue;
+mod outcome;
 
 use super::adapter::Adapter;
 use super::recipe::Recipe;
 use super::{RealError, Site, scaled};
 use crate::scenario::Scenario;
-use checks::{ALL, Check, Outcome};
+use checks::{ALL, Check};
 use dialogue::TestEnvironment;
+use outcome::Outcome;
 use std::time::Duration;
 
 /// A check is made so many times before its complaint counts.

@@ -25,7 +25,7 @@
 //! | `{2.port}`, `{2.dir}` | the same of the second process |
 //! | `{link.2}` | a port that leads to the second process, and feels the faults of that link |
 
-use super::servers::first_line;
+use super::commands::first_line;
 use crate::input::read_input;
 use crate::scenario::ScenarioError;
 use locklab_sim::names::unknown;

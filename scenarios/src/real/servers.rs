@@ -259,11 +259,3 @@ fn get_ready(server: &mut ManagedServer, stop: &AtomicBool) -> Result<(), RealEr
     server.has_started();
     Ok(())
 }
-
-/// Returns the first line that a command prints; `None` if it cannot be run or fails.
-pub(super) fn first_line(command: &[String], path: &[String], folder: &Path) -> Option<String> {
-    let said = managed_server::command(command, path, folder).output().ok()?;
-    let text = if said.stdout.is_empty() { said.stderr } else { said.stdout };
-    let text = String::from_utf8_lossy(&text);
-    said.status.success().then(|| text.lines().next().unwrap_or_default().trim().to_owned())
-}

@@ -1,22 +1,10 @@
 //! The checks, from the plainest to the subtlest.
 
 use super::dialogue::{AdapterUnderTest, TestEnvironment};
+use super::outcome::Outcome;
 use crate::live::clocks::Epoch;
 use crate::real::line_protocol::{AdapterOperation, AdapterResult, ReleaseOutcome};
 use std::time::Duration;
-
-/// The outcome of a check.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Outcome {
-    /// It is so.
-    Passed,
-    /// It does not apply.
-    Skipped(String),
-    /// It is not so.
-    Failed(String),
-    /// The adapter left the protocol: nothing more can be checked.
-    Offence(String),
-}
 
 /// A check. It may be made several times, and begins anew each time.
 pub(super) type Check = fn(&mut TestEnvironment<'_>) -> Outcome;

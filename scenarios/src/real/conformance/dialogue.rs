@@ -1,6 +1,6 @@
 //! The environment of the checks: real servers, and adapters that are asked one thing after the other.
 
-use super::checks::Outcome;
+use super::outcome::Outcome;
 use crate::live::clocks::Epoch;
 use crate::real::RealError;
 use crate::real::adapter::Adapter;

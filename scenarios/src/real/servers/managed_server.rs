@@ -5,6 +5,7 @@ use crate::live::control::{End, ProcessControl};
 use crate::real::RealError;
 use crate::real::adapter_process::last_words;
 use crate::real::clock::WallClock;
+use crate::real::commands::{command, first_line};
 use crate::real::recipe::{AfterPowerFailure, ProcessRecipe, ServerCheck};
 use locklab_sim::fault::{DiskLoss, NodeFaults};
 use nix::sys::signal::Signal;
@@ -39,31 +40,6 @@ pub(in crate::real) struct ManagedServer {
     pub(in crate::real) starts: bool,
     pub(in crate::real) clock: Option<WallClock>,
     pub(in crate::real) faults: NodeFaults,
-}
-
-/// A command in a folder, found in these folders too.
-pub(super) fn command(words: &[String], path: &[String], folder: &Path) -> Command {
-    let (program, arguments) = words.split_first().map_or(("", &[][..]), |(it, rest)| (it, rest));
-    let mut command = Command::new(program);
-    let mut folders: Vec<PathBuf> = path.iter().filter_map(|one| last_like(one)).collect();
-    let usual = std::env::var_os("PATH").unwrap_or_default();
-    folders.extend(std::env::split_paths(&usual));
-    // Where servers are that only root starts.
-    folders.extend(["/usr/sbin", "/usr/local/sbin"].map(PathBuf::from));
-    if let Ok(all) = std::env::join_paths(folders) {
-        command.env("PATH", all);
-    }
-    command.args(arguments).current_dir(folder).stdin(Stdio::null());
-    command
-}
-
-/// The last folder whose name is like this, where `*` stands for any one name.
-fn last_like(path: &str) -> Option<PathBuf> {
-    let Some((before, after)) = path.split_once("/*") else { return Some(path.into()) };
-    let mut names: Vec<PathBuf> =
-        std::fs::read_dir(before).ok()?.flatten().map(|entry| entry.path()).collect();
-    names.sort();
-    names.pop().map(|last| last.join(after.trim_start_matches('/')))
 }
 
 impl ManagedServer {
@@ -261,7 +237,7 @@ impl ManagedServer {
 
     /// Returns its version, by its own word.
     pub(super) fn version(&self) -> String {
-        let said = super::first_line(&self.recipe.version, &self.recipe.path, &self.folder);
+        let said = first_line(&self.recipe.version, &self.recipe.path, &self.folder);
         let said = said.filter(|said| !said.is_empty()).unwrap_or_else(|| self.recipe.name.clone());
         // `Redis server v=7.0.15 sha=00000000:0 malloc=...`: up to the first number, for nobody reads the rest.
         let words: Vec<&str> = said.split_whitespace().collect();

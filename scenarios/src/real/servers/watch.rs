@@ -1,8 +1,9 @@
 //! A watch on who leads among real servers: they are asked again and again, on a thread of its own.
 
+use super::Places;
 use super::managed_server::passes;
-use super::{Places, managed_server};
 use crate::live::clocks::Epoch;
+use crate::real::commands;
 use crate::real::proxy::{LinkEnds, Proxy};
 use crate::real::recipe::{ClientTarget, ProcessRecipe, Recipe};
 use locklab_protocols::id::ServerId;
@@ -142,8 +143,7 @@ impl Watch {
         let words = fail_over.run.iter().map(|word| self.places.fill(next, word));
         let Ok(words) = words.collect::<Result<Vec<String>, String>>() else { return };
         let process = &self.processes[next];
-        let mut promote =
-            managed_server::command(&words, &process.path, &self.places.folders[next]);
+        let mut promote = commands::command(&words, &process.path, &self.places.folders[next]);
         let _tried_again = promote.stdout(Stdio::null()).stderr(Stdio::null()).status();
     }
 }

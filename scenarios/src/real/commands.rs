@@ -1,0 +1,37 @@
+//! The commands that a recipe names, and where their programs are looked for.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// A command in a folder, found in these folders too.
+pub(super) fn command(words: &[String], path: &[String], folder: &Path) -> Command {
+    let (program, arguments) = words.split_first().map_or(("", &[][..]), |(it, rest)| (it, rest));
+    let mut command = Command::new(program);
+    let mut folders: Vec<PathBuf> = path.iter().filter_map(|one| last_like(one)).collect();
+    let usual = std::env::var_os("PATH").unwrap_or_default();
+    folders.extend(std::env::split_paths(&usual));
+    // Where servers are that only root starts.
+    folders.extend(["/usr/sbin", "/usr/local/sbin"].map(PathBuf::from));
+    if let Ok(all) = std::env::join_paths(folders) {
+        command.env("PATH", all);
+    }
+    command.args(arguments).current_dir(folder).stdin(Stdio::null());
+    command
+}
+
+/// The last folder whose name is like this, where `*` stands for any one name.
+fn last_like(path: &str) -> Option<PathBuf> {
+    let Some((before, after)) = path.split_once("/*") else { return Some(path.into()) };
+    let mut names: Vec<PathBuf> =
+        std::fs::read_dir(before).ok()?.flatten().map(|entry| entry.path()).collect();
+    names.sort();
+    names.pop().map(|last| last.join(after.trim_start_matches('/')))
+}
+
+/// Returns the first line that a command prints; `None` if it cannot be run or fails.
+pub(super) fn first_line(words: &[String], path: &[String], folder: &Path) -> Option<String> {
+    let said = command(words, path, folder).output().ok()?;
+    let text = if said.stdout.is_empty() { said.stderr } else { said.stdout };
+    let text = String::from_utf8_lossy(&text);
+    said.status.success().then(|| text.lines().next().unwrap_or_default().trim().to_owned())
+}
