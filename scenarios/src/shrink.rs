@@ -16,6 +16,7 @@
 //! The number of runs is bounded; what is reached by then is what comes out.
 
 use locklab_protocols::text::Mistake;
+mod edits;
 mod faults;
 mod passes;
 mod schedule;

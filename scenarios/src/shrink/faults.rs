@@ -1,6 +1,6 @@
 //! Proposals that make each fault of a scenario smaller: sooner, shorter, weaker, plainer.
 
-use super::passes::{rounder as rounder_time, with};
+use super::edits::{rounder as rounder_time, with};
 use crate::scenario::Scenario;
 use locklab_sim::fault::{Fault, Lasting, StrikeTime, Targets};
 use std::time::Duration;

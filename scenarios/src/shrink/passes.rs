@@ -1,5 +1,6 @@
 //! Passes that make a scenario smaller. Each pass proposes scenarios, the boldest first.
 
+use super::edits::{digits, rounded, rounder, with};
 use super::faults;
 use crate::scenario::Scenario;
 use locklab_protocols::application::{Arrivals, Choice, LockOrder, Workload};
@@ -29,13 +30,6 @@ pub(super) const ALL: [Pass; 11] = [
 pub(super) const WITH_CHANCE: &[Pass] = ALL.split_at(9).0;
 
 const SECOND: Duration = Duration::from_secs(1);
-
-/// The scenario with one thing changed.
-pub(super) fn with(scenario: &Scenario, change: impl FnOnce(&mut Scenario)) -> Scenario {
-    let mut smaller = scenario.clone();
-    change(&mut smaller);
-    smaller
-}
 
 fn fewer_clients(scenario: &Scenario) -> Vec<Scenario> {
     let fewer = |clients| {
@@ -170,40 +164,4 @@ fn plainness(scenario: &Scenario) -> u32 {
         width + digits(span.shortest) + digits(span.longest)
     };
     of_span(think) + of_span(hold) + of_span(retry) + digits(scenario.heal_at)
-}
-
-/// The number of digits behind the point of a time in seconds.
-fn digits(time: Duration) -> u32 {
-    let nanos = time.subsec_nanos();
-    (0..=9).find(|digits| nanos.is_multiple_of(10_u32.pow(9 - digits))).unwrap_or(9)
-}
-
-/// A time in fewer digits, the fewest first; never zero.
-pub(super) fn rounder(time: Duration) -> Vec<Duration> {
-    let units = [1_000_000_000, 100_000_000, 10_000_000, 1_000_000].map(Duration::from_nanos);
-    let mut rounder: Vec<Duration> = units.into_iter().map(|unit| rounded(time, unit)).collect();
-    rounder.push(time);
-    rounder.dedup();
-    rounder.retain(|rounded| !rounded.is_zero());
-    rounder
-}
-
-/// To the nearest whole number of units.
-fn rounded(time: Duration, unit: Duration) -> Duration {
-    let (time, unit) = (time.as_nanos(), unit.as_nanos());
-    Duration::from_nanos(u64::try_from((time + unit / 2) / unit * unit).unwrap_or(u64::MAX))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn times_get_rounder_by_steps() {
-        let millis = Duration::from_millis;
-        let expected = [millis(1_000), millis(1_200), millis(1_230), millis(1_234)];
-        assert_eq!(rounder(millis(1_234)), expected);
-        assert_eq!(rounder(millis(3)), [millis(3)]);
-        assert_eq!((digits(millis(1_200)), digits(millis(2_000))), (1, 0));
-    }
 }

@@ -1,7 +1,6 @@
 //! The lines that are told, and what is said of those between them.
 
 use super::words::{count, list};
-use super::writer::{DraftLine, StorySections};
 use super::{LineKind, StoryLine};
 use locklab_protocols::id::ClientId;
 use locklab_protocols::time::Time;
@@ -81,16 +80,15 @@ pub(super) struct Folded {
 }
 
 impl Folded {
-    pub(super) fn add(&mut self, draft: &DraftLine, sections: &StorySections) {
-        if let Some(section) = draft.section.filter(|_| draft.ends) {
-            if sections.repeats.contains(&section) {
-                self.alike += 1;
-            } else {
-                self.calm += 1;
-            }
-            self.clients.extend(sections.clients.get(&section));
-            self.last = draft.line.at;
+    /// Counts a section that ended at this moment. It `repeats` if what came of it was told of others before.
+    pub(super) fn add_section(&mut self, client: Option<ClientId>, ended: Time, repeats: bool) {
+        if repeats {
+            self.alike += 1;
+        } else {
+            self.calm += 1;
         }
+        self.clients.extend(client);
+        self.last = ended;
     }
 
     pub(super) fn merge(&mut self, other: Self) {

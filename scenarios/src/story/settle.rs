@@ -105,7 +105,7 @@ impl StoryWriter<'_> {
                     self.complete(&mut draft);
                     self.lines.tell(draft.line);
                 }
-                DraftFate::LeftOut => folded.add(&draft, &self.sections),
+                DraftFate::LeftOut => draft.fold_into(&mut folded, &self.sections),
                 fate => {
                     if matches!(fate, DraftFate::Told) {
                         self.complete(&mut draft);

@@ -53,6 +53,14 @@ impl DraftLine {
         Self { line, weight, section, beside, ends: false, awaits: None, folded }
     }
 
+    /// Counts it among the lines that are left out.
+    pub(super) fn fold_into(&self, folded: &mut Folded, sections: &StorySections) {
+        if let Some(section) = self.section.filter(|_| self.ends) {
+            let client = sections.clients.get(&section).copied();
+            folded.add_section(client, self.line.at, sections.repeats.contains(&section));
+        }
+    }
+
     /// The memory that it takes, in bytes.
     pub(super) fn size(&self) -> usize {
         size_of::<Self>() + self.line.text.capacity()
