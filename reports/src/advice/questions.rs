@@ -101,8 +101,9 @@ impl Answers {
             let reasons = format!("{fence} It saves none of them.{bare}");
             return AnsweredQuestion { question, answer: "No.".to_owned(), is_yes: false, reasons };
         }
-        let is_redis = self.usual_product() == Some("redis");
-        let synced = if is_redis { " (appendfsync always)" } else { "" };
+        // That is a setting of the server product, whichever lock runs on it.
+        let runs_on_redis = self.usual_product() == Some("redis");
+        let synced = if runs_on_redis { " (appendfsync always)" } else { "" };
         // A danger that is rare is one all the same.
         let but: String = locks
             .iter()

@@ -14,6 +14,7 @@ use crate::exit::Exit;
 use crate::terminal::Terminal;
 use clap::{Args, value_parser};
 use locklab_scenarios::program;
+use locklab_scenarios::real::against_model::ServerProduct;
 use locklab_scenarios::real::series::{MadeRun, RealTask, run_all};
 use locklab_scenarios::real::{self as host, Adapter, RealOptions, Recipe, Site, scaled};
 use locklab_scenarios::scenario::Scenario;
@@ -72,8 +73,8 @@ pub(super) struct Real {
     #[arg(long, conflicts_with_all = ["adapter", "server", "all"])]
     list: bool,
     /// Hold the simulator's model of these servers against the real ones, in drawn runs
-    #[arg(long, value_name = "SERVERS", value_parser = ["redis", "postgres", "mariadb", "etcd", "zookeeper"], conflicts_with_all = ["adapter", "server", "all", "list"])]
-    against_model: Option<String>,
+    #[arg(long, value_name = "SERVERS", value_parser = against_model::products(), conflicts_with_all = ["adapter", "server", "all", "list"])]
+    against_model: Option<ServerProduct>,
     /// Number of drawn runs of --against-model
     #[arg(long, value_name = "N", default_value_t = 1000, requires = "against_model")]
     runs: u64,
@@ -103,9 +104,9 @@ impl Real {
             return Ok(Exit::Fine);
         }
         let drawn = (self.first_run, self.runs);
-        match self.against_model.as_deref() {
-            Some("redis") => return against_model::redis(&site, drawn, self.quiet),
-            Some(name) => return against_model::sessions(&site, name, drawn, self.quiet),
+        match self.against_model {
+            Some(ServerProduct::Redis) => return against_model::redis(&site, drawn, self.quiet),
+            Some(product) => return against_model::sessions(&site, product, drawn, self.quiet),
             None => {}
         }
         let stop = Arc::new(AtomicBool::new(false));

@@ -7,11 +7,13 @@
 //!
 //! Servers whose locks belong to sessions are held against their models without time: see [`RealSessionServer`].
 
+mod product;
 mod recording;
 mod replay;
 mod resp;
 mod sessions;
 
+pub use product::ServerProduct;
 pub use recording::ServerStep;
 pub use replay::{RealRedis, ReplayResult};
 pub use sessions::RealSessionServer;
@@ -21,7 +23,7 @@ use crate::registry::Registry;
 use crate::scenario::Scenario;
 use crate::search::draw;
 use locklab_protocols::contract::Protocol;
-use locklab_protocols::family::{Family, build, describe};
+use locklab_protocols::family::{Family, build};
 use locklab_protocols::locks::{redlock, ttl};
 use locklab_protocols::redis::Redis;
 use locklab_protocols::redis::message::RedisMessage;
@@ -85,26 +87,27 @@ pub struct DrawnRun {
 pub fn drawn_run(number: u64) -> DrawnRun {
     let locks = ttl::Locks::locks().len() as u64;
     match number % (locks + 1) {
-        last if last == locks => of_family::<redlock::Locks>("redlock", 0, number),
-        which => of_family::<ttl::Locks>("ttl", usize::try_from(which).unwrap_or(0), number),
+        last if last == locks => of_family::<redlock::Locks>(0, number),
+        which => of_family::<ttl::Locks>(usize::try_from(which).unwrap_or(0), number),
     }
 }
 
-fn of_family<F: Family>(folder: &str, which: usize, seed: u64) -> DrawnRun
+fn of_family<F: Family>(which: usize, seed: u64) -> DrawnRun
 where
     F::Protocol: Protocol<Server = Redis, Message = RedisMessage>,
 {
-    let description = describe::<F>(folder).swap_remove(which);
+    let family = Registry::empty().with_family::<F>();
+    let entry = &family.entries()[which];
+    let description = entry.description();
     let usual = F::locks().swap_remove(which).usual;
     let of_scenario = |scenario: &Scenario| {
-        let mut values = scenario.lock.of(&description);
+        let mut values = scenario.lock.of(description);
         // Redis has neither: it counts leases by the time of day, and nothing keeps a free lock from anybody.
         values.remove("lock_delay");
         values.remove("expiry");
         build::<F>(&usual, &values, scenario.servers).unwrap_or_else(|_| usual.clone())
     };
-    let family = Registry::empty().with_family::<F>();
-    let scenario = draw(&family.entries()[which], seed);
+    let scenario = draw(entry, seed);
     let lock = RecordingLock::of(of_scenario(&scenario));
     locklab_sim::run(&lock, &scenario.plan(), seed, Recording::Nothing);
     let mut servers = lock.lived();

@@ -4,8 +4,11 @@ use crate::cli::error::CliError;
 use crate::cli::{note, on_ctrl_c, output};
 use crate::exit::Exit;
 use crate::terminal::many;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use locklab_scenarios::real::Site;
-use locklab_scenarios::real::against_model::{ModelComparison, RealRedis, RealSessionServer};
+use locklab_scenarios::real::against_model::{
+    ModelComparison, RealRedis, RealSessionServer, ServerProduct,
+};
 use std::fmt::Display;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,16 +19,22 @@ const TOLD_EVERY: u64 = 1000;
 /// So many differences are shown, at the most.
 const SHOWN: usize = 10;
 
+/// Reads a product by the name of its recipe.
+pub(super) fn products() -> impl TypedValueParser<Value = ServerProduct> {
+    PossibleValuesParser::new(ServerProduct::ALL.map(ServerProduct::recipe))
+        .map(|name| ServerProduct::of_recipe(&name).expect("it is a possible value"))
+}
+
 /// Does the same to sessions of a real server and to those of its model, in so many drawn runs from this number on.
 pub(super) fn sessions(
     site: &Site,
-    name: &str,
+    product: ServerProduct,
     (first, runs): (u64, u64),
     quiet: bool,
 ) -> Result<Exit, CliError> {
     let stop = Arc::new(AtomicBool::new(false));
     on_ctrl_c(&stop)?;
-    let mut server = RealSessionServer::start(site, name).map_err(CliError::asked)?;
+    let mut server = RealSessionServer::start(site, product).map_err(CliError::asked)?;
     let (mut made, mut differences) = (0_u64, Vec::new());
     for number in first..first.saturating_add(runs) {
         if stop.load(Ordering::Relaxed) {

@@ -14,6 +14,7 @@ mod postgres;
 mod tests;
 mod zookeeper;
 
+use super::ServerProduct;
 use crate::live::clocks::Epoch;
 use crate::real::servers::Servers;
 use crate::real::{RealError, Site, shipped};
@@ -118,20 +119,21 @@ pub struct RealSessionServer {
 }
 
 impl RealSessionServer {
-    /// Starts one by the name of its recipe: `postgres`, `mariadb`, `etcd` or `zookeeper`.
+    /// Starts a server of this product.
     ///
     /// # Errors
     ///
-    /// If it is none of these, or does not start.
-    pub fn start(site: &Site, name: &str) -> Result<Self, RealError> {
+    /// If the product has no sessions, or the server does not start.
+    pub fn start(site: &Site, product: ServerProduct) -> Result<Self, RealError> {
         use DatabaseLockKind::{MySql, Postgres};
+        let name = product.recipe();
         let failed = |how: String| RealError::Server { name: name.to_owned(), how };
-        let (product, kind, play): (_, _, Play) = match name {
-            "postgres" => ("PostgreSQL", Some(Postgres), play::<postgres::PgSession>),
-            "mariadb" => ("MariaDB", Some(MySql), play::<mariadb::MariaDbSession>),
-            "etcd" => ("etcd", None, play::<etcd::EtcdSession>),
-            "zookeeper" => ("ZooKeeper", None, play::<zookeeper::ZooKeeperSession>),
-            _ => return Err(failed("has no model with sessions".to_owned())),
+        let (product, kind, play): (_, _, Play) = match product {
+            ServerProduct::Postgres => ("PostgreSQL", Some(Postgres), play::<postgres::PgSession>),
+            ServerProduct::MariaDb => ("MariaDB", Some(MySql), play::<mariadb::MariaDbSession>),
+            ServerProduct::Etcd => ("etcd", None, play::<etcd::EtcdSession>),
+            ServerProduct::ZooKeeper => ("ZooKeeper", None, play::<zookeeper::ZooKeeperSession>),
+            ServerProduct::Redis => return Err(failed("has no model with sessions".to_owned())),
         };
         let recipe = shipped::recipe(name).map_err(failed)?;
         if let Some(why) = recipe.why_not() {

@@ -50,15 +50,16 @@ impl SessionModel for WrongModel {
 }
 
 /// Holds a server against the mistakes that any model can have and one of its own, then against its model.
-fn tells_its_model_from_wrong_ones(name: &str, own: Mistake) {
+fn tells_its_model_from_wrong_ones(product: ServerProduct, own: Mistake) {
     use Mistake::{AnybodyUnlocks, CancelledStaysInQueue, LocksOutliveSessions};
+    let name = product.recipe();
     if let Some(why) = shipped::recipe(name).expect("it comes along").why_not() {
         eprintln!("{why}: NOT tested against a real {name}");
         return;
     }
     // Nobody kills this program: the janitor has nothing to do.
     let site = Site::new(Path::new("true")).expect("a site");
-    let mut server = RealSessionServer::start(&site, name).expect("it starts");
+    let mut server = RealSessionServer::start(&site, product).expect("it starts");
     for mistake in [LocksOutliveSessions, CancelledStaysInQueue, AnybodyUnlocks, own] {
         let is_seen = (1..=RUNS).any(|number| {
             let mut wrong = WrongModel(server.model(), mistake);
@@ -74,20 +75,20 @@ fn tells_its_model_from_wrong_ones(name: &str, own: Mistake) {
 
 #[test]
 fn a_real_postgres_answers_as_its_model_and_not_as_a_wrong_one() {
-    tells_its_model_from_wrong_ones("postgres", Mistake::DeadlockGoesUntold);
+    tells_its_model_from_wrong_ones(ServerProduct::Postgres, Mistake::DeadlockGoesUntold);
 }
 
 #[test]
 fn a_real_mariadb_answers_as_its_model_and_not_as_a_wrong_one() {
-    tells_its_model_from_wrong_ones("mariadb", Mistake::DeadlockGoesUntold);
+    tells_its_model_from_wrong_ones(ServerProduct::MariaDb, Mistake::DeadlockGoesUntold);
 }
 
 #[test]
 fn a_real_etcd_answers_as_its_model_and_not_as_a_wrong_one() {
-    tells_its_model_from_wrong_ones("etcd", Mistake::TokensStandStill);
+    tells_its_model_from_wrong_ones(ServerProduct::Etcd, Mistake::TokensStandStill);
 }
 
 #[test]
 fn a_real_zookeeper_answers_as_its_model_and_not_as_a_wrong_one() {
-    tells_its_model_from_wrong_ones("zookeeper", Mistake::TokensStandStill);
+    tells_its_model_from_wrong_ones(ServerProduct::ZooKeeper, Mistake::TokensStandStill);
 }
