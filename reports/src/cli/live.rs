@@ -113,7 +113,9 @@ impl Live {
             let servers = shelf.build(protocol, &plain).map_err(CliError::asked)?.servers();
             self.set(soak(servers, self.lasts.unwrap_or(Duration::from_secs(600)), options.seed))
         } else {
-            self.set(named::scenario(self.called(), &shelf, &mut calls)?)
+            let scenario = named::scenario(self.called(), &shelf, &mut calls)?;
+            named::warn_of_lacked_settings(&scenario, &shelf, &calls);
+            self.set(scenario)
         };
         let scenario = named::checked(scenario, &shelf)?;
         let lock = shelf.build(protocol, &scenario).map_err(CliError::asked)?;

@@ -88,10 +88,12 @@ struct Situation<'a> {
 impl Load {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let registry = named::protocols(&self.protocols)?;
+        let mut calls = ReplayCommands::default();
         let mut scenario = match &self.scenario {
-            Some(name) => named::scenario(name, &registry, &mut ReplayCommands::default())?,
+            Some(name) => named::scenario(name, &registry, &mut calls)?,
             None => usual_scenario(),
         };
+        named::warn_of_lacked_settings(&scenario, &registry, &calls);
         if scenario.workload.sections.is_some()
             || scenario.client.values().any(|own| own.sections.is_some())
         {

@@ -11,6 +11,7 @@ use locklab_scenarios::envelope::ScalableFault;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::{KnownLocks, RunBudget, Scenario};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 /// So many reasons are named at the most.
@@ -53,6 +54,34 @@ pub(super) fn scenarios(
         }
     }
     Ok((chosen, calls))
+}
+
+/// Warns of each setting that a scenario file has for all locks, and that some of these run without. It is no error,
+/// or a run of a comparison could not be played again with its lock alone. But the verdict is then about another system
+/// than the file describes, so this is said even where no notes are wanted.
+pub(super) fn warn_of_lacked_settings(
+    scenario: &Scenario,
+    registry: &Registry,
+    calls: &ReplayCommands,
+) {
+    let file = calls.call(&scenario.name);
+    if file == scenario.name {
+        return;
+    }
+    let mut lacking: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for lock in registry.entries() {
+        for key in scenario.settings_lacked_by(lock.description()) {
+            lacking.entry(key).or_default().push(format!("`{}`", lock.name()));
+        }
+    }
+    for (key, locks) in lacking {
+        let has = if locks.len() == 1 { "has" } else { "have" };
+        output::tell(&format!(
+            "warning: {file}: `{key}` does nothing for {}, which {has} no such setting; set it in \
+             `[lock.NAME]` of a lock that has it, or name the locks that the scenario is for with `protocols`",
+            locks.join(", ")
+        ));
+    }
 }
 
 /// Checks that a scenario is for a lock.

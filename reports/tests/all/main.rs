@@ -10,6 +10,7 @@ mod gate;
 mod glossary;
 mod hostile;
 mod joined;
+mod lacked_settings;
 mod long_run;
 mod mutants;
 mod names;

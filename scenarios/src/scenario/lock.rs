@@ -5,9 +5,10 @@
 //! before. A key means what the lock's own type says of it (see
 //! [`Setting`](locklab_protocols::family::Setting)); a key that a lock does not have is an error,
 //! except for the few that are common to nearly all of them ([`COMMON`]), where they are set for
-//! several locks.
+//! several locks. [`Scenario::settings_lacked_by`] names these.
 
 mod check;
+mod lacked;
 
 pub(super) use check::{check, check_of_node};
 
@@ -294,11 +295,6 @@ impl<'a> KnownLocks<'a> {
     /// The names of those that have a setting.
     fn with_setting(&self, key: &str) -> Vec<&str> {
         self.all.iter().filter(|lock| has(lock, key)).map(|lock| lock.name).collect()
-    }
-
-    fn keys(&self) -> BTreeSet<&str> {
-        let settings = self.all.iter().flat_map(|lock| &lock.settings);
-        settings.map(|setting| setting.key.as_str()).collect()
     }
 }
 

@@ -122,3 +122,39 @@ fn a_setting_that_a_lock_has_no_use_for_is_an_error() {
         assert!(complaint.starts_with(expected), "{complaint}");
     }
 }
+
+#[test]
+fn an_unknown_key_is_told_beside_those_of_the_locks_that_are_meant() {
+    let shelf = KnownLocks::shelf();
+    let keys = |lock| {
+        let settings = &shelf.get(lock).expect("it is on the shelf").settings;
+        let mut keys: Vec<&str> = settings.iter().map(|setting| setting.key.as_str()).collect();
+        keys.sort_unstable();
+        keys.join(", ")
+    };
+    for (rest, line, lock) in [
+        ("[lock.ttl]\nxyzzy = 1", 3, "ttl"),
+        ("[client.1.lock.redlock]\nxyzzy = 1", 3, "redlock"),
+        ("protocols = [\"raft\"]\n[lock]\nxyzzy = 1", 4, "raft"),
+    ] {
+        let expected = format!("some.toml:{line}: unknown key `xyzzy`; there are: {}", keys(lock));
+        assert_eq!(complaint_on_the_shelf(rest), expected);
+    }
+}
+
+#[test]
+fn a_common_setting_that_a_lock_runs_without_is_known() {
+    let shelf = KnownLocks::shelf();
+    let lacked = |rest: &str, lock| {
+        let scenario = Scenario::from_toml("some.toml", &format!("name = \"some\"\n{rest}"));
+        let lock = shelf.get(lock).expect("it is on the shelf");
+        Vec::from_iter(scenario.expect("it is well formed").settings_lacked_by(lock)).join(", ")
+    };
+    assert_eq!(lacked("[lock]\nlease = \"4s\"", "ticket"), "lease");
+    assert_eq!(lacked("[lock]\nlease = \"4s\"", "ttl"), "");
+    assert_eq!(lacked("[lock.ttl]\nlease = \"4s\"", "ticket"), "");
+    assert_eq!(lacked("protocols = [\"ttl\"]\n[lock]\nlease = \"4s\"", "ticket"), "");
+    assert_eq!(lacked("[lock.ttl-family]\ndrift_percent = 5", "ttl-naive"), "drift_percent");
+    let of_one_node = "protocols = [\"ttl\", \"ticket\"]\n[client.1.lock]\nlease = \"4s\"";
+    assert_eq!(lacked(of_one_node, "ticket"), "lease");
+}

@@ -78,14 +78,15 @@ fn read(
         let place = entry.span();
         match entry.into_inner() {
             LockFormValue::Setting(value) => {
+                known(&key, &readers, locks)?;
                 // One of several locks may do without; a setting that is for nobody is a mistake. So
-                // it is whichever of them the file is read for.
+                // it is whichever of them the file is read for: a run of a comparison can be played
+                // again with its lock alone. `Scenario::settings_lacked_by` says what it does without.
                 let some_have = locks.listed(listed).any(|lock| has(lock, key.as_ref()));
                 for lock in &readers {
                     let value = Spanned::new(place.clone(), value.clone());
                     one(&key, &value, lock, some_have, locks)?;
                 }
-                known(&key, locks)?;
                 places.insert((String::new(), key.as_ref().clone()), key.span());
                 settings.all.insert(key.into_inner(), value);
             }
@@ -94,7 +95,7 @@ fn read(
                 for (setting, value) in &table {
                     let place = (key.as_ref().clone(), setting.as_ref().clone());
                     places.insert(place, setting.span());
-                    known(setting, locks)?;
+                    known(setting, &named, locks)?;
                     let some_have = named.iter().any(|lock| has(lock, setting.as_ref()));
                     for lock in &named {
                         one(setting, value, lock, some_have, locks)?;
@@ -112,14 +113,29 @@ fn read(
 /// The places of settings, by the table in which they stand (nothing for `[lock]`) and their keys.
 type Places = BTreeMap<(String, String), std::ops::Range<usize>>;
 
-/// A key that some lock has.
-fn known(key: &Spanned<String>, locks: &KnownLocks<'_>) -> Result<(), FormError> {
-    let keys = locks.keys();
-    if keys.contains(key.as_ref().as_str()) || COMMON.contains(&key.as_ref().as_str()) {
+/// Checks that some lock has a key. If none has, the error offers the keys of the locks that its table
+/// is `meant` for.
+fn known(
+    key: &Spanned<String>,
+    meant: &[&Description],
+    locks: &KnownLocks<'_>,
+) -> Result<(), FormError> {
+    let name = key.as_ref().as_str();
+    if COMMON.contains(&name) || locks.all().any(|lock| has(lock, name)) {
         return Ok(());
     }
-    let wrong = FormError::new(key.span(), names::unknown("key", key.as_ref(), keys));
-    Err(wrong.help("`list settings` shows what locks can be set to"))
+    let meant = if meant.is_empty() { locks.all().collect() } else { meant.to_vec() };
+    let settings = meant.iter().flat_map(|lock| &lock.settings);
+    let keys: BTreeSet<&str> = settings.map(|setting| setting.key.as_str()).collect();
+    let text = match keys.is_empty() {
+        true => format!("unknown key `{name}`; there is nothing to set here"),
+        false => names::unknown("key", name, keys),
+    };
+    let help = match meant[..] {
+        [lock] => format!("`list settings {}` shows what it can be set to", lock.name),
+        _ => "`list settings` shows what locks can be set to".to_owned(),
+    };
+    Err(FormError::new(key.span(), text).help(help))
 }
 
 /// The locks of which a table speaks: the one of that name, or those of a family.
@@ -167,7 +183,8 @@ fn one(
         None => {
             let have = locks.with_setting(name);
             if have.is_empty() {
-                return known(key, locks);
+                // It is a common one: any other key is `known` to belong to some lock.
+                return Ok(());
             }
             let text = format!(
                 "`{}` has no setting `{name}`; locks that have it: {}",
