@@ -117,7 +117,9 @@ impl CheckedConfiguration {
                 );
                 (CellAssessment::Undecided, why)
             }
-            _ => (CellAssessment::AsExpected, String::new()),
+            (CheckVerdict::Exhausted | CheckVerdict::Broken, _) => {
+                (CellAssessment::AsExpected, String::new())
+            }
         }
     }
 }

@@ -57,7 +57,7 @@ fn line(judged: &CheckedGuarantee, terminal: &Terminal) -> String {
         (true, ..) | (_, CheckVerdict::Unknown, _) => String::new(),
         (.., CheckVerdict::Broken) => "; it should BREAK: the search has gone blind".to_owned(),
         (_, CheckVerdict::NotExercised, _) => ", so that nothing is proved".to_owned(),
-        _ => "; it should HOLD".to_owned(),
+        (_, CheckVerdict::Exhausted | CheckVerdict::Broken, _) => "; it should HOLD".to_owned(),
     };
     let reason = judged.reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));
     let text = format!("  {:NAMES$}  {word}{wrong}{reason}", judged.guarantee);

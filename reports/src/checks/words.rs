@@ -103,6 +103,18 @@ fn words(seen: &Observation) -> Option<String> {
             format!("{node} takes the write of {lock} by {owner} on {base} as version {version}")
         }
         Event::Host(HostEvent::Crashed) => format!("{node} is gone"),
-        _ => return None,
+        Event::Lock(LockEvent::Released { .. })
+        | Event::Work(_)
+        | Event::Lease(_)
+        | Event::Storage(StorageEvent::Rejected { .. })
+        | Event::Host(_)
+        | Event::Milestone(_)
+        | Event::Queue(_)
+        | Event::Doubts(_)
+        | Event::Owners { .. }
+        | Event::LeaseEnded { .. }
+        | Event::Modes { .. }
+        | Event::Slot(_)
+        | Event::Session(_) => return None,
     })
 }

@@ -200,7 +200,18 @@ impl DiagramBuilder {
             (Event::Owners { lock, owners }, _) => self.owned(at, *lock, owners),
             (Event::Storage(event), _) => self.stored(at, *event),
             (Event::Host(event), node) => self.hosted(at, node, *event),
-            _ => {}
+            // Only clients have beliefs, and of their work only a release ends one.
+            (Event::Lock(_), NodeId::Server(_) | NodeId::Storage) | (Event::Work(_), _) => {}
+            // The story tells these; the picture has no sign for them.
+            (
+                Event::Milestone(_)
+                | Event::Queue(_)
+                | Event::Doubts(_)
+                | Event::Modes { .. }
+                | Event::Slot(_)
+                | Event::Session(_),
+                _,
+            ) => {}
         }
     }
 
@@ -247,7 +258,9 @@ impl DiagramBuilder {
             LeaseEvent::Granted { lock, owner, .. } => {
                 self.ended.remove(&(lock, owner));
             }
-            _ => {}
+            LeaseEvent::Renewed { .. }
+            | LeaseEvent::Expired { .. }
+            | LeaseEvent::Replaced { .. } => {}
         }
     }
 

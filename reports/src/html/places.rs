@@ -120,7 +120,7 @@ fn place(cells: Option<&Vec<&ReportCell>>, protocol: &str, scenario: &str) -> Ma
             }
             (ReportVerdict::Broken, _) => "",
             (ReportVerdict::Unknown, _) => "?",
-            _ => continue,
+            (ReportVerdict::Held | ReportVerdict::NotExercised, _) => continue,
         };
         if class == "held" {
             class = if cell.verdict == ReportVerdict::Broken { "broken" } else { "unknown" };

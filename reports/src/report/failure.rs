@@ -69,7 +69,7 @@ impl ReportFailure {
         let (outcome, diagram) = (run.outcome(), Diagram::in_short(run, story));
         let broken = outcome.verdicts.iter().filter_map(|(guarantee, verdict)| match verdict {
             Verdict::Broken { at, reason } => Some((*at, *guarantee, reason)),
-            _ => None,
+            Verdict::Held | Verdict::Unknown { .. } | Verdict::NotExercised { .. } => None,
         });
         let mut broken: Vec<(Time, Guarantee, &String)> = broken.collect();
         broken.sort();

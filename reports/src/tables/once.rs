@@ -167,7 +167,9 @@ fn row(one: &ReportCell, last: String) -> Vec<comfy_table::Cell> {
     let both = [promised, expected].into_iter().filter(|said| !said.is_empty());
     let standing = match one.standing {
         CellAssessment::AsExpected => TextStyle::Plain,
-        _ => TextStyle::Bad,
+        CellAssessment::Regression | CellAssessment::Blind | CellAssessment::Undecided => {
+            TextStyle::Bad
+        }
     };
     vec![
         cell(TextStyle::Plain, &one.guarantee),

@@ -217,7 +217,13 @@ impl ScalableFault {
         Duration::from_secs(match self {
             Self::Load => 5,
             Self::Delay | Self::Loss | Self::Distance => 60,
-            _ => 180,
+            Self::Pause
+            | Self::ClockRate
+            | Self::ClientClockRate
+            | Self::CutOffClockRate
+            | Self::ClockJump
+            | Self::ClientClockJump
+            | Self::Partition => 180,
         })
     }
 

@@ -369,7 +369,7 @@ impl<'a> StoryWriter<'a> {
 fn breaks(outcome: &RunOutcome) -> VecDeque<(Time, String)> {
     let broken = outcome.verdicts.iter().filter_map(|(guarantee, verdict)| match verdict {
         Verdict::Broken { at, reason } => Some((*at, *guarantee, reason)),
-        _ => None,
+        Verdict::Held | Verdict::Unknown { .. } | Verdict::NotExercised { .. } => None,
     });
     let mut broken: Vec<(Time, Guarantee, &String)> = broken.collect();
     broken.sort();
