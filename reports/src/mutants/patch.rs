@@ -19,8 +19,9 @@
 //! an `open` one `why` it is thought to break something and what is known about that nothing
 //! catches it.
 //!
-//! A mistake in the code of one family of locks stands in the family's folder, any other in
-//! `scenarios/mutants/`. A crate of your own has them in its folder `mutants/`.
+//! A mistake that is about the locks of one family stands in the family's folder, even if others share
+//! the code that it patches. Those of the storage and of several families stand in `scenarios/mutants/`.
+//! A crate of your own has them in its folder `mutants/`.
 
 use super::layout::Layout;
 use diffy::Patch;

@@ -35,7 +35,7 @@ fn a_patch_that_no_longer_applies_is_bad_input() {
     let folder = tree.path().join("scenarios/mutants");
     fs::create_dir_all(folder.join("probes")).expect("a folder");
     let name = "T20-loss-is-not-told.patch";
-    let from = Path::new(TREE).join("scenarios/mutants").join(name);
+    let from = Path::new(TREE).join("protocols/src/locks/ttl/mutants").join(name);
     fs::copy(from, folder.join(name)).expect("a copy");
     fs::create_dir_all(tree.path().join("protocols/src/locks")).expect("a folder");
     let source = tree.path().join("protocols/src/redis");

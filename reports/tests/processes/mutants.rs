@@ -29,15 +29,15 @@ impl FakeTree {
         let copied = [
             "protocols/src/redis/claims.rs",
             "protocols/src/redis/keys.rs",
-            "scenarios/mutants/T1-release-without-owner.patch",
-            "scenarios/mutants/T20-loss-is-not-told.patch",
+            "protocols/src/locks/ttl/mutants/T1-release-without-owner.patch",
+            "protocols/src/locks/ttl/mutants/T20-loss-is-not-told.patch",
         ];
         for name in copied {
             let text = fs::read_to_string(Path::new(TREE).join(name)).expect("it is there");
             tree.write(name, &text);
         }
         tree.write("protocols/src/lib.rs", "//! Nobody builds this.\n");
-        tree.write("protocols/src/locks/page.md", "");
+        tree.write("scenarios/mutants/bugs.toml", "");
         tree.write("reports/Cargo.toml", "[[bin]]\nname = \"locklab\"\n");
         let members = "[workspace]\nmembers = [\"protocols\", \"reports\", \"scenarios\"]\n";
         tree.write("Cargo.toml", members);
