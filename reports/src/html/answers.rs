@@ -13,7 +13,7 @@ use maud::{Markup, html};
 /// The section; none if the report has no runs of the dangers.
 pub(super) fn section(report: &Report) -> Option<Markup> {
     let answers = Answers::of(report)?;
-    // Somebody who chooses a lock looks for what she can run, and all of that is on the first screen.
+    // People who choose a lock look for what they can run, and all of that is on the first screen.
     let (products, algorithms): (Vec<&AnsweredLock>, Vec<&AnsweredLock>) =
         answers.locks.iter().partition(|lock| !lock.runs_on.is_empty());
     let (shown, more) = match products.is_empty() {

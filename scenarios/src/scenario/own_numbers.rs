@@ -1,8 +1,8 @@
 //! Somebody's own numbers in place of those of a scenario.
 //!
 //! The scenarios of the catalogue have a lease of ten seconds, a pause of fifteen, and a network of one data centre.
-//! Whoever has other ones asks about those: the faults stay what they are, and last as long as hers do. What is known to
-//! come out of a scenario is not known of hers, so it is expected no more; what a lock promises there is.
+//! Other ones can be put in: the faults stay what they are, and last as long as these numbers say. What is known to
+//! come out of a scenario is not known with them, so it is expected no more; what a lock promises there is.
 
 use super::{KnownLocks, Scenario, at};
 use locklab_protocols::contract::Span;
