@@ -34,9 +34,14 @@ impl ReplayCommands {
         &self.options
     }
 
+    /// The path by which a scenario is called, if it is not called by its name.
+    pub fn path(&self, scenario: &str) -> Option<&str> {
+        self.paths.get(scenario).map(String::as_str)
+    }
+
     /// The name of a scenario on the command line: its own, or its path.
     pub fn call(&self, scenario: &str) -> String {
-        self.paths.get(scenario).map_or(scenario, String::as_str).to_owned()
+        self.path(scenario).unwrap_or(scenario).to_owned()
     }
 
     /// The command that plays a run again and tells its story.

@@ -64,10 +64,7 @@ pub(super) fn warn_of_lacked_settings(
     registry: &Registry,
     calls: &ReplayCommands,
 ) {
-    let file = calls.call(&scenario.name);
-    if file == scenario.name {
-        return;
-    }
+    let Some(file) = calls.path(&scenario.name) else { return };
     let mut lacking: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for lock in registry.entries() {
         for key in scenario.settings_lacked_by(lock.description()) {
