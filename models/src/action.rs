@@ -1,6 +1,6 @@
 //! Actions: the transitions of a system as the search sees them.
 
-use crate::state::InFlight;
+use crate::state::InFlightMessage;
 
 /// Something that can happen next.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -19,7 +19,7 @@ pub enum SystemAction {
         keep: bool,
     },
     /// A message is lost.
-    Drop(InFlight),
+    Drop(InFlightMessage),
     /// Half a tick passes (only where time passes).
     PassTime,
 }
@@ -28,7 +28,7 @@ pub enum SystemAction {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum StepCause {
     /// A message arrives.
-    Message(InFlight),
+    Message(InFlightMessage),
     /// A timer fires, or an application makes its next move.
     Timer(u16),
     /// The process starts from what is on its disk.

@@ -14,7 +14,7 @@ use crate::node::{LocalState, LocalTransition, NetworkMessage, NodeInput, StepEn
 use crate::observer::{GoalSet, ObserverState};
 use crate::state::MOST_NODES;
 use crate::symmetry::Symmetry;
-use crate::timing::{Permits, Timing};
+use crate::timing::{AllowedMoves, Timing};
 use locklab_protocols::contract::{Event, Protocol};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::model::ModelConfig;
@@ -45,7 +45,7 @@ pub(crate) struct Transition {
 pub(crate) struct Readiness {
     /// The timers that may fire.
     pub(crate) timers: Vec<u16>,
-    pub(crate) permits: Permits,
+    pub(crate) permits: AllowedMoves,
     /// The same node half a tick later, if time may pass.
     pub(crate) later: Option<u32>,
 }

@@ -12,12 +12,12 @@
 use crate::action::{StepCause, SystemAction};
 use crate::node::StepEnd;
 use crate::route::{CrashPoint, RouteCause};
-use crate::state::{InFlight, MessageSlot, SystemState};
+use crate::state::{InFlightMessage, MessageSlot, SystemState};
 use crate::state_space::LockModel;
 use locklab_protocols::contract::{Event, Protocol};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::model::MOST_IN_FLIGHT;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 
 /// A step of a trace, as a host saw it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -67,7 +67,7 @@ impl<'a, P: Protocol> TraceValidator<'a, P> {
     /// # Errors
     ///
     /// The steps of the model instead, if it has no step that looks like this one.
-    pub fn step(&mut self, step: &TraceStep) -> Result<(), Mistake> {
+    pub fn step(&mut self, step: &TraceStep) -> Result<(), UsageError> {
         let mut next: Vec<SystemState> = Vec::new();
         for state in &self.states {
             next.extend(self.model.fitting(state, step));
@@ -86,7 +86,7 @@ impl<'a, P: Protocol> TraceValidator<'a, P> {
     /// # Errors
     ///
     /// If it is not on its way.
-    pub fn lose(&mut self, from: NodeId, to: NodeId, message: &str) -> Result<(), Mistake> {
+    pub fn lose(&mut self, from: NodeId, to: NodeId, message: &str) -> Result<(), UsageError> {
         let lost = |state: &SystemState| self.model.without(state, (from, to, message));
         let next: Vec<SystemState> = self.states.iter().filter_map(lost).collect();
         if next.is_empty() {
@@ -141,7 +141,7 @@ impl<P: Protocol> LockModel<P> {
         &self,
         state: &SystemState,
         (from, to, text): (NodeId, NodeId, &str),
-    ) -> Option<InFlight> {
+    ) -> Option<InFlightMessage> {
         let mut flights = state.in_flight().iter().map(|slot| slot.unpack());
         flights.find(|flight| {
             let message = self.expander().message(flight.message);

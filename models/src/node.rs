@@ -5,10 +5,10 @@ mod execution;
 pub(crate) use execution::Execution;
 
 use crate::cuts::Bound;
-use crate::timing::{Arming, Timing};
+use crate::timing::{TimerContext, Timing};
 use locklab_protocols::application::AppTimer;
 use locklab_protocols::contract::{
-    Effect, Ending, Event, HostEvent, Input, LeaseEvent, LockEvent, Protocol, WorkEvent,
+    Completion, Effect, Event, HostEvent, Input, LeaseEvent, LockEvent, Protocol, WorkEvent,
 };
 use locklab_protocols::id::NodeId;
 use locklab_protocols::model::ModelConfig;
@@ -295,7 +295,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
                 Effect::Send { to, body } => sent.push(NetworkMessage { from: node, to, body }),
                 Effect::Arm { timer, when, .. } => {
                     during.disarm::<T>(&timer);
-                    let arming = Arming { node, when, has_read_clock };
+                    let arming = TimerContext { node, when, has_read_clock };
                     if !self.timing.arm(&mut during.clock, &timer, arming) {
                         during.timers.insert(timer);
                     }
@@ -379,7 +379,8 @@ fn spends<P: Protocol>(
         matches!(
             event,
             Event::Lock(
-                LockEvent::Refused { .. } | LockEvent::Released { outcome: Ending::Unknown, .. }
+                LockEvent::Refused { .. }
+                    | LockEvent::Released { outcome: Completion::Unknown, .. }
             )
         )
     };

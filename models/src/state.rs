@@ -20,7 +20,7 @@ pub(crate) fn sooner(left: u16) -> u16 {
 
 /// A message on its way, and how long it may still be, in half ticks. The message 0 is none.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct InFlight {
+pub struct InFlightMessage {
     pub(crate) message: u16,
     pub(crate) left: u16,
 }
@@ -28,29 +28,29 @@ pub struct InFlight {
 /// The form in which a state keeps a message on its way.
 pub trait MessageSlot: Copy + Ord + Hash + Default + Debug + Send + Sync + 'static {
     /// A message, as it is kept.
-    fn pack(flight: InFlight) -> Self;
+    fn pack(flight: InFlightMessage) -> Self;
 
     /// A message, as it is.
-    fn unpack(self) -> InFlight;
+    fn unpack(self) -> InFlightMessage;
 }
 
 /// A message may take for ever, where no time passes.
 impl MessageSlot for u16 {
-    fn pack(flight: InFlight) -> Self {
+    fn pack(flight: InFlightMessage) -> Self {
         flight.message
     }
 
-    fn unpack(self) -> InFlight {
-        InFlight { message: self, left: NEVER }
+    fn unpack(self) -> InFlightMessage {
+        InFlightMessage { message: self, left: NEVER }
     }
 }
 
-impl MessageSlot for InFlight {
-    fn pack(flight: InFlight) -> Self {
+impl MessageSlot for InFlightMessage {
+    fn pack(flight: InFlightMessage) -> Self {
         flight
     }
 
-    fn unpack(self) -> InFlight {
+    fn unpack(self) -> InFlightMessage {
         self
     }
 }
@@ -207,8 +207,8 @@ mod tests {
 
     #[test]
     fn the_time_of_a_message_tells_states_apart() {
-        let mut state = SystemState::<InFlight>::empty(0);
-        let flight = |(message, left)| InFlight { message, left };
+        let mut state = SystemState::<InFlightMessage>::empty(0);
+        let flight = |(message, left)| InFlightMessage { message, left };
         for pair in [(5, 1), (3, 2), (9, 0), (3, 1)] {
             assert!(state.send(flight(pair), |other| other <= flight(pair)));
         }

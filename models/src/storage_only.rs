@@ -8,7 +8,7 @@ use locklab_protocols::prelude::*;
 
 /// No lock at all.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct StorageOnly {
+pub struct StorageOnlyProtocol {
     /// The number of clients.
     pub clients: u32,
     /// The number of tokens that each of them may have.
@@ -42,14 +42,14 @@ impl Node for ArbitraryClient {
                 }
             }
             Input::Command(Command::Release { lock }) => {
-                fx.notify(LockEvent::Released { lock, outcome: Ending::Done });
+                fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
             }
             _ => {}
         }
     }
 }
 
-impl Protocol for StorageOnly {
+impl Protocol for StorageOnlyProtocol {
     type Message = Never;
     type Server = NoServer;
     type Client = ArbitraryClient;

@@ -2,7 +2,7 @@
 
 use crate::action::{StepCause, SystemAction};
 use crate::node::{NetworkMessage, StepEnd};
-use crate::state::{InFlight, SystemState};
+use crate::state::{InFlightMessage, SystemState};
 use crate::state_space::StateSpace;
 use crate::timing::Timing;
 use locklab_protocols::contract::{Guarantee, Observation, Protocol};
@@ -188,9 +188,9 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         let mut permutations = 0..symmetry.permutations().len();
         let permutation = permutations.find(leads_there).expect("a state that this one stands for");
         let back = symmetry.back(permutation);
-        let image = |flight: InFlight| {
+        let image = |flight: InFlightMessage| {
             let image = symmetry.messages.get(back, u32::from(flight.message) - 1);
-            InFlight { message: image.expect("a message that was met") as u16 + 1, ..flight }
+            InFlightMessage { message: image.expect("a message that was met") as u16 + 1, ..flight }
         };
         match action {
             SystemAction::PassTime => action,
@@ -255,7 +255,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
 
     /// An action in words that need no state.
     pub(crate) fn kind_of(&self, action: SystemAction) -> StepKind {
-        let in_words = |flight: InFlight| {
+        let in_words = |flight: InFlightMessage| {
             let NetworkMessage { from, to, body } = self.expander().message(flight.message);
             (*from, *to, words(body))
         };

@@ -21,7 +21,7 @@
 //! search is begun anew without.
 
 use crate::interner::NumberMap;
-use crate::state::{InFlight, MOST_NODES, MessageSlot, SystemState};
+use crate::state::{InFlightMessage, MOST_NODES, MessageSlot, SystemState};
 use locklab_protocols::id::NodeId;
 use std::sync::OnceLock;
 
@@ -193,7 +193,7 @@ impl Symmetry {
         for slot in &mut permuted.flights[..length] {
             let flight = slot.unpack();
             let image = self.messages.get(permutation, u32::from(flight.message) - 1)?;
-            *slot = S::pack(InFlight { message: image as u16 + 1, ..flight });
+            *slot = S::pack(InFlightMessage { message: image as u16 + 1, ..flight });
         }
         arrange(&mut permuted.flights[..length]);
         Some(permuted)

@@ -1,6 +1,6 @@
 //! Time in a model: a node's clock, and a choice of models without time and with it.
 
-use crate::state::{InFlight, MessageSlot, NEVER};
+use crate::state::{InFlightMessage, MessageSlot, NEVER};
 use locklab_protocols::contract::{Protocol, TimerExpiry};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::system::TimerOf;
@@ -22,14 +22,14 @@ pub trait Timing<P: Protocol>: Debug + Send + Sync + 'static {
     fn delay(&self) -> u16;
 
     /// Says if a message was sent so short a time ago that it cannot have arrived.
-    fn is_too_new(&self, flight: InFlight) -> bool;
+    fn is_too_new(&self, flight: InFlightMessage) -> bool;
 
     /// The place of a message among those on their way, by its link where no time passes; messages
     /// of equal place stay in the order of sending.
-    fn order(link: u32, flight: InFlight, in_order: bool) -> (u32, u16);
+    fn order(link: u32, flight: InFlightMessage, in_order: bool) -> (u32, u16);
 
     /// Measures a timer that is armed; false if it is not measured and may fire at any moment.
-    fn arm(&self, clock: &mut Self::Clock, timer: &TimerOf<P>, arming: Arming) -> bool;
+    fn arm(&self, clock: &mut Self::Clock, timer: &TimerOf<P>, arming: TimerContext) -> bool;
 
     /// Forgets a timer; says if it was measured.
     fn disarm(clock: &mut Self::Clock, timer: &TimerOf<P>) -> bool;
@@ -38,7 +38,7 @@ pub trait Timing<P: Protocol>: Debug + Send + Sync + 'static {
     fn ready(clock: &Self::Clock) -> Vec<TimerOf<P>>;
 
     /// The permits of a clock.
-    fn permits(&self, clock: &Self::Clock) -> Permits;
+    fn permits(&self, clock: &Self::Clock) -> AllowedMoves;
 
     /// The clock of a node that begins to stand still.
     fn paused(&self, clock: &Self::Clock) -> Self::Clock;
@@ -52,7 +52,7 @@ pub trait Timing<P: Protocol>: Debug + Send + Sync + 'static {
 
 /// The circumstances in which a timer is armed.
 #[derive(Clone, Copy, Debug)]
-pub struct Arming {
+pub struct TimerContext {
     /// The node that arms it.
     pub(crate) node: NodeId,
     /// The time at which it fires.
@@ -61,9 +61,9 @@ pub struct Arming {
     pub(crate) has_read_clock: bool,
 }
 
-/// Permits of a clock: the moves of its node that it lets happen.
+/// The moves of a node that its clock lets happen.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Permits {
+pub struct AllowedMoves {
     /// Set, if it takes steps.
     pub(crate) runs: bool,
     /// Set, if one of its timers must fire before time passes.
@@ -88,15 +88,15 @@ impl<P: Protocol> Timing<P> for Untimed {
         NEVER
     }
 
-    fn is_too_new(&self, _: InFlight) -> bool {
+    fn is_too_new(&self, _: InFlightMessage) -> bool {
         false
     }
 
-    fn order(link: u32, flight: InFlight, in_order: bool) -> (u32, u16) {
+    fn order(link: u32, flight: InFlightMessage, in_order: bool) -> (u32, u16) {
         (link, if in_order { 0 } else { flight.message })
     }
 
-    fn arm(&self, (): &mut (), _: &TimerOf<P>, _: Arming) -> bool {
+    fn arm(&self, (): &mut (), _: &TimerOf<P>, _: TimerContext) -> bool {
         false
     }
 
@@ -108,8 +108,8 @@ impl<P: Protocol> Timing<P> for Untimed {
         Vec::new()
     }
 
-    fn permits(&self, (): &()) -> Permits {
-        Permits { runs: true, is_due: false, may_pause: false, may_resume: false }
+    fn permits(&self, (): &()) -> AllowedMoves {
+        AllowedMoves { runs: true, is_due: false, may_pause: false, may_resume: false }
     }
 
     fn paused(&self, (): &()) {}

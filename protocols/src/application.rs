@@ -16,4 +16,4 @@ mod workload;
 pub use arrivals::Arrivals;
 pub use purpose::Purpose;
 pub use section::{AppEffects, AppInput, AppOutput, AppTimer, Application};
-pub use workload::{Choice, LockOrder, Workload};
+pub use workload::{LockDistribution, LockOrder, Workload};

@@ -84,7 +84,7 @@
 //!             Input::Command(Command::Acquire { locks }) => fx.send(ServerId(1), Message::Ask(locks.only(), self.me)),
 //!             Input::Command(Command::Release { lock }) => {
 //!                 fx.send(ServerId(1), Message::Return(lock, self.me));
-//!                 fx.notify(LockEvent::Released { lock, outcome: Ending::Done });
+//!                 fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
 //!             }
 //!             Input::Message { body: Message::Grant(lock, token), .. } =>
 //!                 fx.notify(LockEvent::Granted { lock, token: Some(token) }),
@@ -122,10 +122,10 @@ mod session_event;
 
 pub use effects::{Effect, EffectList, Effects, Span, TimerExpiry};
 pub(crate) use erased::TypedServers;
-pub use erased::{Encoded, Erased, ErasedChange, ErasedDisk, ErasedNode, Side, Value};
+pub use erased::{EncodedValue, Erased, ErasedChange, ErasedDisk, ErasedNode, Side, Value};
 pub use event::{
-    Doubt, Ending, Event, HostEvent, LeaseEvent, LockEvent, Milestone, Observation, Party,
-    QueueEntry, SlotEvent, StorageEvent, Trigger, WorkEvent,
+    Completion, Doubt, Event, HostEvent, LeaseEvent, LockAttempt, LockEvent, Milestone,
+    Observation, QueueEntry, SlotEvent, StorageEvent, Trigger, WorkEvent,
 };
 pub use facts::{FactKey, Facts};
 pub use fencing::Fencing;
@@ -137,7 +137,9 @@ pub use no_server::NoServer;
 pub use node::{
     Clock, Command, Disk, DiskChange, Input, InputOf, LockSet, Never, Node, OperatorAct, Reading,
 };
-pub use portable::{Portable, Written};
+pub use portable::{Portable, Serializable};
 pub use promise::{Assumption, Pace, Promise};
-pub use protocol::{AGED, AGED_LOCKS, Accord, Protocol, Role, Semantics, ServerStates, Servers};
+pub use protocol::{
+    AGED, AGED_LOCKS, AgreementResult, Protocol, Role, Semantics, ServerStates, Servers,
+};
 pub use session_event::SessionEvent;

@@ -112,12 +112,12 @@ pub struct Draw {
     /// The share of plans in which it is set at all, in percent.
     pub percent: u32,
     /// The values that it is drawn from.
-    pub from: DrawnFrom,
+    pub from: DrawnValues,
 }
 
 /// The values that a setting is drawn from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum DrawnFrom {
+pub enum DrawnValues {
     /// One of these, written as in a scenario file.
     OneOf(&'static [&'static str]),
     /// A duration: this share of the lease, and up to so much more.
@@ -129,7 +129,7 @@ pub enum DrawnFrom {
     },
 }
 
-impl DrawnFrom {
+impl DrawnValues {
     /// The usual times that a client may wait before it gives up.
     pub const PATIENCE: Self = Self::OneOf(&["300ms", "1s", "4s", "10s"]);
 }

@@ -17,7 +17,9 @@ mod timed;
 pub use border::{BorderAxes, BorderVisitor, ErasedBorder, TimedBorder};
 pub use bounds::{Bounds, CrashingNodes, MOST_IN_FLIGHT};
 pub use config::{ABOUT_TOKENS, CONTENTION, ModelConfig, VIEWS};
-pub use constraint::{Fires, IsHere, Landmark, StateConstraint, Within};
+pub use constraint::{
+    Landmark, LandmarkPredicate, ServerPredicate, StateConstraint, TimerPredicate,
+};
 pub use prelude::{Prelude, PreludeStep};
 pub use size::ModelSize;
-pub use timed::{IsMeasured, TICK, TimeBounds, TimedConfig};
+pub use timed::{MeasuredTimerPredicate, TICK, TimeBounds, TimedConfig};

@@ -22,6 +22,6 @@ pub(crate) use backoff::{Wait, decorrelated, doubled_twice};
 pub use claims::{Claim, Phase, RedisClientTimer};
 pub(crate) use claims::{Claims, Fx};
 pub use server::{Redis, RedisTimer};
-pub use settings::{Persist, RedisSettings};
+pub use settings::{RedisSettings, SyncPolicy};
 pub(crate) use store::Store;
 pub use store::StoreTimer;

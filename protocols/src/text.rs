@@ -6,33 +6,33 @@ use std::time::Duration;
 
 /// Something that is wrong with what somebody asked for, in a sentence: what it is, and what to do.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Mistake(String);
+pub struct UsageError(String);
 
-impl From<String> for Mistake {
+impl From<String> for UsageError {
     fn from(sentence: String) -> Self {
         Self(sentence)
     }
 }
 
-impl From<&str> for Mistake {
+impl From<&str> for UsageError {
     fn from(sentence: &str) -> Self {
         Self(sentence.to_owned())
     }
 }
 
-impl From<Mistake> for String {
-    fn from(mistake: Mistake) -> Self {
+impl From<UsageError> for String {
+    fn from(mistake: UsageError) -> Self {
         mistake.0
     }
 }
 
-impl fmt::Display for Mistake {
+impl fmt::Display for UsageError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
 }
 
-impl std::error::Error for Mistake {}
+impl std::error::Error for UsageError {}
 
 /// A duration written as `15s`, `1m 30s` or `250ms`; for `#[serde(with = "...")]`.
 pub mod duration {
@@ -91,7 +91,7 @@ pub mod optional_duration {
 /// # Errors
 ///
 /// Returns a sentence that says what is wrong with the text and how to write it.
-pub fn parse_duration(text: &str) -> Result<Duration, Mistake> {
+pub fn parse_duration(text: &str) -> Result<Duration, UsageError> {
     if text.trim_start().starts_with('-') {
         return Err(format!("the duration `{text}` is negative; write one such as `15s`").into());
     }
@@ -110,34 +110,34 @@ pub fn parse_duration(text: &str) -> Result<Duration, Mistake> {
 
 /// A duration with a sign, written `+11s` or `-11s`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Shift {
+pub struct SignedDuration {
     /// True for a shift back, written `-`.
     pub back: bool,
     /// The distance.
     pub by: Duration,
 }
 
-impl Shift {
+impl SignedDuration {
     /// Returns the shift over the same distance the other way.
     pub fn reversed(self) -> Self {
         Self { back: !self.back, by: self.by }
     }
 }
 
-impl fmt::Display for Shift {
+impl fmt::Display for SignedDuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let sign = if self.back { '-' } else { '+' };
         write!(f, "{sign}{}", humantime::format_duration(self.by))
     }
 }
 
-impl Serialize for Shift {
+impl Serialize for SignedDuration {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         to.collect_str(self)
     }
 }
 
-impl<'de> Deserialize<'de> for Shift {
+impl<'de> Deserialize<'de> for SignedDuration {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let text = String::deserialize(from)?;
         let (back, rest) = match text.trim().split_at_checked(1) {

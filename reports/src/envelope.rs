@@ -15,7 +15,7 @@ pub use state::{EnvelopeState, EnvelopeStateError, ProbeKey};
 
 use crate::ReplayCommands;
 use locklab_protocols::contract::{Guarantee, Span};
-use locklab_scenarios::envelope::{AmountUnit, FaultBorder, Measure, Promised, ScalableFault};
+use locklab_scenarios::envelope::{AmountUnit, FaultBorder, Measure, PromiseExtent, ScalableFault};
 use locklab_scenarios::story::span;
 use serde::{Deserialize, Serialize};
 
@@ -96,7 +96,7 @@ impl EnvelopeRow {
     pub fn of(
         (over, measure, protocol): (ScalableFault, Measure, &str),
         (border, most): (&FaultBorder, u64),
-        promised: &Promised,
+        promised: &PromiseExtent,
         calls: &ReplayCommands,
     ) -> Self {
         let scenario = |amount: u64| over.scenario(amount).name;
@@ -118,8 +118,8 @@ impl EnvelopeRow {
             holds_again: border.holds_again.clone(),
             stuck: border.stuck,
             promised: match promised {
-                Promised::UpTo(amount) => Some(*amount),
-                Promised::Not(_) => None,
+                PromiseExtent::UpTo(amount) => Some(*amount),
+                PromiseExtent::Not(_) => None,
             },
             yours: None,
             replay: replay.map(replayed),

@@ -21,7 +21,7 @@
 //! A baseline is taken over from a report by [`Baseline::of`], and a person reads the difference
 //! before they check it in.
 
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 mod baseline;
 mod cells;
 mod change;
@@ -54,7 +54,7 @@ struct ReportIndex<'a> {
 /// # Errors
 ///
 /// If the two cannot be compared: they are of different seeds, or the report is a part of one.
-pub fn changes(baseline: &Baseline, report: &Report) -> Result<Vec<BaselineChange>, Mistake> {
+pub fn changes(baseline: &Baseline, report: &Report) -> Result<Vec<BaselineChange>, UsageError> {
     fits(baseline, report)?;
     let said = ReportIndex::of(report);
     let mut calls = ReplayCommands::default();

@@ -7,7 +7,7 @@
 //! anything, and are refused.
 
 use crate::report::{Report, ReportCell, ReportFailure, ReportMeasures, Seeds};
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use locklab_scenarios::judge::{Cell, Expectations, MeasureRow, Totals, judge};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -59,7 +59,7 @@ pub type ReportPart = (String, Report);
 /// # Errors
 ///
 /// If they do not fit: which of them, and why.
-pub fn merge(mut parts: Vec<ReportPart>) -> Result<Report, Mistake> {
+pub fn merge(mut parts: Vec<ReportPart>) -> Result<Report, UsageError> {
     parts.sort_by_key(|(_, part)| (part.seeds.first, part.seeds.count));
     let whole = fit(&parts)?;
     let (_, first) = &parts[0];

@@ -18,7 +18,7 @@
 //! two effects of one step, where nothing that a fault can wait for lies between them; and a lock
 //! that is not on the shelf (the bare storage) has no scenario. [`stage`] says which it is.
 
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 mod plan;
 mod times;
 
@@ -68,7 +68,7 @@ pub struct StagedRun<'a> {
 /// # Errors
 ///
 /// A sentence that says why it cannot be staged.
-pub fn stage(play: &StagedRun<'_>) -> Result<(Artifact, RunOutcome), Mistake> {
+pub fn stage(play: &StagedRun<'_>) -> Result<(Artifact, RunOutcome), UsageError> {
     let shelf = program::locks();
     let entry = shelf.entry(play.protocol)?;
     let times = times::solve(play.route, play.rates)?;

@@ -22,7 +22,7 @@ use crate::story::{self, ALL_TIME, StoryDetail};
 use crate::trace;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Verdict;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use locklab_sim::schedule::Schedule;
 use locklab_sim::{Recording, RunOutcome};
 use serde::{Deserialize, Serialize};
@@ -132,7 +132,7 @@ impl Artifact {
     /// # Errors
     ///
     /// One sentence: which file is wrong, and how.
-    pub fn load(folder: &Path, locks: &KnownLocks<'_>) -> Result<Self, Mistake> {
+    pub fn load(folder: &Path, locks: &KnownLocks<'_>) -> Result<Self, UsageError> {
         let finding: FailureRecord = read_json(folder, "finding.json")?;
         if finding.schema != SCHEMA {
             let (path, schema) = (folder.display(), &finding.schema);

@@ -3,7 +3,7 @@
 use crate::scenario::{KnownLocks, Scenario, add_exceptions};
 use locklab_protocols::family::Description;
 use locklab_protocols::locks;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use locklab_sim::names::unknown;
 
 /// The name of the file, in the folder of a family of locks, that says what is known of them.
@@ -165,7 +165,7 @@ pub fn exceptions() -> Vec<(String, &'static str)> {
 /// # Panics
 ///
 /// As [`all`].
-pub fn find(name: &str) -> Result<Scenario, Mistake> {
+pub fn find(name: &str) -> Result<Scenario, UsageError> {
     if !names().any(|known| known == name) {
         return Err(unknown("scenario", name, names()).into());
     }

@@ -28,7 +28,7 @@ use locklab_protocols::contract::Guarantee;
 
 /// The promise of a guarantee under a fault.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Promised {
+pub enum PromiseExtent {
     /// It is promised up to this amount.
     UpTo(u64),
     /// It is not even promised without the fault: which assumption stands against it, if it is
@@ -42,7 +42,7 @@ pub fn promised(
     over: ScalableFault,
     guarantee: Guarantee,
     numbers: &OwnNumbers,
-) -> Promised {
+) -> PromiseExtent {
     let inside = |amount: u64| {
         let scenario = numbers.put_into_worst_case(over.scenario(amount));
         let promises = entry.build(&scenario).promises();
@@ -57,12 +57,12 @@ pub fn promised(
         Err(against)
     };
     if let Err(against) = inside(0) {
-        return Promised::Not(against.map(Into::into));
+        return PromiseExtent::Not(against.map(Into::into));
     }
     let (mut keeps, mut breaks) = (0, over.most_with(numbers.lease) + 1);
     while breaks - keeps > 1 {
         let middle = keeps + (breaks - keeps) / 2;
         if inside(middle).is_ok() { keeps = middle } else { breaks = middle }
     }
-    Promised::UpTo(keeps)
+    PromiseExtent::UpTo(keeps)
 }

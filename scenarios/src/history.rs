@@ -2,7 +2,7 @@
 //! told as a story.
 
 use locklab_protocols::contract::{
-    Effects, Ending, Event, Guarantee, HostEvent, InputOf, LockEvent, Never, Node, Protocol,
+    Completion, Effects, Event, Guarantee, HostEvent, InputOf, LockEvent, Never, Node, Protocol,
     Semantics, Servers, Sharing, WorkEvent,
 };
 use locklab_protocols::id::{ClientId, LockId, NodeId, Owner, ServerId};
@@ -158,9 +158,9 @@ fn event(operation: &LockOperation, lock: LockId, owner: Owner, returns: bool) -
         }
         (LockAction::Release, true, outcome) => {
             let outcome = match outcome {
-                OperationOutcome::Ok(_) => Ending::Done,
-                OperationOutcome::Fail => Ending::Failed,
-                OperationOutcome::Unknown => Ending::Unknown,
+                OperationOutcome::Ok(_) => Completion::Done,
+                OperationOutcome::Fail => Completion::Failed,
+                OperationOutcome::Unknown => Completion::Unknown,
             };
             LockEvent::Released { lock, outcome }.into()
         }

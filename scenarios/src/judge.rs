@@ -30,7 +30,7 @@ pub use pooled::{PooledMeasures, RunCounts, SecondCounts};
 pub use totals::{Totals, VerdictCounts};
 
 use crate::program;
-use crate::scenario::Expected;
+use crate::scenario::ExpectedVerdict;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Goal;
 use std::fmt;
@@ -47,7 +47,7 @@ pub struct Cell {
     /// The verdict of all runs together.
     pub verdict: Judgement,
     /// The expected verdict: held, if it is promised and must be tried, or what an exception names.
-    pub expected: Option<Expected>,
+    pub expected: Option<ExpectedVerdict>,
     /// True if the protocol promises it under assumptions that the scenario keeps.
     pub promised: bool,
     /// The number of runs.
@@ -107,7 +107,7 @@ pub enum Judgement {
 impl Judgement {
     /// Its name in reports.
     pub fn name(self) -> &'static str {
-        Expected::from(self).name()
+        ExpectedVerdict::from(self).name()
     }
 }
 
@@ -117,7 +117,7 @@ impl fmt::Display for Judgement {
     }
 }
 
-impl From<Judgement> for Expected {
+impl From<Judgement> for ExpectedVerdict {
     fn from(judgement: Judgement) -> Self {
         match judgement {
             Judgement::Held => Self::Held,

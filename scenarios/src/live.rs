@@ -42,7 +42,7 @@
 //! is the host withholding the call. A run says which of these it used. What needs more processes
 //! than [`MOST_NODES`] is not run, and its verdicts are `not-exercised`.
 
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 pub mod bench;
 pub mod clocks;
 mod cluster;
@@ -241,7 +241,7 @@ fn fresh_number() -> u64 {
 /// # Errors
 ///
 /// One sentence, for the host to show.
-pub fn node_main(registry: &Registry) -> Result<(), Mistake> {
+pub fn node_main(registry: &Registry) -> Result<(), UsageError> {
     let config: NodeConfig =
         journal::hear(&mut io::stdin().lock()).ok_or("a node is started by its host alone")?;
     process::die_with(config.host);

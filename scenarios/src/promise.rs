@@ -5,7 +5,7 @@
 //! long as it is slow. So a scenario that is *inside* the assumptions surely keeps them, and a
 //! break there is a fault of the lock or of this laboratory.
 
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 mod pace;
 mod reach;
 #[cfg(test)]
@@ -14,7 +14,7 @@ mod tests;
 use crate::any_lock::AnyLock;
 use crate::scenario::Scenario;
 use locklab_protocols::contract::{Assumption, Fencing, Guarantee, OperatorAct, Promise};
-use locklab_sim::fault::{DiskLoss, Fault, Lasting, Target};
+use locklab_sim::fault::{DiskLoss, Fault, FaultDuration, Target};
 use locklab_sim::network::{Delay, Topology};
 pub(crate) use pace::needed as time_needed;
 pub use reach::is_for_servers;
@@ -26,7 +26,7 @@ use std::time::Duration;
 /// # Errors
 ///
 /// Says which assumption is broken, and by what.
-pub fn inside(promise: &Promise, scenario: &Scenario) -> Result<(), Mistake> {
+pub fn inside(promise: &Promise, scenario: &Scenario) -> Result<(), UsageError> {
     scenario.as_if_all_were_alike().iter().try_for_each(|scenario| {
         let scenario = &*with_each_strike(scenario);
         promise.assumes.iter().try_for_each(|assumption| {
@@ -195,7 +195,7 @@ fn remembers(scenario: &Scenario, part: NodeKind) -> Result<(), String> {
 
 /// Says if a fault leaves nodes of this part down for good.
 fn is_for_ever(fault: &Fault, part: NodeKind) -> bool {
-    crashes(fault, part) && fault.kind.lasting() == Lasting::ForEver
+    crashes(fault, part) && fault.kind.lasting() == FaultDuration::ForEver
 }
 
 /// The number of servers that can be down for good. A minority is as many as may be: a promise that

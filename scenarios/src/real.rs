@@ -46,9 +46,7 @@ mod site;
 
 pub use adapter::{ADAPTER_FILE, Adapter, AdapterFile};
 pub use lock::{RealLock, RealServer};
-pub use recipe::{
-    AfterPowerFailure, ClientTarget, FailoverCommand, ProcessRecipe, Recipe, ServerCheck,
-};
+pub use recipe::{ClientTarget, Durability, FailoverCommand, ProcessRecipe, Recipe, ServerCheck};
 pub use results::RealResults;
 pub use scaled::scaled;
 pub use shipped::{recipe, recipe_text, recipes, scenario, scenarios};

@@ -5,7 +5,7 @@
 //! hear it again plays it again. So a trace is kept only while it is short ([`MOST_KEPT`]), and a
 //! long run is played once more for each thing that is made of it.
 
-use locklab_sim::outcome::{TraceEvent, Traced};
+use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use locklab_sim::{Recording, RunOutcome};
 use std::ops::ControlFlow;
 
@@ -19,7 +19,7 @@ pub trait RecordedRun {
     fn outcome(&self) -> &RunOutcome;
 
     /// Tells everything that happened in it.
-    fn hear(&self, listener: &mut dyn FnMut(&Traced));
+    fn hear(&self, listener: &mut dyn FnMut(&TraceEntry));
 
     /// Returns true if its trace is in memory. Of a run that is too long for that nothing should be
     /// made whose size grows with it.
@@ -32,7 +32,7 @@ impl RecordedRun for RunOutcome {
         self
     }
 
-    fn hear(&self, listener: &mut dyn FnMut(&Traced)) {
+    fn hear(&self, listener: &mut dyn FnMut(&TraceEntry)) {
         self.trace.iter().for_each(listener);
     }
 
@@ -46,7 +46,7 @@ pub struct RepeatableRun<'a> {
     /// Without the trace.
     outcome: RunOutcome,
     /// Empty if it would be too long.
-    trace: Vec<Traced>,
+    trace: Vec<TraceEntry>,
     play: Box<dyn Fn(Recording<'_>) -> RunOutcome + 'a>,
 }
 
@@ -72,7 +72,7 @@ impl RecordedRun for RepeatableRun<'_> {
         &self.outcome
     }
 
-    fn hear(&self, listener: &mut dyn FnMut(&Traced)) {
+    fn hear(&self, listener: &mut dyn FnMut(&TraceEntry)) {
         if self.is_kept() {
             return self.trace.iter().for_each(listener);
         }
@@ -88,7 +88,7 @@ impl RecordedRun for RepeatableRun<'_> {
 }
 
 /// The memory that an event takes, in bytes.
-fn size_of_event(event: &Traced) -> usize {
+fn size_of_event(event: &TraceEntry) -> usize {
     let text = match &event.what {
         TraceEvent::Sent { message: text, .. }
         | TraceEvent::Delivered { message: text, .. }
@@ -96,5 +96,5 @@ fn size_of_event(event: &Traced) -> usize {
         | TraceEvent::FaultBegins { what: text, .. } => text.capacity(),
         TraceEvent::Seen(_) | TraceEvent::Lead { .. } | TraceEvent::FaultEnds { .. } => 0,
     };
-    size_of::<Traced>() + text
+    size_of::<TraceEntry>() + text
 }

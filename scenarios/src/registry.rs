@@ -5,7 +5,7 @@ use crate::scenario::{KnownLocks, LockSettings, RunBudget, Scenario};
 use locklab_protocols::contract::{Erased, Portable, Protocol};
 use locklab_protocols::family::{Description, Family, describe};
 use locklab_protocols::locks;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use locklab_sim::names::{nearest, unknown};
 use std::fmt;
 use std::sync::Arc;
@@ -193,7 +193,7 @@ impl Registry {
     /// # Errors
     ///
     /// If a name is not known: a sentence with what may have been meant.
-    pub fn only<N: AsRef<str>>(&self, names: &[N]) -> Result<Self, Mistake> {
+    pub fn only<N: AsRef<str>>(&self, names: &[N]) -> Result<Self, UsageError> {
         let entries = names.iter().map(|name| self.entry(name.as_ref()).cloned());
         Ok(Self { entries: entries.collect::<Result<_, _>>()?, budget: self.budget })
     }
@@ -203,7 +203,7 @@ impl Registry {
     /// # Errors
     ///
     /// If the name is not known: a sentence with what may have been meant.
-    pub fn build(&self, name: &str, scenario: &Scenario) -> Result<Box<dyn AnyLock>, Mistake> {
+    pub fn build(&self, name: &str, scenario: &Scenario) -> Result<Box<dyn AnyLock>, UsageError> {
         self.entry(name).map(|entry| entry.build(scenario))
     }
 
@@ -214,7 +214,7 @@ impl Registry {
     ///
     /// If the name is not known, or the messages, timers and disks of the lock cannot be encoded as
     /// far as the registry knows.
-    pub fn erased(&self, name: &str, scenario: &Scenario) -> Result<Erased, Mistake> {
+    pub fn erased(&self, name: &str, scenario: &Scenario) -> Result<Erased, UsageError> {
         let erased = self.entry(name)?.erased.as_ref();
         let erased =
             erased.ok_or_else(|| format!("`{name}` cannot be run live: it is not on the shelf"))?;
@@ -226,7 +226,7 @@ impl Registry {
     /// # Errors
     ///
     /// If the name is not known: a sentence with what may have been meant.
-    pub fn entry(&self, name: &str) -> Result<&RegisteredLock, Mistake> {
+    pub fn entry(&self, name: &str) -> Result<&RegisteredLock, UsageError> {
         let mut entries = self.entries.iter();
         if let Some(found) = entries.clone().find(|entry| entry.name() == name) {
             return Ok(found);

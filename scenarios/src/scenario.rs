@@ -5,7 +5,7 @@
 //! or built in Rust; both give the same value:
 //!
 //! ```
-//! use locklab_scenarios::scenario::{Expected, Scenario};
+//! use locklab_scenarios::scenario::{ExpectedVerdict, Scenario};
 //! use locklab_protocols::contract::Guarantee;
 //! use locklab_protocols::spec::Goal;
 //!
@@ -30,7 +30,7 @@
 //! let built = Scenario::new("gc-pause")
 //!     .clients(2)
 //!     .fault(granted(), pause(Target::Subject, Duration::from_secs(15)))
-//!     .expect("ttl", Guarantee::MutualExclusion, Expected::Broken)
+//!     .expect("ttl", Guarantee::MutualExclusion, ExpectedVerdict::Broken)
 //!     .sometimes(Goal::HolderPaused);
 //! assert_eq!(written, built);
 //! ```
@@ -191,7 +191,7 @@ pub struct Scenario {
 
 /// The expected verdict on a guarantee of a protocol in a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Expected {
+pub enum ExpectedVerdict {
     /// It holds in every run.
     Held,
     /// It breaks in some run; if it no longer does, the harness has gone blind.
@@ -202,7 +202,7 @@ pub enum Expected {
     Unknown,
 }
 
-impl Expected {
+impl ExpectedVerdict {
     /// All of them.
     pub const ALL: [Self; 4] = [Self::Held, Self::Broken, Self::NotExercised, Self::Unknown];
 
@@ -217,7 +217,7 @@ impl Expected {
     }
 }
 
-impl fmt::Display for Expected {
+impl fmt::Display for ExpectedVerdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())
     }
@@ -353,8 +353,8 @@ impl Scenario {
     /// promised must be put to the test as everywhere.
     #[must_use]
     pub fn without_faults(&self) -> Self {
-        let held = |(guarantee, expected): (&Guarantee, &Expected)| {
-            (*expected == Expected::Broken).then_some((*guarantee, Expected::Held))
+        let held = |(guarantee, expected): (&Guarantee, &ExpectedVerdict)| {
+            (*expected == ExpectedVerdict::Broken).then_some((*guarantee, ExpectedVerdict::Held))
         };
         let expect = self.expect.iter().map(|(protocol, known)| {
             let guarantees = known.guarantees.iter().filter_map(held).collect();
@@ -381,7 +381,7 @@ impl Scenario {
         protocol: &str,
         guarantee: Guarantee,
         promised: bool,
-    ) -> Option<Expected> {
+    ) -> Option<ExpectedVerdict> {
         self.expect.get(protocol)?.of(guarantee, promised)
     }
 }

@@ -15,7 +15,7 @@
 //!
 //! The number of runs is bounded; what is reached by then is what comes out.
 
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 mod edits;
 mod faults;
 mod passes;
@@ -48,7 +48,7 @@ pub enum ChanceSource {
 
 /// A failing run, made small.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Shrunk {
+pub struct ShrinkResult {
     /// The scenario.
     pub scenario: Scenario,
     /// The decisions of chance for which it fails.
@@ -102,7 +102,7 @@ pub fn shrink(
     guarantee: Guarantee,
     most_runs: u64,
     on_progress: &mut dyn FnMut(ShrinkProgress) -> ControlFlow<()>,
-) -> Result<Shrunk, Mistake> {
+) -> Result<ShrinkResult, UsageError> {
     // What is known of other locks there is not known of a smaller one.
     let scenario = &Scenario {
         protocols: [entry.name().to_owned()].into(),
@@ -148,7 +148,7 @@ pub fn shrink(
     let source = ChanceSource::Schedule(schedule.clone());
     let outcome = run(entry, &scenario, &source, Recording::Nothing);
     let after = FailureSize { decisions: schedule.len(), ..size(entry, &scenario, &outcome) };
-    Ok(Shrunk { scenario, schedule, outcome, before, after, runs: runs + 1 })
+    Ok(ShrinkResult { scenario, schedule, outcome, before, after, runs: runs + 1 })
 }
 
 /// Plays a scenario with this chance.

@@ -4,7 +4,7 @@ use crate::recorded_run::RecordedRun;
 use locklab_protocols::contract::Event;
 use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::time::Time;
-use locklab_sim::outcome::{Fate, TraceEvent, Traced};
+use locklab_sim::outcome::{Fate, TraceEntry, TraceEvent};
 use serde::Serialize;
 use std::io::{self, Write};
 use std::ops::RangeInclusive;
@@ -41,13 +41,13 @@ pub fn write(
     written
 }
 
-fn write_line(event: &Traced, to: &mut impl Write) -> io::Result<()> {
+fn write_line(event: &TraceEntry, to: &mut impl Write) -> io::Result<()> {
     serde_json::to_writer(&mut *to, &TraceLine::from(event))?;
     to.write_all(b"\n")
 }
 
-impl From<&Traced> for TraceLine {
-    fn from(traced: &Traced) -> Self {
+impl From<&TraceEntry> for TraceLine {
+    fn from(traced: &TraceEntry) -> Self {
         let at = traced.at.0;
         let line = |node: NodeId, kind, text| Self { at, node: Some(node.to_string()), kind, text };
         match &traced.what {

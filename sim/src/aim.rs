@@ -1,6 +1,6 @@
 //! Aiming: the nodes that targets stand for at the moment of a strike.
 
-use crate::fault::{Shape, Target, Targets};
+use crate::fault::{PartitionShape, Target, Targets};
 use crate::observer::Roles;
 use locklab_protocols::contract::{Protocol, Role, Servers};
 use locklab_protocols::id::{ClientId, NodeId, ServerId};
@@ -162,22 +162,22 @@ impl<P: Protocol> AimContext<'_, P> {
     }
 
     /// The pairs of groups among the servers that a shape keeps apart.
-    pub fn apart(&self, shape: Shape) -> Vec<(NodeSet, NodeSet)> {
+    pub fn apart(&self, shape: PartitionShape) -> Vec<(NodeSet, NodeSet)> {
         let servers = self.protocol.servers();
         let nodes = self.nodes();
         let set = |members: &dyn Fn(usize) -> bool| {
             NodeSet::new((0..nodes).map(|slot| slot < servers && members(slot)))
         };
         match shape {
-            Shape::Halves => {
+            PartitionShape::Halves => {
                 let majority = servers / 2 + 1;
                 vec![(set(&|slot| slot < majority), set(&|slot| slot >= majority))]
             }
-            Shape::Bridge => {
+            PartitionShape::Bridge => {
                 let middle = servers / 2;
                 vec![(set(&|slot| slot < middle), set(&|slot| slot > middle))]
             }
-            Shape::MajoritiesRing => {
+            PartitionShape::MajoritiesRing => {
                 // Everybody sees so many neighbours on each side that it makes a majority.
                 let reach = (servers / 2).div_ceil(2);
                 let far = |one: usize, other: usize| {

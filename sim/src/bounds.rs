@@ -1,7 +1,7 @@
 //! The bounds of the numbers in a scenario file: stated once, for those who check them and for those
 //! who show them.
 
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 
 /// A number in a scenario file, and its bounds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,7 +27,7 @@ impl NumberBounds {
     /// # Errors
     ///
     /// Returns a sentence with the key, the value and the bounds, if the value is beyond them.
-    pub fn check(&self, number: impl Into<u64>) -> Result<(), Mistake> {
+    pub fn check(&self, number: impl Into<u64>) -> Result<(), UsageError> {
         let (number, Self { least, most, .. }) = (number.into(), self);
         if (*least..=*most).contains(&number) {
             return Ok(());

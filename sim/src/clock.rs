@@ -4,7 +4,7 @@
 //! freeze) starts a new line, and the world asks again when each timer on it is due. Rates are
 //! whole percents and readings whole nanoseconds, so nothing is ever rounded differently.
 
-use crate::text::Shift;
+use crate::text::SignedDuration;
 use locklab_protocols::contract::{Clock, Reading};
 use locklab_protocols::time::{Time, nanos};
 use serde::{Deserialize, Serialize};
@@ -95,7 +95,7 @@ impl Clocks {
     }
 
     /// The wall clock is set forward or back.
-    pub fn jump(&mut self, now: Time, by: Shift) {
+    pub fn jump(&mut self, now: Time, by: SignedDuration) {
         let shown = self.wall.read(now);
         let distance = nanos(by.by);
         let shown =
@@ -132,8 +132,8 @@ mod tests {
         Time(seconds * SECOND)
     }
 
-    fn forward(seconds: u64) -> Shift {
-        Shift { back: false, by: Duration::from_secs(seconds) }
+    fn forward(seconds: u64) -> SignedDuration {
+        SignedDuration { back: false, by: Duration::from_secs(seconds) }
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Faults: the one vocabulary of what can go wrong.
 //!
 //! A fault is data: [when](StrikeTime) it strikes, and [what](FaultSpec) it does, to
-//! [which nodes](Target) and for [how long](Lasting). It is written in scenario files, drawn by
+//! [which nodes](Target) and for [how long](FaultDuration). It is written in scenario files, drawn by
 //! generators, shrunk and replayed. Every fault knows its heal: at the end of its time, or when all
 //! faults end, whatever it did is undone.
 //!
@@ -25,12 +25,12 @@ mod struck;
 mod target;
 mod tier;
 
-pub use does::{Between, DiskLoss, FaultAction, NodeFault, Shape};
+pub use does::{DiskLoss, FaultAction, LinkSelector, NodeFault, PartitionShape};
 pub use extremes::Extremes;
 pub use harm::BrokenAssumptions;
-pub use kind::{FaultKind, Group};
+pub use kind::{FaultGroup, FaultKind};
 pub use kinds::*;
-pub use lasting::Lasting;
+pub use lasting::FaultDuration;
 pub use node_faults::NodeFaults;
 pub use sampler::Sampler;
 pub use strike_time::StrikeTime;
@@ -55,7 +55,7 @@ impl Fault {
     #[must_use]
     pub fn lasting(&self, time: Duration) -> Self {
         let mut fault = self.clone();
-        *fault.kind.lasting_mut() = Lasting::For(time);
+        *fault.kind.lasting_mut() = FaultDuration::For(time);
         fault
     }
 }

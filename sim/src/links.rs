@@ -46,7 +46,7 @@ pub enum LinkFault {
 
 /// A fault's policy on the links between two groups.
 #[derive(Debug)]
-pub struct Rule {
+pub struct LinkRule {
     /// The strike that put it there.
     pub strike: u64,
     /// The position of the fault in the plan.
@@ -105,7 +105,7 @@ pub struct Links {
     distances: Option<Distances>,
     special: Vec<(NodeSet, NodeSet, LinkQuality)>,
     /// The rules that faults have put on them, in the order in which they struck.
-    pub rules: Vec<Rule>,
+    pub rules: Vec<LinkRule>,
 }
 
 impl Links {
@@ -152,7 +152,7 @@ impl Links {
     /// Returns the faults that take away the renewals on a link.
     #[inline]
     pub fn renewal_losses(&self, from: usize, to: usize) -> impl Iterator<Item = usize> + '_ {
-        let takes = move |rule: &&Rule| {
+        let takes = move |rule: &&LinkRule| {
             matches!(rule.policy, LinkFault::RenewalLoss)
                 && rule.from.contains(from)
                 && rule.to.contains(to)

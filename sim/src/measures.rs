@@ -37,7 +37,7 @@ pub struct Measures {
     pub served_arrivals: u64,
     /// The waits in each second of the run, from the first one on; everything after the first hour
     /// is in one last second.
-    pub seconds: Vec<Waited>,
+    pub seconds: Vec<WaitCounts>,
     /// The number of messages that were handed to the network, those of the storage left out.
     pub messages: u64,
     /// The number of disk writes that the servers made.
@@ -80,7 +80,7 @@ impl Measures {
         for (second, millis) in parts(since, until) {
             let second = usize::try_from(second).expect("an hour is not long");
             if self.seconds.len() <= second {
-                self.seconds.resize(second + 1, Waited::default());
+                self.seconds.resize(second + 1, WaitCounts::default());
             }
             self.seconds[second].waited += millis;
             self.seconds[second].served += if served { millis } else { 0 };
@@ -90,7 +90,7 @@ impl Measures {
 
 /// The waits in one second of a run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Waited {
+pub struct WaitCounts {
     /// For how many milliseconds clients waited in it.
     pub waited: u64,
     /// The number of these milliseconds that belong to waits that were no longer than the bound.
@@ -172,10 +172,10 @@ mod tests {
     #[test]
     fn a_wait_falls_into_its_seconds() {
         let served = waited(500, 2_000);
-        let half = Waited { waited: 500, served: 500 };
-        assert_eq!(served.seconds, [half, Waited { waited: 1000, served: 1000 }]);
+        let half = WaitCounts { waited: 500, served: 500 };
+        assert_eq!(served.seconds, [half, WaitCounts { waited: 1000, served: 1000 }]);
         let late = waited(0, 2_500);
-        assert_eq!(late.seconds[0], Waited { waited: 1000, served: 0 });
+        assert_eq!(late.seconds[0], WaitCounts { waited: 1000, served: 0 });
         assert_eq!((late.served, late.waited), (Duration::ZERO, Duration::from_millis(2_500)));
     }
 
@@ -184,8 +184,8 @@ mod tests {
         let mut measures = waited(3_599_000, 3_602_000);
         measures.wait_ended(Time(10_000 * SECOND), Time(10_001 * SECOND), false, BOUND);
         assert_eq!(measures.seconds.len(), 3_601);
-        assert_eq!(measures.seconds[3_599], Waited { waited: 1000, served: 0 });
-        assert_eq!(measures.seconds[3_600], Waited { waited: 3000, served: 1000 });
+        assert_eq!(measures.seconds[3_599], WaitCounts { waited: 1000, served: 0 });
+        assert_eq!(measures.seconds[3_600], WaitCounts { waited: 3000, served: 1000 });
         assert_eq!(measures.acquire_latencies.count(), 1);
         assert_eq!(measures.unserved.longest(), Some(Duration::from_secs(1)));
     }

@@ -4,7 +4,7 @@
 use crate::budget::memory_of;
 use crate::coverage::CoverageRecorder;
 use crate::measures::Measures;
-use crate::outcome::{Bites, RunOutcome, Situation, TraceEvent, Traced, never_felt};
+use crate::outcome::{Bites, RunOutcome, Situation, TraceEntry, TraceEvent, never_felt};
 use crate::plan::Plan;
 use crate::trace::Trace;
 use crate::updates::UpdateCounter;
@@ -226,7 +226,7 @@ impl Observer {
     #[inline]
     pub fn record(&mut self, at: Time, what: impl FnOnce() -> TraceEvent) {
         if let Some(trace) = &mut self.trace
-            && !trace.push(Traced { at, what: what() })
+            && !trace.push(TraceEntry { at, what: what() })
         {
             self.trace = None;
         }

@@ -33,7 +33,7 @@ pub struct RunOutcome {
     /// The things that the run came by.
     pub coverage: Coverage,
     /// The events of the run, if a trace was asked for; empty otherwise.
-    pub trace: Vec<Traced>,
+    pub trace: Vec<TraceEntry>,
 }
 
 /// The effect of one fault of the plan.
@@ -46,7 +46,7 @@ pub struct Bites {
     /// The moment at which it ended last; `None` if it never struck, or lasts for ever.
     pub ended: Option<Time>,
     /// The time for which it lasted, if the heal ended it sooner than it was to end.
-    pub cut_short: Option<CutShort>,
+    pub cut_short: Option<TruncatedFault>,
     /// The number of times that it was felt: a message dropped, a step withheld, a clock read or a
     /// timer fired wrong.
     pub count: u64,
@@ -59,14 +59,14 @@ pub struct Bites {
 
 /// The end of a fault by the heal, before its own time was over.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct CutShort {
+pub struct TruncatedFault {
     /// The time for which it lasted.
     pub after: Duration,
     /// The time for which it was to last.
     pub whole: Duration,
 }
 
-impl fmt::Display for CutShort {
+impl fmt::Display for TruncatedFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let millis = |time: Duration| Duration::from_millis(time.as_millis() as u64);
         let (after, whole) = (millis(self.after), millis(self.whole));
@@ -117,7 +117,7 @@ pub fn never_felt(bites: &[Bites]) -> Option<String> {
 
 /// One line of a trace.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Traced {
+pub struct TraceEntry {
     /// The moment at which it happened.
     pub at: Time,
     /// The event.

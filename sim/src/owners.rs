@@ -18,13 +18,13 @@ const COST_OF_A_STEP: u64 = 64;
 
 /// Follows the account, and says how it changes.
 #[derive(Debug, Default)]
-pub struct OwnerWatch {
+pub struct OwnerTracker {
     account: Account,
     /// The event that a server tells of a lease while faults strike at it.
     told: Option<LeaseEvent>,
 }
 
-impl OwnerWatch {
+impl OwnerTracker {
     /// Returns true if all of so many locks are to be looked at after this step of one of so many
     /// servers: their account may have changed without a word from it.
     pub fn is_due(locks: u32, servers: usize, step: u64) -> bool {

@@ -23,7 +23,7 @@ type Key = Reverse<(Time, u64, u32)>;
 
 /// A place in the order of arrival.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Place(u64);
+pub struct ArrivalOrder(u64);
 
 /// The end of a bucket's list.
 const END: u32 = u32::MAX;
@@ -52,13 +52,13 @@ impl<T> Queue<T> {
 
     /// A place in the order of arrival, for something that is put in later as if it were put in
     /// now.
-    pub fn take_place(&mut self) -> Place {
+    pub fn take_place(&mut self) -> ArrivalOrder {
         self.sequence += 1;
-        Place(self.sequence - 1)
+        ArrivalOrder(self.sequence - 1)
     }
 
     /// Puts something in at a place that was taken before.
-    pub fn push_in_place(&mut self, at: Time, place: Place, what: T) {
+    pub fn push_in_place(&mut self, at: Time, place: ArrivalOrder, what: T) {
         let slot = match self.free.pop() {
             Some(slot) => {
                 self.slots[slot as usize] = Some(what);

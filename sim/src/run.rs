@@ -4,7 +4,7 @@
 //! standard hash map, not a thread-local counter. With `--cfg madsim` it has a runtime of its own as
 //! well (see `runtime`).
 
-use crate::outcome::{RunOutcome, Traced};
+use crate::outcome::{RunOutcome, TraceEntry};
 use crate::plan::Plan;
 use crate::runtime::{self, Follower};
 use crate::schedule::Schedule;
@@ -24,7 +24,7 @@ pub enum Recording<'a> {
     /// Everything that happens is told to this listener, in order, while the run goes on, and is
     /// not kept: memory does not grow either. As soon as it has heard enough, nothing more is
     /// recorded.
-    Told(&'a mut dyn FnMut(Traced) -> ControlFlow<()>),
+    Told(&'a mut dyn FnMut(TraceEntry) -> ControlFlow<()>),
 }
 
 /// Plays the run of this protocol, plan and seed. The same three give the same outcome, for ever.
@@ -120,13 +120,15 @@ fn ended(run: JoinHandle<(RunOutcome, Schedule)>) -> (RunOutcome, Schedule) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fault::{Duplicate, Fault, FaultSpec, Lasting, Loss, Reorder, StrikeTime, Targets};
+    use crate::fault::{
+        Duplicate, Fault, FaultDuration, FaultSpec, Loss, Reorder, StrikeTime, Targets,
+    };
     use locklab_protocols::locks::ttl::{Policy, Ttl};
     use std::time::Duration;
 
     /// Faults that draw chance for each message.
     fn by_chance() -> Plan {
-        let lasting = Lasting::For(Duration::from_secs(20));
+        let lasting = FaultDuration::For(Duration::from_secs(20));
         let (all, percent) = (Targets::default, 30);
         let by = Duration::from_millis(300);
         let kinds = [

@@ -9,12 +9,12 @@ use std::collections::BTreeSet;
 
 /// The leaders and sessions that were there at the last look.
 #[derive(Debug, Default)]
-pub struct ServerWatch {
+pub struct ServerTracker {
     leaders: BTreeSet<ServerId>,
     sessions: BTreeSet<(ClientId, u64)>,
 }
 
-impl ServerWatch {
+impl ServerTracker {
     /// Returns what is new since the last look, each with the node at which it counts as seen. While nobody can name the
     /// sessions they stand as they were last known.
     pub fn look<P: Protocol>(

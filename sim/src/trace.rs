@@ -4,7 +4,7 @@
 //! to hear a long run listens: what happens goes in batches to the thread that asked for the run, a
 //! few of them at a time, and is gone when it was heard.
 
-use crate::outcome::Traced;
+use crate::outcome::TraceEntry;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 /// The number of events that are handed on together: one by one, they would cost more than the run.
@@ -17,8 +17,8 @@ const WAITING: usize = 4;
 #[derive(Debug)]
 pub struct Trace {
     /// The events that are not handed on yet, or all.
-    events: Vec<Traced>,
-    listener: Option<SyncSender<Vec<Traced>>>,
+    events: Vec<TraceEntry>,
+    listener: Option<SyncSender<Vec<TraceEntry>>>,
 }
 
 impl Trace {
@@ -28,13 +28,13 @@ impl Trace {
     }
 
     /// One that hands everything on, and what it comes out of.
-    pub(crate) fn heard() -> (Self, Receiver<Vec<Traced>>) {
+    pub(crate) fn heard() -> (Self, Receiver<Vec<TraceEntry>>) {
         let (listener, heard) = sync_channel(WAITING);
         (Self { events: Vec::with_capacity(BATCH), listener: Some(listener) }, heard)
     }
 
     /// Takes the next event. Returns false if nobody listens any more.
-    pub(crate) fn push(&mut self, event: Traced) -> bool {
+    pub(crate) fn push(&mut self, event: TraceEntry) -> bool {
         self.events.push(event);
         match &self.listener {
             Some(listener) if self.events.len() == BATCH => {
@@ -46,7 +46,7 @@ impl Trace {
     }
 
     /// Everything, if it was kept. What was not handed on yet is.
-    pub(crate) fn finish(self) -> Vec<Traced> {
+    pub(crate) fn finish(self) -> Vec<TraceEntry> {
         match self.listener {
             Some(listener) => {
                 // If nobody listens any more, nobody misses it.

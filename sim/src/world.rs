@@ -17,17 +17,17 @@ mod timers;
 
 use crate::aim::{AimContext, slot_of};
 use crate::budget::{Budget, EarlyEnd, frame, memory_of, spent_at_start};
-use crate::fault::engine::{Due, Engine};
+use crate::fault::engine::{Engine, ScheduledAction};
 use crate::links::Links;
 use crate::load::Station;
 use crate::observer::Observer;
 use crate::outcome::{RunOutcome, TraceEvent};
-use crate::owners::OwnerWatch;
+use crate::owners::OwnerTracker;
 use crate::plan::Plan;
 use crate::queue::Queue;
 use crate::runtime::Follower;
 use crate::schedule::Schedule;
-use crate::sessions::ServerWatch;
+use crate::sessions::ServerTracker;
 use crate::stop::runs_are_stopped;
 use crate::trace::Trace;
 use locklab_protocols::contract::{Event, Protocol};
@@ -49,7 +49,7 @@ enum Next<P: Protocol> {
     /// The wait of a node is over, if it is still the same one.
     Wake { slot: usize, generation: u64 },
     /// Something that has to do with faults is due.
-    Fault(Due),
+    Fault(ScheduledAction),
 }
 
 /// The world of one run.
@@ -67,8 +67,8 @@ pub(crate) struct World<P: Protocol> {
     now: Time,
     links: Links,
     faults: Engine,
-    owners: OwnerWatch,
-    server_watch: ServerWatch,
+    owners: OwnerTracker,
+    server_watch: ServerTracker,
     observer: Observer,
     script: Option<Box<Script>>,
     generations: u64,
@@ -100,8 +100,8 @@ impl<P: Protocol> World<P> {
             nodes,
             queue: Queue::default(),
             now: Time::ZERO,
-            owners: OwnerWatch::default(),
-            server_watch: ServerWatch::default(),
+            owners: OwnerTracker::default(),
+            server_watch: ServerTracker::default(),
             script: None,
             generations: 0,
             steps: 0,

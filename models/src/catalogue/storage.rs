@@ -1,12 +1,12 @@
 //! The storage alone.
 
-use crate::storage_only::StorageOnly;
+use crate::storage_only::StorageOnlyProtocol;
 use locklab_protocols::contract::{Fencing, Guarantee};
 use locklab_protocols::model::{Bounds, ModelConfig, ModelSize};
 use locklab_protocols::spec::Goal;
 
 /// The configurations of the bare storage that are checked in this size.
-pub fn storage_configs(size: ModelSize) -> Vec<ModelConfig<StorageOnly>> {
+pub fn storage_configs(size: ModelSize) -> Vec<ModelConfig<StorageOnlyProtocol>> {
     if size.servers.is_some() {
         return Vec::new();
     }
@@ -16,9 +16,9 @@ pub fn storage_configs(size: ModelSize) -> Vec<ModelConfig<StorageOnly>> {
 
 /// The storage alone, against clients with any tokens, while messages are doubled and processes
 /// lose power.
-pub fn storage(clients: usize, sections: u8, fencing: Fencing) -> ModelConfig<StorageOnly> {
+pub fn storage(clients: usize, sections: u8, fencing: Fencing) -> ModelConfig<StorageOnlyProtocol> {
     let many = u32::try_from(clients).expect("a few clients");
-    let protocol = StorageOnly { clients: many, tokens: 2 };
+    let protocol = StorageOnlyProtocol { clients: many, tokens: 2 };
     let mut config = ModelConfig::new(protocol, clients, sections, fencing);
     config.bounds =
         Bounds { crashes: 1, power_failures: 1, duplicates: 1, retries: 1, ..config.bounds };

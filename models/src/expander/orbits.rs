@@ -4,7 +4,7 @@
 use super::{Expander, ObservationKey, Readiness, Transition, step_key};
 use crate::action::StepCause;
 use crate::observer::GoalSet;
-use crate::state::{InFlight, MOST_NODES, MessageSlot, SystemState};
+use crate::state::{InFlightMessage, MOST_NODES, MessageSlot, SystemState};
 use crate::symmetry::Symmetry;
 use crate::timing::Timing;
 use locklab_protocols::contract::Protocol;
@@ -50,7 +50,8 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
             let cause = match cause {
                 StepCause::Message(flight) => {
                     let image = symmetry.messages.get(permutation, u32::from(flight.message) - 1);
-                    let image = image.map(|image| InFlight { message: image as u16 + 1, ..flight });
+                    let image =
+                        image.map(|image| InFlightMessage { message: image as u16 + 1, ..flight });
                     image.map(StepCause::Message)
                 }
                 StepCause::Timer(timer) => {

@@ -3,7 +3,7 @@
 use super::StateSpace;
 use crate::action::{StepCause, SystemAction};
 use crate::observer::ObserverState;
-use crate::state::{InFlight, MessageSlot, SystemState, Used};
+use crate::state::{InFlightMessage, MessageSlot, SystemState, Used};
 use crate::symmetry::Permutation;
 use crate::timing::Timing;
 use locklab_protocols::contract::Protocol;
@@ -71,13 +71,13 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
             places.map_or(slot, |places| usize::from(places[slot]))
         };
         let first = |from: Option<usize>, to: Option<usize>| {
-            let wanted = |flight: &InFlight| {
+            let wanted = |flight: &InFlightMessage| {
                 from.is_none_or(|from| self.expander().sender(flight.message) == from)
                     && to.is_none_or(|to| self.expander().receiver(flight.message) == to)
             };
             state.in_flight().iter().map(|slot| slot.unpack()).find(wanted)
         };
-        let delivery = |flight: Option<InFlight>| {
+        let delivery = |flight: Option<InFlightMessage>| {
             let flight = flight.unwrap_or_else(|| panic!("{step:?} of a prelude has no message"));
             Some((self.expander().receiver(flight.message), StepCause::Message(flight)))
         };

@@ -6,7 +6,7 @@ use crate::cuts::Bound;
 use crate::expander::Transition;
 use crate::node::StepEnd;
 use crate::observer::GoalSet;
-use crate::state::{InFlight, MessageSlot, NEVER, SystemState, sooner};
+use crate::state::{InFlightMessage, MessageSlot, NEVER, SystemState, sooner};
 use crate::timing::Timing;
 use locklab_protocols::contract::Protocol;
 use locklab_protocols::id::NodeId;
@@ -95,7 +95,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
     fn deliveries(
         &self,
         state: &SystemState<T::Slot>,
-        flight: InFlight,
+        flight: InFlightMessage,
         room: usize,
         out: &mut Vec<SystemAction>,
     ) {
@@ -193,7 +193,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         let length = state.in_flight().len();
         for slot in &mut next.flights[..length] {
             let flight = slot.unpack();
-            *slot = T::Slot::pack(InFlight { left: sooner(flight.left), ..flight });
+            *slot = T::Slot::pack(InFlightMessage { left: sooner(flight.left), ..flight });
         }
         self.arrange(&mut next.flights[..length]);
         Some(next)
@@ -295,7 +295,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
                 state.take(oldest);
             }
         }
-        let sent = T::Slot::pack(InFlight { message, left: self.expander.timing.delay() });
+        let sent = T::Slot::pack(InFlightMessage { message, left: self.expander.timing.delay() });
         let place = self.place(sent);
         state.send(sent, |other| self.place(other) <= place)
     }

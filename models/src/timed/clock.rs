@@ -1,11 +1,11 @@
 //! The clock of a node: its measured timers, and whether it stands still.
 
 use super::window::{Window, delay_halves, pause_halves, window};
-use crate::state::InFlight;
-use crate::timing::{Arming, Permits, Timing};
+use crate::state::InFlightMessage;
+use crate::timing::{AllowedMoves, TimerContext, Timing};
 use locklab_protocols::contract::{Protocol, Reading, Span, TimerExpiry};
 use locklab_protocols::id::NodeId;
-use locklab_protocols::model::{IsMeasured, TimeBounds};
+use locklab_protocols::model::{MeasuredTimerPredicate, TimeBounds};
 use locklab_protocols::system::TimerOf;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -21,7 +21,7 @@ pub struct Timed<P: Protocol> {
     /// The bounds of clocks, pauses and delays.
     pub(super) times: TimeBounds,
     /// Says if a timer is measured.
-    pub(super) is_measured: IsMeasured<P>,
+    pub(super) is_measured: MeasuredTimerPredicate<P>,
 }
 
 impl<P: Protocol> fmt::Debug for Timed<P> {
@@ -58,7 +58,7 @@ impl<T: Ord> Default for NodeClock<T> {
 
 impl<P: Protocol> Timing<P> for Timed<P> {
     type Clock = NodeClock<TimerOf<P>>;
-    type Slot = InFlight;
+    type Slot = InFlightMessage;
 
     const PASSES: bool = true;
 
@@ -66,15 +66,15 @@ impl<P: Protocol> Timing<P> for Timed<P> {
         delay_halves(&self.times)
     }
 
-    fn is_too_new(&self, flight: InFlight) -> bool {
+    fn is_too_new(&self, flight: InFlightMessage) -> bool {
         self.times.takes_time && flight.left == delay_halves(&self.times)
     }
 
-    fn order(_: u32, flight: InFlight, _: bool) -> (u32, u16) {
+    fn order(_: u32, flight: InFlightMessage, _: bool) -> (u32, u16) {
         (flight.message.into(), flight.left)
     }
 
-    fn arm(&self, clock: &mut Self::Clock, timer: &TimerOf<P>, arming: Arming) -> bool {
+    fn arm(&self, clock: &mut Self::Clock, timer: &TimerOf<P>, arming: TimerContext) -> bool {
         if !(self.is_measured)(timer) {
             return false;
         }
@@ -104,13 +104,13 @@ impl<P: Protocol> Timing<P> for Timed<P> {
         ready.map(|(timer, _)| timer.clone()).collect()
     }
 
-    fn permits(&self, clock: &Self::Clock) -> Permits {
+    fn permits(&self, clock: &Self::Clock) -> AllowedMoves {
         let may_resume = match clock.pause {
             // Not to have stood still at all is as if it had not begun to.
             Pause::Paused(left) => left < pause_halves(&self.times),
             Pause::Running | Pause::Resumed => false,
         };
-        Permits {
+        AllowedMoves {
             runs: !matches!(clock.pause, Pause::Paused(_)),
             is_due: clock.is_due(),
             may_pause: self.times.pause > 0 && clock.pause == Pause::Running,

@@ -23,7 +23,8 @@ fn say(clients: &[u32]) -> ScriptedServers {
 }
 
 /// Servers that have no account.
-const SILENT: ScriptedServers = ScriptedServers { owners: None, accord: Accord::NothingToAgree };
+const SILENT: ScriptedServers =
+    ScriptedServers { owners: None, accord: AgreementResult::NothingToAgree };
 
 fn owned(clients: &[u32]) -> Event {
     Event::Owners { lock: L1, owners: clients.iter().map(|client| owner(*client)).collect() }

@@ -15,7 +15,7 @@ pub struct Workload {
     /// The number of locks, with the ids from 1 up.
     pub locks: u32,
     /// The distribution by which an application picks a lock.
-    pub choice: Choice,
+    pub choice: LockDistribution,
     /// The number of different locks held at once, at most `locks`.
     pub locks_at_once: u32,
     /// The order in which an application takes several locks.
@@ -108,7 +108,7 @@ impl Default for Workload {
     fn default() -> Self {
         Self {
             locks: 1,
-            choice: Choice::Uniform,
+            choice: LockDistribution::Uniform,
             locks_at_once: 1,
             order: LockOrder::Global,
             depth: 1,
@@ -132,7 +132,7 @@ impl Default for Workload {
 
 /// The distribution by which an application picks a lock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub enum Choice {
+pub enum LockDistribution {
     /// Each lock is as likely as any other.
     #[default]
     Uniform,
@@ -155,7 +155,7 @@ pub enum LockOrder {
 /// The weight 1. Weights are whole numbers, so that platforms agree: 1/k is `ZIPF_ONE / k`.
 const ZIPF_ONE: u32 = 1 << 16;
 
-impl Choice {
+impl LockDistribution {
     /// Returns the number of equally likely draws that [`pick`](Self::pick) maps to `locks` locks.
     pub fn draws(self, locks: u32) -> u32 {
         match self {
@@ -207,16 +207,17 @@ mod tests {
 
     #[test]
     fn a_uniform_choice_reaches_each_lock_once() {
-        let picked: Vec<u32> = (0..3).map(|draw| Choice::Uniform.pick(3, draw).0).collect();
+        let picked: Vec<u32> =
+            (0..3).map(|draw| LockDistribution::Uniform.pick(3, draw).0).collect();
         assert_eq!(picked, [1, 2, 3]);
     }
 
     #[test]
     fn zipf_prefers_the_first_lock_twice_as_much_as_the_second() {
-        let draws = Choice::Zipf.draws(4);
+        let draws = LockDistribution::Zipf.draws(4);
         let mut counts = [0_u32; 4];
         for draw in 0..draws {
-            counts[Choice::Zipf.pick(4, draw).index()] += 1;
+            counts[LockDistribution::Zipf.pick(4, draw).index()] += 1;
         }
         assert_eq!(counts, [ZIPF_ONE, ZIPF_ONE / 2, ZIPF_ONE / 3, ZIPF_ONE / 4]);
     }
@@ -225,7 +226,7 @@ mod tests {
     fn zipf_picks_what_one_rank_after_the_other_would() {
         let one_by_one = |locks: u32, mut draw: u32| {
             let passed = |rank: &u32| {
-                let weight = Choice::zipf_weight(*rank);
+                let weight = LockDistribution::zipf_weight(*rank);
                 let is_passed = draw >= weight;
                 draw -= if is_passed { weight } else { 0 };
                 !is_passed
@@ -233,11 +234,15 @@ mod tests {
             (1..locks).find(passed).unwrap_or(locks)
         };
         for locks in [1, 2, 3, 255, 256, 257, 32_768, 32_769, 65_536, 100_000] {
-            let draws = Choice::Zipf.draws(locks);
-            assert_eq!(draws, (1..=locks).map(Choice::zipf_weight).sum::<u32>());
+            let draws = LockDistribution::Zipf.draws(locks);
+            assert_eq!(draws, (1..=locks).map(LockDistribution::zipf_weight).sum::<u32>());
             let some = (0..draws).step_by(draws as usize / 200 + 1).chain([draws - 1]);
             for draw in some {
-                assert_eq!(Choice::Zipf.pick(locks, draw).0, one_by_one(locks, draw), "{locks}");
+                assert_eq!(
+                    LockDistribution::Zipf.pick(locks, draw).0,
+                    one_by_one(locks, draw),
+                    "{locks}"
+                );
             }
         }
     }

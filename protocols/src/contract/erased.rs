@@ -11,14 +11,14 @@ mod node;
 mod value;
 
 pub use node::ErasedNode;
-pub use value::{Encoded, ErasedChange, ErasedDisk, Value};
+pub use value::{EncodedValue, ErasedChange, ErasedDisk, Value};
 
 use super::facts::Facts;
 use super::mode::Mode;
 use super::node::{Disk, Node};
 use super::portable::Portable;
 use super::promise::Promise;
-use super::protocol::{Accord, Protocol, Role, Semantics, ServerStates, Servers};
+use super::protocol::{AgreementResult, Protocol, Role, Semantics, ServerStates, Servers};
 use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use std::any::{Any, TypeId};
 use std::cmp::Ordering;
@@ -56,16 +56,21 @@ trait AnyProtocol: Any + Debug + Send + Sync {
     fn mode(&self, servers: Servers<'_, Erased>, lock: LockId, owner: Owner) -> Mode;
     fn has_account(&self, servers: Servers<'_, Erased>) -> bool;
     fn promises(&self) -> Vec<Promise>;
-    fn agreement(&self, servers: Servers<'_, Erased>, by: ServerId, facts: &mut Facts) -> Accord;
+    fn agreement(
+        &self,
+        servers: Servers<'_, Erased>,
+        by: ServerId,
+        facts: &mut Facts,
+    ) -> AgreementResult;
     fn semantics(&self) -> Semantics;
     fn takes_sets(&self) -> bool;
     fn in_role(&self, role: Role, servers: Servers<'_, Erased>) -> Vec<ServerId>;
     fn sessions(&self, servers: Servers<'_, Erased>) -> Vec<(ClientId, u64)>;
     fn is_renewal(&self, message: &Value) -> bool;
-    fn message(&self, bytes: &Encoded) -> Result<Value, postcard::Error>;
-    fn timer(&self, side: Side, bytes: &Encoded) -> Result<Value, postcard::Error>;
-    fn change(&self, side: Side, bytes: &Encoded) -> Result<ErasedChange, postcard::Error>;
-    fn disk(&self, side: Side, bytes: &Encoded) -> Result<ErasedDisk, postcard::Error>;
+    fn message(&self, bytes: &EncodedValue) -> Result<Value, postcard::Error>;
+    fn timer(&self, side: Side, bytes: &EncodedValue) -> Result<Value, postcard::Error>;
+    fn change(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedChange, postcard::Error>;
+    fn disk(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedDisk, postcard::Error>;
 }
 
 /// The typed states of erased servers.
@@ -134,7 +139,12 @@ impl<P: Portable> AnyProtocol for P {
         Protocol::promises(self)
     }
 
-    fn agreement(&self, servers: Servers<'_, Erased>, by: ServerId, facts: &mut Facts) -> Accord {
+    fn agreement(
+        &self,
+        servers: Servers<'_, Erased>,
+        by: ServerId,
+        facts: &mut Facts,
+    ) -> AgreementResult {
         Protocol::agreement(self, Servers::of_states(&TypedServers(servers)), by, facts)
     }
 
@@ -158,25 +168,25 @@ impl<P: Portable> AnyProtocol for P {
         Protocol::is_renewal(self, &message.typed())
     }
 
-    fn message(&self, bytes: &Encoded) -> Result<Value, postcard::Error> {
+    fn message(&self, bytes: &EncodedValue) -> Result<Value, postcard::Error> {
         bytes.decode::<P::Message>().map(Value::new)
     }
 
-    fn timer(&self, side: Side, bytes: &Encoded) -> Result<Value, postcard::Error> {
+    fn timer(&self, side: Side, bytes: &EncodedValue) -> Result<Value, postcard::Error> {
         match side {
             Side::Server => bytes.decode::<<P::Server as Node>::Timer>().map(Value::new),
             Side::Client => bytes.decode::<<P::Client as Node>::Timer>().map(Value::new),
         }
     }
 
-    fn change(&self, side: Side, bytes: &Encoded) -> Result<ErasedChange, postcard::Error> {
+    fn change(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedChange, postcard::Error> {
         match side {
             Side::Server => bytes.decode().map(ErasedChange::new::<<P::Server as Node>::Disk>),
             Side::Client => bytes.decode().map(ErasedChange::new::<<P::Client as Node>::Disk>),
         }
     }
 
-    fn disk(&self, side: Side, bytes: &Encoded) -> Result<ErasedDisk, postcard::Error> {
+    fn disk(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedDisk, postcard::Error> {
         match side {
             Side::Server => bytes.decode::<<P::Server as Node>::Disk>().map(ErasedDisk::new),
             Side::Client => bytes.decode::<<P::Client as Node>::Disk>().map(ErasedDisk::new),
@@ -219,7 +229,7 @@ impl Erased {
     /// # Errors
     ///
     /// If the bytes encode no message of this protocol.
-    pub fn message(&self, bytes: &Encoded) -> Result<Value, postcard::Error> {
+    pub fn message(&self, bytes: &EncodedValue) -> Result<Value, postcard::Error> {
         self.usual.message(bytes)
     }
 
@@ -228,7 +238,7 @@ impl Erased {
     /// # Errors
     ///
     /// If the bytes encode no such timer.
-    pub fn timer(&self, side: Side, bytes: &Encoded) -> Result<Value, postcard::Error> {
+    pub fn timer(&self, side: Side, bytes: &EncodedValue) -> Result<Value, postcard::Error> {
         self.usual.timer(side, bytes)
     }
 
@@ -237,7 +247,7 @@ impl Erased {
     /// # Errors
     ///
     /// If the bytes encode no such disk.
-    pub fn disk(&self, side: Side, bytes: &Encoded) -> Result<ErasedDisk, postcard::Error> {
+    pub fn disk(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedDisk, postcard::Error> {
         if bytes.0.is_empty() { Ok(ErasedDisk::default()) } else { self.usual.disk(side, bytes) }
     }
 
@@ -250,7 +260,7 @@ impl Erased {
         &self,
         side: Side,
         mut disk: ErasedDisk,
-        change: &Encoded,
+        change: &EncodedValue,
     ) -> Result<ErasedDisk, postcard::Error> {
         disk.apply(self.usual.change(side, change)?);
         Ok(disk)
@@ -302,7 +312,12 @@ impl Protocol for Erased {
         if self.own.is_empty() { self.usual.promises() } else { Vec::new() }
     }
 
-    fn agreement(&self, servers: Servers<'_, Self>, by: ServerId, facts: &mut Facts) -> Accord {
+    fn agreement(
+        &self,
+        servers: Servers<'_, Self>,
+        by: ServerId,
+        facts: &mut Facts,
+    ) -> AgreementResult {
         self.usual.agreement(servers, by, facts)
     }
 

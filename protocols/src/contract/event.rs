@@ -86,7 +86,7 @@ pub enum LockEvent {
         /// The lock.
         lock: LockId,
         /// The effect that the release had.
-        outcome: Ending,
+        outcome: Completion,
     },
     /// The lock was yours when the servers were asked, see [`Node::ask_owner`](super::Node::ask_owner).
     Confirmed {
@@ -97,7 +97,7 @@ pub enum LockEvent {
 
 /// The outcome of an operation, as far as the client knows it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Ending {
+pub enum Completion {
     /// It took effect.
     Done,
     /// It certainly took no effect (a release of a lock that had another owner by then).
@@ -198,7 +198,7 @@ pub enum SlotEvent {
 
 /// One attempt of an owner to get locks.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Party {
+pub struct LockAttempt {
     /// The owner.
     pub owner: Owner,
     /// The number of the attempt, unique among those of its owner.
@@ -209,11 +209,11 @@ pub struct Party {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct QueueEntry {
     /// The party that waits.
-    pub waiter: Party,
+    pub waiter: LockAttempt,
     /// The lock that it waits for.
     pub lock: LockId,
     /// The party that has the lock, and keeps it until it has all locks that it wants.
-    pub holder: Party,
+    pub holder: LockAttempt,
 }
 
 /// A lock that a server keeps for an owner until it is told what was decided.

@@ -12,23 +12,23 @@ use serde::de::DeserializeOwned;
 /// `Serialize` and `Deserialize`.
 pub trait Portable:
     Protocol<
-        Message: Written,
-        Server: Node<Timer: Written, Disk: Disk<Change: Written> + Written>,
-        Client: Node<Timer: Written, Disk: Disk<Change: Written> + Written>,
+        Message: Serializable,
+        Server: Node<Timer: Serializable, Disk: Disk<Change: Serializable> + Serializable>,
+        Client: Node<Timer: Serializable, Disk: Disk<Change: Serializable> + Serializable>,
     >
 {
 }
 
 impl<P> Portable for P where
     P: Protocol<
-            Message: Written,
-            Server: Node<Timer: Written, Disk: Disk<Change: Written> + Written>,
-            Client: Node<Timer: Written, Disk: Disk<Change: Written> + Written>,
+            Message: Serializable,
+            Server: Node<Timer: Serializable, Disk: Disk<Change: Serializable> + Serializable>,
+            Client: Node<Timer: Serializable, Disk: Disk<Change: Serializable> + Serializable>,
         >
 {
 }
 
 /// A value that can be serialized and read back.
-pub trait Written: Serialize + DeserializeOwned {}
+pub trait Serializable: Serialize + DeserializeOwned {}
 
-impl<T: Serialize + DeserializeOwned> Written for T {}
+impl<T: Serialize + DeserializeOwned> Serializable for T {}

@@ -85,8 +85,13 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
     /// Checks the protocol's own invariants, after every step of a server, over the states of the
     /// live servers and over [`Facts`] that remember what was true before. It should look only at
     /// what the step can have changed.
-    fn agreement(&self, _: Servers<'_, Self>, _stepped: ServerId, _: &mut Facts) -> Accord {
-        Accord::NothingToAgree
+    fn agreement(
+        &self,
+        _: Servers<'_, Self>,
+        _stepped: ServerId,
+        _: &mut Facts,
+    ) -> AgreementResult {
+        AgreementResult::NothingToAgree
     }
 
     /// Returns the sequential lock that histories are checked against.
@@ -121,7 +126,7 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
 
 /// The result of a check that servers agree on what their protocol decides.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Accord {
+pub enum AgreementResult {
     /// There is nothing that they would have to agree on, or not yet.
     NothingToAgree,
     /// The servers agree.

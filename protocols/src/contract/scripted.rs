@@ -7,7 +7,7 @@ use crate::prelude::*;
 pub(crate) struct ScriptedServers {
     /// The owners of each lock; `None` while there is no account.
     pub(crate) owners: Option<BTreeMap<LockId, Vec<Owner>>>,
-    pub(crate) accord: Accord,
+    pub(crate) accord: AgreementResult,
 }
 
 /// A node that does nothing.
@@ -48,7 +48,7 @@ impl Protocol for ScriptedServers {
         owners.get(&lock).cloned().unwrap_or_default()
     }
 
-    fn agreement(&self, _: Servers<'_, Self>, _: ServerId, _: &mut Facts) -> Accord {
+    fn agreement(&self, _: Servers<'_, Self>, _: ServerId, _: &mut Facts) -> AgreementResult {
         self.accord.clone()
     }
 }

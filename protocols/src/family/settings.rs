@@ -10,7 +10,7 @@
 mod tests;
 
 use crate::contract::Side;
-use crate::text::Mistake;
+use crate::text::UsageError;
 use crate::text::parse_duration;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -87,7 +87,7 @@ impl Values {
     /// # Errors
     ///
     /// Returns what is wrong with it, for a sentence that begins with the key.
-    pub fn check(&self, value: &Value) -> Result<(), Mistake> {
+    pub fn check(&self, value: &Value) -> Result<(), UsageError> {
         let wrong = || Err(format!("is {value}, but takes {self}").into());
         match (self, value) {
             (Self::Duration { least, most }, Value::String(text)) => {

@@ -7,10 +7,10 @@ use std::fmt;
 use std::sync::Arc;
 
 /// A condition on the state of one server.
-pub type Within<P> = Arc<dyn Fn(ServerId, &<P as Protocol>::Server) -> bool + Send + Sync>;
+pub type ServerPredicate<P> = Arc<dyn Fn(ServerId, &<P as Protocol>::Server) -> bool + Send + Sync>;
 
 /// A condition on a timer.
-pub type Fires<P> = Arc<dyn Fn(&TimerOf<P>) -> bool + Send + Sync>;
+pub type TimerPredicate<P> = Arc<dyn Fn(&TimerOf<P>) -> bool + Send + Sync>;
 
 /// The limits of a server. A step that goes beyond them is cut, and counted as such.
 #[derive(Clone)]
@@ -18,9 +18,9 @@ pub struct StateConstraint<P: Protocol> {
     /// The limits in words, for reports.
     pub about: String,
     /// Returns true if a server is still within the limits.
-    pub within: Within<P>,
+    pub within: ServerPredicate<P>,
     /// Returns true if a timer fires at all; others are never looked at.
-    pub fires: Fires<P>,
+    pub fires: TimerPredicate<P>,
 }
 
 impl<P: Protocol> fmt::Debug for StateConstraint<P> {
@@ -30,7 +30,7 @@ impl<P: Protocol> fmt::Debug for StateConstraint<P> {
 }
 
 /// A condition on all servers.
-pub type IsHere<P> = Arc<dyn Fn(Servers<'_, P>) -> bool + Send + Sync>;
+pub type LandmarkPredicate<P> = Arc<dyn Fn(Servers<'_, P>) -> bool + Send + Sync>;
 
 /// A state of the servers that a search must find, for its own sake (blocking is a fault of
 /// two-phase commit that no guarantee of safety names) or to show that it has looked at something.
@@ -39,7 +39,7 @@ pub struct Landmark<P: Protocol> {
     /// The state in a few words.
     pub name: &'static str,
     /// Returns true if the servers are in this state.
-    pub is_here: IsHere<P>,
+    pub is_here: LandmarkPredicate<P>,
 }
 
 impl<P: Protocol> fmt::Debug for Landmark<P> {

@@ -51,7 +51,7 @@ impl fmt::Display for TimeBounds {
 }
 
 /// A condition on a timer: true if it is measured. One that is not fires at any moment, or never.
-pub type IsMeasured<P> = Arc<dyn Fn(&TimerOf<P>) -> bool + Send + Sync>;
+pub type MeasuredTimerPredicate<P> = Arc<dyn Fn(&TimerOf<P>) -> bool + Send + Sync>;
 
 /// A configuration with bounds of time.
 #[derive(Clone)]
@@ -62,7 +62,7 @@ pub struct TimedConfig<P: Protocol> {
     /// The bounds of clocks, pauses and delays.
     pub times: TimeBounds,
     /// Returns true if a timer is measured.
-    pub is_measured: IsMeasured<P>,
+    pub is_measured: MeasuredTimerPredicate<P>,
 }
 
 impl<P: Protocol> TimedConfig<P> {

@@ -20,7 +20,7 @@ mod tests;
 use super::backoff::{Wait, decorrelated};
 use super::message::{RedisAnswer, RedisCommand, RedisReply, RedisRequest, RedisValue};
 use super::settings::RedisSettings;
-use crate::contract::{Clock, EffectList, Ending, LockEvent, Never};
+use crate::contract::{Clock, Completion, EffectList, LockEvent, Never};
 use crate::id::{ClientId, Incarnation, LockId, Owner, ServerId, Token};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -181,7 +181,7 @@ impl Claims {
     pub(crate) fn release<M: From<RedisRequest>>(&mut self, lock: LockId, fx: &mut Fx<M>) {
         let Some(claim) = self.claims.get_mut(&lock) else {
             // It was lost before.
-            let outcome = Ending::Failed;
+            let outcome = Completion::Failed;
             fx.notify(LockEvent::Released { lock, outcome });
             return;
         };
@@ -263,7 +263,7 @@ impl Claims {
             }
             (RedisClientTimer::ReleaseOver(..), Phase::Releasing) if current => {
                 self.end(lock, fx);
-                let outcome = Ending::Unknown;
+                let outcome = Completion::Unknown;
                 fx.notify(LockEvent::Released { lock, outcome });
             }
             (RedisClientTimer::Validity(_, _, renewal), phase)
@@ -437,9 +437,9 @@ impl Claims {
     fn released<M>(&mut self, lock: LockId, done: bool, fx: &mut Fx<M>) {
         let copies = self.claims[&lock].copies;
         let outcome = match (done, copies) {
-            (true, _) => Ending::Done,
-            (false, 1) => Ending::Failed,
-            (false, _) => Ending::Unknown,
+            (true, _) => Completion::Done,
+            (false, 1) => Completion::Failed,
+            (false, _) => Completion::Unknown,
         };
         self.end(lock, fx);
         fx.notify(LockEvent::Released { lock, outcome });

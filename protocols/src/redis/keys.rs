@@ -19,14 +19,14 @@ pub struct Key {
     /// The token of the grant, if the request was fenced.
     pub token: Option<Token>,
     /// The end of the lease; `None` for a key that never expires.
-    pub end: Option<End>,
+    pub end: Option<KeyExpiry>,
     /// The number of this lease at this server, which tells its timer from those of earlier ones.
     pub number: u64,
 }
 
 /// The end of a lease.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub enum End {
+pub enum KeyExpiry {
     /// A reading of the wall clock, which means the same after a restart.
     At(Reading),
     /// The time from its beginning, by the monotonic clock; after a restart it counts anew.
@@ -36,9 +36,9 @@ pub enum End {
 /// A lock without an owner that no client may take yet, because its last lease ran out (lock
 /// delay).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub struct Block {
+pub struct LockDelay {
     /// The time at which the lock becomes free.
-    pub end: End,
+    pub end: KeyExpiry,
     /// Its number, counted together with those of leases.
     pub number: u64,
 }
@@ -48,7 +48,7 @@ pub struct Block {
 pub struct Keys {
     keys: BTreeMap<LockId, Key>,
     /// The blocked locks; none of them has a key.
-    blocks: BTreeMap<LockId, Block>,
+    blocks: BTreeMap<LockId, LockDelay>,
     /// The last token that was given out, for all locks together; it never decreases.
     tokens: Token,
     /// The number of leases and blocks so far.
@@ -63,7 +63,7 @@ pub enum KeysChange {
     /// A key or a block is deleted.
     Delete(LockId),
     /// A key is deleted, and a block takes its place.
-    Block(LockId, Block),
+    Block(LockId, LockDelay),
 }
 
 impl KeysChange {
@@ -135,12 +135,12 @@ impl Keys {
     }
 
     /// Returns the block on a lock, if there is one.
-    pub fn block(&self, lock: LockId) -> Option<&Block> {
+    pub fn block(&self, lock: LockId) -> Option<&LockDelay> {
         self.blocks.get(&lock)
     }
 
     /// Iterates over the blocks, in the order of their locks.
-    pub fn blocks(&self) -> impl Iterator<Item = (LockId, &Block)> {
+    pub fn blocks(&self) -> impl Iterator<Item = (LockId, &LockDelay)> {
         self.blocks.iter().map(|(lock, block)| (*lock, block))
     }
 
@@ -153,13 +153,13 @@ impl Keys {
     /// block takes its place; the delay counts from the end of the lease, by the same clock.
     pub(crate) fn end_lease(&self, lock: LockId, key: &Key, lock_delay: Duration) -> KeysChange {
         let end = match key.end {
-            Some(End::At(reading)) => End::At(reading + lock_delay),
-            Some(End::After(_)) | None => End::After(lock_delay),
+            Some(KeyExpiry::At(reading)) => KeyExpiry::At(reading + lock_delay),
+            Some(KeyExpiry::After(_)) | None => KeyExpiry::After(lock_delay),
         };
         if lock_delay.is_zero() {
             KeysChange::Delete(lock)
         } else {
-            KeysChange::Block(lock, Block { end, number: self.leases + 1 })
+            KeysChange::Block(lock, LockDelay { end, number: self.leases + 1 })
         }
     }
 
@@ -179,7 +179,7 @@ impl Keys {
     }
 
     /// Decides on a request, given the end of the lease that it would begin.
-    pub fn decide(&self, request: &RedisRequest, end: Option<End>) -> CommandOutcome {
+    pub fn decide(&self, request: &RedisRequest, end: Option<KeyExpiry>) -> CommandOutcome {
         let key = self.get(request.lock);
         let mine = key.filter(|key| key.value == request.value);
         match request.command {
@@ -213,7 +213,7 @@ impl Keys {
         request: &RedisRequest,
         token: Option<Token>,
         lease: Option<Duration>,
-        end: Option<End>,
+        end: Option<KeyExpiry>,
     ) -> CommandOutcome {
         let key = Key { value: request.value, token, end, number: self.leases + 1 };
         let event = LeaseEvent::Granted { lock: request.lock, owner: request.value.owner, lease };
@@ -228,7 +228,7 @@ impl Keys {
         lock: LockId,
         key: &Key,
         lease: Duration,
-        end: Option<End>,
+        end: Option<KeyExpiry>,
     ) -> (KeysChange, LeaseEvent) {
         let number = self.leases + 1;
         let key = Key { end, number, ..*key };
@@ -273,7 +273,7 @@ impl fmt::Display for Keys {
 }
 
 /// Shown as `until 10s` or `for 10s`.
-impl fmt::Display for End {
+impl fmt::Display for KeyExpiry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::At(Reading(nanos)) => write!(f, "until {:?}", Duration::from_nanos(*nanos)),

@@ -2,7 +2,7 @@
 
 use super::backoff::{Backoff, Wait};
 use crate::contract::{Assumption, Clock, Fencing, Guarantee, Pace, Promise, Span};
-use crate::family::{Draw, DrawnFrom};
+use crate::family::{Draw, DrawnValues};
 use crate::margin::{Margin, check_validity, percent};
 use crate::model::TICK;
 use crate::text::duration;
@@ -44,7 +44,7 @@ pub struct RedisSettings {
     pub expiry: Clock,
     /// The moment at which a server's writes become durable.
     #[schemars(extend("read_by" = "servers"))]
-    pub persist: Persist,
+    pub persist: SyncPolicy,
     /// The time without success after which a client refuses an acquire.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
@@ -79,7 +79,7 @@ pub struct RedisSettings {
     JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-pub enum Persist {
+pub enum SyncPolicy {
     /// Before the answer leaves (`appendfsync always`).
     #[default]
     Always,
@@ -96,7 +96,7 @@ impl Default for RedisSettings {
             lock_delay: Duration::ZERO,
             drift_percent: 20,
             expiry: Clock::Wall,
-            persist: Persist::Always,
+            persist: SyncPolicy::Always,
             acquire_timeout: Duration::from_secs(5),
             release_timeout: Duration::from_secs(5),
             request_timeout: Duration::from_millis(500),
@@ -110,14 +110,14 @@ impl RedisSettings {
     /// Returns the settings that a search draws for every lock on such servers.
     pub(crate) fn draws() -> Vec<Draw> {
         vec![
-            Draw { key: "lock_delay", percent: 15, from: DrawnFrom::OneOf(&["500ms", "2s"]) },
-            Draw { key: "expiry", percent: 50, from: DrawnFrom::OneOf(&["wall", "monotonic"]) },
+            Draw { key: "lock_delay", percent: 15, from: DrawnValues::OneOf(&["500ms", "2s"]) },
+            Draw { key: "expiry", percent: 50, from: DrawnValues::OneOf(&["wall", "monotonic"]) },
             Draw {
                 key: "persist",
                 percent: 15,
-                from: DrawnFrom::OneOf(&["every-second", "never"]),
+                from: DrawnValues::OneOf(&["every-second", "never"]),
             },
-            Draw { key: "acquire_timeout", percent: 50, from: DrawnFrom::PATIENCE },
+            Draw { key: "acquire_timeout", percent: 50, from: DrawnValues::PATIENCE },
         ]
     }
 
@@ -128,7 +128,7 @@ impl RedisSettings {
         Self {
             lease: TICK * lease,
             drift_percent: margin_percent,
-            persist: Persist::Never,
+            persist: SyncPolicy::Never,
             ..Self::default()
         }
     }
@@ -181,11 +181,11 @@ impl RedisSettings {
     /// Returns the assumptions under which servers remember their answers.
     pub(crate) fn memory(&self) -> Vec<Assumption> {
         match self.persist {
-            Persist::Always => vec![Assumption::DisksKeepSyncedWrites],
-            Persist::EverySecond => {
+            SyncPolicy::Always => vec![Assumption::DisksKeepSyncedWrites],
+            SyncPolicy::EverySecond => {
                 vec![Assumption::DisksKeepSyncedWrites, Assumption::DisksKeepUnsyncedWrites]
             }
-            Persist::Never => vec![Assumption::ServersStayUp],
+            SyncPolicy::Never => vec![Assumption::ServersStayUp],
         }
     }
 

@@ -3,15 +3,15 @@
 //! With a lock delay ([`RedisSettings::lock_delay`]), an expired lease leaves a block behind, which
 //! expires later. A block is written as a key is, so it is as durable, and runs by the same clock.
 
-use super::keys::{Block, End, Key, Keys, KeysChange};
+use super::keys::{Key, KeyExpiry, Keys, KeysChange, LockDelay};
 use super::message::{RedisAnswer, RedisRequest};
-use super::settings::{Persist, RedisSettings};
+use super::settings::{RedisSettings, SyncPolicy};
 use crate::contract::{Clock, Disk, EffectList, LeaseEvent, Reading};
 use crate::id::LockId;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// The time after which a server with [`Persist::EverySecond`] syncs its writes.
+/// The time after which a server with [`SyncPolicy::EverySecond`] syncs its writes.
 const FLUSH_EVERY: Duration = Duration::from_secs(1);
 
 /// The timers of a key table.
@@ -29,7 +29,7 @@ pub enum StoreTimer {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Store {
     expiry: Clock,
-    persist: Persist,
+    persist: SyncPolicy,
     lock_delay: Duration,
     keys: Keys,
     /// Set while writes wait for the next flush.
@@ -55,9 +55,9 @@ impl Store {
     /// become durable before anything relies on them.
     pub(crate) fn start<M, T: From<StoreTimer>, C>(&mut self, fx: &mut EffectList<M, T, C>) {
         match self.persist {
-            Persist::Always => fx.sync(),
-            Persist::EverySecond => self.flush_soon(fx),
-            Persist::Never => {}
+            SyncPolicy::Always => fx.sync(),
+            SyncPolicy::EverySecond => self.flush_soon(fx),
+            SyncPolicy::Never => {}
         }
         self.run(fx);
     }
@@ -70,13 +70,13 @@ impl Store {
     }
 
     /// Iterates over the timers of all leases and blocks, each with its end.
-    fn ends(&self) -> impl Iterator<Item = (StoreTimer, End)> + '_ {
+    fn ends(&self) -> impl Iterator<Item = (StoreTimer, KeyExpiry)> + '_ {
         let leases = self.keys.iter().filter_map(|(lock, key)| lease_end(lock, key));
         leases.chain(self.keys.blocks().map(|(lock, block)| block_end(lock, block)))
     }
 
     /// Returns the timer of the lease or block on one lock, with its end.
-    fn end_of(&self, lock: LockId) -> Option<(StoreTimer, End)> {
+    fn end_of(&self, lock: LockId) -> Option<(StoreTimer, KeyExpiry)> {
         let lease = self.keys.get(lock).and_then(|key| lease_end(lock, key));
         lease.or_else(|| self.keys.block(lock).map(|block| block_end(lock, block)))
     }
@@ -107,15 +107,15 @@ impl Store {
         fx: &mut EffectList<M, T, C>,
     ) -> (RedisAnswer, Option<KeysChange>) {
         let is_over = |key: &&Key| match (key.end, now) {
-            (Some(End::At(end)), Some(now)) => end <= now,
+            (Some(KeyExpiry::At(end)), Some(now)) => end <= now,
             _ => false,
         };
         if let Some(number) = self.keys.get(request.lock).filter(is_over).map(|key| key.number) {
             self.expire(request.lock, number, fx);
         }
         let end = self.keys.lease(request).map(|lease| match now {
-            Some(now) => End::At(now + lease),
-            None => End::After(lease),
+            Some(now) => KeyExpiry::At(now + lease),
+            None => KeyExpiry::After(lease),
         });
         let decision = self.keys.decide(request, end);
         if let Some((change, event)) = decision.change {
@@ -204,15 +204,15 @@ impl Store {
 
     fn persist<M, T: From<StoreTimer>, C>(&mut self, record: C, fx: &mut EffectList<M, T, C>) {
         match self.persist {
-            Persist::Always => {
+            SyncPolicy::Always => {
                 fx.write(record);
                 fx.sync();
             }
-            Persist::EverySecond => {
+            SyncPolicy::EverySecond => {
                 fx.write(record);
                 self.flush_soon(fx);
             }
-            Persist::Never => {}
+            SyncPolicy::Never => {}
         }
     }
 
@@ -225,17 +225,17 @@ impl Store {
     }
 }
 
-fn lease_end(lock: LockId, key: &Key) -> Option<(StoreTimer, End)> {
+fn lease_end(lock: LockId, key: &Key) -> Option<(StoreTimer, KeyExpiry)> {
     Some((StoreTimer::Expire(lock, key.number), key.end?))
 }
 
-fn block_end(lock: LockId, block: &Block) -> (StoreTimer, End) {
+fn block_end(lock: LockId, block: &LockDelay) -> (StoreTimer, KeyExpiry) {
     (StoreTimer::Unblock(lock, block.number), block.end)
 }
 
-fn arm<M, T: From<StoreTimer>, C>(timer: StoreTimer, end: End, fx: &mut EffectList<M, T, C>) {
+fn arm<M, T: From<StoreTimer>, C>(timer: StoreTimer, end: KeyExpiry, fx: &mut EffectList<M, T, C>) {
     match end {
-        End::At(reading) => fx.arm_at(timer.into(), Clock::Wall, reading),
-        End::After(span) => fx.arm(timer.into(), Clock::Monotonic, span),
+        KeyExpiry::At(reading) => fx.arm_at(timer.into(), Clock::Wall, reading),
+        KeyExpiry::After(span) => fx.arm(timer.into(), Clock::Monotonic, span),
     }
 }

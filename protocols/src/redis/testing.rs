@@ -1,7 +1,7 @@
 //! The messages, claims and settings of the locks on Redis-like servers, for tests.
 
 use super::message::RedisMessage;
-use super::{Claim, Persist, Phase, RedisSettings};
+use super::{Claim, Phase, RedisSettings, SyncPolicy};
 use crate::conformance::or_nothing;
 use crate::contract::{Clock, Effect, EffectList, Event};
 use crate::id::LockId;
@@ -44,12 +44,12 @@ pub(crate) fn variants(usual: RedisSettings) -> [(&'static str, RedisSettings); 
     };
     let careless = RedisSettings {
         drift_percent: 0,
-        persist: Persist::Never,
+        persist: SyncPolicy::Never,
         expiry: Clock::Wall,
         lock_delay: Duration::from_secs(2),
         ..usual
     };
-    let every_second = RedisSettings { persist: Persist::EverySecond, ..usual };
+    let every_second = RedisSettings { persist: SyncPolicy::EverySecond, ..usual };
     [
         ("", usual),
         (", quick", quick),

@@ -10,7 +10,7 @@ use super::monitor::{FirstBreak, Monitor, Watches};
 use super::monitors::MonitorSettings;
 use super::run_state::RunState;
 use super::verdict::Verdict;
-use crate::contract::{Accord, Facts, Observation, Protocol, Servers};
+use crate::contract::{AgreementResult, Facts, Observation, Protocol, Servers};
 use crate::id::ServerId;
 use crate::time::Time;
 
@@ -43,9 +43,9 @@ impl Watches for Agreement {
         stepped: ServerId,
     ) {
         match protocol.agreement(servers, stepped, &mut self.facts) {
-            Accord::NothingToAgree => {}
-            Accord::Kept => self.kept = true,
-            Accord::Broken(reason) => self.first_break.set(at, reason),
+            AgreementResult::NothingToAgree => {}
+            AgreementResult::Kept => self.kept = true,
+            AgreementResult::Broken(reason) => self.first_break.set(at, reason),
         }
     }
 }
@@ -71,7 +71,7 @@ mod tests {
     use crate::spec::{MonitorSettings, Monitors};
 
     /// The verdict of all monitors together after one look at servers that say this.
-    fn verdict_of(accord: Accord) -> Verdict {
+    fn verdict_of(accord: AgreementResult) -> Verdict {
         let settings =
             MonitorSettings { semantics: Semantics::default(), progress_bound: Duration::ZERO };
         let mut monitors = Monitors::new(settings);
@@ -88,10 +88,13 @@ mod tests {
 
     #[test]
     fn a_break_is_broken_and_silence_is_not_held() {
-        assert!(matches!(verdict_of(Accord::NothingToAgree), Verdict::NotExercised { .. }));
-        assert_eq!(verdict_of(Accord::Kept), Verdict::Held);
+        assert!(matches!(
+            verdict_of(AgreementResult::NothingToAgree),
+            Verdict::NotExercised { .. }
+        ));
+        assert_eq!(verdict_of(AgreementResult::Kept), Verdict::Held);
         let quarrel = "two leaders in term 1";
         let broken = Verdict::broken(Time(5), quarrel);
-        assert_eq!(verdict_of(Accord::Broken(quarrel.to_owned())), broken);
+        assert_eq!(verdict_of(AgreementResult::Broken(quarrel.to_owned())), broken);
     }
 }

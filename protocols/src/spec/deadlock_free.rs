@@ -23,7 +23,7 @@ use super::monitors::MonitorSettings;
 use super::run_state::{ClientRecord, RunState};
 use super::verdict::Verdict;
 use crate::contract::{
-    Event, HostEvent, LockEvent, Observation, Party, QueueEntry, Sharing, WorkEvent,
+    Event, HostEvent, LockAttempt, LockEvent, Observation, QueueEntry, Sharing, WorkEvent,
 };
 use crate::id::{ClientId, LockId, NodeId, ServerId};
 use crate::time::Time;
@@ -51,7 +51,7 @@ impl DeadlockFree {
         if !self.may_close(line) || !self.has_circle() {
             if !self.chained {
                 let all = self.lines.values().flatten();
-                let waiters: BTreeSet<Party> = all.map(|entry| entry.waiter).collect();
+                let waiters: BTreeSet<LockAttempt> = all.map(|entry| entry.waiter).collect();
                 self.chained = line.iter().any(|entry| waiters.contains(&entry.holder));
             }
             return;
@@ -70,8 +70,8 @@ impl DeadlockFree {
     /// of it. Most queues are like that however long they are, and a few steps tell.
     fn may_close(&self, line: &[QueueEntry]) -> bool {
         const FEW: usize = 16;
-        let mut reached: Vec<Party> = Vec::new();
-        let reach = |holder: Party, reached: &mut Vec<Party>| {
+        let mut reached: Vec<LockAttempt> = Vec::new();
+        let reach = |holder: LockAttempt, reached: &mut Vec<LockAttempt>| {
             if !reached.contains(&holder) {
                 reached.push(holder);
             }
@@ -95,14 +95,14 @@ impl DeadlockFree {
     /// with all that is waited for it, until nobody like that is left. Queues of a thousand would
     /// take too long to follow from each entry.
     fn has_circle(&self) -> bool {
-        let mut waits: BTreeMap<Party, usize> = BTreeMap::new();
-        let mut waiters: BTreeMap<Party, Vec<Party>> = BTreeMap::new();
+        let mut waits: BTreeMap<LockAttempt, usize> = BTreeMap::new();
+        let mut waiters: BTreeMap<LockAttempt, Vec<LockAttempt>> = BTreeMap::new();
         for QueueEntry { waiter, holder, .. } in self.lines.values().flatten() {
             *waits.entry(*waiter).or_default() += 1;
             waiters.entry(*holder).or_default().push(*waiter);
         }
-        let is_free = |party: &&Party| !waits.contains_key(*party);
-        let mut free: Vec<Party> = waiters.keys().filter(is_free).copied().collect();
+        let is_free = |party: &&LockAttempt| !waits.contains_key(*party);
+        let mut free: Vec<LockAttempt> = waiters.keys().filter(is_free).copied().collect();
         while let Some(party) = free.pop() {
             for waiter in waiters.remove(&party).unwrap_or_default() {
                 let left = waits.entry(waiter).or_default();
@@ -119,10 +119,10 @@ impl DeadlockFree {
     /// Returns true if the queues lead from this attempt, which is waited for, back to the start.
     fn follow(
         &self,
-        start: Party,
-        from: Party,
+        start: LockAttempt,
+        from: LockAttempt,
         path: &mut Vec<(ServerId, QueueEntry)>,
-        visited: &mut Vec<Party>,
+        visited: &mut Vec<LockAttempt>,
     ) -> bool {
         if from == start {
             return true;
@@ -298,7 +298,8 @@ mod tests {
 
     /// Reports the queue of a server: entries of waiter, lock and holder.
     fn line(history: History, server: u32, entries: &[(u32, u32, u32)]) -> History {
-        let party = |client| Party { owner: history.owner(client), attempt: u64::from(client) };
+        let party =
+            |client| LockAttempt { owner: history.owner(client), attempt: u64::from(client) };
         let entries = entries.iter().map(|(waiter, lock, holder)| QueueEntry {
             waiter: party(*waiter),
             lock: LockId(*lock),
@@ -400,7 +401,7 @@ mod tests {
         fn a_circle_is_seen_as_soon_as_there_is_one(
             changes in vec((1..4_u32, vec((1..30_u32, 1..30_u32), 0..12)), 1..12)
         ) {
-            let party = |client| Party { owner: Owner::first(ClientId(client)), attempt: 1 };
+            let party = |client| LockAttempt { owner: Owner::first(ClientId(client)), attempt: 1 };
             let mut monitor = DeadlockFree::default();
             for (server, line) in changes {
                 let entry = |(waiter, holder)| {

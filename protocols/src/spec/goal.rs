@@ -194,7 +194,7 @@ impl Goals {
                 self.reached.insert(Goal::LossTold);
                 self.holds_no_more(client, lock);
             }
-            LockEvent::Released { outcome: crate::contract::Ending::Unknown, .. } => {
+            LockEvent::Released { outcome: crate::contract::Completion::Unknown, .. } => {
                 self.reached.insert(Goal::UnknownOutcome);
             }
             LockEvent::Released { .. } | LockEvent::Confirmed { .. } => {}

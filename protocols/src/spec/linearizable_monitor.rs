@@ -25,7 +25,7 @@ use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
 use crate::contract::{
-    Ending, Event, HostEvent, LeaseEvent, LockEvent, Observation, Semantics, Sharing, WorkEvent,
+    Completion, Event, HostEvent, LeaseEvent, LockEvent, Observation, Semantics, Sharing, WorkEvent,
 };
 use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use crate::time::Time;
@@ -169,9 +169,9 @@ impl Linearizable {
             LockEvent::Refused { lock, definite } if definite => (lock, OperationOutcome::Fail),
             LockEvent::Refused { lock, .. } => (lock, OperationOutcome::Unknown),
             LockEvent::Released { lock, outcome } => match outcome {
-                Ending::Done => (lock, OperationOutcome::Ok(None)),
-                Ending::Failed => (lock, OperationOutcome::Fail),
-                Ending::Unknown => (lock, OperationOutcome::Unknown),
+                Completion::Done => (lock, OperationOutcome::Ok(None)),
+                Completion::Failed => (lock, OperationOutcome::Fail),
+                Completion::Unknown => (lock, OperationOutcome::Unknown),
             },
             LockEvent::Lost { lock } => {
                 let is_kept = run.owns(process, lock) || run.a_server_is_down();

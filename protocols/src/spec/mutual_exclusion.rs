@@ -93,7 +93,7 @@ impl Monitor for MutualExclusion {
 mod tests {
     use super::super::testing::{History, is_idle};
     use super::*;
-    use crate::contract::{Ending, Mode, Sharing};
+    use crate::contract::{Completion, Mode, Sharing};
 
     #[test]
     fn two_clients_that_believe_at_once_break_it() {
@@ -120,7 +120,7 @@ mod tests {
             .takes(1, 1, None)
             .takes(1, 1, None)
             .releases(1, 1)
-            .released(1, 1, Ending::Done)
+            .released(1, 1, Completion::Done)
             .takes(2, 1, None);
         assert!(history.judge(MutualExclusion::default()).is_broken());
     }

@@ -4,7 +4,7 @@ use super::monitor::Monitor;
 use super::run_state::RunState;
 use super::verdict::Verdict;
 use crate::contract::{
-    Ending, Event, HostEvent, LeaseEvent, LockEvent, Mode, Observation, Sharing, StorageEvent,
+    Completion, Event, HostEvent, LeaseEvent, LockEvent, Mode, Observation, Sharing, StorageEvent,
     WorkEvent,
 };
 use crate::id::{ClientId, Incarnation, LockId, NodeId, Owner, ServerId, Token, Version};
@@ -91,7 +91,7 @@ impl History {
         self.see(ClientId(client), WorkEvent::Releases { lock })
     }
 
-    pub(super) fn released(self, client: u32, lock: u32, outcome: Ending) -> Self {
+    pub(super) fn released(self, client: u32, lock: u32, outcome: Completion) -> Self {
         let lock = LockId(lock);
         self.see(ClientId(client), LockEvent::Released { lock, outcome })
     }

@@ -3,13 +3,14 @@
 use locklab_protocols::application::Workload;
 use locklab_protocols::contract::{Fencing, Trigger};
 use locklab_protocols::id::ClientId;
-use locklab_protocols::text::Shift;
+use locklab_protocols::text::SignedDuration;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::{ClientSettings, Scenario, crash, pause};
 use locklab_scenarios::sim::fault::Tier;
 use locklab_scenarios::sim::fault::{
-    ClockJump, Crash, Cut, DiskLoss, FaultSpec, Lasting, Partition, StrikeTime, Target, Targets,
+    ClockJump, Crash, Cut, DiskLoss, FaultDuration, FaultSpec, Partition, StrikeTime, Target,
+    Targets,
 };
 use locklab_scenarios::sim::network::Network;
 use locklab_scenarios::story::span;
@@ -52,19 +53,19 @@ pub fn dangers(needs: Needs) -> Vec<Danger> {
     // Its power is gone, so nobody closes its connections.
     let machine = Crash {
         target: Target::Subject.into(),
-        lasting: Lasting::ForEver,
+        lasting: FaultDuration::ForEver,
         disk: DiskLoss::UnsyncedLost,
         flush: false,
     };
     let jump = ClockJump {
         target: Target::Servers.into(),
-        by: Shift { back: false, by: Duration::from_secs(60) },
-        lasting: Lasting::UntilHeal,
+        by: SignedDuration { back: false, by: Duration::from_secs(60) },
+        lasting: FaultDuration::UntilHeal,
     };
     // Whoever gives the lock: the one server, the one that leads, or one of those that are asked.
     let gone = Crash {
         target: Target::Subject.into(),
-        lasting: Lasting::ForEver,
+        lasting: FaultDuration::ForEver,
         disk: DiskLoss::Kept,
         flush: false,
     };
@@ -130,7 +131,7 @@ fn partition(needs: Needs) -> Danger {
         Targets(vec![Target::Majority, first, second]),
         Targets(vec![Target::Minority, third]),
     ];
-    let split = Partition { sides, shape: None, lasting: Lasting::UntilHeal };
+    let split = Partition { sides, shape: None, lasting: FaultDuration::UntilHeal };
     let when = StrikeTime::Event {
         event: Trigger::Granted,
         nth: 1,
@@ -164,7 +165,7 @@ fn late_replica(danger: Danger) -> Option<Danger> {
         to: Target::Servers.into(),
         one_way: true,
         reset: None,
-        lasting: Lasting::For(Duration::from_millis(20)),
+        lasting: FaultDuration::For(Duration::from_millis(20)),
     };
     // The replica needs some seconds until it leads, and the work goes on for longer.
     let hold = (Duration::from_secs(6)..=Duration::from_secs(7)).into();

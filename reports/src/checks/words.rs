@@ -5,7 +5,7 @@ use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee};
 use crate::terminal::many;
 use locklab_models::{StepKind, StoryStep};
 use locklab_protocols::contract::{
-    Ending, Event, HostEvent, LeaseEvent, LockEvent, Observation, StorageEvent, WorkEvent,
+    Completion, Event, HostEvent, LeaseEvent, LockEvent, Observation, StorageEvent, WorkEvent,
 };
 
 impl CheckedGuarantee {
@@ -81,7 +81,7 @@ fn words(seen: &Observation) -> Option<String> {
         Event::Lock(LockEvent::Confirmed { lock }) => {
             format!("{node} hears that {lock} is its own")
         }
-        Event::Lock(LockEvent::Released { lock, outcome: Ending::Done }) => {
+        Event::Lock(LockEvent::Released { lock, outcome: Completion::Done }) => {
             format!("{node} has given {lock} back")
         }
         Event::Work(WorkEvent::Acquires { lock }) => format!("{node} asks for {lock}"),

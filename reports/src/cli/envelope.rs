@@ -17,7 +17,7 @@ use clap::{Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::envelope::{
-    Measure, ProbeVerdict, Promised, ScalableFault, ToleranceSearch, border, promised,
+    Measure, ProbeVerdict, PromiseExtent, ScalableFault, ToleranceSearch, border, promised,
 };
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use rayon::prelude::*;
@@ -174,7 +174,7 @@ impl Envelope {
         for measure in measures {
             let promised = match measure {
                 Measure::Guarantee(guarantee) => promised(entry, over, *guarantee, &conditions),
-                Measure::Availability(_) => Promised::Not(None),
+                Measure::Availability(_) => PromiseExtent::Not(None),
             };
             let mut probe = |amount: u64| {
                 bar.set_message(format!("{} {over} {}", entry.name(), over.amount(amount)));
@@ -186,8 +186,8 @@ impl Envelope {
                 Some(probe)
             };
             let up_to = match promised {
-                Promised::UpTo(amount) => Some(amount),
-                Promised::Not(_) => None,
+                PromiseExtent::UpTo(amount) => Some(amount),
+                PromiseExtent::Not(_) => None,
             };
             let (most, step) = (over.most_with(numbers.lease), over.step());
             let find = ToleranceSearch { measure: *measure, most, step, promised: up_to };

@@ -7,7 +7,7 @@ use crate::exit::Exit;
 use clap::{Args, value_parser};
 use locklab_protocols::contract::{Erased, Protocol};
 use locklab_protocols::id::{ClientId, ServerId};
-use locklab_scenarios::live::interactive::{self, Base, CLIENTS};
+use locklab_scenarios::live::interactive::{self, BasePort, CLIENTS};
 use locklab_scenarios::program;
 use locklab_scenarios::scenario::Scenario;
 use std::io::{IsTerminal, stdin, stdout};
@@ -58,7 +58,7 @@ impl Serve {
             let message = format!("`{protocol}` has the servers 1 to {servers} here");
             return Err(CliError::Asked(message));
         }
-        let base = Base(self.service.port);
+        let base = BasePort(self.service.port);
         let server = ServerId(self.server);
         let servers = lock.servers();
         output::tell(&format!(
@@ -97,7 +97,7 @@ impl Client {
             }
         });
         let tell = Box::new(|said: &str| output::print(&format!("{said}\n")));
-        let base = Base(self.service.port);
+        let base = BasePort(self.service.port);
         let done = interactive::client(&lock, ClientId(self.client), base, commands, tell);
         done.map(|()| Exit::Fine).map_err(|error| CliError::Asked(error.to_string()))
     }

@@ -7,7 +7,7 @@ use locklab_protocols::spec::Verdict;
 use locklab_protocols::time::Time;
 use locklab_scenarios::sim::RunOutcome;
 use locklab_scenarios::sim::measures::Measures;
-use locklab_scenarios::sim::outcome::{Coverage, Fate, TraceEvent, Traced};
+use locklab_scenarios::sim::outcome::{Coverage, Fate, TraceEntry, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How far a step stands behind the one before it, in nanoseconds.
@@ -20,11 +20,11 @@ type Flying = BTreeMap<(NodeId, NodeId, String), Vec<usize>>;
 pub(super) fn of(nodes: &[NodeId], found: &ExploredState) -> RunOutcome {
     let start = |node: &NodeId| {
         let event = Event::Host(HostEvent::Started(Incarnation(1)));
-        Traced { at: Time::ZERO, what: TraceEvent::Seen(Observation { node: *node, event }) }
+        TraceEntry { at: Time::ZERO, what: TraceEvent::Seen(Observation { node: *node, event }) }
     };
-    let mut trace: Vec<Traced> = nodes.iter().map(start).collect();
+    let mut trace: Vec<TraceEntry> = nodes.iter().map(start).collect();
     let (mut flying, mut leaders) = (Flying::new(), found.first_leaders.clone());
-    let leads = |at, leaders: &[ServerId]| Traced {
+    let leads = |at, leaders: &[ServerId]| TraceEntry {
         at,
         what: TraceEvent::Lead { leaders: leaders.to_vec() },
     };
@@ -35,7 +35,7 @@ pub(super) fn of(nodes: &[NodeId], found: &ExploredState) -> RunOutcome {
         at = Time(at.0 + STEP);
         begins(&step.story.kind, at, &mut trace, &mut flying);
         let seen = step.story.seen.iter().cloned();
-        trace.extend(seen.map(|seen| Traced { at, what: TraceEvent::Seen(seen) }));
+        trace.extend(seen.map(|seen| TraceEntry { at, what: TraceEvent::Seen(seen) }));
         if step.leaders != leaders {
             leaders.clone_from(&step.leaders);
             trace.push(leads(at, &leaders));
@@ -44,7 +44,7 @@ pub(super) fn of(nodes: &[NodeId], found: &ExploredState) -> RunOutcome {
             for (to, message) in &step.story.sent {
                 flying.entry((from, *to, message.clone())).or_default().push(trace.len());
                 let (to, message, fate) = (*to, message.clone(), Fate::Arrives(at));
-                trace.push(Traced { at, what: TraceEvent::Sent { from, to, message, fate } });
+                trace.push(TraceEntry { at, what: TraceEvent::Sent { from, to, message, fate } });
             }
         }
         for (guarantee, reason) in &step.breaks {
@@ -66,7 +66,7 @@ pub(super) fn of(nodes: &[NodeId], found: &ExploredState) -> RunOutcome {
 }
 
 /// Takes in what a step begins with: a message that is handed over or lost, a timer.
-fn begins(kind: &StepKind, at: Time, trace: &mut Vec<Traced>, flying: &mut Flying) {
+fn begins(kind: &StepKind, at: Time, trace: &mut Vec<TraceEntry>, flying: &mut Flying) {
     match kind {
         StepKind::Delivered { from, to, message, again } => {
             let sent = flying.get_mut(&(*from, *to, message.clone()));
@@ -75,7 +75,7 @@ fn begins(kind: &StepKind, at: Time, trace: &mut Vec<Traced>, flying: &mut Flyin
             let sent = sent.map(|sent| if *again { sent[0] } else { sent.remove(0) });
             let sent = sent.map_or(at, |sent| trace[sent].at);
             let (from, to, message) = (*from, *to, message.clone());
-            trace.push(Traced { at, what: TraceEvent::Delivered { from, to, message, sent } });
+            trace.push(TraceEntry { at, what: TraceEvent::Delivered { from, to, message, sent } });
         }
         StepKind::Lost { from, to, message } => {
             let sent = flying.get_mut(&(*from, *to, message.clone()));
@@ -85,8 +85,10 @@ fn begins(kind: &StepKind, at: Time, trace: &mut Vec<Traced>, flying: &mut Flyin
             }
         }
         StepKind::Fired { node, timer } => {
-            trace
-                .push(Traced { at, what: TraceEvent::Fired { node: *node, timer: timer.clone() } });
+            trace.push(TraceEntry {
+                at,
+                what: TraceEvent::Fired { node: *node, timer: timer.clone() },
+            });
         }
         StepKind::Died { during: Some((kind, _)), .. } => begins(kind, at, trace, flying),
         StepKind::Died { during: None, .. }

@@ -6,7 +6,7 @@ use crate::advice::Tier;
 use crate::report::{CellAssessment, Report, ReportCell, ReportScenario, ReportVerdict};
 use crate::tables::is_idle;
 use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::sim::fault::{FaultSpec, Group};
+use locklab_scenarios::sim::fault::{FaultGroup, FaultSpec};
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ fn heading_of(kind: Option<&str>) -> &'static str {
 
 /// All headings, in their order.
 fn headings() -> impl Iterator<Item = &'static str> {
-    std::iter::once(NO_FAULT).chain(Group::ALL.map(Group::heading)).chain([OTHER_FAULTS])
+    std::iter::once(NO_FAULT).chain(FaultGroup::ALL.map(FaultGroup::heading)).chain([OTHER_FAULTS])
 }
 
 /// The section.
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn every_kind_of_fault_has_its_heading_and_an_unknown_one_has_that_of_no_kind() {
-        let of_kinds: Vec<&str> = Group::ALL.into_iter().map(Group::heading).collect();
+        let of_kinds: Vec<&str> = FaultGroup::ALL.into_iter().map(FaultGroup::heading).collect();
         for kind in FaultSpec::NAMES {
             assert!(of_kinds.contains(&heading_of(Some(kind))), "{kind}");
         }

@@ -25,7 +25,7 @@ const BAD_TASK: i32 = 2;
 
 /// The reason why there is no trial.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum NoTrial {
+pub enum TrialError {
     /// Somebody asked to stop.
     Stopped,
     /// Something else killed its process; another attempt may succeed.
@@ -44,9 +44,9 @@ pub fn attempt(
     planted: Option<&str>,
     task: &TrialTask,
     stop: &AtomicBool,
-) -> Result<Trial, NoTrial> {
+) -> Result<Trial, TrialError> {
     let name = planted.unwrap_or("the tree as it is");
-    let impossible = |what: String| NoTrial::Impossible(format!("{name}: {what}"));
+    let impossible = |what: String| TrialError::Impossible(format!("{name}: {what}"));
     // Files and not pipes: a trial that says much would wait for somebody to read it.
     let file = || tempfile::tempfile().and_then(|file| Ok((file.try_clone()?, file)));
     let unwritable = |error| impossible(format!("cannot make a temporary file: {error}"));
@@ -77,7 +77,7 @@ pub fn attempt(
     let _ = child.kill();
     let status = child.wait().map_err(|error| impossible(error.to_string()))?;
     if stop.load(Ordering::Relaxed) && !(in_time && status.success()) {
-        return Err(NoTrial::Stopped);
+        return Err(TrialError::Stopped);
     }
     let trial = last_told(&mut said);
     let cut_off = if in_time { how(status, &mut complained) } else { Some(End::Late) };
@@ -86,7 +86,7 @@ pub fn attempt(
         (None, None) => Err(impossible("its trial has no result".to_owned())),
         (Some(End::Refused(why)), _) => Err(impossible(why)),
         (Some(End::Killed(signal)), _) => {
-            Err(NoTrial::Killed(format!("{name}: something else killed its trial, by {signal}")))
+            Err(TrialError::Killed(format!("{name}: something else killed its trial, by {signal}")))
         }
         (Some(End::Late), trial) => {
             let cut_off = Some(CutOff::TimedOut);
@@ -184,7 +184,7 @@ mod tests {
     }
 
     /// An attempt with a program that does this after it has told of a catalogue of 7 runs.
-    fn after_seven_runs(does: &str, seconds: u64) -> Result<Trial, NoTrial> {
+    fn after_seven_runs(does: &str, seconds: u64) -> Result<Trial, TrialError> {
         let folder = tempfile::tempdir().expect("a folder");
         let program = folder.path().join("program");
         let mut trial = Trial::default();
@@ -223,12 +223,12 @@ mod tests {
 
     #[test]
     fn one_that_was_killed_or_cannot_be_made_is_no_trial() {
-        assert!(matches!(after_seven_runs("kill -KILL $$", 100), Err(NoTrial::Killed(_))));
+        assert!(matches!(after_seven_runs("kill -KILL $$", 100), Err(TrialError::Killed(_))));
         let refused = after_seven_runs("echo 'no such lock' >&2; exit 2", 100);
-        assert_eq!(refused, Err(NoTrial::Impossible("T1: no such lock".to_owned())));
+        assert_eq!(refused, Err(TrialError::Impossible("T1: no such lock".to_owned())));
         let go_on = AtomicBool::new(false);
         let wrong = attempt(Path::new("/nowhere/locklab"), Some("T1"), &task(1), &go_on);
-        let Err(NoTrial::Impossible(wrong)) = wrong else { panic!("{wrong:?}") };
+        let Err(TrialError::Impossible(wrong)) = wrong else { panic!("{wrong:?}") };
         assert!(wrong.starts_with("T1: cannot run `/nowhere/locklab`"), "{wrong}");
     }
 }

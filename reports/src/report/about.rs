@@ -4,12 +4,12 @@ use crate::ReplayCommands;
 use crate::advice::Tier;
 use locklab_protocols::contract::{Assumption, Fencing, Guarantee, Promise};
 use locklab_protocols::stable_hash::StableHasher;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use locklab_protocols::time::nanos;
 use locklab_scenarios::promise;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
-use locklab_scenarios::sim::fault::{Fault, Lasting};
+use locklab_scenarios::sim::fault::{Fault, FaultDuration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -64,7 +64,7 @@ impl Seeds {
     /// # Errors
     ///
     /// If that is more than a seed can be.
-    pub fn end(self) -> Result<u64, Mistake> {
+    pub fn end(self) -> Result<u64, UsageError> {
         let Self { first, count, .. } = self;
         let end = first.checked_add(count);
         end.ok_or_else(|| format!("there are no {count} seeds from {first} on").into())
@@ -287,8 +287,8 @@ impl From<&Fault> for ReportFault {
             text: fault.kind.to_string(),
             strikes: promise::strikes(fault).into_iter().map(str::to_owned).collect(),
             lasts: match fault.kind.lasting() {
-                Lasting::For(duration) => Some(nanos(duration)),
-                Lasting::UntilHeal | Lasting::ForEver => None,
+                FaultDuration::For(duration) => Some(nanos(duration)),
+                FaultDuration::UntilHeal | FaultDuration::ForEver => None,
             },
         }
     }

@@ -4,7 +4,7 @@ use super::ReportError;
 use crate::ReplayCommands;
 use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::judge::{Assessment, Cell, Expectation, VerdictCounts};
-use locklab_scenarios::scenario::Expected;
+use locklab_scenarios::scenario::ExpectedVerdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -137,7 +137,7 @@ impl ReportCell {
             scenario: cell.scenario.clone(),
             guarantee: cell.guarantee.name().to_owned(),
             source: CellSource::Simulation,
-            verdict: Expected::from(cell.verdict).into(),
+            verdict: ExpectedVerdict::from(cell.verdict).into(),
             expected: cell.expected.map(ReportVerdict::from),
             promised: cell.promised,
             standing: CellAssessment::from(&cell.assessment),
@@ -203,7 +203,7 @@ impl ReportCell {
 
     /// The guarantee, and what is expected of it.
     pub(crate) fn expectation(&self) -> Result<(Guarantee, Expectation), ReportError> {
-        let (expected, promised) = (self.expected.map(Expected::from), self.promised);
+        let (expected, promised) = (self.expected.map(ExpectedVerdict::from), self.promised);
         Ok((self.guarantee()?, Expectation { expected, promised }))
     }
 
@@ -237,22 +237,22 @@ pub(crate) fn guarantee(name: &str) -> Result<Guarantee, ReportError> {
 impl ReportVerdict {
     /// Its name.
     pub fn name(self) -> &'static str {
-        Expected::from(self).name()
+        ExpectedVerdict::from(self).name()
     }
 }
 
-impl From<Expected> for ReportVerdict {
-    fn from(expected: Expected) -> Self {
+impl From<ExpectedVerdict> for ReportVerdict {
+    fn from(expected: ExpectedVerdict) -> Self {
         match expected {
-            Expected::Held => Self::Held,
-            Expected::Broken => Self::Broken,
-            Expected::Unknown => Self::Unknown,
-            Expected::NotExercised => Self::NotExercised,
+            ExpectedVerdict::Held => Self::Held,
+            ExpectedVerdict::Broken => Self::Broken,
+            ExpectedVerdict::Unknown => Self::Unknown,
+            ExpectedVerdict::NotExercised => Self::NotExercised,
         }
     }
 }
 
-impl From<ReportVerdict> for Expected {
+impl From<ReportVerdict> for ExpectedVerdict {
     fn from(verdict: ReportVerdict) -> Self {
         match verdict {
             ReportVerdict::Held => Self::Held,

@@ -6,7 +6,7 @@
 //! they were made stand beside them, with bounds and stories. A cell that is not what its check
 //! says makes the report contradict itself.
 
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 #[cfg(test)]
 mod tests;
 
@@ -77,7 +77,7 @@ impl Report {
     ///
     /// If the report is a part of one, or has another check of the same configuration: of two that
     /// do not agree one is out of date, and only who made them knows which.
-    pub fn join(&mut self, found: checks::ModelReport) -> Result<JoinResult, Mistake> {
+    pub fn join(&mut self, found: checks::ModelReport) -> Result<JoinResult, UsageError> {
         if let Some(shard) = self.shard {
             let (number, of) = (shard.number, shard.of);
             return Err(format!(

@@ -7,7 +7,7 @@ use locklab_protocols::id::NodeId;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::sim::Schedule;
 use locklab_scenarios::sim::fault::{
-    ClockRate, Crash, DiskLoss, Fault, FaultSpec, Lasting, Pause, StrikeTime, Target,
+    ClockRate, Crash, DiskLoss, Fault, FaultDuration, FaultSpec, Pause, StrikeTime, Target,
 };
 use locklab_scenarios::sim::network::{Delay, Network};
 use std::collections::BTreeMap;
@@ -69,7 +69,7 @@ fn wrong_clocks(rates: ClockRates) -> Vec<Fault> {
         let kind = FaultSpec::ClockRate(ClockRate {
             target: target.into(),
             percent,
-            lasting: Lasting::UntilHeal,
+            lasting: FaultDuration::UntilHeal,
         });
         (percent != 100).then_some(Fault { when: StrikeTime::At(Duration::ZERO), kind })
     };
@@ -100,7 +100,7 @@ fn pauses(route: &[RouteStep], times: &Times, end: Duration) -> Vec<Fault> {
     spans.dedup();
     let pause = |(node, from, until): (NodeId, i64, i64)| {
         let target = Target::from(node).into();
-        let lasting = Lasting::For(duration(until - from));
+        let lasting = FaultDuration::For(duration(until - from));
         Fault {
             when: StrikeTime::At(duration(from)),
             kind: FaultSpec::Pause(Pause { target, lasting }),
@@ -121,8 +121,8 @@ fn crashes(route: &[RouteStep], times: &Times) -> Result<Vec<Fault>, String> {
             .iter()
             .position(|later| later.node == node && later.cause == RouteCause::Started);
         let lasting = match back {
-            Some(steps) => Lasting::For(duration(times.at[place + steps] - times.at[place])),
-            None => Lasting::UntilHeal,
+            Some(steps) => FaultDuration::For(duration(times.at[place + steps] - times.at[place])),
+            None => FaultDuration::UntilHeal,
         };
         let disk = if death.power { DiskLoss::UnsyncedLost } else { DiskLoss::Kept };
         let crash = Crash { target: Target::from(node).into(), lasting, disk, flush: false };

@@ -3,7 +3,7 @@
 use super::{CorpusRow, FindingRow, PromiseRow, Summary};
 use crate::merge::Shard;
 use locklab_protocols::contract::Guarantee;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 
 /// A part, and what it is called in messages.
 pub type SummaryPart = (String, Summary);
@@ -13,7 +13,7 @@ pub type SummaryPart = (String, Summary);
 /// # Errors
 ///
 /// If they do not fit: which of them, and why.
-pub fn merge(mut parts: Vec<SummaryPart>) -> Result<Summary, Mistake> {
+pub fn merge(mut parts: Vec<SummaryPart>) -> Result<Summary, UsageError> {
     if parts.iter().all(|(_, part)| part.shard.is_none()) {
         parts.sort_by_key(|(_, part)| part.first_seed);
         differ(&parts)?;

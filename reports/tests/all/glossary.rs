@@ -32,20 +32,15 @@ const PLAIN: [&str; 13] = [
     "time",
 ];
 
-/// The nouns of types that mean what they do in any program, or that say it in a word of
-/// plain English.
+/// The nouns of types that mean what they do in any program, or are a habit of Rust (`TimerOf`, `Never`). A word that
+/// means something of its own here belongs in the glossary.
 const PLAIN_NOUNS: &str = "\
-    action arming arrow axes band bar barrier base between block break buffers bug cause change \
-    choice command commands comparison config configurable contents context cost count counts \
-    delay demand description detail draw due duplicate durations encoded end ending engine entry \
-    error exit expected expiry failure file fires flight folder from group happening hasher header here \
-    hits id info judgement key keys kind label lasting latencies lie limits line list log loss \
-    measured mistake moment never of only operation options order output pair party permits persist \
-    phase place point postgres problem process progress promised quality quantiles range ranges rate \
-    rates rating reading reason recorder recording redis reorder result row rule sampler score seconds \
-    set shape shift short shrunk side sink size slot slow source stall style task terminal time \
-    timing tolerances totals traced transport unit untimed validator value values version \
-    visitor waited waits watch within written";
+    action axes buffers cause config configurable contents context cost count description detail \
+    distribution duration ending ends entry error exit extent file folder hasher header hits id \
+    info key kind label limits list log mismatch moment moves never of options order output pair \
+    point port predicate problem process progress quality range rating reason redis result row \
+    seconds selector serializable set size source style task terminal totals tracker unit value \
+    visitor";
 
 /// The name by which the list of locks finds the family of each folder.
 const OF_EACH_FAMILY: &str = "Locks";
@@ -141,15 +136,30 @@ fn each_public_type_has_a_name_of_its_own() {
     assert_eq!(places, BTreeMap::new());
 }
 
-#[test]
-fn public_types_are_called_by_terms() {
+/// The public types outside the folders of locks whose nouns are neither words of terms nor among these.
+fn unknown_types<'s>(sources: &'s [(String, String)], plain: &[&str]) -> Vec<&'s str> {
     let terms = terms(GLOSSARY).into_iter().flat_map(|term| term.split(' '));
-    let words: BTreeSet<&str> = terms.chain(PLAIN_NOUNS.split_whitespace()).collect();
-    let sources = all_sources();
+    let words: BTreeSet<&str> = terms.chain(plain.iter().copied()).collect();
     let shown = sources.iter().filter(|(path, _)| !path.contains("/src/locks/"));
     let names = shown.flat_map(|(_, text)| types(text));
-    let unknown: Vec<&str> = names.filter(|name| !is_known(&noun(name), &words)).collect();
+    names.filter(|name| !is_known(&noun(name), &words)).collect()
+}
+
+#[test]
+fn public_types_are_called_by_terms() {
+    let (sources, plain) = (all_sources(), Vec::from_iter(PLAIN_NOUNS.split_whitespace()));
+    let unknown = unknown_types(&sources, &plain);
     assert_eq!(unknown, Vec::<&str>::new(), "neither in the glossary nor plain");
+}
+
+#[test]
+fn no_word_is_plain_that_is_a_term_or_names_no_type() {
+    let sources = all_sources();
+    let nouns: Vec<String> = unknown_types(&sources, &[]).into_iter().map(noun).collect();
+    let is_needed = |word: &&str| nouns.iter().any(|noun| is_known(noun, &BTreeSet::from([*word])));
+    let needless: Vec<&str> =
+        PLAIN_NOUNS.split_whitespace().filter(|word| !is_needed(word)).collect();
+    assert_eq!(needless, Vec::<&str>::new(), "take these out of `PLAIN_NOUNS`");
 }
 
 #[test]

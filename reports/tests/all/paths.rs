@@ -10,7 +10,7 @@
 //! monotonic clock, for what a wall clock shows cannot be seen from outside.
 
 use locklab_models::{CrashPoint, LockModel, RouteCause, TraceStep, TraceValidator};
-use locklab_protocols::application::{Arrivals, Choice};
+use locklab_protocols::application::{Arrivals, LockDistribution};
 use locklab_protocols::contract::{
     Clock, Erased, Event, HostEvent, Observation, Protocol, Reading,
 };
@@ -21,13 +21,13 @@ use locklab_protocols::locks::ttl::Ttl;
 use locklab_protocols::model::{Bounds, ModelConfig, ModelSize};
 use locklab_protocols::redis::RedisSettings;
 use locklab_protocols::system::{System, SystemConfig};
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use locklab_protocols::time::Time;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::search::draw;
 use locklab_scenarios::sim::fault::{DiskLoss, FaultSpec};
-use locklab_scenarios::sim::outcome::{TraceEvent, Traced};
+use locklab_scenarios::sim::outcome::{TraceEntry, TraceEvent};
 use locklab_scenarios::sim::{self, Plan, Recording};
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread::{self, JoinHandle};
@@ -90,9 +90,9 @@ struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     /// The steps in order, and the last one of each node.
-    fn read(plan: &'a Plan, trace: &[Traced]) -> (Vec<Taken>, BTreeMap<NodeId, usize>) {
+    fn read(plan: &'a Plan, trace: &[TraceEntry]) -> (Vec<Taken>, BTreeMap<NodeId, usize>) {
         let mut more: BTreeMap<Batch, i64> = BTreeMap::new();
-        for Traced { at, what } in trace {
+        for TraceEntry { at, what } in trace {
             match what {
                 TraceEvent::Sent { from, to, message, .. } => {
                     *more.entry((*from, *to, message.clone(), *at)).or_default() -= 1;
@@ -123,7 +123,7 @@ impl<'a> Reader<'a> {
         &mut self.taken[place]
     }
 
-    fn line(&mut self, Traced { at, what }: &Traced) {
+    fn line(&mut self, TraceEntry { at, what }: &TraceEntry) {
         match what {
             TraceEvent::Delivered { from, to, message, sent } => {
                 let more = self.more.get_mut(&(*from, *to, message.clone(), *sent));
@@ -205,7 +205,7 @@ struct Looked {
 fn follow(
     protocol: &Erased,
     plan: &Plan,
-    trace: &[Traced],
+    trace: &[TraceEntry],
     looked: &mut Looked,
 ) -> Result<(), String> {
     let model = LockModel::new(anything(protocol.clone(), plan));
@@ -214,7 +214,7 @@ fn follow(
         System::new(&model.configuration().setting).nodes().collect();
     let (taken, last) = Reader::read(plan, trace);
     for (place, Taken { at, sight, lost }) in taken.into_iter().enumerate() {
-        let wrong = |error: Mistake| format!("{} at {at}: {error}", protocol.name());
+        let wrong = |error: UsageError| format!("{} at {at}: {error}", protocol.name());
         let first = sight.cause == RouteCause::Started && started.remove(&sight.node);
         if !follower.has_room_for(&sight) {
             looked.full += 1;
@@ -294,7 +294,7 @@ fn is_on_its_path(lock: &Description) {
         scenario.progress_within = Duration::from_secs(3);
         scenario.heal_at = scenario.heal_at.min(Duration::from_secs(8));
         // For a model each outcome of a draw is a way of its own, and Zipf's law draws from many.
-        scenario.workload.choice = Choice::Uniform;
+        scenario.workload.choice = LockDistribution::Uniform;
         scenario.workload.arrivals = Arrivals::Closed;
         let protocol = built(lock, &scenario);
         if is_in_the_model(&scenario, protocol.servers()) {
@@ -333,7 +333,7 @@ fn a_run_that_was_tampered_with_is_no_path() {
     let protocol = Erased::new(Ttl { settings, ..Ttl::default() });
     let plan = Scenario::new("calm").clients(2).heal_at(Duration::from_secs(2)).plan();
     let trace = sim::simulator(&protocol).run(&plan, 1, Recording::Everything).trace;
-    let follow = |trace: &[Traced]| follow(&protocol, &plan, trace, &mut Looked::default());
+    let follow = |trace: &[TraceEntry]| follow(&protocol, &plan, trace, &mut Looked::default());
     assert_eq!(follow(&trace), Ok(()));
     let nth = |of: &dyn Fn(&TraceEvent) -> bool, nth: usize| {
         let mut places = trace.iter().enumerate().filter(|(_, line)| of(&line.what));

@@ -3,7 +3,7 @@
 use locklab_protocols::id::{Incarnation, NodeId};
 use locklab_scenarios::live::Transport;
 use locklab_scenarios::live::clocks::NodeClocks;
-use locklab_scenarios::live::journal::{DiskState, Entry, NodeConfig, hear, say};
+use locklab_scenarios::live::journal::{DiskState, JournalEntry, NodeConfig, hear, say};
 use locklab_scenarios::scenario::Scenario;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -40,7 +40,7 @@ impl Alone {
     }
 
     /// Its next message.
-    pub(crate) fn hear(&mut self) -> Option<Entry> {
+    pub(crate) fn hear(&mut self) -> Option<JournalEntry> {
         hear(&mut self.journal)
     }
 }

@@ -9,7 +9,7 @@ use locklab_protocols::time::Time;
 use locklab_scenarios::live::Transport;
 use locklab_scenarios::live::clocks::Epoch;
 use locklab_scenarios::live::disk::DiskFile;
-use locklab_scenarios::live::journal::Entry;
+use locklab_scenarios::live::journal::JournalEntry;
 use locklab_scenarios::live::soak::soak;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
@@ -207,9 +207,9 @@ pub(crate) fn a_torn_end_of_its_disk_is_cut_off_and_told() {
     bytes.extend([7; 30]);
     std::fs::write(folder.join("disk"), bytes).expect("written");
     let mut alone = Alone::start(NodeId::Storage, Transport::Tcp, &folder);
-    let expected = Entry::Note("storage: 30 bytes of a torn write were cut off".to_owned());
+    let expected = JournalEntry::Note("storage: 30 bytes of a torn write were cut off".to_owned());
     assert_eq!(alone.hear(), Some(expected));
-    assert!(matches!(alone.hear(), Some(Entry::Listening(_))));
+    assert!(matches!(alone.hear(), Some(JournalEntry::Listening(_))));
     // Without its host it ends.
     drop(alone.host);
     alone.process.wait().expect("it is dead");

@@ -4,7 +4,7 @@
 //! at the ports of each test with `LOCKLAB_FRAMES=1000000 cargo test --test processes noise`.
 use crate::alone::{Alone, RUN};
 use crate::service::{ByHand, free_base};
-use locklab_protocols::contract::{Encoded, Erased, Input, Protocol};
+use locklab_protocols::contract::{EncodedValue, Erased, Input, Protocol};
 use locklab_protocols::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use locklab_protocols::redis::message::{
     RedisAnswer, RedisCommand, RedisMessage, RedisReply, RedisRequest, RedisValue,
@@ -16,7 +16,7 @@ use locklab_protocols::time::Time;
 use locklab_scenarios::live::Transport;
 use locklab_scenarios::live::clocks::Epoch;
 use locklab_scenarios::live::frame::{Envelope, LONGEST, enclose, frame};
-use locklab_scenarios::live::journal::{Control, Entry, hear, say};
+use locklab_scenarios::live::journal::{ControlMessage, JournalEntry, hear, say};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::sim::chance::Chance;
@@ -145,13 +145,13 @@ fn wait_until(what: &str, is_so: impl Fn() -> bool) {
 }
 
 /// Floods a node that runs alone; then it still takes this message, from this node.
-fn node_bears_noise(node: NodeId, transport: Transport, from: NodeId, body: Packet<Encoded>) {
+fn node_bears_noise(node: NodeId, transport: Transport, from: NodeId, body: Packet<EncodedValue>) {
     let place = tempfile::tempdir().expect("a folder");
     let folder = place.path().join("node");
     std::fs::create_dir(&folder).expect("made");
     let mut alone = Alone::start(node, transport, &folder);
-    let Some(Entry::Listening(port)) = alone.hear() else { panic!("it does not listen") };
-    let begin = Control::Begin { peers: Vec::new(), epoch: Epoch::now() };
+    let Some(JournalEntry::Listening(port)) = alone.hear() else { panic!("it does not listen") };
+    let begin = ControlMessage::Begin { peers: Vec::new(), epoch: Epoch::now() };
     say(&mut alone.host, &begin).expect("said");
     let Alone { mut process, host, mut journal } = alone;
     let (speaks, hears) = channel();
@@ -185,12 +185,12 @@ fn node_bears_noise(node: NodeId, transport: Transport, from: NodeId, body: Pack
 }
 
 /// The number of frames that it says it refused before it takes a message.
-fn refused_until_a_message(hears: &Receiver<Entry>) -> u64 {
+fn refused_until_a_message(hears: &Receiver<JournalEntry>) -> u64 {
     let mut refused = 0;
     loop {
         match hears.recv_timeout(Duration::from_secs(40)).expect("it speaks") {
-            Entry::Refused { times, .. } => refused = times,
-            Entry::Step { input: Input::Message { .. }, .. } => return refused,
+            JournalEntry::Refused { times, .. } => refused = times,
+            JournalEntry::Step { input: Input::Message { .. }, .. } => return refused,
             _ => {}
         }
     }
@@ -202,7 +202,7 @@ fn value() -> RedisValue {
 
 pub(crate) fn a_server_bears_noise() {
     let request = RedisRequest { lock: LockId(1), value: value(), command: RedisCommand::Setnx };
-    let body = Packet::Lock(Encoded::of(&RedisMessage::from(request)));
+    let body = Packet::Lock(EncodedValue::of(&RedisMessage::from(request)));
     let (from, to) = (ClientId(1).into(), ServerId(1).into());
     node_bears_noise(to, Transport::Tcp, from, body.clone());
     node_bears_noise(to, Transport::Udp, from, body);
@@ -210,7 +210,7 @@ pub(crate) fn a_server_bears_noise() {
 
 pub(crate) fn a_client_bears_noise() {
     let reply = RedisReply { lock: LockId(1), value: value(), answer: RedisAnswer::Held };
-    let body = Packet::Lock(Encoded::of(&RedisMessage::from(reply)));
+    let body = Packet::Lock(EncodedValue::of(&RedisMessage::from(reply)));
     let (from, to) = (ServerId(1).into(), ClientId(1).into());
     node_bears_noise(to, Transport::Tcp, from, body.clone());
     node_bears_noise(to, Transport::Udp, from, body);
@@ -235,7 +235,7 @@ pub(crate) fn frames_that_never_end_fill_no_memory() {
     let folder = place.path().join("node");
     std::fs::create_dir(&folder).expect("made");
     let mut alone = Alone::start(NodeId::Storage, Transport::Tcp, &folder);
-    let Some(Entry::Listening(port)) = alone.hear() else { panic!("it does not listen") };
+    let Some(JournalEntry::Listening(port)) = alone.hear() else { panic!("it does not listen") };
     let before = memory_of(alone.process.id());
     // All but the last byte of the longest frames.
     let whole = frame(RUN, &vec![0; LONGEST as usize]);
@@ -273,7 +273,7 @@ pub(crate) fn nobody_counts_on_from_the_largest_number() {
     wait_until("it listens", || TcpStream::connect(address).is_ok());
     // A request for a vote, in the last of all terms: the next election would be in term 0.
     let request = (0_u32, u64::MAX, 1_u64, 1_u64, 1_u32);
-    let body = Packet::Lock(Encoded::of(&request));
+    let body = Packet::Lock(EncodedValue::of(&request));
     let (from, to) = (ServerId(2).into(), ServerId(1).into());
     let run = StableHasher::hash_of(&("by hand", "raft", 3_usize));
     connect_and_say(address, &enclose(run, &Envelope { from, to, sent: Time::ZERO, body }));
@@ -376,17 +376,17 @@ pub(crate) fn an_interactive_server_and_client_bear_noise() {
 
 /// A message of a protocol that none of its nodes ever sends: every field is some number, most of them
 /// small, and now and then one of these.
-fn nonsense(protocol: &Erased, chance: &mut Chance, (short, long): (u32, u64)) -> Encoded {
+fn nonsense(protocol: &Erased, chance: &mut Chance, (short, long): (u32, u64)) -> EncodedValue {
     loop {
         let number = |_| match chance.below(24) {
-            0 => Encoded::of(&short).0,
-            1 => Encoded::of(&long).0,
+            0 => EncodedValue::of(&short).0,
+            1 => EncodedValue::of(&long).0,
             2..6 => vec![u8::try_from(chance.below(128)).expect("small")],
             _ => vec![u8::try_from(chance.below(4)).expect("small")],
         };
         let bytes: Vec<u8> = (0..40).flat_map(number).collect();
         // As many of these bytes as make up a message.
-        let mut messages = (1..bytes.len()).map(|length| Encoded(bytes[..length].to_vec()));
+        let mut messages = (1..bytes.len()).map(|length| EncodedValue(bytes[..length].to_vec()));
         if let Some(message) = messages.find(|bytes| protocol.message(bytes).is_ok()) {
             return message;
         }

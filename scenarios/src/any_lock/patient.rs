@@ -6,7 +6,7 @@ use locklab_protocols::contract::{Guarantee, Promise, Semantics};
 use locklab_protocols::spec::linearizable::Budget;
 use locklab_protocols::spec::{MonitorSettings, Monitors, Verdict};
 use locklab_protocols::time::Time;
-use locklab_sim::outcome::{TraceEvent, Traced, never_felt};
+use locklab_sim::outcome::{TraceEntry, TraceEvent, never_felt};
 use locklab_sim::{Recording, RunOutcome, Schedule};
 use std::ops::ControlFlow;
 
@@ -41,7 +41,7 @@ impl Patient {
         budget.steps *= u64::from(self.times);
         let monitors = Monitors::new(settings).watching_only(&[guarantee]);
         let mut monitors = monitors.with_budget(semantics, budget);
-        let mut hear = |event: &Traced| {
+        let mut hear = |event: &TraceEntry| {
             if let TraceEvent::Seen(seen) = &event.what {
                 monitors.observe(event.at, seen);
             }

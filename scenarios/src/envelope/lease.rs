@@ -9,8 +9,8 @@ use crate::registry::RegisteredLock;
 use crate::scenario::{OwnNumbers, Scenario};
 use locklab_protocols::contract::{Event, Guarantee, HostEvent, LockEvent, Observation, Trigger};
 use locklab_protocols::id::NodeId;
-use locklab_sim::fault::{Crash, DiskLoss, FaultSpec, Lasting, StrikeTime, Target, Targets};
-use locklab_sim::outcome::{TraceEvent, Traced};
+use locklab_sim::fault::{Crash, DiskLoss, FaultDuration, FaultSpec, StrikeTime, Target, Targets};
+use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use locklab_sim::{Recording, runs_are_stopped};
 use rayon::prelude::*;
 use std::ops::{ControlFlow, Range};
@@ -86,7 +86,7 @@ impl LeaseTradeOff {
 /// Plays one run, and hears in it when an owner dies and when the next one is granted the lock.
 fn wait_for_dead(lock: &dyn AnyLock, scenario: &Scenario, seed: u64) -> LeaseCost {
     let (mut died, mut next) = (None, None);
-    let mut hear = |traced: Traced| {
+    let mut hear = |traced: TraceEntry| {
         if let TraceEvent::Seen(Observation { node: NodeId::Client(_), event, .. }) = &traced.what {
             match event {
                 Event::Host(HostEvent::Crashed) => died = Some(traced.at),
@@ -114,7 +114,7 @@ fn owner_dies() -> Scenario {
     };
     let death = Crash {
         target: Target::Subject.into(),
-        lasting: Lasting::ForEver,
+        lasting: FaultDuration::ForEver,
         disk: DiskLoss::Kept,
         flush: false,
     };

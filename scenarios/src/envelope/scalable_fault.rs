@@ -4,10 +4,10 @@ use crate::scenario::{Scenario, at, pause};
 use locklab_protocols::application::{Arrivals, Workload};
 use locklab_protocols::contract::Trigger;
 use locklab_protocols::id::ClientId;
-use locklab_sim::fault::{ClockJump, ClockRate, Cut, FaultSpec, Lasting, Loss, SlowLinks};
+use locklab_sim::fault::{ClockJump, ClockRate, Cut, FaultDuration, FaultSpec, Loss, SlowLinks};
 use locklab_sim::fault::{StrikeTime, Target, Targets};
 use locklab_sim::network::{Delay, RoundTrips, Topology};
-use locklab_sim::text::Shift;
+use locklab_sim::text::SignedDuration;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
@@ -275,7 +275,7 @@ impl ScalableFault {
     fn faults(self, amount: u64) -> Vec<(StrikeTime, FaultSpec)> {
         let lasts = Duration::from_millis(amount);
         let percent = u32::try_from(amount).unwrap_or(u32::MAX);
-        let until_heal = Lasting::UntilHeal;
+        let until_heal = FaultDuration::UntilHeal;
         // The second, so that there is somebody who waits; it comes soon enough for the longest
         // fault to end before the heal.
         let second = |event| StrikeTime::Event {
@@ -305,7 +305,7 @@ impl ScalableFault {
                 vec![rate(fast, 100 + percent), rate(slow, 100 - percent)]
             }
             Self::ClockJump | Self::ClientClockJump => {
-                let by = Shift { back: false, by: lasts };
+                let by = SignedDuration { back: false, by: lasts };
                 let of_clients = self == Self::ClientClockJump;
                 let target = if of_clients { Target::Clients } else { Target::Servers };
                 let jump = ClockJump { target: target.into(), by, lasting: until_heal };
@@ -324,8 +324,13 @@ impl ScalableFault {
             }
             Self::Partition => {
                 let (from, to) = (Target::Subject.into(), Target::Servers.into());
-                let cut =
-                    Cut { from, to, one_way: false, lasting: Lasting::For(lasts), reset: None };
+                let cut = Cut {
+                    from,
+                    to,
+                    one_way: false,
+                    lasting: FaultDuration::For(lasts),
+                    reset: None,
+                };
                 vec![(second(Trigger::Granted), FaultSpec::Cut(cut))]
             }
         }
@@ -338,7 +343,7 @@ fn slow_holder_cut_off(percent: u64) -> Vec<(StrikeTime, FaultSpec)> {
     let when =
         StrikeTime::Event { event: Trigger::Granted, nth: 1, at: slow, after: Duration::ZERO };
     let (from, to) = (Target::Subject.into(), Target::Servers.into());
-    let cut = Cut { from, to, one_way: false, lasting: Lasting::UntilHeal, reset: None };
+    let cut = Cut { from, to, one_way: false, lasting: FaultDuration::UntilHeal, reset: None };
     let rates = ScalableFault::ClientClockRate.faults(percent).into_iter().filter(|_| percent > 0);
     rates.chain([(when, FaultSpec::Cut(cut))]).collect()
 }

@@ -1,7 +1,7 @@
 //! Is a verdict as it should be?
 
 use super::{Cell, Judgement};
-use crate::scenario::Expected;
+use crate::scenario::ExpectedVerdict;
 use std::fmt;
 
 /// The comparison of a verdict with what it should be.
@@ -24,7 +24,7 @@ impl Assessment {
         let reason = &cell.reason;
         match (verdict, expected) {
             // Somebody has written down that this promise is not kept.
-            (Judgement::Broken, Some(Expected::Broken)) => Self::AsExpected,
+            (Judgement::Broken, Some(ExpectedVerdict::Broken)) => Self::AsExpected,
             (Judgement::Broken, _) if cell.promised => {
                 Self::Regression(format!("{guarantee} is promised here and broke: {reason}"))
             }
@@ -37,9 +37,9 @@ impl Assessment {
             }
             (Judgement::Unknown, None) if cell.promised => Self::open(cell),
             (_, None) => Self::AsExpected,
-            (found, Some(wanted)) if Expected::from(*found) == *wanted => Self::AsExpected,
+            (found, Some(wanted)) if ExpectedVerdict::from(*found) == *wanted => Self::AsExpected,
             (Judgement::Unknown, Some(_)) => Self::open(cell),
-            (_, Some(Expected::Broken)) => {
+            (_, Some(ExpectedVerdict::Broken)) => {
                 let plural = if *runs == 1 { "" } else { "s" };
                 Self::Blind(format!(
                     "{guarantee} should break here; {runs} run{plural} did not find it"

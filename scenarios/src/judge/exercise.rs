@@ -34,7 +34,7 @@ use crate::scenario::{KnownLocks, Scenario};
 use locklab_protocols::application::Arrivals;
 use locklab_protocols::contract::{Assumption, Guarantee, OperatorAct, Semantics, Trigger};
 use locklab_protocols::spec::Goal;
-use locklab_sim::fault::{Between, Fault, FaultAction, FaultSpec};
+use locklab_sim::fault::{Fault, FaultAction, FaultSpec, LinkSelector};
 use std::collections::BTreeSet;
 
 /// The fewest servers that a partition among them parts.
@@ -139,9 +139,9 @@ pub(crate) fn can_strike(fault: &Fault, lock: &dyn AnyLock) -> bool {
         return promise::feels_operator(lock, act);
     }
     match kind.does() {
-        FaultAction::ToLinks(Between::Shape(_), _) => lock.servers() >= SERVERS_TO_PART,
+        FaultAction::ToLinks(LinkSelector::Shape(_), _) => lock.servers() >= SERVERS_TO_PART,
         FaultAction::ToLinks(
-            Between::OneWay(..) | Between::BothWays(..) | Between::Sides(_),
+            LinkSelector::OneWay(..) | LinkSelector::BothWays(..) | LinkSelector::Sides(_),
             _,
         )
         | FaultAction::ToNodes(..) => true,

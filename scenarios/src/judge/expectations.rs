@@ -3,7 +3,7 @@
 use super::exercise::{self, Demand};
 use crate::any_lock::AnyLock;
 use crate::promise;
-use crate::scenario::{Expected, Scenario};
+use crate::scenario::{ExpectedVerdict, Scenario};
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Goal;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +27,7 @@ pub struct Expectation {
     /// The expected verdict: what an [exception](crate::scenario::Exceptions) names, or else, of
     /// what the lock promises here, `held` if the scenario [must try](exercise) it and
     /// `not-exercised` if its faults are none to this lock; `None` if nothing is asked.
-    pub expected: Option<Expected>,
+    pub expected: Option<ExpectedVerdict>,
     /// True if the lock promises it under assumptions that the scenario keeps.
     pub promised: bool,
 }
@@ -42,8 +42,8 @@ impl Expectations {
                 && of_it.any(|promise| promise::inside(promise, scenario).is_ok());
             let by_rule = || match exercise::demand(guarantee, lock, scenario) {
                 _ if !promised => None,
-                Demand::Exercised => Some(Expected::Held),
-                Demand::NotFelt => Some(Expected::NotExercised),
+                Demand::Exercised => Some(ExpectedVerdict::Held),
+                Demand::NotFelt => Some(ExpectedVerdict::NotExercised),
                 Demand::Nothing => None,
             };
             let named = scenario.exception(lock.name(), guarantee, promised);

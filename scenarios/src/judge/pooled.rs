@@ -5,7 +5,7 @@ use super::Latencies;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::JobCounts;
 use locklab_protocols::time::Time;
-use locklab_sim::measures::{Measures, Waited, rounded, second_of};
+use locklab_sim::measures::{Measures, WaitCounts, rounded, second_of};
 use locklab_sim::outcome::Bites;
 use locklab_sim::updates::Updates;
 use std::collections::{BTreeMap, BTreeSet};
@@ -111,7 +111,7 @@ impl PooledMeasures {
     fn spread(&mut self, measures: &Measures, bites: &[Bites], end: Time) {
         let waited = (0..).zip(&measures.seconds).filter(|(_, second)| second.waited > 0);
         self.seconds.extend(waited.map(|(number, second)| {
-            let Waited { waited, served } = *second;
+            let WaitCounts { waited, served } = *second;
             (number, SecondCounts { waited, served, faulty: 0 })
         }));
         let mut faulty: BTreeSet<u64> = BTreeSet::new();

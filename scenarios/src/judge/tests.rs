@@ -57,7 +57,7 @@ fn judged_by(totals: &Totals, expectation: Expectation, goals: &[Goal]) -> Cell 
 }
 
 /// The cell of a guarantee of which this is expected.
-fn judged(totals: &Totals, expected: Option<Expected>, promised: bool) -> Cell {
+fn judged(totals: &Totals, expected: Option<ExpectedVerdict>, promised: bool) -> Cell {
     judged_by(totals, Expectation { expected, promised }, &[])
 }
 
@@ -104,21 +104,25 @@ fn every_verdict_meets_every_expectation() {
     let expectations = [
         (None, false, ["as-expected", "as-expected", "as-expected", "as-expected"]),
         (None, true, ["as-expected", "regression", "undecided", "as-expected"]),
-        (Some(Expected::Held), false, ["as-expected", "regression", "undecided", "blind"]),
+        (Some(ExpectedVerdict::Held), false, ["as-expected", "regression", "undecided", "blind"]),
         (
-            Some(Expected::NotExercised),
+            Some(ExpectedVerdict::NotExercised),
             true,
             ["regression", "regression", "undecided", "as-expected"],
         ),
-        (Some(Expected::Held), true, ["as-expected", "regression", "undecided", "blind"]),
-        (Some(Expected::Broken), false, ["blind", "as-expected", "undecided", "blind"]),
-        (Some(Expected::Broken), true, ["blind", "as-expected", "undecided", "blind"]),
+        (Some(ExpectedVerdict::Held), true, ["as-expected", "regression", "undecided", "blind"]),
+        (Some(ExpectedVerdict::Broken), false, ["blind", "as-expected", "undecided", "blind"]),
+        (Some(ExpectedVerdict::Broken), true, ["blind", "as-expected", "undecided", "blind"]),
         (
-            Some(Expected::NotExercised),
+            Some(ExpectedVerdict::NotExercised),
             false,
             ["regression", "regression", "undecided", "as-expected"],
         ),
-        (Some(Expected::Unknown), false, ["regression", "regression", "as-expected", "blind"]),
+        (
+            Some(ExpectedVerdict::Unknown),
+            false,
+            ["regression", "regression", "as-expected", "blind"],
+        ),
     ];
     for (expected, promised, names) in expectations {
         for (totals, name) in verdicts.iter().zip(names) {
@@ -132,12 +136,13 @@ fn every_verdict_meets_every_expectation() {
 #[test]
 fn runs_that_are_missing_leave_it_open_but_a_break_is_a_break() {
     let some = pooled([held(1), Totals::of_missing()]);
-    let cell = judged(&some, Some(Expected::Held), false);
+    let cell = judged(&some, Some(ExpectedVerdict::Held), false);
     assert_eq!((cell.runs, cell.missing_runs), (1, 1));
     assert_eq!(cell.assessment.to_string(), "undecided: 1 runs are missing");
-    let blind = judged(&some, Some(Expected::Broken), false);
+    let blind = judged(&some, Some(ExpectedVerdict::Broken), false);
     assert_eq!(blind.assessment.name(), "undecided");
-    let broke = judged(&pooled([broken(1), Totals::of_missing()]), Some(Expected::Held), false);
+    let broke =
+        judged(&pooled([broken(1), Totals::of_missing()]), Some(ExpectedVerdict::Held), false);
     assert_eq!(broke.assessment.name(), "regression");
 }
 

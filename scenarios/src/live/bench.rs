@@ -11,7 +11,7 @@ use crate::program;
 use crate::scenario::Scenario;
 use locklab_protocols::application::Workload;
 use locklab_protocols::contract::Span;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use locklab_protocols::time::nanos;
 use locklab_sim::Recording;
 use locklab_sim::network::{Delay, Network};
@@ -52,7 +52,7 @@ pub fn measure(
         .heal_at(lasts)
         .settle(Duration::from_secs(3))
         .progress_within(Duration::from_secs(2));
-    let unknown = |why: Mistake| LiveError::Io("measure", std::io::Error::other(why));
+    let unknown = |why: UsageError| LiveError::Io("measure", std::io::Error::other(why));
     let shelf = program::locks();
     let lock = shelf.build(protocol, &scenario).map_err(unknown)?;
     let erased = shelf.erased(protocol, &scenario).map_err(unknown)?;

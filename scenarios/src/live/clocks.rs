@@ -8,7 +8,7 @@
 use locklab_protocols::contract::{Clock, Reading};
 use locklab_protocols::time::Time;
 use locklab_sim::clock::Clocks;
-use locklab_sim::text::Shift;
+use locklab_sim::text::SignedDuration;
 use nix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -97,7 +97,7 @@ impl NodeClocks {
     }
 
     /// The wall clock is set forward or back.
-    pub fn jump(&mut self, now: Moment, by: Shift) {
+    pub fn jump(&mut self, now: Moment, by: SignedDuration) {
         self.wall.jump(now.wall, by);
     }
 

@@ -9,7 +9,7 @@ pub(super) use unplanned::{UNPLANNED, Unplanned};
 
 use super::clocks::Epoch;
 use super::folder::Folder;
-use super::journal::Entry;
+use super::journal::JournalEntry;
 use super::relay::Relay;
 use super::replay::{Outside, Replay, Sink};
 use super::{LiveError, Options, fresh_number};
@@ -19,10 +19,10 @@ use locklab_protocols::id::{ClientId, NodeId, ServerId};
 use locklab_protocols::system::{PacketOf, System, SystemConfig, TimerOf};
 use locklab_protocols::time::Time;
 use locklab_sim::Plan;
-use locklab_sim::fault::Lasting;
-use locklab_sim::fault::engine::{self, Due, Engine};
+use locklab_sim::fault::FaultDuration;
+use locklab_sim::fault::engine::{self, Engine, ScheduledAction};
 use locklab_sim::observer::Roles;
-use locklab_sim::sessions::ServerWatch;
+use locklab_sim::sessions::ServerTracker;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -103,7 +103,7 @@ pub(super) struct Cluster {
     pub(super) happened: Vec<(Time, Happened)>,
     /// The things that are due, by the moment at which they are and the order in which they came
     /// up.
-    pub(super) agenda: BTreeMap<(Time, u64), Due>,
+    pub(super) agenda: BTreeMap<(Time, u64), ScheduledAction>,
     pub(super) dues: u64,
     pub(super) faults: Engine,
     halts: BTreeSet<Trigger>,
@@ -127,7 +127,7 @@ pub(super) struct Online {
     served: BTreeSet<ClientId>,
     /// Some fault waits for what the states of the servers show.
     looks: bool,
-    watch: ServerWatch,
+    watch: ServerTracker,
     /// The triggers that they showed, and that the host has not taken in yet.
     seen: Vec<(Trigger, NodeId)>,
 }
@@ -261,7 +261,7 @@ impl Cluster {
             while let Some(entry) = self.agenda.first_entry().filter(|entry| entry.key().0 <= now) {
                 let due = entry.remove();
                 engine::come_due(self, due)?;
-                if due == Due::Heal {
+                if due == ScheduledAction::Heal {
                     self.online.healed = true;
                     self.end_unplanned();
                 }
@@ -306,7 +306,8 @@ impl Cluster {
             return false;
         }
         // A dead owner's lock must come free; that takes the time that it takes.
-        let for_ever = |fault: &locklab_sim::fault::Fault| fault.kind.lasting() == Lasting::ForEver;
+        let for_ever =
+            |fault: &locklab_sim::fault::Fault| fault.kind.lasting() == FaultDuration::ForEver;
         let all_served = || {
             let servers = self.managed.len() - 1 - self.plan.clients;
             let lives = |slot: &usize| self.managed[*slot].faults.down.is_empty();
@@ -364,7 +365,7 @@ impl Cluster {
                 continue;
             };
             match self.read(slot, &said)? {
-                Entry::Listening(address) => drop(addresses.insert(slot, address)),
+                JournalEntry::Listening(address) => drop(addresses.insert(slot, address)),
                 entry => self.take(slot, entry, said)?,
             }
         }

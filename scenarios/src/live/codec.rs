@@ -4,7 +4,7 @@
 //! The live host knows a protocol without its types ([`Erased`]). What is sent and kept is encoded,
 //! and the protocol decodes it.
 
-use locklab_protocols::contract::{Disk, Encoded, Erased, ErasedDisk, Input, Side};
+use locklab_protocols::contract::{Disk, EncodedValue, Erased, ErasedDisk, Input, Side};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::storage::StorageDisk;
 use locklab_protocols::system::{
@@ -13,10 +13,10 @@ use locklab_protocols::system::{
 use serde::Serialize;
 
 /// An input of a node, encoded.
-pub type EncodedInput = Input<Packet<Encoded>, SystemTimer<Encoded, Encoded>>;
+pub type EncodedInput = Input<Packet<EncodedValue>, SystemTimer<EncodedValue, EncodedValue>>;
 
 /// The content of the disk of a node, encoded.
-pub type EncodedDisk = SystemDisk<Encoded, Encoded>;
+pub type EncodedDisk = SystemDisk<EncodedValue, EncodedValue>;
 
 /// A value in postcard's encoding.
 ///
@@ -61,7 +61,7 @@ pub fn decode_input(
 }
 
 /// Encodes a message.
-pub fn encode_packet(packet: &PacketOf<Erased>) -> Packet<Encoded> {
+pub fn encode_packet(packet: &PacketOf<Erased>) -> Packet<EncodedValue> {
     match packet {
         Packet::Lock(body) => Packet::Lock(body.encode()),
         Packet::Storage(body) => Packet::Storage(*body),
@@ -75,7 +75,7 @@ pub fn encode_packet(packet: &PacketOf<Erased>) -> Packet<Encoded> {
 /// If it is none of this protocol.
 pub fn decode_packet(
     protocol: &Erased,
-    packet: Packet<Encoded>,
+    packet: Packet<EncodedValue>,
 ) -> postcard::Result<PacketOf<Erased>> {
     Ok(match packet {
         Packet::Lock(body) => Packet::Lock(protocol.message(&body)?),
@@ -83,7 +83,7 @@ pub fn decode_packet(
     })
 }
 
-fn encode_timer(timer: &TimerOf<Erased>) -> SystemTimer<Encoded, Encoded> {
+fn encode_timer(timer: &TimerOf<Erased>) -> SystemTimer<EncodedValue, EncodedValue> {
     match timer {
         SystemTimer::Server(timer) => SystemTimer::Server(timer.encode()),
         SystemTimer::Client(timer) => SystemTimer::Client(timer.encode()),
@@ -93,7 +93,7 @@ fn encode_timer(timer: &TimerOf<Erased>) -> SystemTimer<Encoded, Encoded> {
 
 fn decode_timer(
     protocol: &Erased,
-    timer: SystemTimer<Encoded, Encoded>,
+    timer: SystemTimer<EncodedValue, EncodedValue>,
 ) -> postcard::Result<TimerOf<Erased>> {
     Ok(match timer {
         SystemTimer::Server(timer) => SystemTimer::Server(protocol.timer(Side::Server, &timer)?),
@@ -117,7 +117,7 @@ pub fn encode_disk(disk: &DiskOf<Erased>) -> EncodedDisk {
 ///
 /// If it is no disk of this protocol.
 pub fn decode_disk(protocol: &Erased, disk: EncodedDisk) -> postcard::Result<DiskOf<Erased>> {
-    let of = |side, bytes: &Encoded| protocol.disk(side, bytes);
+    let of = |side, bytes: &EncodedValue| protocol.disk(side, bytes);
     Ok(match disk {
         SystemDisk::Server(bytes) => SystemDisk::Server(of(Side::Server, &bytes)?),
         SystemDisk::Client(bytes) => SystemDisk::Client(of(Side::Client, &bytes)?),
@@ -129,7 +129,7 @@ pub fn decode_disk(protocol: &Erased, disk: EncodedDisk) -> postcard::Result<Dis
 pub fn record_of_change(change: &ChangeOf<Erased>) -> Vec<u8> {
     match change {
         SystemChange::Server(change) | SystemChange::Client(change) => change.encode().0,
-        SystemChange::Storage(change) => Encoded::of(change).0,
+        SystemChange::Storage(change) => EncodedValue::of(change).0,
     }
 }
 
@@ -137,7 +137,7 @@ pub fn record_of_change(change: &ChangeOf<Erased>) -> Vec<u8> {
 pub fn record_of_disk(disk: &DiskOf<Erased>) -> Vec<u8> {
     match disk {
         SystemDisk::Server(disk) | SystemDisk::Client(disk) => disk.encode().0,
-        SystemDisk::Storage(disk) => Encoded::of(disk).0,
+        SystemDisk::Storage(disk) => EncodedValue::of(disk).0,
     }
 }
 
@@ -153,8 +153,8 @@ pub fn disk_of_records(
     everything: Option<Vec<u8>>,
     changes: Vec<Vec<u8>>,
 ) -> postcard::Result<DiskOf<Erased>> {
-    let everything = Encoded(everything.unwrap_or_default());
-    let changes = changes.into_iter().map(Encoded);
+    let everything = EncodedValue(everything.unwrap_or_default());
+    let changes = changes.into_iter().map(EncodedValue);
     let lock_node = |side| -> postcard::Result<ErasedDisk> {
         let disk = protocol.disk(side, &everything)?;
         changes.clone().try_fold(disk, |disk, change| protocol.changed(side, disk, &change))
@@ -164,7 +164,8 @@ pub fn disk_of_records(
         NodeId::Client(_) => SystemDisk::Client(lock_node(Side::Client)?),
         NodeId::Storage => {
             let disk = Some(&everything).filter(|bytes| !bytes.0.is_empty());
-            let mut disk: StorageDisk = disk.map(Encoded::decode).transpose()?.unwrap_or_default();
+            let mut disk: StorageDisk =
+                disk.map(EncodedValue::decode).transpose()?.unwrap_or_default();
             for change in changes {
                 disk.apply(change.decode()?);
             }

@@ -7,7 +7,7 @@
 use super::{LiveRun, Options};
 use crate::judge::{Cell, Expectations, Judgement, Totals, judge};
 use crate::program;
-use crate::scenario::{Expected, Scenario};
+use crate::scenario::{ExpectedVerdict, Scenario};
 use locklab_protocols::contract::Guarantee;
 use locklab_sim::Recording;
 use std::sync::Mutex;
@@ -52,13 +52,13 @@ pub fn pairs(scenarios: &[Scenario], protocol: Option<&str>) -> Vec<Pair> {
         let locks = locks.filter(|lock| scenario.is_for(lock.as_ref()));
         let all: Vec<Expectations> =
             locks.map(|lock| Expectations::of(lock.as_ref(), scenario)).collect();
-        let first = |what: fn(&Expected) -> bool| {
+        let first = |what: fn(&ExpectedVerdict) -> bool| {
             all.iter().find(|one| {
                 one.guarantees.values().filter_map(|it| it.expected).any(|it| what(&it))
             })
         };
-        let breaks = first(|expected| *expected == Expected::Broken);
-        let tested = || first(|expected| *expected != Expected::NotExercised);
+        let breaks = first(|expected| *expected == ExpectedVerdict::Broken);
+        let tested = || first(|expected| *expected != ExpectedVerdict::NotExercised);
         let found = breaks.or_else(tested).or(all.first())?;
         Some(Pair { scenario: scenario.clone(), protocol: found.protocol.clone() })
     };

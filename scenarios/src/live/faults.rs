@@ -3,15 +3,15 @@
 
 use super::LiveError;
 use super::cluster::{Cluster, Happened};
-use super::journal::{Control, DiskState};
+use super::journal::{ControlMessage, DiskState};
 use super::replay::Outside;
 use locklab_protocols::contract::{Erased, HostEvent, OperatorAct};
 use locklab_protocols::time::Time;
 use locklab_sim::aim::{AimContext, NodeSet};
-use locklab_sim::fault::engine::{Due, Engine, Host};
-use locklab_sim::fault::{DiskLoss, FaultAction, FaultSpec, NodeFault, Shape, Targets};
-use locklab_sim::links::Rule;
-use locklab_sim::text::Shift;
+use locklab_sim::fault::engine::{Engine, Host, ScheduledAction};
+use locklab_sim::fault::{DiskLoss, FaultAction, FaultSpec, NodeFault, PartitionShape, Targets};
+use locklab_sim::links::LinkRule;
+use locklab_sim::text::SignedDuration;
 
 impl Host for Cluster {
     type Error = LiveError;
@@ -28,7 +28,7 @@ impl Host for Cluster {
         self.epoch.time()
     }
 
-    fn later(&mut self, at: Time, due: Due) {
+    fn later(&mut self, at: Time, due: ScheduledAction) {
         self.dues += 1;
         self.agenda.insert((at, self.dues), due);
     }
@@ -37,7 +37,7 @@ impl Host for Cluster {
         self.aim_context(subject).aim(targets)
     }
 
-    fn apart(&self, shape: Shape) -> Vec<(NodeSet, NodeSet)> {
+    fn apart(&self, shape: PartitionShape) -> Vec<(NodeSet, NodeSet)> {
         self.aim_context(None).apart(shape)
     }
 
@@ -73,7 +73,7 @@ impl Host for Cluster {
         closed
     }
 
-    fn put_rule(&mut self, rule: Rule) {
+    fn put_rule(&mut self, rule: LinkRule) {
         self.relay.put(rule);
     }
 
@@ -141,7 +141,7 @@ impl Host for Cluster {
         Ok(())
     }
 
-    fn set_clock(&mut self, slot: usize, fault: usize, by: Shift) {
+    fn set_clock(&mut self, slot: usize, fault: usize, by: SignedDuration) {
         self.managed[slot].clocks.jump(self.epoch.moment(), by);
         self.record(slot, Outside::ClockSet(fault));
         self.tell_clocks(slot);
@@ -204,17 +204,17 @@ impl Cluster {
 
     fn tell_clocks(&mut self, slot: usize) {
         let clocks = self.managed[slot].clocks;
-        self.say(slot, &Control::Clocks(clocks));
+        self.say(slot, &ControlMessage::Clocks(clocks));
     }
 
     fn tell_disk(&mut self, slot: usize) {
         let disk = DiskState::of(&self.managed[slot].faults);
-        self.say(slot, &Control::Disk(disk));
+        self.say(slot, &ControlMessage::Disk(disk));
     }
 
     fn tell_slow(&mut self, slot: usize) {
         let slow = self.managed[slot].faults.step_time().unwrap_or_default();
-        self.say(slot, &Control::Slow(slow));
+        self.say(slot, &ControlMessage::Slow(slow));
     }
 }
 

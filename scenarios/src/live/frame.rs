@@ -11,12 +11,12 @@
 //! | 4 | the CRC-32 (IEEE) of the payload |
 //!
 //! The payload is an [`Envelope`] in postcard's encoding. What is not such a frame is refused with
-//! a [`Refusal`], the connection is closed, and the node lives on: a port is open to everybody on
+//! a [`FrameError`], the connection is closed, and the node lives on: a port is open to everybody on
 //! the machine. No memory is set aside for a length that was only claimed.
 
 use super::codec::decode_packet;
 use super::codec::written;
-use locklab_protocols::contract::{Encoded, Erased, Value};
+use locklab_protocols::contract::{EncodedValue, Erased, Value};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::system::Packet;
 use locklab_protocols::time::Time;
@@ -52,23 +52,23 @@ pub struct Envelope<M> {
     pub body: Packet<M>,
 }
 
-impl Envelope<Encoded> {
+impl Envelope<EncodedValue> {
     /// Decodes the message.
     ///
     /// # Errors
     ///
     /// If it is none of this protocol.
-    pub fn decode(self, protocol: &Erased) -> Result<Envelope<Value>, Refusal> {
+    pub fn decode(self, protocol: &Erased) -> Result<Envelope<Value>, FrameError> {
         let Self { from, to, sent, body } = self;
         let body = decode_packet(protocol, body);
-        let body = body.map_err(|error| Refusal::Unreadable(error.to_string()))?;
+        let body = body.map_err(|error| FrameError::Unreadable(error.to_string()))?;
         Ok(Envelope { from, to, sent, body })
     }
 }
 
 /// The reason that bytes are no frame, or not one for here.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum Refusal {
+pub enum FrameError {
     /// The first bytes are not those of a frame.
     #[error("it does not begin as a frame does")]
     Foreign,
@@ -141,7 +141,7 @@ impl Header {
     /// # Errors
     ///
     /// If it is none, or not one of this run.
-    pub fn read(bytes: &[u8; HEADER], run: u64) -> Result<Self, Refusal> {
+    pub fn read(bytes: &[u8; HEADER], run: u64) -> Result<Self, FrameError> {
         let (magic, rest) = bytes.split_first_chunk::<4>().expect("21 bytes");
         let ([version], rest) = rest.split_first_chunk::<1>().expect("17 bytes");
         let (of_run, rest) = rest.split_first_chunk::<8>().expect("16 bytes");
@@ -149,13 +149,13 @@ impl Header {
         let (checksum, _) = rest.split_first_chunk::<4>().expect("4 bytes");
         let length = u32::from_le_bytes(*length);
         if *magic != MAGIC {
-            Err(Refusal::Foreign)
+            Err(FrameError::Foreign)
         } else if *version != VERSION {
-            Err(Refusal::Version(*version))
+            Err(FrameError::Version(*version))
         } else if u64::from_le_bytes(*of_run) != run {
-            Err(Refusal::OtherRun)
+            Err(FrameError::OtherRun)
         } else if length > LONGEST {
-            Err(Refusal::Oversized(length))
+            Err(FrameError::Oversized(length))
         } else {
             Ok(Self { length, checksum: u32::from_le_bytes(*checksum) })
         }
@@ -166,11 +166,11 @@ impl Header {
     /// # Errors
     ///
     /// If they do not fit.
-    pub fn check(self, payload: &[u8]) -> Result<(), Refusal> {
+    pub fn check(self, payload: &[u8]) -> Result<(), FrameError> {
         if payload.len() < self.length as usize {
-            Err(Refusal::Truncated)
+            Err(FrameError::Truncated)
         } else if crc32fast::hash(payload) != self.checksum {
-            Err(Refusal::Damaged)
+            Err(FrameError::Damaged)
         } else {
             Ok(())
         }
@@ -185,7 +185,7 @@ impl Header {
 pub async fn receive<R: AsyncRead + Unpin>(
     from: &mut R,
     run: u64,
-) -> Result<Option<Vec<u8>>, Refusal> {
+) -> Result<Option<Vec<u8>>, FrameError> {
     let mut header = [0; HEADER];
     // A sender that says nothing may be quiet for as long as it likes.
     match from.read(&mut header[..1]).await {
@@ -193,15 +193,15 @@ pub async fn receive<R: AsyncRead + Unpin>(
         _ => return Ok(None),
     }
     let rest = async {
-        from.read_exact(&mut header[1..]).await.map_err(|_| Refusal::Truncated)?;
+        from.read_exact(&mut header[1..]).await.map_err(|_| FrameError::Truncated)?;
         let header = Header::read(&header, run)?;
         let mut payload = Vec::new();
         let mut bytes = from.take(u64::from(header.length));
-        bytes.read_to_end(&mut payload).await.map_err(|_| Refusal::Truncated)?;
+        bytes.read_to_end(&mut payload).await.map_err(|_| FrameError::Truncated)?;
         header.check(&payload)?;
         Ok(Some(payload))
     };
-    tokio::time::timeout(PATIENCE, rest).await.unwrap_or(Err(Refusal::Truncated))
+    tokio::time::timeout(PATIENCE, rest).await.unwrap_or(Err(FrameError::Truncated))
 }
 
 /// The payload of the frame that a datagram is.
@@ -209,12 +209,12 @@ pub async fn receive<R: AsyncRead + Unpin>(
 /// # Errors
 ///
 /// If it is not one frame of this run, and nothing besides.
-pub fn of_datagram(datagram: &[u8], run: u64) -> Result<Vec<u8>, Refusal> {
-    let (header, payload) = datagram.split_first_chunk().ok_or(Refusal::Truncated)?;
+pub fn of_datagram(datagram: &[u8], run: u64) -> Result<Vec<u8>, FrameError> {
+    let (header, payload) = datagram.split_first_chunk().ok_or(FrameError::Truncated)?;
     let header = Header::read(header, run)?;
     if payload.len() > header.length as usize {
         let more = payload.len() - header.length as usize;
-        return Err(Refusal::Unreadable(format!("{more} bytes are left over")));
+        return Err(FrameError::Unreadable(format!("{more} bytes are left over")));
     }
     header.check(payload)?;
     Ok(payload.to_vec())
@@ -225,16 +225,16 @@ pub fn of_datagram(datagram: &[u8], run: u64) -> Result<Vec<u8>, Refusal> {
 /// # Errors
 ///
 /// If there is none, or something besides.
-pub fn open<M: DeserializeOwned>(payload: &[u8]) -> Result<Envelope<M>, Refusal> {
+pub fn open<M: DeserializeOwned>(payload: &[u8]) -> Result<Envelope<M>, FrameError> {
     if has_countless(payload) {
-        return Err(Refusal::Unreadable("nobody counts as far as a number in it".to_owned()));
+        return Err(FrameError::Unreadable("nobody counts as far as a number in it".to_owned()));
     }
-    let unreadable = |error: postcard::Error| Refusal::Unreadable(error.to_string());
+    let unreadable = |error: postcard::Error| FrameError::Unreadable(error.to_string());
     let (envelope, rest) = postcard::take_from_bytes(payload).map_err(unreadable)?;
     if rest.is_empty() {
         Ok(envelope)
     } else {
-        Err(Refusal::Unreadable(format!("{} bytes are left over", rest.len())))
+        Err(FrameError::Unreadable(format!("{} bytes are left over", rest.len())))
     }
 }
 
@@ -255,9 +255,9 @@ fn has_countless(payload: &[u8]) -> bool {
 /// # Errors
 ///
 /// If there are none.
-pub fn addresses(payload: &[u8]) -> Result<(NodeId, NodeId), Refusal> {
+pub fn addresses(payload: &[u8]) -> Result<(NodeId, NodeId), FrameError> {
     let read = postcard::take_from_bytes(payload);
-    let unreadable = |error: postcard::Error| Refusal::Unreadable(error.to_string());
+    let unreadable = |error: postcard::Error| FrameError::Unreadable(error.to_string());
     read.map(|(addresses, _)| addresses).map_err(unreadable)
 }
 
@@ -274,7 +274,7 @@ mod tests {
         Envelope { from, to, sent: Time(5), body: Packet::Lock(77) }
     }
 
-    fn received(bytes: &[u8]) -> Vec<Result<Option<Vec<u8>>, Refusal>> {
+    fn received(bytes: &[u8]) -> Vec<Result<Option<Vec<u8>>, FrameError>> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
         runtime.expect("a runtime").block_on(async {
             let (mut stream, mut all) = (bytes, Vec::new());
@@ -308,15 +308,18 @@ mod tests {
             bytes[position] = to;
             received(&bytes).remove(0)
         };
-        assert_eq!(changed(0, b'l'), Err(Refusal::Foreign));
-        assert_eq!(changed(4, 9), Err(Refusal::Version(9)));
-        assert_eq!(changed(5, 0), Err(Refusal::OtherRun));
-        assert_eq!(changed(16, 255), Err(Refusal::Oversized(0xff00_0000 + good.len() as u32 - 21)));
-        assert_eq!(changed(good.len() - 1, 0), Err(Refusal::Damaged));
+        assert_eq!(changed(0, b'l'), Err(FrameError::Foreign));
+        assert_eq!(changed(4, 9), Err(FrameError::Version(9)));
+        assert_eq!(changed(5, 0), Err(FrameError::OtherRun));
+        assert_eq!(
+            changed(16, 255),
+            Err(FrameError::Oversized(0xff00_0000 + good.len() as u32 - 21))
+        );
+        assert_eq!(changed(good.len() - 1, 0), Err(FrameError::Damaged));
         let cut = &good[..good.len() - 1];
-        assert_eq!(received(cut), [Err(Refusal::Truncated)]);
-        assert_eq!(received(&good[..7]), [Err(Refusal::Truncated)]);
-        assert!(matches!(open::<u64>(b"no message"), Err(Refusal::Unreadable(_))));
+        assert_eq!(received(cut), [Err(FrameError::Truncated)]);
+        assert_eq!(received(&good[..7]), [Err(FrameError::Truncated)]);
+        assert!(matches!(open::<u64>(b"no message"), Err(FrameError::Unreadable(_))));
     }
 
     #[test]
@@ -326,10 +329,10 @@ mod tests {
             open::<u64>(&written(&message).expect("it can be written"))
         };
         assert!(opened((1 << 63) - 1).is_ok());
-        assert!(matches!(opened(1 << 63), Err(Refusal::Unreadable(_))));
-        assert!(matches!(opened(u64::MAX), Err(Refusal::Unreadable(_))));
+        assert!(matches!(opened(1 << 63), Err(FrameError::Unreadable(_))));
+        assert!(matches!(opened(u64::MAX), Err(FrameError::Unreadable(_))));
         assert!(opened(0xffff_0000 - 1).is_ok() && opened(0xffff_ffff + 1).is_ok());
-        assert!(matches!(opened(u64::from(u32::MAX)), Err(Refusal::Unreadable(_))));
+        assert!(matches!(opened(u64::from(u32::MAX)), Err(FrameError::Unreadable(_))));
     }
 
     #[test]
@@ -337,10 +340,10 @@ mod tests {
         let good = enclose(RUN, &message());
         let payload = of_datagram(&good, RUN).expect("a frame");
         assert_eq!(open::<u64>(&payload), Ok(message()));
-        assert_eq!(of_datagram(&good[..20], RUN), Err(Refusal::Truncated));
-        assert_eq!(of_datagram(&good[..good.len() - 1], RUN), Err(Refusal::Truncated));
+        assert_eq!(of_datagram(&good[..20], RUN), Err(FrameError::Truncated));
+        assert_eq!(of_datagram(&good[..good.len() - 1], RUN), Err(FrameError::Truncated));
         let twice = [good.clone(), good].concat();
-        assert!(matches!(of_datagram(&twice, RUN), Err(Refusal::Unreadable(_))));
+        assert!(matches!(of_datagram(&twice, RUN), Err(FrameError::Unreadable(_))));
     }
 
     proptest! {

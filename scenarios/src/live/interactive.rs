@@ -8,7 +8,7 @@
 //! It is not meant for production: no node must prove its name, and nothing is encrypted.
 
 use super::clocks::{Epoch, NodeClocks};
-use super::frame::{self, Envelope, Refusal};
+use super::frame::{self, Envelope, FrameError};
 use super::fresh_number;
 use super::journal::{DiskState, NodeConfig};
 use super::mailbox::{
@@ -40,9 +40,9 @@ pub const CLIENTS: u16 = 99;
 
 /// The base of all addresses: everybody is on this machine, at this port plus a number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Base(pub u16);
+pub struct BasePort(pub u16);
 
-impl Base {
+impl BasePort {
     /// The address at which a node listens.
     pub fn address(self, node: NodeId) -> SocketAddr {
         let number = match node {
@@ -130,7 +130,7 @@ fn next_life(folder: &Path) -> io::Result<Incarnation> {
 pub fn serve(
     protocol: Erased,
     server: ServerId,
-    base: Base,
+    base: BasePort,
     folder: &Path,
     tell: Box<dyn Fn(&str)>,
 ) -> Result<(), NodeError> {
@@ -168,7 +168,7 @@ pub fn serve(
 pub fn client(
     protocol: &Erased,
     client: ClientId,
-    base: Base,
+    base: BasePort,
     commands: mpsc::UnboundedReceiver<String>,
     tell: Box<dyn Fn(&str)>,
 ) -> Result<(), NodeError> {
@@ -189,7 +189,7 @@ pub fn client(
                         slot.put((from, body), length).await;
                         Ok(())
                     }
-                    _ => Err(Refusal::Misaddressed { from, to }),
+                    _ => Err(FrameError::Misaddressed { from, to }),
                 }
             })
         });

@@ -7,8 +7,8 @@
 //! simulator does.
 //!
 //! The effects of a step are not all applied at once: a sync takes its time, a full stop may be
-//! asked for at an event ([`Control::Go`]), a disk may stall. Where effects wait, both sides know
-//! it by the same rule ([`Barrier`]), and [`Entry::Went`] says that they went on.
+//! asked for at an event ([`ControlMessage::Go`]), a disk may stall. Where effects wait, both sides know
+//! it by the same rule ([`Barrier`]), and [`JournalEntry::Went`] says that they went on.
 //!
 //! [`System`]: locklab_protocols::system::System
 
@@ -80,7 +80,7 @@ impl DiskState {
 
 /// A word of a host to a node.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub enum Control {
+pub enum ControlMessage {
     /// The addresses of the nodes, and the moment at which the run began; and go.
     Begin {
         /// The nodes with their addresses.
@@ -100,7 +100,7 @@ pub enum Control {
 
 /// A word of a node to its host.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub enum Entry {
+pub enum JournalEntry {
     /// It can be reached there.
     Listening(SocketAddr),
     /// Something that a person may want to know.
@@ -123,7 +123,7 @@ pub enum Entry {
         /// The part of its file that is durable, in bytes.
         durable: u64,
         /// Tells if effects wait, and for what.
-        waits: Waits,
+        waits: EffectStalls,
     },
     /// It takes a step.
     Step {
@@ -134,10 +134,10 @@ pub enum Entry {
         /// If it is a message: when it was sent.
         sent: Option<Time>,
         /// Tells if effects wait, and for what.
-        waits: Waits,
+        waits: EffectStalls,
     },
     /// It has halted at an event of [`NodeConfig::halts`], with all effects up to it applied, and
-    /// waits for [`Control::Go`].
+    /// waits for [`ControlMessage::Go`].
     Halted,
     /// The effects that waited at a barrier go on.
     Went {
@@ -146,13 +146,13 @@ pub enum Entry {
         /// The part of its file that is durable, in bytes.
         durable: u64,
         /// Tells if effects wait, and for what.
-        waits: Waits,
+        waits: EffectStalls,
     },
 }
 
 /// For what the effects of a step wait besides syncs and the host.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Waits {
+pub struct EffectStalls {
     /// The node is slow: all of them wait.
     pub at_once: bool,
     /// The disk is stalled: writes wait.
@@ -172,7 +172,11 @@ pub enum Barrier {
 
 impl Barrier {
     /// The place where this effect waits.
-    pub fn at(effect: &SystemEffect<Erased>, waits: Waits, halts: &BTreeSet<Trigger>) -> Self {
+    pub fn at(
+        effect: &SystemEffect<Erased>,
+        waits: EffectStalls,
+        halts: &BTreeSet<Trigger>,
+    ) -> Self {
         match effect {
             Effect::Write(_) if waits.at_writes => Self::Before,
             Effect::Sync => Self::After,

@@ -13,7 +13,7 @@ mod inbox;
 pub(super) use connection_limiter::ConnectionLimiter;
 pub(super) use inbox::Inbox;
 
-use super::frame::{self, Refusal};
+use super::frame::{self, FrameError};
 use connection_limiter::LimitedConnection;
 use serde::{Deserialize, Serialize};
 use std::cell::Cell;
@@ -80,17 +80,17 @@ impl Port {
 }
 
 /// The result of taking in a payload: its connection may go on, or why it may not.
-pub(super) type Taken = Pin<Box<dyn Future<Output = Result<(), Refusal>>>>;
+pub(super) type Taken = Pin<Box<dyn Future<Output = Result<(), FrameError>>>>;
 
 /// Gets each payload that comes in at a port.
 pub(super) type Deliver = Rc<dyn Fn(Vec<u8>) -> Taken>;
 
 /// Hears why a connection may not go on.
-pub(super) type Refuse = Rc<dyn Fn(Refusal)>;
+pub(super) type Refuse = Rc<dyn Fn(FrameError)>;
 
 /// Hears of refusals and passes on how many there were and why the last time: of the first, the
 /// second, the fourth and so on, so that a flood of them makes no flood of words.
-pub(super) fn told_less_and_less(tell: impl Fn(u64, &Refusal) + 'static) -> Refuse {
+pub(super) fn told_less_and_less(tell: impl Fn(u64, &FrameError) + 'static) -> Refuse {
     let times = Cell::new(0_u64);
     Rc::new(move |refusal| {
         times.set(times.get() + 1);

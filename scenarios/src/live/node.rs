@@ -17,7 +17,9 @@ use super::clocks::{Epoch, NodeClocks};
 use super::codec::{disk_of_records, encode_disk, encode_input, record_of_disk};
 use super::disk::{DiskError, DiskFile};
 use super::frame::Envelope;
-use super::journal::{Control, DiskState, Entry, NodeConfig, Waits, hear, say};
+use super::journal::{
+    ControlMessage, DiskState, EffectStalls, JournalEntry, NodeConfig, hear, say,
+};
 use super::mailbox::{Inbox, Outgoing, Port};
 use locklab_protocols::contract::{Clock, Erased, Input, Reading, Trigger, Value};
 use locklab_protocols::id::{Incarnation, NodeId};
@@ -107,7 +109,7 @@ pub(super) fn run_interactive(
         let (talk, tell) = ((journal, control), Some(Rc::from(tell)));
         let order = plan.after_pause;
         let mut node = LiveNode::open(setting, config, order, talk, address, tell).await?;
-        node.obey(Control::Begin { peers, epoch: Epoch::of_the_machine() })?;
+        node.obey(ControlMessage::Begin { peers, epoch: Epoch::of_the_machine() })?;
         let done = node.run().await;
         drop(words);
         done
@@ -151,7 +153,7 @@ struct LiveNode {
     halts: BTreeSet<Trigger>,
     chance: Chance,
     journal: Journal,
-    control: mpsc::UnboundedReceiver<Control>,
+    control: mpsc::UnboundedReceiver<ControlMessage>,
     inbox: Inbox<IncomingMessage>,
     outgoing: Outgoing<NodeId>,
     at_hand: AtHand,
@@ -163,7 +165,7 @@ struct LiveNode {
     pending: VecDeque<SystemEffect<Erased>>,
     questions: VecDeque<Question>,
     /// The things that the effects at hand wait for, as the journal has it.
-    waits: Waits,
+    waits: EffectStalls,
     halted: bool,
     held_by_disk: bool,
 }
@@ -182,7 +184,7 @@ impl LiveNode {
         let mut node = Self::open(setting, config, order, talk, address, None).await?;
         loop {
             let control = node.next_control().await?;
-            let go = matches!(control, Control::Begin { .. });
+            let go = matches!(control, ControlMessage::Begin { .. });
             node.obey(control)?;
             if go {
                 return Ok(node);
@@ -195,7 +197,7 @@ impl LiveNode {
         setting: SystemConfig<Erased>,
         config: NodeConfig,
         order: AfterPause,
-        (journal, control): (File, mpsc::UnboundedReceiver<Control>),
+        (journal, control): (File, mpsc::UnboundedReceiver<ControlMessage>),
         address: SocketAddr,
         tell: Option<Tell>,
     ) -> Result<Self, NodeError> {
@@ -207,7 +209,7 @@ impl LiveNode {
             if let Some(tell) = &tell {
                 tell(note);
             }
-            let note = Entry::Note(format!("{id}: {note}"));
+            let note = JournalEntry::Note(format!("{id}: {note}"));
             say(&mut *journal.borrow_mut(), &note).map_err(io("journal"))?;
         }
         let mut system = System::new(&setting);
@@ -223,7 +225,8 @@ impl LiveNode {
         system.restore(id, kept, config.life);
         let port = Port::open(address, config.transport).await.map_err(io("open its port"))?;
         let address = port.address().map_err(io("open its port"))?;
-        say(&mut *journal.borrow_mut(), &Entry::Listening(address)).map_err(io("journal"))?;
+        say(&mut *journal.borrow_mut(), &JournalEntry::Listening(address))
+            .map_err(io("journal"))?;
         let inbox = mailbox(port, &setting, &config, (journal.clone(), tell.clone()));
         Ok(Self {
             id,
@@ -249,13 +252,13 @@ impl LiveNode {
             at: Time::ZERO,
             pending: VecDeque::new(),
             questions: VecDeque::new(),
-            waits: Waits::default(),
+            waits: EffectStalls::default(),
             halted: false,
             held_by_disk: false,
         })
     }
 
-    async fn next_control(&mut self) -> Result<Control, NodeError> {
+    async fn next_control(&mut self) -> Result<ControlMessage, NodeError> {
         let gone = || NodeError::Io("hear the host", io::ErrorKind::BrokenPipe.into());
         self.control.recv().await.ok_or_else(gone)
     }
@@ -301,32 +304,32 @@ impl LiveNode {
         Ok(())
     }
 
-    fn obey(&mut self, control: Control) -> Result<(), NodeError> {
+    fn obey(&mut self, control: ControlMessage) -> Result<(), NodeError> {
         match control {
-            Control::Begin { peers, epoch } => {
+            ControlMessage::Begin { peers, epoch } => {
                 self.epoch = epoch;
                 for (node, address) in peers {
                     self.outgoing.reach(node, address);
                 }
             }
-            Control::Go => {
+            ControlMessage::Go => {
                 if std::mem::take(&mut self.halted) {
                     self.went()?;
                 }
             }
-            Control::Clocks(clocks) => self.clocks = clocks,
-            Control::Disk(state) => {
+            ControlMessage::Clocks(clocks) => self.clocks = clocks,
+            ControlMessage::Disk(state) => {
                 self.disk_state = state;
                 if !state.stalled && std::mem::take(&mut self.held_by_disk) {
                     self.went_on_with_the_disk()?;
                 }
             }
-            Control::Slow(slow) => self.slow = slow,
+            ControlMessage::Slow(slow) => self.slow = slow,
         }
         Ok(())
     }
 
-    fn note(&self, entry: &Entry) -> Result<(), NodeError> {
+    fn note(&self, entry: &JournalEntry) -> Result<(), NodeError> {
         let said = say(&mut *self.journal.borrow_mut(), entry);
         said.map_err(|error| NodeError::Io("write the journal", error))
     }
@@ -337,11 +340,11 @@ impl LiveNode {
         self.waits.at_writes = self.disk_state.stalled;
         self.at = self.epoch.time();
         let (at, durable, waits) = (self.at, self.disk.durable(), self.waits);
-        self.note(&Entry::Went { at, durable, waits })
+        self.note(&JournalEntry::Went { at, durable, waits })
     }
 
-    fn now_waits(&self) -> Waits {
-        Waits { at_once: !self.slow.is_zero(), at_writes: self.disk_state.stalled }
+    fn now_waits(&self) -> EffectStalls {
+        EffectStalls { at_once: !self.slow.is_zero(), at_writes: self.disk_state.stalled }
     }
 
     async fn start(&mut self) -> Result<(), NodeError> {
@@ -350,7 +353,7 @@ impl LiveNode {
         self.waits = self.now_waits();
         self.at = self.epoch.time();
         let (at, durable, waits) = (self.at, self.disk.durable(), self.waits);
-        self.note(&Entry::Started { at, life, disk, durable, waits })?;
+        self.note(&JournalEntry::Started { at, life, disk, durable, waits })?;
         self.take(Input::Started(life)).await
     }
 
@@ -362,7 +365,7 @@ impl LiveNode {
         self.waits = self.now_waits();
         self.at = self.epoch.time();
         let encoded = encode_input(&input);
-        self.note(&Entry::Step { at: self.at, input: encoded, sent, waits: self.waits })?;
+        self.note(&JournalEntry::Step { at: self.at, input: encoded, sent, waits: self.waits })?;
         self.take(input).await
     }
 
@@ -395,7 +398,7 @@ impl LiveNode {
 }
 
 /// Hears the host on a thread of its own. When the host is gone, so is the node.
-fn listen_to_host() -> mpsc::UnboundedReceiver<Control> {
+fn listen_to_host() -> mpsc::UnboundedReceiver<ControlMessage> {
     let (sender, control) = mpsc::unbounded_channel();
     std::thread::spawn(move || {
         let mut stdin = io::stdin().lock();

@@ -7,14 +7,14 @@
 use super::clocks::Epoch;
 use super::codec::encode_packet;
 use super::codec::written;
-use super::frame::{self, Envelope, Refusal};
+use super::frame::{self, Envelope, FrameError};
 use super::mailbox::{ConnectionLimiter, Deliver, Outgoing, Port, Refuse, Transport, take_in};
-use locklab_protocols::contract::{Encoded, Erased, Protocol};
+use locklab_protocols::contract::{EncodedValue, Erased, Protocol};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::system::{Packet, PacketOf};
 use locklab_protocols::time::Time;
 use locklab_sim::chance::Chance;
-use locklab_sim::links::{LinkFault, Links, Rule};
+use locklab_sim::links::{LinkFault, LinkRule, Links};
 use locklab_sim::network::Network;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -53,7 +53,7 @@ struct Inner {
     transport: Transport,
     outgoing: Outgoing<usize>,
     /// The number of refusals, and the reason for the last one.
-    refused: Option<(u64, Refusal)>,
+    refused: Option<(u64, FrameError)>,
 }
 
 #[derive(Debug)]
@@ -77,7 +77,7 @@ impl Inner {
 
 /// Returns true if there is a message in a payload that makes a lease or a session count anew.
 fn is_renewal(protocol: &Erased, payload: &[u8]) -> bool {
-    let body = frame::open::<Encoded>(payload).map(|envelope| envelope.body);
+    let body = frame::open::<EncodedValue>(payload).map(|envelope| envelope.body);
     let Ok(Packet::Lock(message)) = body else { return false };
     protocol.message(&message).is_ok_and(|message| protocol.is_renewal(&message))
 }
@@ -132,7 +132,7 @@ impl Relay {
                 let taken = relay.take(node, payload);
                 Box::pin(async move { taken })
             });
-            let refuse: Refuse = Rc::new(move |refusal: Refusal| {
+            let refuse: Refuse = Rc::new(move |refusal: FrameError| {
                 let refused = &mut counts.inner.borrow_mut().refused;
                 let times = refused.as_ref().map_or(0, |(times, _)| *times);
                 *refused = Some((times + 1, refusal));
@@ -148,12 +148,12 @@ impl Relay {
         self.inner.borrow_mut().outgoing.reach(slot, address);
     }
 
-    fn take(&self, port: NodeId, payload: Vec<u8>) -> Result<(), Refusal> {
+    fn take(&self, port: NodeId, payload: Vec<u8>) -> Result<(), FrameError> {
         let (from, to) = frame::addresses(&payload)?;
         let inner = &mut *self.inner.borrow_mut();
         let slot = |node| inner.nodes.iter().position(|known| *known == node);
         let (Some(sender), Some(receiver)) = (slot(from), slot(to).filter(|_| to == port)) else {
-            return Err(Refusal::Misaddressed { from, to });
+            return Err(FrameError::Misaddressed { from, to });
         };
         let now = self.epoch.get().time();
         let bites = &mut inner.bites;
@@ -229,10 +229,10 @@ impl Relay {
     }
 
     /// Puts a rule on links; a cut takes what is on its way on them.
-    pub(super) fn put(&self, rule: Rule) {
+    pub(super) fn put(&self, rule: LinkRule) {
         let inner = &mut *self.inner.borrow_mut();
         if matches!(rule.policy, LinkFault::Cut) {
-            let Rule { fault, from, to, .. } = &rule;
+            let LinkRule { fault, from, to, .. } = &rule;
             let cut =
                 |message: &MessageInFlight| from.contains(message.from) && to.contains(message.to);
             let before = inner.waiting.len();
@@ -264,7 +264,7 @@ impl Relay {
     }
 
     /// The number of refusals, and the reason for the last one.
-    pub(super) fn refused(&self) -> Option<(u64, Refusal)> {
+    pub(super) fn refused(&self) -> Option<(u64, FrameError)> {
         self.inner.borrow().refused.clone()
     }
 }

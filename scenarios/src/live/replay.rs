@@ -5,7 +5,7 @@
 //! when it is over, in the order of true time, to judge it.
 
 use super::codec::{decode_disk, decode_input};
-use super::journal::{Barrier, Entry, Waits, is_halt};
+use super::journal::{Barrier, EffectStalls, JournalEntry, is_halt};
 use locklab_protocols::contract::{
     Clock, Effect, Erased, Event, HostEvent, Input, OperatorAct, TimerExpiry, Trigger,
 };
@@ -16,7 +16,7 @@ use locklab_protocols::system::{
 };
 use locklab_protocols::time::Time;
 use locklab_sim::fault::{NodeFault, NodeFaults};
-use locklab_sim::owners::{OwnerWatch, is_pending};
+use locklab_sim::owners::{OwnerTracker, is_pending};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A receiver of everything that is seen.
@@ -80,7 +80,7 @@ pub(super) struct Replay {
     system: System<Erased>,
     buffers: Buffers<Erased>,
     nodes: Vec<Shown>,
-    owners: OwnerWatch,
+    owners: OwnerTracker,
     halts: BTreeSet<Trigger>,
     steps: u64,
 }
@@ -99,7 +99,7 @@ impl Replay {
             rested: Vec::new(),
         };
         let nodes = system.nodes().map(shown).collect();
-        let (buffers, owners) = (Buffers::default(), OwnerWatch::default());
+        let (buffers, owners) = (Buffers::default(), OwnerTracker::default());
         Self { setting, system, buffers, nodes, owners, halts, steps: 0 }
     }
 
@@ -142,13 +142,16 @@ impl Replay {
     pub(super) fn entry(
         &mut self,
         slot: usize,
-        entry: Entry,
+        entry: JournalEntry,
         sink: &mut impl Sink,
     ) -> postcard::Result<Option<Trigger>> {
         let id = self.nodes[slot].id;
         Ok(match entry {
-            Entry::Listening(_) | Entry::Note(_) | Entry::Refused { .. } | Entry::Halted => None,
-            Entry::Started { at, life, disk, waits, .. } => {
+            JournalEntry::Listening(_)
+            | JournalEntry::Note(_)
+            | JournalEntry::Refused { .. }
+            | JournalEntry::Halted => None,
+            JournalEntry::Started { at, life, disk, waits, .. } => {
                 let disk = decode_disk(&self.setting.protocol, disk)?;
                 self.system.restore(id, disk, life);
                 let life = self.system.start(id, &self.setting);
@@ -159,14 +162,14 @@ impl Replay {
                 }
                 self.step(at, slot, Input::Started(life), waits, sink)
             }
-            Entry::Step { at, input, sent, waits } => {
+            JournalEntry::Step { at, input, sent, waits } => {
                 let input = decode_input(&self.setting.protocol, input)?;
                 if let (Input::Message { from, body }, Some(sent)) = (&input, sent) {
                     sink.delivered(at, sent, (*from, id), body);
                 }
                 self.step(at, slot, input, waits, sink)
             }
-            Entry::Went { at, waits, .. } => {
+            JournalEntry::Went { at, waits, .. } => {
                 let node = &mut self.nodes[slot];
                 node.at = at;
                 self.apply(slot, waits, true, sink)
@@ -228,7 +231,7 @@ impl Replay {
         at: Time,
         slot: usize,
         input: SystemInput<Erased>,
-        waits: Waits,
+        waits: EffectStalls,
         sink: &mut impl Sink,
     ) -> Option<Trigger> {
         let node = &mut self.nodes[slot];
@@ -263,7 +266,7 @@ impl Replay {
     fn apply(
         &mut self,
         slot: usize,
-        waits: Waits,
+        waits: EffectStalls,
         mut went: bool,
         sink: &mut impl Sink,
     ) -> Option<Trigger> {
@@ -330,7 +333,7 @@ impl Replay {
         if node.questions > 0 || !matches!(node.id, NodeId::Server(_)) {
             return;
         }
-        if OwnerWatch::is_due(
+        if OwnerTracker::is_due(
             self.setting.workload.locks,
             self.setting.protocol.servers(),
             self.steps,

@@ -3,7 +3,7 @@
 use crate::scenario::Scenario;
 use locklab_protocols::id::ServerId;
 use locklab_sim::chance::Chance;
-use locklab_sim::fault::{Crash, DiskLoss, FaultSpec, Lasting, Pause, StrikeTime, Target};
+use locklab_sim::fault::{Crash, DiskLoss, FaultDuration, FaultSpec, Pause, StrikeTime, Target};
 use std::time::Duration;
 
 /// The time from a strike to the next one.
@@ -29,7 +29,7 @@ pub fn soak(servers: usize, lasts: Duration, seed: u64) -> Scenario {
             )),
         };
         // No fault lasts longer than the soak.
-        let lasting = Lasting::For(chance.duration(FOR.0, FOR.1).min(lasts - at));
+        let lasting = FaultDuration::For(chance.duration(FOR.0, FOR.1).min(lasts - at));
         let target = target.into();
         let kind = match chance.below(4) {
             0 => FaultSpec::Crash(Crash { target, lasting, disk: DiskLoss::Kept, flush: false }),

@@ -3,7 +3,7 @@
 
 use super::cluster::{Ended, Happened, Played, UNPLANNED, Unplanned};
 use super::faults::is_emulated;
-use super::journal::Entry;
+use super::journal::JournalEntry;
 use super::replay::{Replay, Sink};
 use super::{LiveRun, Options};
 use locklab_protocols::contract::{Erased, Event, LockEvent, Servers};
@@ -106,7 +106,7 @@ pub(super) fn judge(played: Played, options: &Options) -> LiveRun {
     for (at, what) in happened.into_iter().take_while(|(at, _)| *at <= end) {
         match what {
             Happened::Entry(slot, said) => {
-                if let Ok(entry) = postcard::from_bytes::<Entry>(&said) {
+                if let Ok(entry) = postcard::from_bytes::<JournalEntry>(&said) {
                     // What cannot be read was cut off in the middle: its node died.
                     let _halt = replay.entry(slot, entry, &mut judge);
                 }

@@ -1,8 +1,8 @@
 //! The texts with which servers and clients without a host talk to a person.
 
-use super::frame::Refusal;
+use super::frame::FrameError;
 use crate::story::span;
-use locklab_protocols::contract::{Ending, Event, LeaseEvent, LockEvent};
+use locklab_protocols::contract::{Completion, Event, LeaseEvent, LockEvent};
 
 /// The text with which a server tells a person of an event, if the event is for persons.
 pub(super) fn told(event: &Event) -> Option<String> {
@@ -26,9 +26,9 @@ pub(super) fn told(event: &Event) -> Option<String> {
 }
 
 /// The text with which a server or a client tells a person of what it refused.
-pub(super) fn refused(times: u64, why: &Refusal) -> String {
+pub(super) fn refused(times: u64, why: &FrameError) -> String {
     let also = match why {
-        Refusal::OtherRun => " (do all say the same lock, servers and port?)",
+        FrameError::OtherRun => " (do all say the same lock, servers and port?)",
         _ => "",
     };
     format!("refused what came in here, {times} times so far; the last because {why}{also}")
@@ -47,11 +47,11 @@ pub(super) fn said(event: LockEvent) -> String {
         }
         LockEvent::Lost { lock } => format!("{lock} is LOST: it is no longer yours"),
         LockEvent::Confirmed { lock } => format!("{lock} is still yours"),
-        LockEvent::Released { lock, outcome: Ending::Done } => format!("{lock} is given back"),
-        LockEvent::Released { lock, outcome: Ending::Failed } => {
+        LockEvent::Released { lock, outcome: Completion::Done } => format!("{lock} is given back"),
+        LockEvent::Released { lock, outcome: Completion::Failed } => {
             format!("{lock} was not yours any more")
         }
-        LockEvent::Released { lock, outcome: Ending::Unknown } => {
+        LockEvent::Released { lock, outcome: Completion::Unknown } => {
             format!("{lock} may or may not be free again: nobody knows")
         }
     }

@@ -2,7 +2,9 @@
 
 use crate::scenario::Scenario;
 use locklab_protocols::contract::Trigger;
-use locklab_sim::fault::{Between, Fault, FaultAction, Lasting, StrikeTime, Target, Targets};
+use locklab_sim::fault::{
+    Fault, FaultAction, FaultDuration, LinkSelector, StrikeTime, Target, Targets,
+};
 use std::borrow::Cow;
 use std::iter;
 use std::time::Duration;
@@ -15,9 +17,9 @@ pub(super) fn with_each_strike(scenario: &Scenario) -> Cow<'_, Scenario> {
     }
     let strikes = |fault: &Fault| match fault.when.every() {
         None => vec![fault.clone()],
-        Some(every) if fault.kind.lasting() > Lasting::For(every / 2) => {
+        Some(every) if fault.kind.lasting() > FaultDuration::For(every / 2) => {
             let mut kind = fault.kind.clone();
-            *kind.lasting_mut() = Lasting::UntilHeal;
+            *kind.lasting_mut() = FaultDuration::UntilHeal;
             vec![Fault { when: StrikeTime::At(fault.when.delay()), kind }]
         }
         Some(every) => {
@@ -57,7 +59,8 @@ pub fn is_for_servers(fault: &Fault) -> bool {
             .iter()
             .all(|target| !others.iter().any(|part| can_be(*target, &fault.when, *part)))
     };
-    let parts_servers = matches!(fault.kind.does(), FaultAction::ToLinks(Between::Shape(_), _));
+    let parts_servers =
+        matches!(fault.kind.does(), FaultAction::ToLinks(LinkSelector::Shape(_), _));
     waits || parts_servers || fault.kind.targets().iter().any(only_servers)
 }
 
@@ -138,8 +141,8 @@ fn window(fault: &Fault, scenario: &Scenario) -> (Option<Duration>, Duration) {
     let begins = fault.when.moment();
     let left = scenario.heal_at.saturating_sub(begins.unwrap_or_default());
     let lasts = match fault.kind.lasting() {
-        Lasting::For(lasting) => lasting.min(left),
-        Lasting::UntilHeal | Lasting::ForEver => left,
+        FaultDuration::For(lasting) => lasting.min(left),
+        FaultDuration::UntilHeal | FaultDuration::ForEver => left,
     };
     (begins, lasts)
 }

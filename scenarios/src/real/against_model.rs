@@ -49,12 +49,12 @@ pub struct ModelComparison {
     /// The number of servers that were [late](ReplayResult::Late) to end a lease, and were followed until then.
     pub late: u64,
     /// The runs in which an answer was another one, each with the first such answer.
-    pub differences: Vec<ModelMistake>,
+    pub differences: Vec<ModelMismatch>,
 }
 
 /// An answer of the real server that the simulated one did not give.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ModelMistake {
+pub struct ModelMismatch {
     /// The lock.
     pub lock: &'static str,
     /// The number of the drawn run, which is also its seed.
@@ -65,7 +65,7 @@ pub struct ModelMistake {
     pub what: String,
 }
 
-impl fmt::Display for ModelMistake {
+impl fmt::Display for ModelMismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { lock, seed, server, what } = self;
         write!(f, "{lock}, drawn run {seed}, server {server}: {what}")
@@ -145,7 +145,7 @@ impl ModelComparison {
                 ReplayResult::Alike => {}
                 ReplayResult::Late => self.late += 1,
                 ReplayResult::Different(what) => {
-                    self.differences.push(ModelMistake { lock, seed, server: server + 1, what });
+                    self.differences.push(ModelMismatch { lock, seed, server: server + 1, what });
                 }
             }
         }

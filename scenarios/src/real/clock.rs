@@ -5,7 +5,7 @@
 //! its clock in this way (Go's do not) feels nothing, and the number of readings says so.
 
 use locklab_protocols::time::nanos;
-use locklab_sim::text::Shift;
+use locklab_sim::text::SignedDuration;
 use std::fs::{File, Permissions};
 use std::io;
 use std::os::unix::fs::{FileExt, PermissionsExt};
@@ -96,7 +96,7 @@ impl WallClock {
     }
 
     /// Sets it forward or back.
-    pub(super) fn jump(&mut self, by: Shift) -> io::Result<()> {
+    pub(super) fn jump(&mut self, by: SignedDuration) -> io::Result<()> {
         let by_nanos = i64::try_from(nanos(by.by)).unwrap_or(i64::MAX);
         self.off = self.off.saturating_add(if by.back { -by_nanos } else { by_nanos });
         let now = today();
@@ -142,9 +142,9 @@ mod tests {
         assert!((date(&clock) - true_time()).abs() <= 1, "it is right at first");
         assert!(clock.reads() > 0, "it is read");
         let hour = Duration::from_secs(3600);
-        clock.jump(Shift { back: false, by: hour }).expect("it is set");
+        clock.jump(SignedDuration { back: false, by: hour }).expect("it is set");
         assert!((date(&clock) - true_time() - 3600).abs() <= 1);
-        clock.jump(Shift { back: true, by: hour }).expect("it is set");
+        clock.jump(SignedDuration { back: true, by: hour }).expect("it is set");
         assert!((date(&clock) - true_time()).abs() <= 1);
         clock.stand_at(5_000_000_000).expect("it is set");
         assert_eq!([date(&clock), date(&clock)], [5, 5]);

@@ -35,8 +35,8 @@ use locklab_protocols::spec::Verdict;
 use locklab_protocols::time::Time;
 use locklab_sim::Plan;
 use locklab_sim::chance::Chance;
-use locklab_sim::fault::engine::{self, Due, Engine};
-use locklab_sim::fault::{Fault, Lasting, NodeFaults};
+use locklab_sim::fault::engine::{self, Engine, ScheduledAction};
+use locklab_sim::fault::{Fault, FaultDuration, NodeFaults};
 use locklab_sim::links::Links;
 use locklab_sim::observer::Roles;
 use locklab_sim::outcome::RunOutcome;
@@ -79,7 +79,7 @@ pub(super) struct Host<'a> {
     storage_faults: NodeFaults,
     storage_life: Incarnation,
     engine: Engine,
-    agenda: BTreeMap<(Time, u64), Due>,
+    agenda: BTreeMap<(Time, u64), ScheduledAction>,
     /// Things that are due or on their way are counted, so that no two are the same.
     numbers: u64,
     roles: Roles,
@@ -248,7 +248,7 @@ impl Host<'_> {
                 self.late = self.late.max(now.since(entry.key().0));
                 let due = entry.remove();
                 engine::come_due(self, due)?;
-                self.healed |= due == Due::Heal;
+                self.healed |= due == ScheduledAction::Heal;
                 continue;
             }
             if let Some(entry) = self.in_flight.first_entry().filter(|entry| entry.key().0 <= now) {
@@ -310,7 +310,7 @@ impl Host<'_> {
         if now < heal + (self.lease * LEASES_AFTER_HEAL).min(self.plan.settle) {
             return false;
         }
-        let for_ever = |fault: &Fault| fault.kind.lasting() == Lasting::ForEver;
+        let for_ever = |fault: &Fault| fault.kind.lasting() == FaultDuration::ForEver;
         let all_served = || {
             let clients = self.clients.iter().filter(|client| client.faults.down.is_empty());
             clients.into_iter().all(|client| self.served.contains(&client.id))

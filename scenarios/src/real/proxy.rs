@@ -19,7 +19,7 @@ use locklab_protocols::id::NodeId;
 use locklab_sim::aim::NodeSet;
 use locklab_sim::chance::Chance;
 use locklab_sim::fault::ResetEnds;
-use locklab_sim::links::{LinkFault, Links, Rule};
+use locklab_sim::links::{LinkFault, LinkRule, Links};
 use locklab_sim::network::{Delay, Network};
 use locklab_sim::outcome::Fate;
 use std::collections::BTreeMap;
@@ -115,7 +115,7 @@ impl Proxy {
     }
 
     /// Puts a rule on links.
-    pub(super) fn put(&self, rule: Rule) {
+    pub(super) fn put(&self, rule: LinkRule) {
         // The kernel drops copies, so nobody feels them.
         if !matches!(rule.policy, LinkFault::Duplicate { .. }) {
             self.state().links.rules.push(rule);

@@ -135,7 +135,7 @@ pub struct ProcessRecipe {
     pub serves: bool,
     /// The data that it still has after a power failure.
     #[serde(default)]
-    pub power_failure: AfterPowerFailure,
+    pub power_failure: Durability,
     /// The command that deletes all that it keeps while it runs.
     #[serde(default)]
     pub flush: Option<ServerCheck>,
@@ -158,7 +158,7 @@ fn yes() -> bool {
 /// The data that a process still has after a power failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum AfterPowerFailure {
+pub enum Durability {
     /// Everything that it confirmed: it syncs before it answers.
     #[default]
     Everything,

@@ -12,7 +12,7 @@ use crate::scenario::Scenario;
 use crate::suite::Comparison;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::family::Description;
-use locklab_sim::fault::{Fault, FaultSpec, Lasting, Pause, StrikeTime, Target};
+use locklab_sim::fault::{Fault, FaultDuration, FaultSpec, Pause, StrikeTime, Target};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -125,7 +125,7 @@ impl RealResults {
 fn as_it_was(scenario: &Scenario, stood_still: Option<Duration>) -> Scenario {
     let mut scenario = scenario.clone();
     scenario.faults.extend(stood_still.map(|time| {
-        let pause = Pause { target: Target::All.into(), lasting: Lasting::For(time) };
+        let pause = Pause { target: Target::All.into(), lasting: FaultDuration::For(time) };
         Fault { when: StrikeTime::At(Duration::ZERO), kind: FaultSpec::Pause(pause) }
     }));
     scenario

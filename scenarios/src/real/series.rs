@@ -7,7 +7,7 @@ use crate::program;
 use crate::scenario::Scenario;
 use locklab_protocols::contract::{Fencing, Guarantee, Promise};
 use locklab_sim::Recording;
-use locklab_sim::fault::{Crash, DeleteLock, Fault, FaultSpec, Lasting, Target};
+use locklab_sim::fault::{Crash, DeleteLock, Fault, FaultDuration, FaultSpec, Target};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -116,7 +116,7 @@ pub fn predicted(task: &RealTask, fencing: Fencing) -> Option<Vec<Cell>> {
         scenario.faults.iter_mut().for_each(flush_by_the_log);
     }
     // Nobody takes the place of a simulated server that is alone.
-    let is_gone = |fault: &Fault| fault.kind.lasting() == Lasting::ForEver;
+    let is_gone = |fault: &Fault| fault.kind.lasting() == FaultDuration::ForEver;
     let fails_over = task.recipe.processes.iter().map(|process| process.count).sum::<usize>() > 1;
     if lock.servers() == 1 && fails_over && scenario.faults.iter().any(is_gone) {
         return None;

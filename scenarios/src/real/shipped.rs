@@ -2,7 +2,7 @@
 
 use super::recipe::Recipe;
 use crate::scenario::{KnownLocks, Scenario};
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use locklab_sim::names::unknown;
 use std::path::Path;
 
@@ -93,7 +93,7 @@ pub fn scenarios() -> Vec<Scenario> {
 /// # Errors
 ///
 /// If there is none.
-pub fn scenario(name: &str) -> Result<Scenario, Mistake> {
+pub fn scenario(name: &str) -> Result<Scenario, UsageError> {
     let found = scenarios().into_iter().find(|scenario| scenario.name == name);
     found.ok_or_else(|| unknown("scenario", name, SCENARIOS.iter().map(|(name, _)| *name)).into())
 }

@@ -1,13 +1,13 @@
 //! Building a scenario in Rust, one setting after the other.
 
-use super::{ClientSettings, Expected, LockSettings, Scenario, ServerSettings};
+use super::{ClientSettings, ExpectedVerdict, LockSettings, Scenario, ServerSettings};
 use locklab_protocols::application::Workload;
 use locklab_protocols::contract::{Fencing, Guarantee, Trigger};
 use locklab_protocols::id::{ClientId, ServerId};
 use locklab_protocols::spec::Goal;
 use locklab_sim::AfterPause;
 use locklab_sim::fault::{
-    Crash, DiskLoss, Fault, FaultSpec, Lasting, Pause, StrikeTime, Target, Targets,
+    Crash, DiskLoss, Fault, FaultDuration, FaultSpec, Pause, StrikeTime, Target, Targets,
 };
 use locklab_sim::network::{Delay, Network};
 use std::time::Duration;
@@ -131,7 +131,7 @@ impl Scenario {
         mut self,
         protocol: impl Into<String>,
         guarantee: Guarantee,
-        expected: Expected,
+        expected: ExpectedVerdict,
     ) -> Self {
         let known = self.expect.entry(protocol.into()).or_default();
         known.guarantees.insert(guarantee, expected);
@@ -170,14 +170,14 @@ pub fn granted() -> StrikeTime {
 
 /// Nodes stand still for so long.
 pub fn pause(target: impl Into<Targets>, lasting: Duration) -> FaultSpec {
-    FaultSpec::Pause(Pause { target: target.into(), lasting: Lasting::For(lasting) })
+    FaultSpec::Pause(Pause { target: target.into(), lasting: FaultDuration::For(lasting) })
 }
 
 /// Processes die and come back after so long, with their disks.
 pub fn crash(target: Target, lasting: Duration) -> FaultSpec {
     FaultSpec::Crash(Crash {
         target: target.into(),
-        lasting: Lasting::For(lasting),
+        lasting: FaultDuration::For(lasting),
         disk: DiskLoss::Kept,
         flush: false,
     })

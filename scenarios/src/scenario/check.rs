@@ -11,7 +11,7 @@ use super::placed::{Lasts, Named, placed, within};
 use super::{Exceptions, Scenario};
 use locklab_protocols::spec::Goal;
 use locklab_sim::bounds::{DOUBLED, LOST};
-use locklab_sim::fault::{Fault, Lasting, Target};
+use locklab_sim::fault::{Fault, FaultDuration, Target};
 use locklab_sim::least_memory;
 use locklab_sim::network::Network;
 use std::collections::{BTreeMap, BTreeSet};
@@ -205,7 +205,7 @@ fn strikes_and_heals(fault: &Spanned<Fault>, heal_at: Duration) -> Result<(), Fo
         let help = "let it come less often: raise `every`, or lower `heal_at`";
         return Err(FormError::new(fault.span(), text).help(help));
     }
-    if let Lasting::For(lasting) = fault.as_ref().kind.lasting()
+    if let FaultDuration::For(lasting) = fault.as_ref().kind.lasting()
         && begins + lasting > heal_at
     {
         let ends = humantime::format_duration(begins + lasting);

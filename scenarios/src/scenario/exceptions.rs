@@ -18,7 +18,7 @@
 
 use super::error::{FormError, ScenarioError};
 use super::known_names::{expected, goal, guarantee, protocol};
-use super::{Expected, Scenario};
+use super::{ExpectedVerdict, Scenario};
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Goal;
 use locklab_sim::names::unknown;
@@ -34,9 +34,9 @@ pub(super) const PROMISED: &str = "promised";
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Exceptions {
     /// The exceptions for single guarantees.
-    pub guarantees: BTreeMap<Guarantee, Expected>,
+    pub guarantees: BTreeMap<Guarantee, ExpectedVerdict>,
     /// The exception for every other guarantee that the lock promises there.
-    pub promised: Option<Expected>,
+    pub promised: Option<ExpectedVerdict>,
 }
 
 /// The entry of a file for one lock in one scenario.
@@ -141,7 +141,7 @@ impl Exceptions {
             self.guarantees.insert(guarantee(key)?, becomes);
             return Ok(());
         }
-        if becomes == Expected::Broken {
+        if becomes == ExpectedVerdict::Broken {
             let text = "what a lock promises does not break; it may be `not-exercised`";
             return Err(FormError::new(value.span(), text));
         }
@@ -151,12 +151,12 @@ impl Exceptions {
 
     /// The guarantees that are known to break.
     pub fn breaks(&self) -> impl Iterator<Item = Guarantee> + '_ {
-        let broken = self.guarantees.iter().filter(|(_, known)| **known == Expected::Broken);
+        let broken = self.guarantees.iter().filter(|(_, known)| **known == ExpectedVerdict::Broken);
         broken.map(|(guarantee, _)| *guarantee)
     }
 
     /// The exception for a guarantee, which the lock may promise.
-    pub fn of(&self, guarantee: Guarantee, promised: bool) -> Option<Expected> {
+    pub fn of(&self, guarantee: Guarantee, promised: bool) -> Option<ExpectedVerdict> {
         let own = self.guarantees.get(&guarantee).copied();
         own.or(self.promised.filter(|_| promised))
     }

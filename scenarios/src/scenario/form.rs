@@ -9,7 +9,7 @@ use super::nodes::{self, ClientForm, Numbered, ServerForm};
 use super::placed::{Lasts, Named, placed, within};
 use super::workload::ArrivalsForm;
 use super::{Scenario, span};
-use locklab_protocols::application::{Choice, LockOrder, Purpose, Workload};
+use locklab_protocols::application::{LockDistribution, LockOrder, Purpose, Workload};
 use locklab_protocols::contract::{Fencing, Span};
 use locklab_sim::AfterPause;
 use locklab_sim::fault::Fault;
@@ -149,7 +149,7 @@ pub(super) struct WorkloadForm {
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
-#[serde(remote = "Choice", rename_all = "kebab-case")]
+#[serde(remote = "LockDistribution", rename_all = "kebab-case")]
 enum ChoiceDef {
     Uniform,
     Zipf,
@@ -157,7 +157,7 @@ enum ChoiceDef {
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 #[serde(transparent)]
-struct ChoiceForm(#[serde(with = "ChoiceDef")] Choice);
+struct ChoiceForm(#[serde(with = "ChoiceDef")] LockDistribution);
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 #[serde(remote = "LockOrder", rename_all = "kebab-case")]

@@ -1,6 +1,6 @@
 //! The names that a file may use: of protocols, guarantees, verdicts and goals.
 
-use super::Expected;
+use super::ExpectedVerdict;
 use super::error::FormError;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Goal;
@@ -23,10 +23,10 @@ pub(super) fn guarantee(name: &Spanned<String>) -> Result<Guarantee, FormError> 
     })
 }
 
-pub(super) fn expected(name: &Spanned<String>) -> Result<Expected, FormError> {
-    let found = Expected::ALL.into_iter().find(|known| known.name() == name.as_ref());
+pub(super) fn expected(name: &Spanned<String>) -> Result<ExpectedVerdict, FormError> {
+    let found = ExpectedVerdict::ALL.into_iter().find(|known| known.name() == name.as_ref());
     found.ok_or_else(|| {
-        let known = Expected::ALL.into_iter().map(Expected::name);
+        let known = ExpectedVerdict::ALL.into_iter().map(ExpectedVerdict::name);
         FormError::new(name.span(), names::unknown("verdict", name.as_ref(), known))
     })
 }

@@ -7,7 +7,7 @@
 use super::{KnownLocks, Scenario, at};
 use locklab_protocols::contract::Span;
 use locklab_protocols::id::ClientId;
-use locklab_sim::fault::{ClockRate, FaultSpec, Lasting, StrikeTime, Target};
+use locklab_sim::fault::{ClockRate, FaultDuration, FaultSpec, StrikeTime, Target};
 use locklab_sim::network::Delay;
 use std::time::Duration;
 
@@ -105,7 +105,7 @@ impl OwnNumbers {
         if let Some(percent) = self.clock_rate {
             scenario.faults.retain(|fault| !matches!(fault.kind, FaultSpec::ClockRate(_)));
             let rate = |target: Target, percent| {
-                let lasting = Lasting::UntilHeal;
+                let lasting = FaultDuration::UntilHeal;
                 FaultSpec::ClockRate(ClockRate { target: target.into(), percent, lasting })
             };
             scenario = scenario
@@ -148,7 +148,7 @@ fn with_pauses_of(pause: Duration, mut scenario: Scenario) -> Scenario {
     let mut longer = Duration::ZERO;
     for fault in &mut scenario.faults {
         if let FaultSpec::Pause(known) = &mut fault.kind {
-            if let Lasting::For(before) = known.lasting {
+            if let FaultDuration::For(before) = known.lasting {
                 let more = pause.saturating_sub(before);
                 longer = longer.max(more);
                 // Between two pauses there is as much time as before.
@@ -156,7 +156,7 @@ fn with_pauses_of(pause: Duration, mut scenario: Scenario) -> Scenario {
                     *every += more;
                 }
             }
-            known.lasting = Lasting::For(pause);
+            known.lasting = FaultDuration::For(pause);
         }
     }
     scenario.heal_at += longer;

@@ -13,7 +13,7 @@ use crate::registry::RegisteredLock;
 use crate::scenario::{KnownLocks, Scenario};
 use locklab_protocols::contract::Trigger;
 use locklab_protocols::spec::Goal;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use locklab_sim::chance::Chance;
 use locklab_sim::outcome::Situation;
 use std::collections::BTreeSet;
@@ -89,7 +89,7 @@ impl Corpus {
     /// # Errors
     ///
     /// One sentence: which file is wrong, and how.
-    pub fn load(folder: &Path, protocols: &[&str]) -> Result<Self, Mistake> {
+    pub fn load(folder: &Path, protocols: &[&str]) -> Result<Self, UsageError> {
         let unread = |error: io::Error| format!("cannot read `{}`: {error}", folder.display());
         let entries = match std::fs::read_dir(folder) {
             Ok(entries) => entries,

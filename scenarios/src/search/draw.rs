@@ -30,12 +30,12 @@ use crate::promise;
 use crate::registry::RegisteredLock;
 use crate::scenario::{KnownLocks, LockSettings, Scenario};
 use faults::{FaultDraw, is_cut_at_a_renewal};
-use locklab_protocols::application::{Arrivals, Choice, LockOrder, Workload};
+use locklab_protocols::application::{Arrivals, LockDistribution, LockOrder, Workload};
 use locklab_protocols::contract::{Fencing, Guarantee, Promise, Sharing, Span, Trigger};
-use locklab_protocols::family::{Description, Draw as DrawnSetting, DrawnFrom, Setting, Values};
+use locklab_protocols::family::{Description, Draw as DrawnSetting, DrawnValues, Setting, Values};
 use locklab_protocols::text::parse_duration;
 use locklab_sim::chance::Chance;
-use locklab_sim::fault::{Fault, FaultSpec, Group, KindInfo};
+use locklab_sim::fault::{Fault, FaultGroup, FaultSpec, KindInfo};
 use locklab_sim::network::{Delay, Network};
 use proptest::strategy::Strategy;
 use std::time::Duration;
@@ -81,13 +81,13 @@ const RARE: [RareFaults; 3] = [
     RareFaults {
         stream: "operator",
         percent: 30,
-        kinds: |kind| kind.group == Group::Operators,
+        kinds: |kind| kind.group == FaultGroup::Operators,
         triggers: Trigger::REPORTED,
     },
     RareFaults {
         stream: "renewals",
         percent: 15,
-        kinds: |kind| kind.few_feel_it && kind.group != Group::Operators,
+        kinds: |kind| kind.few_feel_it && kind.group != FaultGroup::Operators,
         triggers: &Trigger::ALL,
     },
     RareFaults {
@@ -280,7 +280,7 @@ impl Draw {
         let most = self.one_of(&[tenth, tenth, tenth, tenth * 6, tenth * 25, tenth * 25]);
         Workload {
             locks,
-            choice: self.one_of(&[Choice::Uniform, Choice::Zipf]),
+            choice: self.one_of(&[LockDistribution::Uniform, LockDistribution::Zipf]),
             locks_at_once: if self.chance.percent(25) { locks } else { 1 },
             order: self.one_of(&[LockOrder::Global, LockOrder::Global, LockOrder::Set]),
             depth: self.one_of(&[1, 1, 1, 2]),
@@ -384,7 +384,7 @@ fn drawn_value(
     chance: &mut Chance,
 ) -> serde_json::Value {
     match drawn.from {
-        DrawnFrom::OneOf(all) => {
+        DrawnValues::OneOf(all) => {
             let text = all[chance.below(all.len() as u64) as usize];
             let setting = lock.settings.iter().find(|setting| setting.key == drawn.key);
             let setting = setting.expect("what is drawn is a setting");
@@ -395,7 +395,7 @@ fn drawn_value(
                 }
             }
         }
-        DrawnFrom::OfLease { percent, more } => {
+        DrawnValues::OfLease { percent, more } => {
             let more = chance.duration(Duration::ZERO, more).as_millis();
             text(lease * percent / 100 + Duration::from_millis(more as u64)).into()
         }

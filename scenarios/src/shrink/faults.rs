@@ -2,7 +2,7 @@
 
 use super::edits::{rounder as rounder_time, with};
 use crate::scenario::Scenario;
-use locklab_sim::fault::{Fault, Lasting, StrikeTime, Targets};
+use locklab_sim::fault::{Fault, FaultDuration, StrikeTime, Targets};
 use std::time::Duration;
 
 /// The scenario with each of these in the place of one of its faults, for all of them in turn.
@@ -32,7 +32,7 @@ pub(super) fn rounder(scenario: &Scenario) -> Vec<Scenario> {
         let at = |delay| Fault { when: fault.when.with_delay(delay), ..fault.clone() };
         let mut smaller: Vec<Fault> =
             fewer_digits(fault.when.delay()).into_iter().map(at).collect();
-        if let Lasting::For(time) = fault.kind.lasting() {
+        if let FaultDuration::For(time) = fault.kind.lasting() {
             smaller.extend(fewer_digits(time).into_iter().map(|time| fault.lasting(time)));
         }
         smaller
@@ -65,8 +65,10 @@ fn shorter(fault: &Fault) -> Vec<Fault> {
         [millis / 4, millis / 2, millis * 3 / 4].map(Duration::from_millis)
     };
     let times = match fault.kind.lasting() {
-        Lasting::For(time) => shares(time).to_vec(),
-        Lasting::UntilHeal | Lasting::ForEver => [1, 2, 5, 10].map(Duration::from_secs).to_vec(),
+        FaultDuration::For(time) => shares(time).to_vec(),
+        FaultDuration::UntilHeal | FaultDuration::ForEver => {
+            [1, 2, 5, 10].map(Duration::from_secs).to_vec()
+        }
     };
     let times = times.into_iter().filter(|time| !time.is_zero());
     times.map(|time| fault.lasting(time)).collect()

@@ -3,7 +3,7 @@
 use super::edits::{digits, rounded, rounder, with};
 use super::faults;
 use crate::scenario::Scenario;
-use locklab_protocols::application::{Arrivals, Choice, LockOrder, Workload};
+use locklab_protocols::application::{Arrivals, LockDistribution, LockOrder, Workload};
 use locklab_protocols::contract::Span;
 use locklab_sim::network::{Delay, Network};
 use std::time::Duration;
@@ -77,7 +77,7 @@ fn fewer_locks(scenario: &Scenario) -> Vec<Scenario> {
             |work| work.skips_locked = false,
             |work| work.purpose = None,
             |work| work.arrivals = Arrivals::Closed,
-            |work| work.choice = Choice::Uniform,
+            |work| work.choice = LockDistribution::Uniform,
             |work| work.order = LockOrder::Global,
         ],
     )

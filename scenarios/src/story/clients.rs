@@ -3,7 +3,7 @@
 use super::run_state::{Holding, LeaseEnd, Phase};
 use super::words::{list, span};
 use super::writer::{Awaited, Consequence, StoryWriter, WORTH_A_WORD};
-use locklab_protocols::contract::{Ending, LockEvent, QueueEntry, WorkEvent};
+use locklab_protocols::contract::{Completion, LockEvent, QueueEntry, WorkEvent};
 use locklab_protocols::id::{ClientId, LockId, NodeId, Token};
 use locklab_protocols::time::Time;
 
@@ -47,7 +47,7 @@ impl StoryWriter<'_> {
             LockEvent::Confirmed { lock } => {
                 self.trifle(at, client.into(), || format!("hears that it still has {lock}"));
             }
-            LockEvent::Released { lock, outcome: Ending::Done } => {
+            LockEvent::Released { lock, outcome: Completion::Done } => {
                 // A server may have let the lease run out while another one kept the lock.
                 let me = self.state.life(client);
                 self.state.lock(lock).lost_by.take_if(|owner| *owner == me);
@@ -65,11 +65,11 @@ impl StoryWriter<'_> {
                     }
                 }
             }
-            LockEvent::Released { lock, outcome: Ending::Failed } => {
+            LockEvent::Released { lock, outcome: Completion::Failed } => {
                 let text = format!("hears that {lock} was no longer its own to give back");
                 self.consequence(&[Consequence::ReleaseFails], &[client], here, text);
             }
-            LockEvent::Released { lock, outcome: Ending::Unknown } => {
+            LockEvent::Released { lock, outcome: Completion::Unknown } => {
                 let text = format!("cannot tell whether {lock} was given back");
                 self.consequence(&[Consequence::UnknownOutcome], &[client], here, text);
             }

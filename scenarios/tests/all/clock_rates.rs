@@ -9,12 +9,12 @@ use locklab_scenarios::judge::Judgement;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::{Scenario, at};
 use locklab_scenarios::suite::compare;
-use locklab_sim::fault::{ClockRate, FaultSpec, Lasting, Target};
+use locklab_sim::fault::{ClockRate, FaultDuration, FaultSpec, Target};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 fn sweep(target: Target, percent: u32) -> Scenario {
-    let rate = ClockRate { target: target.into(), percent, lasting: Lasting::UntilHeal };
+    let rate = ClockRate { target: target.into(), percent, lasting: FaultDuration::UntilHeal };
     let seconds = Duration::from_secs;
     let workload = Workload {
         think: (seconds(1)..=seconds(2)).into(),

@@ -8,7 +8,7 @@ use locklab_scenarios::judge::exercise::{self, Demand, demand};
 use locklab_scenarios::judge::{Assessment, Expectation, Expectations, Totals, judge};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::KnownLocks;
-use locklab_scenarios::scenario::{Exceptions, Expected, Scenario, add_exceptions};
+use locklab_scenarios::scenario::{Exceptions, ExpectedVerdict, Scenario, add_exceptions};
 use locklab_scenarios::sim::Recording;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,8 +35,8 @@ fn what_is_written_down_is_no_promise() {
             let demanded = |guarantee: &Guarantee| rule[guarantee].expected.is_some();
             for (guarantee, expected) in &known.guarantees {
                 let fits = match expected {
-                    Expected::NotExercised => demanded(guarantee),
-                    Expected::Held | Expected::Broken | Expected::Unknown => {
+                    ExpectedVerdict::NotExercised => demanded(guarantee),
+                    ExpectedVerdict::Held | ExpectedVerdict::Broken | ExpectedVerdict::Unknown => {
                         !rule[guarantee].promised
                     }
                 };
@@ -143,8 +143,8 @@ fn a_fault_that_cannot_be_felt_is_expected_to_leave_all_untried() {
         let expectations = Expectations::of(lock.as_ref(), &scenario);
         (demand, expectations.guarantees[&Guarantee::GrantExclusion].expected)
     };
-    let tried = (Demand::Exercised, Some(Expected::Held));
-    let untried = (Demand::NotFelt, Some(Expected::NotExercised));
+    let tried = (Demand::Exercised, Some(ExpectedVerdict::Held));
+    let untried = (Demand::NotFelt, Some(ExpectedVerdict::NotExercised));
     let parted = "partition = { shape = \"halves\", for = \"3s\" }";
     assert_eq!(expected("ttl", parted), untried);
     assert_eq!(expected("raft", parted), tried);
@@ -181,8 +181,8 @@ fn a_file_of_exceptions_is_about_its_locks_and_about_one_of_them() {
     let text = "locks = [\"redlock\", \"raft\"]\n[calm]\nlease-kept = \"broken\"\n\
                 [calm.raft]\npromised = \"not-exercised\"\nloss-told = true";
     let calm = added(text).expect("it is one");
-    let broken = BTreeMap::from([(Guarantee::LeaseKept, Expected::Broken)]);
-    let idle = Some(Expected::NotExercised);
+    let broken = BTreeMap::from([(Guarantee::LeaseKept, ExpectedVerdict::Broken)]);
+    let idle = Some(ExpectedVerdict::NotExercised);
     let known = |guarantees: &BTreeMap<_, _>, promised| {
         let guarantees = guarantees.clone();
         Exceptions { guarantees, promised }
@@ -192,7 +192,7 @@ fn a_file_of_exceptions_is_about_its_locks_and_about_one_of_them() {
     assert_eq!(calm.sometimes_of["raft"].iter().copied().collect::<Vec<_>>(), [Goal::LossTold]);
     assert_eq!(calm.exception("raft", Guarantee::Progress, true), idle);
     assert_eq!(calm.exception("raft", Guarantee::Progress, false), None);
-    assert_eq!(calm.exception("raft", Guarantee::LeaseKept, true), Some(Expected::Broken));
+    assert_eq!(calm.exception("raft", Guarantee::LeaseKept, true), Some(ExpectedVerdict::Broken));
     assert!(calm.expect["ttl"].breaks().eq([Guarantee::Progress]));
 }
 
@@ -228,7 +228,7 @@ fn no_file_of_the_catalogue_excuses_a_broken_promise() {
         for entry in shelf.entries() {
             let expectations = Expectations::of(entry.build(&scenario).as_ref(), &scenario);
             for (guarantee, Expectation { expected, promised }) in expectations.guarantees {
-                let excused = promised && expected == Some(Expected::Broken);
+                let excused = promised && expected == Some(ExpectedVerdict::Broken);
                 assert!(!excused, "{} in {}: {guarantee}", entry.name(), scenario.name);
             }
         }

@@ -73,7 +73,7 @@ impl Node for Client {
             }
             Input::Command(Command::Release { lock }) => {
                 fx.send(ServerId(1), Message::Return(lock, self.me));
-                fx.notify(LockEvent::Released { lock, outcome: Ending::Done });
+                fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
             }
             Input::Message { body: Message::Grant(lock, token), .. } => {
                 fx.notify(LockEvent::Granted { lock, token: Some(token) });

@@ -13,7 +13,7 @@ use locklab_scenarios::promise::promised;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::search::draw;
 use locklab_scenarios::sim::Recording;
-use locklab_scenarios::sim::outcome::{TraceEvent, Traced};
+use locklab_scenarios::sim::outcome::{TraceEntry, TraceEvent};
 use proptest::prelude::*;
 use proptest::test_runner::{RngSeed, TestRunner};
 
@@ -54,13 +54,13 @@ fn every_lock_keeps_its_promises_under_every_plan() {
 }
 
 /// The trace before a moment, with the faults numbered as they are without this one.
-fn before(trace: &[Traced], moment: Time, without: Option<usize>) -> Vec<Traced> {
+fn before(trace: &[TraceEntry], moment: Time, without: Option<usize>) -> Vec<TraceEntry> {
     let renumbered = |fault: &mut usize| {
         if without.is_some_and(|gone| *fault > gone) {
             *fault -= 1;
         }
     };
-    let mut early: Vec<Traced> =
+    let mut early: Vec<TraceEntry> =
         trace.iter().take_while(|traced| traced.at < moment).cloned().collect();
     for traced in &mut early {
         match &mut traced.what {

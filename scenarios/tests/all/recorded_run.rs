@@ -4,11 +4,11 @@ use locklab_scenarios::catalogue;
 use locklab_scenarios::recorded_run::{RecordedRun, RepeatableRun};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::sim::Recording;
-use locklab_scenarios::sim::outcome::Traced;
+use locklab_scenarios::sim::outcome::TraceEntry;
 use locklab_scenarios::story::{StoryDetail, tell};
 use std::time::Duration;
 
-fn heard(run: &dyn RecordedRun) -> Vec<Traced> {
+fn heard(run: &dyn RecordedRun) -> Vec<TraceEntry> {
     let mut heard = Vec::new();
     run.hear(&mut |event| heard.push(event.clone()));
     heard

@@ -2,15 +2,15 @@
 //! said in one line with its place.
 
 use super::single_nodes::{first_server, second_client};
-use locklab_protocols::application::{Arrivals, Choice, LockOrder, Purpose, Workload};
+use locklab_protocols::application::{Arrivals, LockDistribution, LockOrder, Purpose, Workload};
 use locklab_protocols::contract::{Fencing, Guarantee, Trigger};
 use locklab_protocols::id::{ClientId, ServerId};
 use locklab_protocols::spec::Goal;
 use locklab_scenarios::scenario::{
-    Expected, KnownLocks, LockSettings, RunBudget, Scenario, ScenarioError, at, crash, pause,
+    ExpectedVerdict, KnownLocks, LockSettings, RunBudget, Scenario, ScenarioError, at, crash, pause,
 };
 use locklab_sim::AfterPause;
-use locklab_sim::fault::{FaultSpec, Lasting, Loss, StrikeTime, Target, Targets};
+use locklab_sim::fault::{FaultDuration, FaultSpec, Loss, StrikeTime, Target, Targets};
 use locklab_sim::network::{Delay, Link, Network, RoundTrips, Topology};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -143,7 +143,7 @@ fn seconds(seconds: u64) -> Duration {
 fn workload() -> Workload {
     Workload {
         locks: 3,
-        choice: Choice::Zipf,
+        choice: LockDistribution::Zipf,
         locks_at_once: 2,
         order: LockOrder::Own,
         depth: 1,
@@ -203,7 +203,7 @@ fn built() -> Scenario {
         from: Targets::default(),
         to: Target::Storage.into(),
         percent: 50,
-        lasting: Lasting::UntilHeal,
+        lasting: FaultDuration::UntilHeal,
     };
     let mut lock = LockSettings::default();
     lock.set("lease", "8s");
@@ -240,9 +240,9 @@ fn built() -> Scenario {
         .fault(at(seconds(3)), FaultSpec::Loss(lossy))
         .fault(at(seconds(5)), crash(Target::Server(ServerId(1)), seconds(1)))
         .fault(StrikeTime::WhenPossible(at(seconds(6)).into()), pause(Target::Holder, seconds(1)))
-        .expect("ttl", Guarantee::MutualExclusion, Expected::Broken)
-        .expect("ttl", Guarantee::FencedWrites, Expected::Held)
-        .expect("redlock", Guarantee::TokenOrder, Expected::NotExercised)
+        .expect("ttl", Guarantee::MutualExclusion, ExpectedVerdict::Broken)
+        .expect("ttl", Guarantee::FencedWrites, ExpectedVerdict::Held)
+        .expect("redlock", Guarantee::TokenOrder, ExpectedVerdict::NotExercised)
         .sometimes(Goal::HolderPaused)
         .sometimes_of("ttl", Goal::StaleWriteRejected)
 }

@@ -1,7 +1,7 @@
 //! The shelf, beside what is known of it without building it.
 
 use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::envelope::{Promised, ScalableFault, promised};
+use locklab_scenarios::envelope::{PromiseExtent, ScalableFault, promised};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::{KnownLocks, OwnNumbers};
 
@@ -18,13 +18,13 @@ fn a_promise_ends_where_its_assumptions_end() {
     };
     // A lease of 10 s, of which a fifth is margin for clocks.
     let pause = of("ttl", ScalableFault::Pause, Guarantee::MutualExclusion);
-    let Promised::UpTo(pause) = pause else { panic!("{pause:?}") };
+    let PromiseExtent::UpTo(pause) = pause else { panic!("{pause:?}") };
     assert!((1_000..3_000).contains(&pause), "{pause}");
     // With a fence over reads and writes a pause loses nothing, however long.
     assert_eq!(
         of("ttl", ScalableFault::Pause, Guarantee::NoLostUpdate),
-        Promised::UpTo(ScalableFault::Pause.most())
+        PromiseExtent::UpTo(ScalableFault::Pause.most())
     );
     let naive = of("ttl-naive", ScalableFault::Pause, Guarantee::TokenOrder);
-    assert_eq!(naive, Promised::Not(None));
+    assert_eq!(naive, PromiseExtent::Not(None));
 }

@@ -7,7 +7,7 @@ use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::artifact::{Artifact, story};
 use locklab_scenarios::catalogue;
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::shrink::{ChanceSource, Shrunk, USUAL_RUNS, shrink};
+use locklab_scenarios::shrink::{ChanceSource, ShrinkResult, USUAL_RUNS, shrink};
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use std::time::Duration;
 const FOLDER: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/regressions/ttl-gc-pause-mutual-exclusion");
 
-fn gc_pause(most_runs: u64) -> Shrunk {
+fn gc_pause(most_runs: u64) -> ShrinkResult {
     let scenario = catalogue::find("gc-pause-past-lease-unfenced").expect("it is in the catalogue");
     let shelf = Registry::shelf();
     let ttl = shelf.entry("ttl").expect("it is on the shelf");

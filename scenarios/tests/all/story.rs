@@ -1,7 +1,7 @@
 //! Stories told from traces that were written by hand.
 
 use locklab_protocols::contract::{
-    Ending, Event, Guarantee, HostEvent, LeaseEvent, LockEvent, Observation, StorageEvent,
+    Completion, Event, Guarantee, HostEvent, LeaseEvent, LockEvent, Observation, StorageEvent,
     WorkEvent,
 };
 use locklab_protocols::id::{
@@ -11,7 +11,7 @@ use locklab_protocols::spec::Verdict;
 use locklab_protocols::time::Time;
 use locklab_scenarios::story::{StoryDetail, tell};
 use locklab_sim::measures::Measures;
-use locklab_sim::outcome::{Bites, Coverage, Fate, RunOutcome, TraceEvent, Traced};
+use locklab_sim::outcome::{Bites, Coverage, Fate, RunOutcome, TraceEntry, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ const LEASE: Duration = Duration::from_secs(10);
 /// A trace in the making. Times are milliseconds.
 #[derive(Default)]
 struct Run {
-    trace: Vec<Traced>,
+    trace: Vec<TraceEntry>,
     version: u64,
 }
 
@@ -36,7 +36,7 @@ fn owner(number: u32) -> Owner {
 
 impl Run {
     fn happens(&mut self, millis: u64, what: TraceEvent) {
-        self.trace.push(Traced { at: Time(millis * 1_000_000), what });
+        self.trace.push(TraceEntry { at: Time(millis * 1_000_000), what });
     }
 
     fn see(&mut self, millis: u64, node: NodeId, event: impl Into<Event>) {
@@ -83,7 +83,7 @@ impl Run {
     }
 
     fn released(&mut self, millis: u64, number: u32) {
-        let released = LockEvent::Released { lock: LOCK, outcome: Ending::Done };
+        let released = LockEvent::Released { lock: LOCK, outcome: Completion::Done };
         self.see(millis, client(number), released);
     }
 

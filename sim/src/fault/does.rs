@@ -6,7 +6,7 @@
 
 use super::target::Targets;
 use crate::links::LinkFault;
-use crate::text::Shift;
+use crate::text::SignedDuration;
 use locklab_protocols::contract::OperatorAct;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -17,7 +17,7 @@ pub enum FaultAction<'a> {
     /// Some nodes are struck.
     ToNodes(&'a Targets, NodeFault),
     /// Messages on some links are struck.
-    ToLinks(Between<'a>, LinkFault),
+    ToLinks(LinkSelector<'a>, LinkFault),
 }
 
 /// The action of a fault on one node.
@@ -30,11 +30,11 @@ pub enum NodeFault {
     /// Its process dies, and its disk loses this.
     Crashed(DiskLoss),
     /// Its wall clock is set by so much.
-    ClockSet(Shift),
+    ClockSet(SignedDuration),
     /// Its wall clock is set to and fro.
     ClockStrobes {
         /// The distance, forward or back.
-        by: Shift,
+        by: SignedDuration,
         /// The time for which it stays wrong, and then right, in turn.
         every: Duration,
     },
@@ -67,7 +67,7 @@ pub enum DiskLoss {
 
 /// The links that a fault strikes.
 #[derive(Clone, Copy, Debug)]
-pub enum Between<'a> {
+pub enum LinkSelector<'a> {
     /// Those from the first nodes to the second.
     OneWay(&'a Targets, &'a Targets),
     /// Those between the first nodes and the second, both ways.
@@ -75,13 +75,13 @@ pub enum Between<'a> {
     /// Those between groups of nodes.
     Sides(&'a [Targets]),
     /// Those that a shape of a partition takes away.
-    Shape(Shape),
+    Shape(PartitionShape),
 }
 
 /// Well-known partitions among servers (the names are Jepsen's).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Shape {
+pub enum PartitionShape {
     /// A minority on one side, the majority on the other.
     Halves,
     /// Two halves that do not see each other, and one server that sees both.
@@ -93,7 +93,7 @@ pub enum Shape {
 impl NodeFault {
     /// By how much the wall clock is off while it lasts, beside what it counts wrong. A strobe sets
     /// it wrong and right in turn; `displaced` says that it is wrong at the moment.
-    pub(super) fn clock_is_off_by(self, displaced: bool) -> Option<Shift> {
+    pub(super) fn clock_is_off_by(self, displaced: bool) -> Option<SignedDuration> {
         match self {
             Self::ClockSet(by) => Some(by),
             Self::ClockStrobes { by, .. } => displaced.then_some(by),

@@ -2,22 +2,22 @@
 //!
 //! The engine waits for events, aims, strikes, counts what is felt, and ends it again. It knows no
 //! time, no nodes and no links of its own: a [`Host`] says what it means there to stop a node, to
-//! cut a link or to set a clock, and brings back what is [due](Due) when its time has come.
+//! cut a link or to set a clock, and brings back what is [due](ScheduledAction) when its time has come.
 //!
 //! While a host carries something out, an event may happen at which the next fault strikes. So the
 //! functions of this module take the host, whose engine is a part of it, and leave the engine
 //! ready for the next one before they ask the host for anything.
 
-use super::does::{Between, FaultAction, NodeFault};
-use super::lasting::Lasting;
+use super::does::{FaultAction, LinkSelector, NodeFault};
+use super::lasting::FaultDuration;
 use super::target::{Target, Targets};
-use super::{Fault, Shape};
+use super::{Fault, PartitionShape};
 use crate::aim::NodeSet;
 use crate::chance::Chance;
-use crate::links::{LinkFault, Rule};
-use crate::outcome::{Bites, CutShort};
+use crate::links::{LinkFault, LinkRule};
+use crate::outcome::{Bites, TruncatedFault};
 use crate::plan::Plan;
-use crate::text::Shift;
+use crate::text::SignedDuration;
 use locklab_protocols::contract::{HostEvent, Trigger};
 use locklab_protocols::time::Time;
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ use std::time::Duration;
 
 /// Something that a host brings back to the engine at its time, see [`come_due`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Due {
+pub enum ScheduledAction {
     /// A fault of the plan strikes.
     Strike {
         /// Its position in the plan.
@@ -63,14 +63,14 @@ pub trait Host {
     fn now(&self) -> Time;
 
     /// Brings something back at its time.
-    fn later(&mut self, at: Time, due: Due);
+    fn later(&mut self, at: Time, due: ScheduledAction);
 
     /// The nodes that the targets stand for now. `subject` is where the event happened that
     /// triggered the fault.
     fn aim(&self, targets: &Targets, subject: Option<usize>) -> NodeSet;
 
     /// The pairs of groups among the servers that a shape of a partition keeps apart.
-    fn apart(&self, shape: Shape) -> Vec<(NodeSet, NodeSet)>;
+    fn apart(&self, shape: PartitionShape) -> Vec<(NodeSet, NodeSet)>;
 
     /// Messages get lost or doubled on some link without any fault.
     fn is_disturbed(&self) -> bool;
@@ -85,7 +85,7 @@ pub trait Host {
     fn report(&mut self, slot: usize, event: HostEvent);
 
     /// Puts a rule on links; a cut takes what is in flight on them.
-    fn put_rule(&mut self, rule: Rule);
+    fn put_rule(&mut self, rule: LinkRule);
 
     /// Takes the rules of a strike off again.
     fn lift_rules(&mut self, strike: u64);
@@ -112,7 +112,7 @@ pub trait Host {
     fn end_at(&mut self, slot: usize, fault: usize, what: NodeFault) -> Result<(), Self::Error>;
 
     /// Sets the wall clock of a node.
-    fn set_clock(&mut self, slot: usize, fault: usize, by: Shift);
+    fn set_clock(&mut self, slot: usize, fault: usize, by: SignedDuration);
 }
 
 /// The time after which a fault that found no node to strike, and waits for one, looks again.
@@ -153,7 +153,7 @@ pub struct Engine {
     ended: Vec<Option<Time>>,
     /// The number of times that each struck after the first.
     again: Vec<u64>,
-    cut_short: Vec<Option<CutShort>>,
+    cut_short: Vec<Option<TruncatedFault>>,
     /// The number of times that each was felt; and of these, while a lock was held, and while one
     /// was awaited.
     felt: Vec<[u64; 3]>,
@@ -265,10 +265,13 @@ pub fn begin<E>(host: &mut dyn Host<Error = E>) {
     let plan = host.engine().plan.clone();
     for (fault, what) in plan.faults.iter().enumerate() {
         if what.when.event().is_none() {
-            host.later(Time::ZERO + what.when.delay(), Due::Strike { fault, subject: None });
+            host.later(
+                Time::ZERO + what.when.delay(),
+                ScheduledAction::Strike { fault, subject: None },
+            );
         }
     }
-    host.later(Time::ZERO + plan.heal_at, Due::Heal);
+    host.later(Time::ZERO + plan.heal_at, ScheduledAction::Heal);
     if host.is_disturbed() {
         for slot in 0..host.engine().nodes {
             host.report(slot, HostEvent::Afflicted);
@@ -281,15 +284,15 @@ pub fn begin<E>(host: &mut dyn Host<Error = E>) {
 /// # Errors
 ///
 /// If the host cannot carry it out.
-pub fn come_due<E>(host: &mut dyn Host<Error = E>, due: Due) -> Result<(), E> {
+pub fn come_due<E>(host: &mut dyn Host<Error = E>, due: ScheduledAction) -> Result<(), E> {
     match due {
-        Due::Strike { fault, subject } => strike(host, fault, subject),
-        Due::Relief { strike } => relieve(host, strike),
-        Due::Strobe { strike } => {
+        ScheduledAction::Strike { fault, subject } => strike(host, fault, subject),
+        ScheduledAction::Relief { strike } => relieve(host, strike),
+        ScheduledAction::Strobe { strike } => {
             strobe(host, strike);
             Ok(())
         }
-        Due::Heal => heal(host),
+        ScheduledAction::Heal => heal(host),
     }
 }
 
@@ -325,7 +328,7 @@ pub fn happened<E>(host: &mut dyn Host<Error = E>, trigger: Trigger, slot: usize
         if after.is_zero() {
             strike(host, fault, Some(slot))?;
         } else {
-            host.later(host.now() + after, Due::Strike { fault, subject: Some(slot) });
+            host.later(host.now() + after, ScheduledAction::Strike { fault, subject: Some(slot) });
         }
     }
     Ok(())
@@ -360,11 +363,11 @@ fn strike<E>(
     };
     let now = host.now();
     if touched.is_empty() && when.waits_for_a_node() {
-        host.later(now + LOOKS_AGAIN, Due::Strike { fault, subject });
+        host.later(now + LOOKS_AGAIN, ScheduledAction::Strike { fault, subject });
         return Ok(());
     }
     if let Some(every) = when.every() {
-        host.later(now + every, Due::Strike { fault, subject });
+        host.later(now + every, ScheduledAction::Strike { fault, subject });
         host.engine_mut().again[fault] += 1;
     }
     if touched.is_empty() {
@@ -384,8 +387,8 @@ fn strike<E>(
         displaced: false,
     };
     host.engine_mut().active.insert(strike, active);
-    if let Lasting::For(duration) = kind.lasting() {
-        host.later(host.now() + duration, Due::Relief { strike });
+    if let FaultDuration::For(duration) = kind.lasting() {
+        host.later(host.now() + duration, ScheduledAction::Relief { strike });
     }
     for slot in touched.slots() {
         host.report(slot, HostEvent::Afflicted);
@@ -411,14 +414,14 @@ fn aim_at_all<E>(host: &dyn Host<Error = E>, targets: &Targets, subject: Option<
 /// The pairs of groups that a fault of links stands between: the senders and the receivers.
 fn pairs<E>(
     host: &dyn Host<Error = E>,
-    between: Between<'_>,
+    between: LinkSelector<'_>,
     subject: Option<usize>,
 ) -> Vec<(NodeSet, NodeSet)> {
     let aim = |targets| host.aim(targets, subject);
     let mut pairs = match between {
-        Between::OneWay(from, to) => return vec![(aim(from), aim(to))],
-        Between::BothWays(from, to) => vec![(aim(from), aim(to))],
-        Between::Sides(sides) => {
+        LinkSelector::OneWay(from, to) => return vec![(aim(from), aim(to))],
+        LinkSelector::BothWays(from, to) => vec![(aim(from), aim(to))],
+        LinkSelector::Sides(sides) => {
             let sides: Vec<NodeSet> = sides.iter().map(aim).collect();
             let mut pairs = Vec::new();
             for (position, one) in sides.iter().enumerate() {
@@ -427,7 +430,7 @@ fn pairs<E>(
             }
             pairs
         }
-        Between::Shape(shape) => host.apart(shape),
+        LinkSelector::Shape(shape) => host.apart(shape),
     };
     let back: Vec<_> = pairs.iter().map(|(one, other)| (other.clone(), one.clone())).collect();
     pairs.extend(back);
@@ -450,7 +453,7 @@ fn put_rules<E>(
         touched.add_all(&from);
         touched.add_all(&to);
         let chance = host.engine().chance_of(fault, pair);
-        host.put_rule(Rule { strike, fault, from, to, policy, chance });
+        host.put_rule(LinkRule { strike, fault, from, to, policy, chance });
     }
     touched
 }
@@ -463,17 +466,17 @@ fn relieve<E>(host: &mut dyn Host<Error = E>, strike: u64) -> Result<(), E> {
     let Strike { fault, since, touched, struck, displaced } = active;
     engine.ended[fault] = Some(now);
     let Fault { when, kind } = &engine.plan.faults[fault];
-    if let Lasting::For(whole) = kind.lasting()
+    if let FaultDuration::For(whole) = kind.lasting()
         && now.since(since) < whole
         // One of several may well be the last.
         && when.every().is_none()
     {
-        engine.cut_short[fault] = Some(CutShort { after: now.since(since), whole });
+        engine.cut_short[fault] = Some(TruncatedFault { after: now.since(since), whole });
     }
     host.ends(fault);
     host.lift_rules(strike);
     if let Some((struck, what)) = struck {
-        let back = what.clock_is_off_by(displaced).map(Shift::reversed);
+        let back = what.clock_is_off_by(displaced).map(SignedDuration::reversed);
         for slot in struck.slots() {
             if let Some(by) = back {
                 host.set_clock(slot, fault, by);
@@ -498,7 +501,7 @@ fn strobe<E>(host: &mut dyn Host<Error = E>, strike: u64) {
     for slot in struck.slots() {
         host.set_clock(slot, fault, by);
     }
-    host.later(host.now() + every, Due::Strobe { strike });
+    host.later(host.now() + every, ScheduledAction::Strobe { strike });
 }
 
 /// All faults end, but for those that last for ever.
@@ -506,7 +509,7 @@ fn heal<E>(host: &mut dyn Host<Error = E>) -> Result<(), E> {
     let engine = host.engine_mut();
     engine.healed = true;
     let plan = engine.plan.clone();
-    let ends = |strike: &Strike| plan.faults[strike.fault].kind.lasting() != Lasting::ForEver;
+    let ends = |strike: &Strike| plan.faults[strike.fault].kind.lasting() != FaultDuration::ForEver;
     let over: Vec<u64> = engine
         .active
         .iter()

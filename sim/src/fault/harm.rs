@@ -2,7 +2,7 @@
 
 use super::does::{DiskLoss, FaultAction, NodeFault};
 use super::kinds::{Cut, FaultSpec};
-use super::lasting::Lasting;
+use super::lasting::FaultDuration;
 use crate::links::LinkFault;
 use locklab_protocols::contract::OperatorAct;
 use std::time::Duration;
@@ -40,8 +40,8 @@ impl FaultSpec {
         match self.does() {
             FaultAction::ToNodes(_, NodeFault::ClockFrozen) => {
                 let clocks_jump_by = match self.lasting() {
-                    Lasting::For(time) => time,
-                    Lasting::UntilHeal | Lasting::ForEver => Duration::MAX,
+                    FaultDuration::For(time) => time,
+                    FaultDuration::UntilHeal | FaultDuration::ForEver => Duration::MAX,
                 };
                 BrokenAssumptions { clocks_jump_by, ..BrokenAssumptions::default() }
             }

@@ -2,11 +2,11 @@
 
 use super::does::FaultAction;
 use super::extremes::Extremes;
-use super::lasting::Lasting;
+use super::lasting::FaultDuration;
 use super::sampler::Sampler;
 use super::strike_time::StrikeTime;
 use super::tier::Tier;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 
 /// One kind of fault: a value that stands in scenario files beside `when`, and what is to be known
 /// of it.
@@ -18,7 +18,7 @@ pub trait FaultKind: Clone {
     const ABOUT: &'static str;
 
     /// Its group in reports.
-    const GROUP: Group;
+    const GROUP: FaultGroup;
 
     /// It may outlast the heal.
     const MAY_LAST_FOR_EVER: bool = false;
@@ -39,10 +39,10 @@ pub trait FaultKind: Clone {
     fn does(&self) -> FaultAction<'_>;
 
     /// Its duration.
-    fn lasting(&self) -> Lasting;
+    fn lasting(&self) -> FaultDuration;
 
     /// Its duration, to be changed.
-    fn lasting_mut(&mut self) -> &mut Lasting;
+    fn lasting_mut(&mut self) -> &mut FaultDuration;
 
     /// A sentence about it, as a story has it. `time` says how long, as ` for 5s` does.
     fn words(&self, time: &str) -> String;
@@ -52,13 +52,13 @@ pub trait FaultKind: Clone {
     /// # Errors
     ///
     /// A sentence that says what is wrong with it.
-    fn check(&self) -> Result<(), Mistake> {
+    fn check(&self) -> Result<(), UsageError> {
         Ok(())
     }
 
     /// One of this kind, drawn. `by_event` says that the fault waits for an event, which has a
     /// subject.
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self;
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self;
 
     /// Now and then a typical fault of this kind with its time, in the place of one that is drawn
     /// freely.
@@ -78,7 +78,7 @@ pub trait FaultKind: Clone {
 
 /// The groups of faults in a report.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Group {
+pub enum FaultGroup {
     /// Nodes stand still or are slow.
     Pauses,
     /// Processes die.
@@ -95,7 +95,7 @@ pub enum Group {
     Operators,
 }
 
-impl Group {
+impl FaultGroup {
     /// All of them, in the order of reports.
     pub const ALL: [Self; 7] = [
         Self::Pauses,

@@ -3,12 +3,12 @@
 use super::Fault;
 use super::does::FaultAction;
 use super::extremes::Extremes;
-use super::kind::{FaultKind, Group};
-use super::lasting::Lasting;
+use super::kind::{FaultGroup, FaultKind};
+use super::lasting::FaultDuration;
 use super::sampler::Sampler;
 use super::strike_time::StrikeTime;
 use super::tier::Tier;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -77,14 +77,14 @@ macro_rules! kinds {
             }
 
             /// Its duration.
-            pub fn lasting(&self) -> Lasting {
+            pub fn lasting(&self) -> FaultDuration {
                 match self {
                     $(Self::$kind(kind) => kind.lasting(),)*
                 }
             }
 
             /// Its duration, to be changed.
-            pub fn lasting_mut(&mut self) -> &mut Lasting {
+            pub fn lasting_mut(&mut self) -> &mut FaultDuration {
                 match self {
                     $(Self::$kind(kind) => kind.lasting_mut(),)*
                 }
@@ -111,7 +111,7 @@ macro_rules! kinds {
                 }
             }
 
-            fn check(&self) -> Result<(), Mistake> {
+            fn check(&self) -> Result<(), UsageError> {
                 match self {
                     $(Self::$kind(kind) => kind.check(),)*
                 }
@@ -186,7 +186,7 @@ pub struct KindInfo {
     /// Its meaning, in one line.
     pub about: &'static str,
     /// Its group in reports.
-    pub group: Group,
+    pub group: FaultGroup,
     /// It may outlast the heal.
     pub may_last_for_ever: bool,
     /// The nodes that it strikes report its beginning and its end themselves.
@@ -195,7 +195,7 @@ pub struct KindInfo {
     pub few_feel_it: bool,
     /// Only a lock that looks at a wall clock can feel it.
     pub needs_wall_clock: bool,
-    draw: fn(&mut Sampler<'_>, Lasting, bool) -> FaultSpec,
+    draw: fn(&mut Sampler<'_>, FaultDuration, bool) -> FaultSpec,
     draw_typical: fn(&mut Sampler<'_>) -> Option<Fault>,
 }
 
@@ -217,7 +217,12 @@ impl KindInfo {
     }
 
     /// One of this kind, drawn. `by_event` says that the fault waits for an event.
-    pub fn draw(&self, from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> FaultSpec {
+    pub fn draw(
+        &self,
+        from: &mut Sampler<'_>,
+        lasting: FaultDuration,
+        by_event: bool,
+    ) -> FaultSpec {
         (self.draw)(from, lasting, by_event)
     }
 
@@ -263,7 +268,7 @@ impl TryFrom<Form> for Fault {
 fn check_lasting(kind: &FaultSpec) -> Result<(), String> {
     let name = kind.name();
     let may = |info: &&KindInfo| info.may_last_for_ever;
-    if kind.lasting() != Lasting::ForEver
+    if kind.lasting() != FaultDuration::ForEver
         || FaultSpec::ALL.iter().filter(may).any(|it| it.name == name)
     {
         return Ok(());
@@ -277,7 +282,7 @@ fn check_lasting(kind: &FaultSpec) -> Result<(), String> {
 fn check_recurring(when: &StrikeTime, kind: &FaultSpec) -> Result<(), String> {
     match (when.every(), kind.lasting()) {
         (None, _) => Ok(()),
-        (Some(every), Lasting::For(time)) if time < every => Ok(()),
+        (Some(every), FaultDuration::For(time)) if time < every => Ok(()),
         (Some(every), _) => Err(format!(
             "a {} that comes again every {every:?} must be over by then: give it a shorter `for`",
             kind.name()
@@ -332,7 +337,7 @@ mod tests {
         let crash = "when = \"1s\"\ncrash = { target = \"all\", for = \"ever\" }";
         assert_eq!(
             toml::from_str::<Fault>(crash).expect("it may").kind.lasting(),
-            Lasting::ForEver
+            FaultDuration::ForEver
         );
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// The duration of a fault.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub enum Lasting {
+pub enum FaultDuration {
     /// Until all faults end.
     #[default]
     UntilHeal,
@@ -16,7 +16,7 @@ pub enum Lasting {
     ForEver,
 }
 
-impl Lasting {
+impl FaultDuration {
     /// No time at all.
     pub(super) const fn at_once() -> Self {
         Self::For(Duration::ZERO)
@@ -32,7 +32,7 @@ impl Lasting {
     }
 }
 
-impl fmt::Display for Lasting {
+impl fmt::Display for FaultDuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UntilHeal => f.write_str("heal"),
@@ -42,13 +42,13 @@ impl fmt::Display for Lasting {
     }
 }
 
-impl Serialize for Lasting {
+impl Serialize for FaultDuration {
     fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         to.collect_str(self)
     }
 }
 
-impl<'de> Deserialize<'de> for Lasting {
+impl<'de> Deserialize<'de> for FaultDuration {
     fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         match String::deserialize(from)?.as_str() {
             "heal" => Ok(Self::UntilHeal),

@@ -98,7 +98,7 @@ impl NodeFault {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::text::Shift;
+    use crate::text::SignedDuration;
 
     fn felt(faults: &NodeFaults, clock: Clock, exact: bool) -> Vec<usize> {
         let mut felt = Vec::new();
@@ -110,7 +110,7 @@ mod tests {
     #[test]
     fn a_wrong_clock_is_felt_where_it_matters_and_no_longer_than_it_is_wrong() {
         let mut faults = NodeFaults::default();
-        let set = NodeFault::ClockSet(Shift { back: false, by: Duration::from_secs(1) });
+        let set = NodeFault::ClockSet(SignedDuration { back: false, by: Duration::from_secs(1) });
         faults.add(0, NodeFault::ClockRate(150));
         faults.add(1, NodeFault::ClockFrozen);
         faults.add(2, set);

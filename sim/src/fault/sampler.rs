@@ -2,7 +2,7 @@
 
 use super::target::{Target, Targets};
 use crate::chance::Chance;
-use crate::text::Shift;
+use crate::text::SignedDuration;
 use locklab_protocols::id::{ClientId, ServerId};
 use std::time::Duration;
 
@@ -90,8 +90,8 @@ impl Sampler<'_> {
     }
 
     /// By how much a wall clock is set: up to two leases, either way.
-    pub fn shift(&mut self) -> Shift {
+    pub fn shift(&mut self) -> SignedDuration {
         let by = self.millis(1, self.lease * 2);
-        Shift { back: self.chance.percent(50), by }
+        SignedDuration { back: self.chance.percent(50), by }
     }
 }

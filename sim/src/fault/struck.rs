@@ -1,6 +1,6 @@
 //! The nodes and connections that a fault names, whatever its kind.
 
-use super::does::{Between, FaultAction};
+use super::does::{FaultAction, LinkSelector};
 use super::kinds::{Cut, FaultSpec, ResetEnds};
 use super::target::Targets;
 use crate::aim::NodeSet;
@@ -18,11 +18,14 @@ impl FaultSpec {
     pub fn targets(&self) -> Vec<&Targets> {
         match self.does() {
             FaultAction::ToNodes(targets, _) => vec![targets],
-            FaultAction::ToLinks(Between::OneWay(from, to) | Between::BothWays(from, to), _) => {
+            FaultAction::ToLinks(
+                LinkSelector::OneWay(from, to) | LinkSelector::BothWays(from, to),
+                _,
+            ) => {
                 vec![from, to]
             }
-            FaultAction::ToLinks(Between::Sides(sides), _) => sides.iter().collect(),
-            FaultAction::ToLinks(Between::Shape(_), _) => Vec::new(),
+            FaultAction::ToLinks(LinkSelector::Sides(sides), _) => sides.iter().collect(),
+            FaultAction::ToLinks(LinkSelector::Shape(_), _) => Vec::new(),
         }
     }
 

@@ -3,11 +3,11 @@
 use super::node::Busy;
 use super::{Next, World};
 use crate::aim::NodeSet;
-use crate::fault::engine::{self, Due, Engine, Host};
-use crate::fault::{DiskLoss, NodeFault, Shape, Targets};
-use crate::links::{LinkFault, Rule};
+use crate::fault::engine::{self, Engine, Host, ScheduledAction};
+use crate::fault::{DiskLoss, NodeFault, PartitionShape, Targets};
+use crate::links::{LinkFault, LinkRule};
 use crate::outcome::TraceEvent;
-use crate::text::Shift;
+use crate::text::SignedDuration;
 use locklab_protocols::contract::{Clock, Event, HostEvent, Protocol, Trigger};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::time::Time;
@@ -20,7 +20,7 @@ impl<P: Protocol> World<P> {
     }
 
     /// The time of something that has to do with faults has come.
-    pub(super) fn fault_is_due(&mut self, due: Due) {
+    pub(super) fn fault_is_due(&mut self, due: ScheduledAction) {
         let Ok(()) = engine::come_due(self, due);
     }
 
@@ -100,7 +100,7 @@ impl<P: Protocol> Host for World<P> {
         self.now
     }
 
-    fn later(&mut self, at: Time, due: Due) {
+    fn later(&mut self, at: Time, due: ScheduledAction) {
         self.queue.push(at, Next::Fault(due));
     }
 
@@ -108,7 +108,7 @@ impl<P: Protocol> Host for World<P> {
         self.aim_context(subject).aim(targets)
     }
 
-    fn apart(&self, shape: Shape) -> Vec<(NodeSet, NodeSet)> {
+    fn apart(&self, shape: PartitionShape) -> Vec<(NodeSet, NodeSet)> {
         self.aim_context(None).apart(shape)
     }
 
@@ -146,7 +146,7 @@ impl<P: Protocol> Host for World<P> {
         closed
     }
 
-    fn put_rule(&mut self, rule: Rule) {
+    fn put_rule(&mut self, rule: LinkRule) {
         if matches!(rule.policy, LinkFault::Cut) {
             self.cut_in_flight(rule.fault, &rule.from, &rule.to);
         }
@@ -246,7 +246,7 @@ impl<P: Protocol> Host for World<P> {
         Ok(())
     }
 
-    fn set_clock(&mut self, slot: usize, fault: usize, by: Shift) {
+    fn set_clock(&mut self, slot: usize, fault: usize, by: SignedDuration) {
         self.nodes[slot].clocks.jump(self.now, by);
         let bites = self.rearm(slot, &[Clock::Wall]);
         self.faults.bite_often(fault, bites);

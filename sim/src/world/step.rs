@@ -4,7 +4,7 @@ use super::node::{Busy, NodeState, Question, Withheld, WithheldMessage};
 use super::timers::Armed;
 use super::{Next, World};
 use crate::outcome::TraceEvent;
-use crate::owners::{OwnerWatch, is_pending};
+use crate::owners::{OwnerTracker, is_pending};
 use crate::queue::Queue;
 use locklab_protocols::contract::{Clock, Effect, Event, HostEvent, Input, Protocol, TimerExpiry};
 use locklab_protocols::id::{Incarnation, NodeId};
@@ -210,8 +210,11 @@ impl<P: Protocol> World<P> {
         if let Some(station) = self.stations.get_mut(slot) {
             station.rests(self.now);
         }
-        if OwnerWatch::is_due(self.plan.workload.locks, self.setting.protocol.servers(), self.steps)
-        {
+        if OwnerTracker::is_due(
+            self.plan.workload.locks,
+            self.setting.protocol.servers(),
+            self.steps,
+        ) {
             self.sweep(slot);
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! Nearly every step arms or stops one, so they are in a hash table. Its own order is never seen.
 
-use crate::queue::Place;
+use crate::queue::ArrivalOrder;
 use hashbrown::HashTable;
 use locklab_protocols::contract::{Clock, Reading};
 use locklab_protocols::stable_hash::StableHasher;
@@ -23,7 +23,7 @@ pub(super) struct Armed {
     pub(super) deadline: Reading,
     /// The moment at which it is due, and its place among what is due then; `None` if its clock
     /// stands still.
-    pub(super) due: Option<(Time, Place)>,
+    pub(super) due: Option<(Time, ArrivalOrder)>,
     /// The arming of which there is an entry in the queue, and when that comes.
     pub(super) queued: Option<(u64, Time)>,
 }

@@ -4,7 +4,7 @@
 
 use locklab_protocols::contract::{Disk, Event};
 use locklab_protocols::prelude::*;
-use locklab_sim::fault::{Crash, DiskLoss, Fault, FaultSpec, Lasting, StrikeTime, Target};
+use locklab_sim::fault::{Crash, DiskLoss, Fault, FaultDuration, FaultSpec, StrikeTime, Target};
 use locklab_sim::outcome::TraceEvent;
 use locklab_sim::{Plan, Recording, run};
 
@@ -143,7 +143,7 @@ fn a_lease_that_ran_out_while_there_was_no_account_is_ended() {
     let lock = SaysLate { needs_both: true };
     let crash = Crash {
         target: Target::Server(ServerId(2)).into(),
-        lasting: Lasting::For(20 * EVERY),
+        lasting: FaultDuration::For(20 * EVERY),
         disk: DiskLoss::Kept,
         flush: false,
     };

@@ -7,7 +7,7 @@ use locklab_protocols::locks::dlm::Dlm;
 use locklab_protocols::locks::ttl::Ttl;
 use locklab_protocols::spec::Verdict;
 use locklab_protocols::time::Time;
-use locklab_sim::fault::{Fault, Lasting, Pause, StrikeTime, Target, Targets};
+use locklab_sim::fault::{Fault, FaultDuration, Pause, StrikeTime, Target, Targets};
 use locklab_sim::network::{Delay, Link, Network};
 use locklab_sim::outcome::RunOutcome;
 use locklab_sim::{Plan, Recording, run};
@@ -69,7 +69,8 @@ fn a_run_that_stands_still_in_time_ends() {
 
 #[test]
 fn what_broke_within_the_budget_is_broken() {
-    let kind = Pause { target: Target::Subject.into(), lasting: Lasting::For(15 * SECOND) }.into();
+    let kind =
+        Pause { target: Target::Subject.into(), lasting: FaultDuration::For(15 * SECOND) }.into();
     let (event, at, after) = (Trigger::Granted, Targets::default(), Duration::ZERO);
     let pause = Fault { when: StrikeTime::Event { event, nth: 1, at, after }, kind };
     let endless =

@@ -3,7 +3,7 @@
 
 use locklab_protocols::locks;
 use locklab_sim::fault::{
-    Crash, DiskLoss, Fault, FaultSpec, Lasting, Loss, Pause, StrikeTime, Target, Targets,
+    Crash, DiskLoss, Fault, FaultDuration, FaultSpec, Loss, Pause, StrikeTime, Target, Targets,
 };
 use locklab_sim::{Plan, Recording, simulator, untyped_simulator};
 use std::time::Duration;
@@ -12,7 +12,7 @@ const SECOND: Duration = Duration::from_secs(1);
 
 /// The leader crashes with its disk at hand, every server loses its last writes, the holder pauses.
 fn plan() -> Plan {
-    let lasting = Lasting::For(SECOND);
+    let lasting = FaultDuration::For(SECOND);
     let at = |seconds: u32, kind| Fault { when: StrikeTime::At(seconds * SECOND), kind };
     let crash = |target: Target, disk| {
         FaultSpec::Crash(Crash { target: target.into(), lasting, disk, flush: false })
@@ -25,7 +25,7 @@ fn plan() -> Plan {
                 from: all(),
                 to: all(),
                 percent: 5,
-                lasting: Lasting::UntilHeal,
+                lasting: FaultDuration::UntilHeal,
             }),
         ),
         at(2, crash(Target::Leader, DiskLoss::Kept)),
@@ -34,7 +34,7 @@ fn plan() -> Plan {
             6,
             FaultSpec::Pause(Pause {
                 target: Target::Holder.into(),
-                lasting: Lasting::For(9 * SECOND),
+                lasting: FaultDuration::For(9 * SECOND),
             }),
         ),
         at(7, crash(Target::Clients, DiskLoss::Kept)),

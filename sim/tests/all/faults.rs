@@ -8,12 +8,12 @@ use locklab_protocols::locks::ttl::Ttl;
 use locklab_protocols::spec::Verdict;
 use locklab_sim::fault::{
     ClockFreeze, ClockJump, ClockRate, ClockStrobe, Crash, Cut, DeleteLock, DiskLie, DiskLoss,
-    DiskStall, Duplicate, EndSession, Fault, FaultSpec, Lasting, Loss, Partition, Pause,
-    RenewalLoss, Reorder, Shape, Slow, SlowLinks, StrikeTime, Target, Targets,
+    DiskStall, Duplicate, EndSession, Fault, FaultDuration, FaultSpec, Loss, Partition,
+    PartitionShape, Pause, RenewalLoss, Reorder, Slow, SlowLinks, StrikeTime, Target, Targets,
 };
 use locklab_sim::network::Delay;
 use locklab_sim::outcome::{Fate, RunOutcome, TraceEvent};
-use locklab_sim::text::Shift;
+use locklab_sim::text::SignedDuration;
 use locklab_sim::{Plan, Recording, run};
 use std::time::Duration;
 
@@ -33,14 +33,14 @@ fn server() -> Targets {
 }
 
 fn pause(target: Targets) -> FaultSpec {
-    FaultSpec::Pause(Pause { target, lasting: Lasting::For(5 * SECOND) })
+    FaultSpec::Pause(Pause { target, lasting: FaultDuration::For(5 * SECOND) })
 }
 
 /// One of each kind that a single server can feel, and of those that few locks can.
 fn one_of_each() -> Vec<FaultSpec> {
-    let lasting = Lasting::For(5 * SECOND);
+    let lasting = FaultDuration::For(5 * SECOND);
     let all = Targets::default;
-    let forward = Shift { back: false, by: 3 * SECOND };
+    let forward = SignedDuration { back: false, by: 3 * SECOND };
     vec![
         pause(Target::Clients.into()),
         FaultSpec::Slow(Slow { target: server(), step: Duration::from_millis(20), lasting }),
@@ -124,8 +124,11 @@ fn a_fault_that_bites_nothing_makes_the_run_not_exercised() {
     assert_eq!(outcome.bites[0].count, 0);
     assert!(outcome.verdicts.values().all(|verdict| *verdict != Verdict::Held));
     // With one server there are no halves to part.
-    let halves =
-        Partition { sides: Vec::new(), shape: Some(Shape::Halves), lasting: Lasting::UntilHeal };
+    let halves = Partition {
+        sides: Vec::new(),
+        shape: Some(PartitionShape::Halves),
+        lasting: FaultDuration::UntilHeal,
+    };
     let outcome = play(vec![fault(FaultSpec::Partition(halves))]);
     assert!(outcome.verdicts.values().all(|verdict| *verdict != Verdict::Held));
 }
@@ -133,7 +136,7 @@ fn a_fault_that_bites_nothing_makes_the_run_not_exercised() {
 #[test]
 fn a_cut_takes_what_is_in_flight_with_it() {
     // Every message takes a second; the cut falls between the sending and the arrival.
-    let lasting = Lasting::For(SECOND);
+    let lasting = FaultDuration::For(SECOND);
     let cut =
         Cut { from: Target::Clients.into(), to: server(), one_way: true, lasting, reset: None };
     let mut plan = Plan { faults: vec![fault(FaultSpec::Cut(cut))], ..Plan::default() };
@@ -165,7 +168,7 @@ fn a_cut_takes_what_is_in_flight_with_it() {
 #[test]
 fn a_slow_step_is_over_when_its_fault_is() {
     let step = Duration::from_secs(3600);
-    let slow = Slow { target: server(), step, lasting: Lasting::For(5 * SECOND) };
+    let slow = Slow { target: server(), step, lasting: FaultDuration::For(5 * SECOND) };
     let outcome = play(vec![fault(FaultSpec::Slow(slow))]);
     let answers = outcome.trace.iter().filter_map(|traced| match traced.what {
         TraceEvent::Sent { from: NodeId::Server(_), .. } => Some(traced.at.0 / 1_000_000),
@@ -183,8 +186,10 @@ fn duty_5_a_pause_can_fall_between_the_check_and_the_write() {
         at: Targets::default(),
         after: Duration::ZERO,
     };
-    let kind =
-        FaultSpec::Pause(Pause { target: Target::Subject.into(), lasting: Lasting::For(SECOND) });
+    let kind = FaultSpec::Pause(Pause {
+        target: Target::Subject.into(),
+        lasting: FaultDuration::For(SECOND),
+    });
     let outcome = play(vec![Fault { when, kind }]);
     let checked = outcome.trace.iter().find_map(|traced| match &traced.what {
         TraceEvent::Seen(seen) => match seen.event {
@@ -210,8 +215,9 @@ fn crashes_that_overlap_keep_a_node_down_until_the_last_one_ends() {
     let crash = |lasting| {
         FaultSpec::Crash(Crash { target: server(), lasting, disk: DiskLoss::Kept, flush: false })
     };
-    let first = fault(crash(Lasting::For(2 * SECOND)));
-    let second = Fault { when: StrikeTime::At(3 * SECOND), kind: crash(Lasting::For(4 * SECOND)) };
+    let first = fault(crash(FaultDuration::For(2 * SECOND)));
+    let second =
+        Fault { when: StrikeTime::At(3 * SECOND), kind: crash(FaultDuration::For(4 * SECOND)) };
     let outcome = play(vec![first, second]);
     let starts = outcome.trace.iter().filter_map(|traced| match &traced.what {
         TraceEvent::Seen(seen) if seen.node == NodeId::Server(ServerId(1)) => {
@@ -231,7 +237,7 @@ fn taking_a_fault_out_changes_nothing_before_it() {
             from: Targets::default(),
             to: Targets::default(),
             percent,
-            lasting: Lasting::UntilHeal,
+            lasting: FaultDuration::UntilHeal,
         }),
     };
     let both = play(vec![loss(10, 15 * SECOND), loss(20, SECOND)]);

@@ -41,7 +41,7 @@ impl Node for Client {
                 fx.notify(LockEvent::Granted { lock: locks.only(), token: None });
             }
             Input::Command(Command::Release { lock }) => {
-                fx.notify(LockEvent::Released { lock, outcome: Ending::Done });
+                fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
             }
             _ => {}
         }

@@ -4,8 +4,8 @@ use locklab_protocols::contract::Trigger;
 use locklab_protocols::id::{ClientId, NodeId};
 use locklab_protocols::locks::raft::Raft;
 use locklab_sim::fault::{
-    Crash, DiskLoss, EndSession, Fault, FaultSpec, Lasting, Pause, RenewalLoss, StrikeTime, Target,
-    Targets,
+    Crash, DiskLoss, EndSession, Fault, FaultDuration, FaultSpec, Pause, RenewalLoss, StrikeTime,
+    Target, Targets,
 };
 use locklab_sim::outcome::{Fate, RunOutcome, TraceEvent};
 use locklab_sim::{Plan, Recording, run};
@@ -26,7 +26,7 @@ fn at(event: Trigger, nth: u32, kind: impl Into<FaultSpec>) -> Fault {
 fn a_fault_strikes_as_a_server_begins_to_lead() {
     let dies = Crash {
         target: Target::Subject.into(),
-        lasting: Lasting::For(SECOND),
+        lasting: FaultDuration::For(SECOND),
         disk: DiskLoss::Kept,
         flush: false,
     };
@@ -48,7 +48,7 @@ fn a_fault_strikes_as_a_server_begins_to_lead() {
 #[test]
 fn a_fault_strikes_a_client_as_its_session_comes_and_goes() {
     let (target, lasting) =
-        (Targets::from(Target::Client(ClientId(2))), Lasting::For(SECOND / 100));
+        (Targets::from(Target::Client(ClientId(2))), FaultDuration::For(SECOND / 100));
     let ends = EndSession { target, lasting };
     let ends = Fault { when: StrikeTime::At(5 * SECOND), kind: ends.into() };
     let stops = Pause { target: Target::Subject.into(), lasting };
@@ -67,7 +67,8 @@ fn a_fault_strikes_a_client_as_its_session_comes_and_goes() {
 fn renewals_are_lost_and_nothing_else() {
     let (first, second) = (NodeId::Client(ClientId(1)), NodeId::Client(ClientId(2)));
     let from = Targets::from(Target::Client(ClientId(1)));
-    let kind = RenewalLoss { from, to: Targets::default(), lasting: Lasting::For(20 * SECOND) };
+    let kind =
+        RenewalLoss { from, to: Targets::default(), lasting: FaultDuration::For(20 * SECOND) };
     let outcome = play(vec![Fault { when: StrikeTime::At(2 * SECOND), kind: kind.into() }]);
     let sent = |lost: bool| -> Vec<(NodeId, bool)> {
         let sent = outcome.trace.iter().filter_map(|traced| match &traced.what {

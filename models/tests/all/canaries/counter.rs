@@ -96,7 +96,7 @@ impl Node for Taker {
                 fx.send(ServerId(1), Say::Ask(self.me));
             }
             Input::Command(Command::Release { lock }) => {
-                fx.notify(LockEvent::Released { lock, outcome: Ending::Done });
+                fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
             }
             Input::Message { body: Say::Number(token), .. } => {
                 fx.notify(LockEvent::Granted { lock, token: Some(token) });
@@ -127,12 +127,12 @@ impl Protocol for Counter {
         servers.live().flat_map(|(_, server)| server.owners.clone()).collect()
     }
 
-    fn agreement(&self, servers: Servers<'_, Self>, _: ServerId, _: &mut Facts) -> Accord {
+    fn agreement(&self, servers: Servers<'_, Self>, _: ServerId, _: &mut Facts) -> AgreementResult {
         let owners = |(_, server): (ServerId, &Giver)| server.owners.len();
         match servers.live().map(owners).sum::<usize>() {
-            0 => Accord::NothingToAgree,
-            1 => Accord::Kept,
-            _ => Accord::Broken("it has given itself to two".to_owned()),
+            0 => AgreementResult::NothingToAgree,
+            1 => AgreementResult::Kept,
+            _ => AgreementResult::Broken("it has given itself to two".to_owned()),
         }
     }
 }

@@ -3,7 +3,7 @@
 mod arrivals;
 
 use super::*;
-use crate::contract::{Effect, Ending, Event, TimerExpiry};
+use crate::contract::{Completion, Effect, Event, TimerExpiry};
 use std::time::Duration;
 
 const OWNER: Owner = Owner { client: ClientId(1), incarnation: Incarnation(1) };
@@ -102,7 +102,7 @@ impl Harness {
     }
 
     fn released(&mut self, lock: u32) -> String {
-        self.hear(LockEvent::Released { lock: LockId(lock), outcome: Ending::Done })
+        self.hear(LockEvent::Released { lock: LockId(lock), outcome: Completion::Done })
     }
 
     fn told(&mut self, number: u64, reply: StorageReply) -> String {
@@ -141,7 +141,7 @@ fn one_section() -> Workload {
 fn what_comes_late_changes_nothing() {
     let lock = LockId(1);
     let refused = LockEvent::Refused { lock, definite: true };
-    let released = LockEvent::Released { lock, outcome: Ending::Done };
+    let released = LockEvent::Released { lock, outcome: Completion::Done };
     let lost = LockEvent::Lost { lock };
     let drawn = || Input::Drawn(0);
     let reply = |number, reply| Input::Message {

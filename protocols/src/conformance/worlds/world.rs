@@ -2,7 +2,7 @@
 //! restart.
 
 use crate::account::Account;
-use crate::application::{Choice, LockOrder, Workload};
+use crate::application::{LockDistribution, LockOrder, Workload};
 use crate::contract::{
     Clock, Effect, Event, Fencing, HostEvent, Input, LeaseEvent, Observation, Protocol, Reading,
     Role, Span, TimerExpiry,
@@ -69,7 +69,7 @@ fn work(seed: u64) -> (Workload, Fencing) {
         }
         _ => {
             let (locks_at_once, order, hold) = (2, LockOrder::Set, seconds(0, 4));
-            let choice = Choice::Zipf;
+            let choice = LockDistribution::Zipf;
             (Workload { locks_at_once, order, hold, choice, ..usual }, Fencing::None)
         }
     }

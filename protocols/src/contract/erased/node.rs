@@ -3,7 +3,7 @@
 use super::value::{ErasedChange, ErasedDisk, Value};
 use crate::contract::effects::{EffectList, Effects};
 use crate::contract::node::{Disk, Input, InputOf, Node, OperatorAct};
-use crate::contract::portable::Written;
+use crate::contract::portable::Serializable;
 use crate::id::{LockId, NodeId};
 use std::any::{Any, type_name};
 use std::fmt::{self, Debug};
@@ -27,7 +27,11 @@ trait AnyNode: Any + Debug + Send + Sync {
 
 impl<N> AnyNode for N
 where
-    N: Node<Message: Written, Timer: Written, Disk: Disk<Change: Written> + Written>,
+    N: Node<
+            Message: Serializable,
+            Timer: Serializable,
+            Disk: Disk<Change: Serializable> + Serializable,
+        >,
 {
     fn copy(&self) -> Box<dyn AnyNode> {
         Box::new(self.clone())
@@ -76,7 +80,11 @@ where
 /// Passes effects on without their types.
 fn erase<N>(mut typed: Effects<N>, fx: &mut ErasedEffects)
 where
-    N: Node<Message: Written, Timer: Written, Disk: Disk<Change: Written> + Written>,
+    N: Node<
+            Message: Serializable,
+            Timer: Serializable,
+            Disk: Disk<Change: Serializable> + Serializable,
+        >,
 {
     for effect in typed.drain() {
         fx.push(effect.lift(Value::new, Value::new, ErasedChange::new::<N::Disk>));
@@ -86,7 +94,11 @@ where
 impl ErasedNode {
     pub(super) fn new<N>(node: N) -> Self
     where
-        N: Node<Message: Written, Timer: Written, Disk: Disk<Change: Written> + Written>,
+        N: Node<
+                Message: Serializable,
+                Timer: Serializable,
+                Disk: Disk<Change: Serializable> + Serializable,
+            >,
     {
         Self(Box::new(node))
     }

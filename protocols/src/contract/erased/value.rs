@@ -1,7 +1,7 @@
 //! Messages, timers and disks whose type is known at run time only.
 
 use crate::contract::node::Disk;
-use crate::contract::portable::Written;
+use crate::contract::portable::Serializable;
 use std::any::{Any, TypeId, type_name};
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};
@@ -21,9 +21,9 @@ use std::sync::Arc;
     serde::Serialize,
     serde::Deserialize,
 )]
-pub struct Encoded(pub Vec<u8>);
+pub struct EncodedValue(pub Vec<u8>);
 
-impl Encoded {
+impl EncodedValue {
     /// Encodes a value.
     ///
     /// # Panics
@@ -53,10 +53,10 @@ pub struct Value(Arc<dyn AnyValue>);
 trait AnyValue: Any + Debug + Send + Sync {
     fn compare(&self, other: &dyn AnyValue) -> Ordering;
     fn hash_into(&self, hasher: &mut dyn Hasher);
-    fn encode(&self) -> Encoded;
+    fn encode(&self) -> EncodedValue;
 }
 
-impl<T: Written + Clone + Ord + Hash + Debug + Send + Sync + 'static> AnyValue for T {
+impl<T: Serializable + Clone + Ord + Hash + Debug + Send + Sync + 'static> AnyValue for T {
     fn compare(&self, other: &dyn AnyValue) -> Ordering {
         let other: &dyn Any = other;
         match other.downcast_ref::<T>() {
@@ -69,15 +69,15 @@ impl<T: Written + Clone + Ord + Hash + Debug + Send + Sync + 'static> AnyValue f
         self.hash(&mut hasher);
     }
 
-    fn encode(&self) -> Encoded {
-        Encoded::of(self)
+    fn encode(&self) -> EncodedValue {
+        EncodedValue::of(self)
     }
 }
 
 impl Value {
     pub(crate) fn new<T>(value: T) -> Self
     where
-        T: Written + Clone + Ord + Hash + Debug + Send + Sync + 'static,
+        T: Serializable + Clone + Ord + Hash + Debug + Send + Sync + 'static,
     {
         Self(Arc::new(value))
     }
@@ -94,7 +94,7 @@ impl Value {
     }
 
     /// Encodes the value, to be sent or kept.
-    pub fn encode(&self) -> Encoded {
+    pub fn encode(&self) -> EncodedValue {
         self.0.encode()
     }
 }
@@ -142,7 +142,7 @@ pub struct ErasedChange {
 }
 
 impl ErasedChange {
-    pub(super) fn new<D: Disk<Change: Written> + Written>(change: D::Change) -> Self {
+    pub(super) fn new<D: Disk<Change: Serializable> + Serializable>(change: D::Change) -> Self {
         let apply = |disk: Option<Box<dyn AnyDisk>>, change: &Value| -> Box<dyn AnyDisk> {
             let mut disk = disk.unwrap_or_else(|| Box::new(D::default()));
             disk.apply(change);
@@ -152,7 +152,7 @@ impl ErasedChange {
     }
 
     /// Encodes the change, to be sent or kept.
-    pub fn encode(&self) -> Encoded {
+    pub fn encode(&self) -> EncodedValue {
         self.change.encode()
     }
 }
@@ -199,10 +199,10 @@ trait AnyDisk: Any + Debug + Send + Sync {
     fn equals(&self, other: &dyn AnyDisk) -> bool;
     fn hash_into(&self, hasher: &mut dyn Hasher);
     fn apply(&mut self, change: &Value);
-    fn encode(&self) -> Encoded;
+    fn encode(&self) -> EncodedValue;
 }
 
-impl<D: Disk<Change: Written> + Written> AnyDisk for D {
+impl<D: Disk<Change: Serializable> + Serializable> AnyDisk for D {
     fn copy(&self) -> Box<dyn AnyDisk> {
         Box::new(self.clone())
     }
@@ -224,13 +224,13 @@ impl<D: Disk<Change: Written> + Written> AnyDisk for D {
         Disk::apply(self, change.typed::<D::Change>());
     }
 
-    fn encode(&self) -> Encoded {
-        Encoded::of(self)
+    fn encode(&self) -> EncodedValue {
+        EncodedValue::of(self)
     }
 }
 
 impl ErasedDisk {
-    pub(super) fn new<D: Disk<Change: Written> + Written>(disk: D) -> Self {
+    pub(super) fn new<D: Disk<Change: Serializable> + Serializable>(disk: D) -> Self {
         Self(Some(Box::new(disk)))
     }
 
@@ -247,7 +247,7 @@ impl ErasedDisk {
     }
 
     /// Encodes the content of the disk: as no bytes if it is empty.
-    pub fn encode(&self) -> Encoded {
+    pub fn encode(&self) -> EncodedValue {
         self.filled().map(AnyDisk::encode).unwrap_or_default()
     }
 }

@@ -7,7 +7,7 @@ use crate::id::ClientId;
 fn every_moment_that_can_be_waited_for_has_its_event() {
     let (lock, owner, version) = (LockId(1), Owner::first(ClientId(1)), Version(1));
     let (token, newest, lease) = (Token(1), Token(2), None);
-    let outcome = Ending::Done;
+    let outcome = Completion::Done;
     let events: [Event; 17] = [
         WorkEvent::Acquires { lock }.into(),
         LockEvent::Granted { lock, token: None }.into(),

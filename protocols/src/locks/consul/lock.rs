@@ -24,7 +24,7 @@ use super::raft::models::of_service;
 use super::raft::service::{Belief, SessionRules};
 use super::raft::{Raft, RaftSettings};
 use crate::contract::{Clock, Sharing};
-use crate::family::{Draw, DrawnFrom, Family, ListedLock};
+use crate::family::{Draw, DrawnValues, Family, ListedLock};
 use crate::model::{ModelConfig, ModelSize};
 use std::time::Duration;
 
@@ -92,7 +92,7 @@ impl Family for Locks {
         draws.push(Draw {
             key: "lock_delay",
             percent: 50,
-            from: DrawnFrom::OneOf(&["0s", "1s", "4s", "15s"]),
+            from: DrawnValues::OneOf(&["0s", "1s", "4s", "15s"]),
         });
         draws
     }

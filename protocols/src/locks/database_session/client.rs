@@ -99,7 +99,7 @@ impl DatabaseClient {
     fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         let here = self.connection();
         let Some(hold) = self.held.get_mut(&lock) else {
-            return fx.notify(LockEvent::Released { lock, outcome: Ending::Failed });
+            return fx.notify(LockEvent::Released { lock, outcome: Completion::Failed });
         };
         hold.times -= 1;
         let (is_lost, is_last) = (Some(hold.connection) != here, hold.times == 0);
@@ -108,7 +108,7 @@ impl DatabaseClient {
         }
         if is_lost {
             // The connection is gone, and the lock with it; only now the application hears of it.
-            return fx.notify(LockEvent::Released { lock, outcome: Ending::Failed });
+            return fx.notify(LockEvent::Released { lock, outcome: Completion::Failed });
         }
         if !self.settings.in_transaction() {
             return self.execute(Statement::Unlock(lock), fx);
@@ -116,7 +116,7 @@ impl DatabaseClient {
         let needs = |hold: &Hold| Some(hold.connection) == here;
         if self.held.values().any(needs) || !self.waiting.is_empty() {
             // The row stays locked until the transaction ends, which the application does not wait for.
-            return fx.notify(LockEvent::Released { lock, outcome: Ending::Done });
+            return fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
         }
         self.execute(Statement::Commit(lock), fx);
     }
@@ -247,10 +247,10 @@ impl DatabaseClient {
                 }
             }
             (Statement::Unlock(lock), StatementResult::Unlocked(false)) => {
-                fx.notify(LockEvent::Released { lock, outcome: Ending::Failed });
+                fx.notify(LockEvent::Released { lock, outcome: Completion::Failed });
             }
             (Statement::Unlock(lock) | Statement::Commit(lock), _) => {
-                fx.notify(LockEvent::Released { lock, outcome: Ending::Done });
+                fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
             }
         }
         self.begin(fx);
@@ -293,7 +293,7 @@ impl DatabaseClient {
             self.lose_all(connection, fx);
         }
         let definite = is_sure && !self.settings.is_pooled();
-        let outcome = if is_sure { Ending::Failed } else { Ending::Unknown };
+        let outcome = if is_sure { Completion::Failed } else { Completion::Unknown };
         for statement in std::mem::take(&mut self.waiting) {
             fx.notify(match statement {
                 Statement::Lock(lock) | Statement::Share(lock) => {

@@ -49,7 +49,7 @@ pub use message::{
 };
 pub use state::{DatabaseServer, PairState, SessionTimer};
 
-use crate::family::{Draw, DrawnFrom, Family, ListedLock};
+use crate::family::{Draw, DrawnValues, Family, ListedLock};
 use crate::model::{ModelConfig, ModelSize};
 use crate::prelude::*;
 use crate::text::{duration, optional_duration};
@@ -372,26 +372,26 @@ impl Family for Locks {
     }
 
     fn draws() -> Vec<Draw> {
-        let flag = |key, percent| Draw { key, percent, from: DrawnFrom::OneOf(&["true"]) };
+        let flag = |key, percent| Draw { key, percent, from: DrawnValues::OneOf(&["true"]) };
         vec![
-            Draw { key: "acquire_timeout", percent: 50, from: DrawnFrom::PATIENCE },
-            Draw { key: "keepalive", percent: 25, from: DrawnFrom::OneOf(&["2s", "10s", "30s"]) },
+            Draw { key: "acquire_timeout", percent: 50, from: DrawnValues::PATIENCE },
+            Draw { key: "keepalive", percent: 25, from: DrawnValues::OneOf(&["2s", "10s", "30s"]) },
             flag("watches_connection", 30),
             flag("counter", 50),
             Draw {
                 key: "transaction_pooler",
                 percent: 10,
-                from: DrawnFrom::OneOf(&["last-used", "round-robin"]),
+                from: DrawnValues::OneOf(&["last-used", "round-robin"]),
             },
             flag("until_commit", 20),
             flag("shared", 25),
-            Draw { key: "engine", percent: 30, from: DrawnFrom::OneOf(&["innodb"]) },
+            Draw { key: "engine", percent: 30, from: DrawnValues::OneOf(&["innodb"]) },
             Draw {
                 key: "standby",
                 percent: 20,
-                from: DrawnFrom::OneOf(&["asynchronous", "synchronous"]),
+                from: DrawnValues::OneOf(&["asynchronous", "synchronous"]),
             },
-            Draw { key: "nodes", percent: 5, from: DrawnFrom::OneOf(&["2", "3"]) },
+            Draw { key: "nodes", percent: 5, from: DrawnValues::OneOf(&["2", "3"]) },
         ]
     }
 }

@@ -34,7 +34,7 @@ pub use node::{DlmClaim, DlmNode, DlmTimer, LastView};
 pub use resource::{DlmResource, NodeLock};
 
 use crate::contract::{NoServer, Pace};
-use crate::family::{Draw, DrawnFrom, Family, ListedLock};
+use crate::family::{Draw, DrawnValues, Family, ListedLock};
 use crate::model::{ModelConfig, ModelSize};
 use crate::prelude::*;
 use crate::text::duration;
@@ -251,7 +251,7 @@ impl Family for Locks {
     }
 
     fn draws() -> Vec<Draw> {
-        let drawn = |key, percent, from| Draw { key, percent, from: DrawnFrom::OneOf(from) };
+        let drawn = |key, percent, from| Draw { key, percent, from: DrawnValues::OneOf(from) };
         vec![
             drawn("keep_null", 40, &["false"]),
             drawn("directory", 40, &["true"]),

@@ -167,11 +167,11 @@ impl DlmNode {
     fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         let claim = self.claims.entry(lock).or_default();
         if !std::mem::take(&mut claim.used) {
-            fx.notify(LockEvent::Released { lock, outcome: Ending::Failed });
+            fx.notify(LockEvent::Released { lock, outcome: Completion::Failed });
             return self.pursue(lock, fx);
         }
         fx.notify(LeaseEvent::Released { lock, owner: self.me, by: self.me });
-        fx.notify(LockEvent::Released { lock, outcome: Ending::Done });
+        fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
         self.pursue(lock, fx);
     }
 

@@ -80,12 +80,12 @@ impl RecordClient {
     fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         let Some(RecordStage::Holds { version, rests_on, .. }) = self.locks.get(&lock).copied()
         else {
-            return fx.notify(LockEvent::Released { lock, outcome: Ending::Failed });
+            return fx.notify(LockEvent::Released { lock, outcome: Completion::Failed });
         };
         fx.disarm(RecordTimer::Over(lock, rests_on));
         if !self.settings.release_on_cancel {
             self.forget(lock, fx);
-            return fx.notify(LockEvent::Released { lock, outcome: Ending::Unknown });
+            return fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
         }
         self.locks.insert(lock, RecordStage::Returns(version, false));
         self.next(lock, fx);
@@ -197,9 +197,9 @@ impl RecordClient {
             RecordStage::Returns(_, repeated) => {
                 self.forget(lock, fx);
                 let outcome = match is_done {
-                    true => Ending::Done,
-                    false if repeated => Ending::Unknown,
-                    false => Ending::Failed,
+                    true => Completion::Done,
+                    false if repeated => Completion::Unknown,
+                    false => Completion::Failed,
                 };
                 fx.notify(LockEvent::Released { lock, outcome });
             }

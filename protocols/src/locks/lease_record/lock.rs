@@ -37,7 +37,7 @@ pub use client::{RecordClient, RecordStage, RecordTimer};
 pub use server::{LeaseRecord, LeaseRecords, ReadLagTimer, RecordHolder, RecordServer};
 
 use crate::contract::Pace;
-use crate::family::{Draw, DrawnFrom, Family, ListedLock};
+use crate::family::{Draw, DrawnValues, Family, ListedLock};
 use crate::model::{ModelConfig, ModelSize};
 use crate::prelude::*;
 use crate::text::{duration, optional_duration};
@@ -206,7 +206,7 @@ pub enum RecordMessage {
 }
 
 /// The renew deadlines that a search draws; those that do not fit the lease are drawn again.
-const WITHIN_A_LEASE: DrawnFrom = DrawnFrom::OneOf(&["500ms", "3s", "6s", "9s"]);
+const WITHIN_A_LEASE: DrawnValues = DrawnValues::OneOf(&["500ms", "3s", "6s", "9s"]);
 
 /// The family: one lock for each recipe.
 #[derive(Debug)]
@@ -275,11 +275,15 @@ impl Family for Locks {
 
     fn draws() -> Vec<Draw> {
         vec![
-            Draw { key: "counter", percent: 50, from: DrawnFrom::OneOf(&["true"]) },
-            Draw { key: "read_lag", percent: 15, from: DrawnFrom::OneOf(&["100ms", "1s", "15s"]) },
+            Draw { key: "counter", percent: 50, from: DrawnValues::OneOf(&["true"]) },
+            Draw {
+                key: "read_lag",
+                percent: 15,
+                from: DrawnValues::OneOf(&["100ms", "1s", "15s"]),
+            },
             Draw { key: "renew_deadline", percent: 25, from: WITHIN_A_LEASE },
-            Draw { key: "retry_period", percent: 25, from: DrawnFrom::OneOf(&["100ms", "2s"]) },
-            Draw { key: "release_on_cancel", percent: 15, from: DrawnFrom::OneOf(&["false"]) },
+            Draw { key: "retry_period", percent: 25, from: DrawnValues::OneOf(&["100ms", "2s"]) },
+            Draw { key: "release_on_cancel", percent: 15, from: DrawnValues::OneOf(&["false"]) },
         ]
     }
 }

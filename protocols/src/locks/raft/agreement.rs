@@ -17,7 +17,7 @@ mod tests;
 use super::Raft;
 use super::log::{Index, Position};
 use super::server::RaftServer;
-use crate::contract::{Accord, Facts, Servers};
+use crate::contract::{AgreementResult, Facts, Servers};
 use crate::id::ServerId;
 use crate::stable_hash::StableHasher;
 
@@ -31,9 +31,13 @@ const LARGE_TABLE_EVERY: u64 = 256;
 const REMEMBERED: u64 = 4096;
 
 /// Checks the server that took a step.
-pub(super) fn look(servers: Servers<'_, Raft>, stepped: ServerId, facts: &mut Facts) -> Accord {
+pub(super) fn look(
+    servers: Servers<'_, Raft>,
+    stepped: ServerId,
+    facts: &mut Facts,
+) -> AgreementResult {
     let Some(server) = servers.get(stepped) else {
-        return Accord::NothingToAgree;
+        return AgreementResult::NothingToAgree;
     };
     let id = u64::from(stepped.0);
     let last = server.log().last();
@@ -50,13 +54,13 @@ pub(super) fn look(servers: Servers<'_, Raft>, stepped: ServerId, facts: &mut Fa
     let before = *mark;
     *mark = seen | u64::from(before & !1 == seen);
     if before == seen | 1 {
-        return Accord::NothingToAgree;
+        return AgreementResult::NothingToAgree;
     }
     let look = Look { servers, server, id, last };
     match look.all(facts) {
-        Ok(()) if *facts.mark(("committed", 0, 0)) > 0 => Accord::Kept,
-        Ok(()) => Accord::NothingToAgree,
-        Err(reason) => Accord::Broken(reason),
+        Ok(()) if *facts.mark(("committed", 0, 0)) > 0 => AgreementResult::Kept,
+        Ok(()) => AgreementResult::NothingToAgree,
+        Err(reason) => AgreementResult::Broken(reason),
     }
 }
 

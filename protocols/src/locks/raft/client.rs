@@ -17,7 +17,8 @@ use super::lock_table::{Answer, Operation, RaftRequest, Reply, Sequence, Session
 use super::message::{Holder, Query, RaftMessage};
 use super::settings::RaftSettings;
 use crate::contract::{
-    Clock, Command, Effects, Ending, Input, InputOf, LockEvent, LockSet, Mode, Node, OperatorAct,
+    Clock, Command, Completion, Effects, Input, InputOf, LockEvent, LockSet, Mode, Node,
+    OperatorAct,
 };
 use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use serde::{Deserialize, Serialize};
@@ -42,7 +43,7 @@ pub enum RaftClientTimer {
 
 /// A request that is not over yet.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Asked {
+pub enum PendingRequest {
     /// An acquire without an answer.
     Acquire(LockSet),
     /// An acquire that stands in the queues of its locks.
@@ -83,7 +84,7 @@ pub struct RaftClient {
     attempts: Attempts,
     /// The number of the last command.
     sequence: Sequence,
-    asked: BTreeMap<Sequence, Asked>,
+    asked: BTreeMap<Sequence, PendingRequest>,
     /// The number of the last question.
     question: u64,
     /// Set while that question has no answer.
@@ -137,7 +138,7 @@ impl RaftClient {
     }
 
     /// Returns its requests that are not over yet.
-    pub fn asked(&self) -> &BTreeMap<Sequence, Asked> {
+    pub fn asked(&self) -> &BTreeMap<Sequence, PendingRequest> {
         &self.asked
     }
 
@@ -155,7 +156,7 @@ impl RaftClient {
                     .for_each(|lock| fx.notify(LockEvent::Refused { lock, definite: true }));
             }
             Command::Acquire { locks } => {
-                let sequence = self.ask(Asked::Acquire(locks), fx);
+                let sequence = self.ask(PendingRequest::Acquire(locks), fx);
                 if !self.settings.acquire_timeout.is_zero() {
                     let patience = self.settings.acquire_timeout;
                     fx.arm(RaftClientTimer::GiveUp(sequence), Clock::Monotonic, patience);
@@ -165,20 +166,20 @@ impl RaftClient {
                 let Some(depth) = self.held.get_mut(&lock) else {
                     self.lost.remove(&lock);
                     // It was lost before, and the servers may or may not have freed it by now.
-                    fx.notify(LockEvent::Released { lock, outcome: Ending::Unknown });
+                    fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
                     return;
                 };
                 *depth -= 1;
                 if *depth == 0 {
                     self.held.remove(&lock);
                 }
-                self.ask(Asked::Release(lock), fx);
+                self.ask(PendingRequest::Release(lock), fx);
             }
         }
     }
 
     /// Makes a request under a new number.
-    fn ask(&mut self, asked: Asked, fx: &mut Fx) -> Sequence {
+    fn ask(&mut self, asked: PendingRequest, fx: &mut Fx) -> Sequence {
         self.sequence = Sequence(self.sequence.0 + 1);
         let sequence = self.sequence;
         self.asked.insert(sequence, asked);
@@ -196,13 +197,13 @@ impl RaftClient {
             return;
         };
         let request = match self.asked.get(&sequence) {
-            Some(Asked::Acquire(locks)) => RaftRequest::Acquire {
+            Some(PendingRequest::Acquire(locks)) => RaftRequest::Acquire {
                 locks: locks.clone(),
                 wait: !self.settings.acquire_timeout.is_zero(),
             },
-            Some(Asked::Release(lock)) => RaftRequest::Release { lock: *lock },
-            Some(Asked::Cancel(acquire)) => RaftRequest::Cancel { acquire: *acquire },
-            Some(Asked::Waits(_) | Asked::GivenUp(_)) | None => return,
+            Some(PendingRequest::Release(lock)) => RaftRequest::Release { lock: *lock },
+            Some(PendingRequest::Cancel(acquire)) => RaftRequest::Cancel { acquire: *acquire },
+            Some(PendingRequest::Waits(_) | PendingRequest::GivenUp(_)) | None => return,
         };
         let first = self.asked.keys().next();
         let answered_below = first.copied().unwrap_or(sequence);
@@ -264,7 +265,9 @@ impl RaftClient {
         };
         match (asked, answer) {
             (
-                Asked::Acquire(locks) | Asked::Waits(locks) | Asked::GivenUp(locks),
+                PendingRequest::Acquire(locks)
+                | PendingRequest::Waits(locks)
+                | PendingRequest::GivenUp(locks),
                 Answer::Granted { token },
             ) => {
                 self.over(sequence, fx);
@@ -276,12 +279,14 @@ impl RaftClient {
                     fx.notify(LockEvent::Granted { lock, token });
                 }
             }
-            (Asked::Acquire(locks), Answer::Queued) => {
-                self.asked.insert(sequence, Asked::Waits(locks));
+            (PendingRequest::Acquire(locks), Answer::Queued) => {
+                self.asked.insert(sequence, PendingRequest::Waits(locks));
                 fx.arm(RaftClientTimer::Query, Clock::Monotonic, self.settings.query_every);
             }
             (
-                Asked::Acquire(locks) | Asked::Waits(locks) | Asked::GivenUp(locks),
+                PendingRequest::Acquire(locks)
+                | PendingRequest::Waits(locks)
+                | PendingRequest::GivenUp(locks),
                 Answer::Refused | Answer::Cancelled,
             ) => {
                 self.over(sequence, fx);
@@ -289,14 +294,14 @@ impl RaftClient {
                     fx.notify(LockEvent::Refused { lock, definite: true });
                 }
             }
-            (Asked::Release(lock), answer) => {
+            (PendingRequest::Release(lock), answer) => {
                 self.over(sequence, fx);
                 let done = answer == Answer::Released;
-                let outcome = if done { Ending::Done } else { Ending::Failed };
+                let outcome = if done { Completion::Done } else { Completion::Failed };
                 fx.notify(LockEvent::Released { lock, outcome });
             }
             // This is the answer to the acquire: cancelled, or decided before.
-            (Asked::Cancel(acquire), answer) => {
+            (PendingRequest::Cancel(acquire), answer) => {
                 self.asked.remove(&sequence);
                 self.answered(acquire, answer, fx);
             }
@@ -314,12 +319,12 @@ impl RaftClient {
         let Some(asked) = self.asked.get(&sequence).cloned() else {
             return;
         };
-        let (Asked::Acquire(locks) | Asked::Waits(locks)) = asked else {
+        let (PendingRequest::Acquire(locks) | PendingRequest::Waits(locks)) = asked else {
             return;
         };
         if self.session().is_some() {
-            self.asked.insert(sequence, Asked::GivenUp(locks));
-            self.ask(Asked::Cancel(sequence), fx);
+            self.asked.insert(sequence, PendingRequest::GivenUp(locks));
+            self.ask(PendingRequest::Cancel(sequence), fx);
         } else {
             // It was never sent.
             self.asked.remove(&sequence);
@@ -333,7 +338,7 @@ impl RaftClient {
     /// the leader that was to send it.
     fn query(&mut self, fx: &mut Fx) {
         let waits = self.asked.values().find_map(|asked| match asked {
-            Asked::Waits(locks) => locks.iter().next(),
+            PendingRequest::Waits(locks) => locks.iter().next(),
             _ => None,
         });
         let Some(lock) = self.confirms.map(|(lock, _)| lock).or(waits) else {
@@ -365,7 +370,9 @@ impl RaftClient {
 
     /// Returns true if anything waits for an answer.
     fn is_waiting(&self) -> bool {
-        let unanswered = |asked: &Asked| !matches!(asked, Asked::Waits(_) | Asked::GivenUp(_));
+        let unanswered = |asked: &PendingRequest| {
+            !matches!(asked, PendingRequest::Waits(_) | PendingRequest::GivenUp(_))
+        };
         self.attempts.unanswered.is_some()
             || self.questioning
             || self.asked.values().any(unanswered)

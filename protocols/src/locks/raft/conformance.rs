@@ -2,7 +2,7 @@
 
 use super::log::{Index, Log, LogEntry, Proposal, Term};
 use super::message::{Query, RaftMessage};
-use super::{Asked, Raft, RaftChange, RaftClient, RaftServer, RaftSettings, State};
+use super::{PendingRequest, Raft, RaftChange, RaftClient, RaftServer, RaftSettings, State};
 use crate::conformance::Conformance;
 use crate::prelude::*;
 use std::sync::Arc;
@@ -47,11 +47,11 @@ impl Conformance for Raft {
             client.session().map_or("no session".to_owned(), |id| format!("session {id}"));
         let held = client.held().iter().map(|(lock, depth)| format!(", holds {lock} x{depth}"));
         let asked = client.asked().iter().map(|(sequence, asked)| match asked {
-            Asked::Acquire(_) => format!(", {sequence} asks for a lock"),
-            Asked::Waits(_) => format!(", {sequence} waits"),
-            Asked::GivenUp(_) => format!(", {sequence} is given up"),
-            Asked::Release(lock) => format!(", {sequence} gives {lock} back"),
-            Asked::Cancel(acquire) => format!(", {sequence} cancels {acquire}"),
+            PendingRequest::Acquire(_) => format!(", {sequence} asks for a lock"),
+            PendingRequest::Waits(_) => format!(", {sequence} waits"),
+            PendingRequest::GivenUp(_) => format!(", {sequence} is given up"),
+            PendingRequest::Release(lock) => format!(", {sequence} gives {lock} back"),
+            PendingRequest::Cancel(acquire) => format!(", {sequence} cancels {acquire}"),
         });
         let rest: String = held.chain(asked).collect();
         format!("{session} at {}{rest}", client.leader())

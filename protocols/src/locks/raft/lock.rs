@@ -80,15 +80,15 @@ mod step;
 #[cfg(test)]
 mod testing;
 
-pub use client::{Asked, RaftClient, RaftClientTimer};
+pub use client::{PendingRequest, RaftClient, RaftClientTimer};
 pub use disk::{RaftChange, RaftDisk, Snapshot};
 pub use server::{RaftServer, RaftTimer};
 pub use service::LockService;
 pub use settings::RaftSettings;
-pub use state::{Answered, Installing, Leader, Progress, Read, Sending, State};
+pub use state::{AnswerRecord, IncomingSnapshot, Leader, OutgoingSnapshot, Progress, Read, State};
 
-use crate::contract::{Accord, Facts, Mode, Promise, Protocol, Role, Semantics, Servers};
-use crate::family::{Draw, DrawnFrom, Family, ListedLock};
+use crate::contract::{AgreementResult, Facts, Mode, Promise, Protocol, Role, Semantics, Servers};
+use crate::family::{Draw, DrawnValues, Family, ListedLock};
 use crate::id::{ClientId, LockId, Owner, ServerId};
 use crate::model::{ModelConfig, ModelSize};
 use lock_table::Operation;
@@ -160,14 +160,18 @@ impl Raft {
     /// Returns the settings that a search draws for a service that people run.
     pub(crate) fn service_draws() -> Vec<Draw> {
         vec![
-            Draw { key: "acquire_timeout", percent: 50, from: DrawnFrom::PATIENCE },
-            Draw { key: "snapshot_every", percent: 60, from: DrawnFrom::OneOf(&["4", "16", "64"]) },
-            Draw { key: "first_leader", percent: 10, from: DrawnFrom::OneOf(&["1", "3"]) },
-            Draw { key: "owner_cache", percent: 15, from: DrawnFrom::OneOf(&["200ms", "5s"]) },
-            Draw { key: "stale_reads", percent: 20, from: DrawnFrom::OneOf(&["true"]) },
+            Draw { key: "acquire_timeout", percent: 50, from: DrawnValues::PATIENCE },
+            Draw {
+                key: "snapshot_every",
+                percent: 60,
+                from: DrawnValues::OneOf(&["4", "16", "64"]),
+            },
+            Draw { key: "first_leader", percent: 10, from: DrawnValues::OneOf(&["1", "3"]) },
+            Draw { key: "owner_cache", percent: 15, from: DrawnValues::OneOf(&["200ms", "5s"]) },
+            Draw { key: "stale_reads", percent: 20, from: DrawnValues::OneOf(&["true"]) },
             Draw { key: "checkpoint_every", percent: 20, from: INTERVAL },
-            Draw { key: "counter", percent: 20, from: DrawnFrom::OneOf(&["true"]) },
-            Draw { key: "deletes_key", percent: 30, from: DrawnFrom::OneOf(&["true"]) },
+            Draw { key: "counter", percent: 20, from: DrawnValues::OneOf(&["true"]) },
+            Draw { key: "deletes_key", percent: 30, from: DrawnValues::OneOf(&["true"]) },
             Draw { key: "reap_every", percent: 30, from: INTERVAL },
         ]
     }
@@ -257,7 +261,7 @@ const OF_SOME_SERVICES: [&str; 11] = [
 ];
 
 /// An interval at which a leader does something: leases may end in it or not.
-const INTERVAL: DrawnFrom = DrawnFrom::OfLease { percent: 10, more: Duration::from_secs(15) };
+const INTERVAL: DrawnValues = DrawnValues::OfLease { percent: 10, more: Duration::from_secs(15) };
 
 impl Protocol for Raft {
     type Message = RaftMessage;
@@ -321,7 +325,7 @@ impl Protocol for Raft {
         servers: Servers<'_, Self>,
         stepped: ServerId,
         facts: &mut Facts,
-    ) -> Accord {
+    ) -> AgreementResult {
         agreement::look(servers, stepped, facts)
     }
 

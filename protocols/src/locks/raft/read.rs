@@ -8,7 +8,7 @@
 
 use super::message::{Holder, Query, RaftMessage};
 use super::server::{Outbox, RaftServer};
-use super::state::{Answered, Read, State};
+use super::state::{AnswerRecord, Read, State};
 use crate::id::{ClientId, ServerId};
 
 impl RaftServer {
@@ -63,7 +63,7 @@ impl RaftServer {
         let due: Vec<Read> = leader.reads.iter().copied().filter(is_due).collect();
         leader.reads.retain(|read| !is_due(read));
         for Read { client, query, .. } in due {
-            self.answered = Some(Answered { client, number: query.number, applied });
+            self.answered = Some(AnswerRecord { client, number: query.number, applied });
             out.send(client, RaftMessage::Holder(self.holder(client, query)));
         }
     }

@@ -10,7 +10,7 @@ use super::lock_table::{LeaseCheckpoint, LockTable, SessionId};
 use super::log::{Configuration, Index, Log, Term};
 use super::message::RaftMessage;
 use super::settings::RaftSettings;
-use super::state::{Answered, Installing, State};
+use super::state::{AnswerRecord, IncomingSnapshot, State};
 use crate::contract::{Clock, Disk, Effects, Event, Span};
 use crate::id::{Incarnation, LockId, NodeId, ServerId};
 use serde::{Deserialize, Serialize};
@@ -62,9 +62,9 @@ pub struct RaftServer {
     /// The locks that nobody gets for a while.
     pub(super) delayed: BTreeSet<LockId>,
     /// A snapshot that has arrived in part.
-    pub(super) installing: Option<Installing>,
+    pub(super) installing: Option<IncomingSnapshot>,
     /// The last read that it answered, for the checks of `agreement`.
-    pub(super) answered: Option<Answered>,
+    pub(super) answered: Option<AnswerRecord>,
 }
 
 /// The effects of a step, by kind.

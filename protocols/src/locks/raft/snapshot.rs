@@ -9,7 +9,7 @@ use super::lock_table::LockTable;
 use super::log::Index;
 use super::message::{InstallSnapshot, Installed, RaftMessage};
 use super::server::{Outbox, RaftServer};
-use super::state::{Installing, Sending, State};
+use super::state::{IncomingSnapshot, OutgoingSnapshot, State};
 use crate::id::ServerId;
 use std::sync::Arc;
 
@@ -52,8 +52,8 @@ impl RaftServer {
         let Some(progress) = leader.followers.get_mut(&to) else {
             return;
         };
-        let begin = || Sending { snapshot: newest.clone(), offset: 0 };
-        let Sending { snapshot, offset } = progress.sending.get_or_insert_with(begin);
+        let begin = || OutgoingSnapshot { snapshot: newest.clone(), offset: 0 };
+        let OutgoingSnapshot { snapshot, offset } = progress.sending.get_or_insert_with(begin);
         out.send(
             to,
             RaftMessage::InstallSnapshot(InstallSnapshot {
@@ -90,7 +90,7 @@ impl RaftServer {
     /// Applies rules 2 to 8 of `InstallSnapshot`, and returns the row that it wants next.
     fn receive_rows(&mut self, install: InstallSnapshot, out: &mut Outbox) -> Option<usize> {
         let InstallSnapshot { last, configuration, offset, rows, done, .. } = install;
-        let fresh = Installing { last, rows: Vec::new() };
+        let fresh = IncomingSnapshot { last, rows: Vec::new() };
         let begun = self.installing.take().filter(|installing| installing.last == last);
         let installing = self.installing.insert(begun.unwrap_or(fresh));
         if offset != installing.rows.len() {

@@ -71,7 +71,7 @@ pub struct Progress {
     /// Set if it was heard from since the last quorum check.
     pub heard: bool,
     /// The snapshot that is being sent to it.
-    pub sending: Option<Sending>,
+    pub sending: Option<OutgoingSnapshot>,
 }
 
 impl Progress {
@@ -103,7 +103,7 @@ pub struct Read {
 
 /// The record of an answer.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Answered {
+pub struct AnswerRecord {
     /// The client that asked.
     pub client: ClientId,
     /// The number of the question.
@@ -114,7 +114,7 @@ pub struct Answered {
 
 /// A snapshot on its way to a server.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Sending {
+pub struct OutgoingSnapshot {
     /// The snapshot. It stays the same until the server has it, even if newer ones are taken.
     pub snapshot: Arc<Snapshot>,
     /// The number of its rows that the server has.
@@ -123,7 +123,7 @@ pub struct Sending {
 
 /// A snapshot that has arrived in part.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Installing {
+pub struct IncomingSnapshot {
     /// The last entry that it covers.
     pub last: Position,
     /// The rows that have arrived.

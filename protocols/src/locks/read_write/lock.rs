@@ -28,7 +28,7 @@ mod models;
 mod server;
 
 pub use client::ReadWriteClient;
-pub use server::{HoldExpiry, ReadWriteServer, Shared, SharedHold, SharedLocks};
+pub use server::{HoldExpiry, ReadWriteServer, SharedHold, SharedLock, SharedLocks};
 
 use crate::family::{Draw, Family, ListedLock};
 use crate::locks::ttl::watchdog;

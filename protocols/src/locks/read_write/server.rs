@@ -3,7 +3,7 @@
 use super::ReadWriteMessage;
 use crate::contract::AGED;
 use crate::prelude::*;
-use crate::redis::keys::End;
+use crate::redis::keys::KeyExpiry;
 use crate::redis::message::{RedisAnswer, RedisCommand, RedisRequest, RedisValue};
 use serde::{Deserialize, Serialize};
 
@@ -13,14 +13,14 @@ pub struct SharedHold {
     /// The number of the request that was granted.
     pub serial: u32,
     /// The end of its own timeout; `None` once that is over.
-    pub end: Option<End>,
+    pub end: Option<KeyExpiry>,
     /// The number of this timeout at this server, which tells its timer from those of earlier ones.
     number: u64,
 }
 
 /// A lock that somebody has.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
-pub struct Shared {
+pub struct SharedLock {
     /// The mode in which all have it.
     pub mode: Mode,
     /// The hold of each owner.
@@ -30,7 +30,7 @@ pub struct Shared {
 /// All locks that somebody has: the server's disk.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct SharedLocks {
-    locks: BTreeMap<LockId, Shared>,
+    locks: BTreeMap<LockId, SharedLock>,
     /// The number of timeouts so far.
     timeouts: u64,
 }
@@ -42,21 +42,21 @@ impl SharedLocks {
     }
 
     /// Returns a lock, if somebody has it.
-    pub fn get(&self, lock: LockId) -> Option<&Shared> {
+    pub fn get(&self, lock: LockId) -> Option<&SharedLock> {
         self.locks.get(&lock)
     }
 
     /// Iterates over the locks that somebody has, in their order.
-    pub fn iter(&self) -> impl Iterator<Item = (LockId, &Shared)> {
+    pub fn iter(&self) -> impl Iterator<Item = (LockId, &SharedLock)> {
         self.locks.iter().map(|(lock, shared)| (*lock, shared))
     }
 }
 
 impl Disk for SharedLocks {
     /// A lock as it is now; nobody has one without holds.
-    type Change = (LockId, Shared);
+    type Change = (LockId, SharedLock);
 
-    fn apply(&mut self, (lock, shared): (LockId, Shared)) {
+    fn apply(&mut self, (lock, shared): (LockId, SharedLock)) {
         let numbers = shared.holds.values().map(|hold| hold.number);
         self.timeouts = numbers.fold(self.timeouts, u64::max);
         if shared.holds.is_empty() {
@@ -102,7 +102,7 @@ impl ReadWriteServer {
         if let Some(now) = now {
             self.expire_until(lock, now, fx);
         }
-        let end = |lease| now.map_or(End::After(lease), |now| End::At(now + lease));
+        let end = |lease| now.map_or(KeyExpiry::After(lease), |now| KeyExpiry::At(now + lease));
         let answer = match command {
             RedisCommand::SetNxPx { lease, .. } => {
                 self.take(lock, value, mode, (lease, end(lease)), fx)
@@ -124,7 +124,7 @@ impl ReadWriteServer {
         lock: LockId,
         value: RedisValue,
         mode: Mode,
-        (lease, end): (Duration, End),
+        (lease, end): (Duration, KeyExpiry),
         fx: &mut Effects<Self>,
     ) -> RedisAnswer {
         let RedisValue { owner, serial } = value;
@@ -155,7 +155,7 @@ impl ReadWriteServer {
         &mut self,
         lock: LockId,
         value: RedisValue,
-        (lease, end): (Duration, End),
+        (lease, end): (Duration, KeyExpiry),
         fx: &mut Effects<Self>,
     ) -> bool {
         if !self.is_mine(lock, value) {
@@ -194,7 +194,8 @@ impl ReadWriteServer {
     /// Ends the timeouts at a lock that are over by the wall clock, though their timers are still to come.
     fn expire_until(&mut self, lock: LockId, now: Reading, fx: &mut Effects<Self>) {
         let mut shared = self.shared(lock);
-        let over = |hold: &&mut SharedHold| matches!(hold.end, Some(End::At(end)) if end <= now);
+        let over =
+            |hold: &&mut SharedHold| matches!(hold.end, Some(KeyExpiry::At(end)) if end <= now);
         let over = shared.holds.values_mut().filter(over).map(|hold| hold.end = None).count();
         if over > 0 {
             self.change(lock, shared, fx);
@@ -220,11 +221,11 @@ impl ReadWriteServer {
             for owner in shared.holds.keys().copied() {
                 fx.notify(LeaseEvent::Expired { lock, owner });
             }
-            self.change(lock, Shared::default(), fx);
+            self.change(lock, SharedLock::default(), fx);
         }
     }
 
-    fn shared(&self, lock: LockId) -> Shared {
+    fn shared(&self, lock: LockId) -> SharedLock {
         self.locks.get(lock).cloned().unwrap_or_default()
     }
 
@@ -236,17 +237,17 @@ impl ReadWriteServer {
         self.hold(lock, value.owner).is_some_and(|hold| hold.serial == value.serial)
     }
 
-    fn change(&mut self, lock: LockId, shared: Shared, fx: &mut Effects<Self>) {
+    fn change(&mut self, lock: LockId, shared: SharedLock, fx: &mut Effects<Self>) {
         self.locks.apply((lock, shared.clone()));
         fx.write((lock, shared));
         fx.sync();
     }
 }
 
-fn arm(timer: HoldExpiry, end: End, fx: &mut Effects<ReadWriteServer>) {
+fn arm(timer: HoldExpiry, end: KeyExpiry, fx: &mut Effects<ReadWriteServer>) {
     match end {
-        End::At(reading) => fx.arm_at(timer, Clock::Wall, reading),
-        End::After(span) => fx.arm(timer, Clock::Monotonic, span),
+        KeyExpiry::At(reading) => fx.arm_at(timer, Clock::Wall, reading),
+        KeyExpiry::After(span) => fx.arm(timer, Clock::Monotonic, span),
     }
 }
 

@@ -283,7 +283,7 @@ impl RedlockClient {
                 self.delete_again(lock, fx);
             }
             (RedlockTimer::ReleaseOver(..), Stage::Releasing) if current => {
-                self.end_release(lock, serial, Ending::Unknown, fx);
+                self.end_release(lock, serial, Completion::Unknown, fx);
             }
             _ => {}
         }
@@ -344,7 +344,7 @@ impl RedlockClient {
     fn release(&mut self, lock: LockId, fx: &mut Fx) {
         let Some(ballot) = self.ballots.get_mut(&lock) else {
             // It was lost before.
-            let outcome = Ending::Failed;
+            let outcome = Completion::Failed;
             fx.notify(LockEvent::Released { lock, outcome });
             return;
         };
@@ -370,7 +370,7 @@ impl RedlockClient {
         };
         let serial = ballot.serial;
         if ballot.no.count() > self.servers - self.quorum {
-            self.end_release(lock, serial, Ending::Unknown, fx);
+            self.end_release(lock, serial, Completion::Unknown, fx);
             return;
         }
         let value = RedisValue { owner: self.me, serial };
@@ -394,18 +394,18 @@ impl RedlockClient {
         let ballot = self.ballots[&lock];
         let (yes, no) = (ballot.yes.count(), ballot.no.count());
         let outcome = if yes >= self.quorum {
-            Ending::Done
+            Completion::Done
         } else if yes + no < self.servers {
             return;
         } else if yes == 0 && ballot.again == Votes::default() {
-            Ending::Failed
+            Completion::Failed
         } else {
-            Ending::Unknown
+            Completion::Unknown
         };
         self.end_release(lock, ballot.serial, outcome, fx);
     }
 
-    fn end_release(&mut self, lock: LockId, serial: u32, outcome: Ending, fx: &mut Fx) {
+    fn end_release(&mut self, lock: LockId, serial: u32, outcome: Completion, fx: &mut Fx) {
         self.ballots.remove(&lock);
         fx.disarm(RedlockTimer::Answers(lock, serial));
         fx.disarm(RedlockTimer::ReleaseOver(lock, serial));

@@ -5,7 +5,7 @@ use crate::locks::redlock::{Redlock, RedlockTimer};
 use crate::model::{
     ABOUT_TOKENS, BorderAxes, Bounds, CrashingNodes, ModelConfig, ModelSize, TimedBorder,
 };
-use crate::redis::{Persist, RedisSettings};
+use crate::redis::{RedisSettings, SyncPolicy};
 use crate::spec::Goal;
 use crate::system::SystemTimer;
 use std::time::Duration;
@@ -52,7 +52,7 @@ pub fn redlock(servers: usize, clients: usize, crashes: u8) -> ModelConfig<Redlo
     let request_timeout = Redlock::default().settings.request_timeout;
     let settings = RedisSettings {
         expiry: Clock::Monotonic,
-        persist: Persist::Never,
+        persist: SyncPolicy::Never,
         request_timeout,
         ..RedisSettings::default()
     };

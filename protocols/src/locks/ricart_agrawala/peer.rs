@@ -128,14 +128,14 @@ impl Peer {
 
     fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         let Some(mine) = self.requests.remove(&lock) else {
-            fx.notify(LockEvent::Released { lock, outcome: Ending::Failed });
+            fx.notify(LockEvent::Released { lock, outcome: Completion::Failed });
             return;
         };
         fx.disarm(PeerTimer(lock, mine.timestamp));
         if mine.missing.is_empty() {
             fx.notify(LeaseEvent::Released { lock, owner: self.me, by: self.me });
         }
-        fx.notify(LockEvent::Released { lock, outcome: Ending::Done });
+        fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
         for other in self.others() {
             if let Some(timestamp) = self.deferred.remove(&(lock, other)) {
                 fx.send(other, PeerMessage::Agree(lock, timestamp));

@@ -35,7 +35,7 @@ pub use message::{ShardedMessage, SlotId, SlotMove, SlotPlace};
 pub use server::{ShardedServer, ShardedTimer, SlotChange, SlotRecord, SlotRecords};
 
 use crate::contract::Pace;
-use crate::family::{Draw, DrawnFrom, Family, ListedLock};
+use crate::family::{Draw, DrawnValues, Family, ListedLock};
 use crate::locks::ticket::{self, Lines};
 use crate::model::{ModelConfig, ModelSize};
 use crate::prelude::*;
@@ -165,7 +165,7 @@ impl Family for Locks {
     }
 
     fn draws() -> Vec<Draw> {
-        let draw = |key, percent, from| Draw { key, percent, from: DrawnFrom::OneOf(from) };
+        let draw = |key, percent, from| Draw { key, percent, from: DrawnValues::OneOf(from) };
         vec![
             draw("moves_every", 70, &["1s", "2s", "5s"]),
             draw("slots", 50, &["1", "2", "64"]),
@@ -256,18 +256,26 @@ impl Protocol for ShardedLock {
     }
 
     /// Checks that a slot that has just moved is served by one server at the most, and that one of them has it.
-    fn agreement(&self, servers: Servers<'_, Self>, stepped: ServerId, _: &mut Facts) -> Accord {
+    fn agreement(
+        &self,
+        servers: Servers<'_, Self>,
+        stepped: ServerId,
+        _: &mut Facts,
+    ) -> AgreementResult {
         let moved = servers.get(stepped).and_then(ShardedServer::last_moved);
         let Some(slot) = moved.filter(|_| servers.live().count() == servers.count()) else {
-            return Accord::NothingToAgree;
+            return AgreementResult::NothingToAgree;
         };
         let have: Vec<ServerId> =
             servers.live().filter(|(_, server)| server.has(slot)).map(|(id, _)| id).collect();
         let serve = servers.live().filter(|(_, server)| server.served().any(|one| one == slot));
         match (have.len(), serve.count()) {
-            (0, _) => Accord::Broken(format!("each server says that another has slot {}", slot.0)),
-            (_, 0 | 1) => Accord::Kept,
-            _ => Accord::Broken(format!("{have:?} all serve slot {}", slot.0)),
+            (0, _) => AgreementResult::Broken(format!(
+                "each server says that another has slot {}",
+                slot.0
+            )),
+            (_, 0 | 1) => AgreementResult::Kept,
+            _ => AgreementResult::Broken(format!("{have:?} all serve slot {}", slot.0)),
         }
     }
 

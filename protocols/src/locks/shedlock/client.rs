@@ -62,7 +62,7 @@ impl JobClient {
     fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         match self.jobs.get_mut(&lock) {
             Some((_, stage @ JobStage::Runs)) => *stage = JobStage::Unlocks,
-            _ => return fx.notify(LockEvent::Released { lock, outcome: Ending::Failed }),
+            _ => return fx.notify(LockEvent::Released { lock, outcome: Completion::Failed }),
         }
         self.ask_the_time(lock, fx);
     }
@@ -113,7 +113,7 @@ impl JobClient {
         if self.is_at(lock, run, JobStage::Unlocks) {
             self.jobs.remove(&lock);
             fx.disarm(JobTimeout(lock, run.number));
-            let outcome = if done { Ending::Done } else { Ending::Failed };
+            let outcome = if done { Completion::Done } else { Completion::Failed };
             fx.notify(LockEvent::Released { lock, outcome });
         }
     }
@@ -126,7 +126,7 @@ impl JobClient {
         let event = match stage {
             JobStage::Locks => LockEvent::Refused { lock, definite: false },
             JobStage::Runs => return,
-            JobStage::Unlocks => LockEvent::Released { lock, outcome: Ending::Unknown },
+            JobStage::Unlocks => LockEvent::Released { lock, outcome: Completion::Unknown },
         };
         self.jobs.remove(&lock);
         fx.notify(event);

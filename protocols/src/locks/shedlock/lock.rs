@@ -24,7 +24,7 @@ pub use client::{JobClient, JobStage, JobTimeout};
 pub use table::{JobRow, JobTable, JobTableServer};
 
 use crate::contract::Pace;
-use crate::family::{Draw, DrawnFrom, Family, ListedLock};
+use crate::family::{Draw, DrawnValues, Family, ListedLock};
 use crate::prelude::*;
 use crate::text::duration;
 use schemars::JsonSchema;
@@ -165,8 +165,8 @@ impl Family for Locks {
 
     fn draws() -> Vec<Draw> {
         vec![
-            Draw { key: "database_time", percent: 50, from: DrawnFrom::OneOf(&["true"]) },
-            Draw { key: "lock_at_least", percent: 30, from: DrawnFrom::OneOf(&["500ms", "3s"]) },
+            Draw { key: "database_time", percent: 50, from: DrawnValues::OneOf(&["true"]) },
+            Draw { key: "lock_at_least", percent: 30, from: DrawnValues::OneOf(&["500ms", "3s"]) },
         ]
     }
 }

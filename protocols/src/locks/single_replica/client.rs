@@ -59,7 +59,7 @@ impl Kubelet {
     fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         match self.pods.get(&lock).copied() {
             Some((pod, PodPhase::Runs)) => self.go_on(pod, PodPhase::Done, fx),
-            _ => fx.notify(LockEvent::Released { lock, outcome: Ending::Failed }),
+            _ => fx.notify(LockEvent::Released { lock, outcome: Completion::Failed }),
         }
     }
 
@@ -104,7 +104,7 @@ impl Kubelet {
                 self.pods.remove(&lock);
                 fx.disarm(KubeletTimer(lock, pod.serial));
                 if phase == PodPhase::Done {
-                    fx.notify(LockEvent::Released { lock, outcome: Ending::Done });
+                    fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
                 }
             }
             (PodMessage::Run(_) | PodMessage::Stop(_), None) => {

@@ -45,7 +45,7 @@ impl TicketClient {
 
     fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         let Some((request, phase)) = self.requests.get_mut(&lock) else {
-            fx.notify(LockEvent::Released { lock, outcome: Ending::Failed });
+            fx.notify(LockEvent::Released { lock, outcome: Completion::Failed });
             return;
         };
         *phase = Phase::Returning;
@@ -93,7 +93,7 @@ impl TicketClient {
         if self.requests.get(&lock) == Some(&(request, Phase::Returning)) {
             self.requests.remove(&lock);
             fx.disarm(Repeat(lock, request.serial));
-            fx.notify(LockEvent::Released { lock, outcome: Ending::Done });
+            fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
         }
     }
 }

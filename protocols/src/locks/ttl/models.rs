@@ -5,7 +5,7 @@ use crate::locks::ttl::{Policy, Ttl};
 use crate::model::{
     ABOUT_TOKENS, BorderAxes, Bounds, CrashingNodes, ModelConfig, ModelSize, TimedBorder,
 };
-use crate::redis::{Persist, RedisClientTimer, RedisSettings};
+use crate::redis::{RedisClientTimer, RedisSettings, SyncPolicy};
 use crate::spec::Goal;
 use crate::system::SystemTimer;
 
@@ -32,7 +32,11 @@ pub fn ttl_configs(size: ModelSize) -> Vec<ModelConfig<Ttl>> {
 /// Returns settings with which leases end by the monotonic clock, and nothing is written to disk:
 /// the kind of clock makes no difference in a model in which any timer may fire at any moment.
 fn settings() -> RedisSettings {
-    RedisSettings { expiry: Clock::Monotonic, persist: Persist::Never, ..RedisSettings::default() }
+    RedisSettings {
+        expiry: Clock::Monotonic,
+        persist: SyncPolicy::Never,
+        ..RedisSettings::default()
+    }
 }
 
 /// Returns the model of `ttl`, with this check of tokens at the storage.

@@ -179,7 +179,7 @@ impl NaiveClient {
             (RedisAnswer::Deleted(done), Some(Line::Del)) => {
                 self.passes.remove(&lock);
                 fx.disarm(RedisClientTimer::ReleaseOver(lock, reply.value.serial));
-                let outcome = if done { Ending::Done } else { Ending::Failed };
+                let outcome = if done { Completion::Done } else { Completion::Failed };
                 fx.notify(LockEvent::Released { lock, outcome });
             }
             _ => {}
@@ -229,7 +229,7 @@ impl NaiveClient {
             }
             (RedisClientTimer::ReleaseOver(..), Line::Del) if current => {
                 self.passes.remove(&lock);
-                let outcome = Ending::Unknown;
+                let outcome = Completion::Unknown;
                 fx.notify(LockEvent::Released { lock, outcome });
             }
             _ => {}
@@ -254,7 +254,7 @@ impl NaiveClient {
             Some(Line::Section) => self.go(lock, Line::Del, fx),
             Some(_) => {}
             None => {
-                let outcome = Ending::Failed;
+                let outcome = Completion::Failed;
                 fx.notify(LockEvent::Released { lock, outcome });
             }
         }

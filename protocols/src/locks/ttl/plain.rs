@@ -24,7 +24,7 @@
 //!   [`RedisSettings::expiry`] has the monotonic alternative.
 //! - After a pause longer than the margin, or a write that is delayed for longer, the lock may have
 //!   a new owner (Kleppmann, "How to do distributed locking", 2016). Only a fence helps.
-//! - With [`Persist::EverySecond`](crate::redis::Persist::EverySecond), Redis' own default for an
+//! - With [`SyncPolicy::EverySecond`](crate::redis::SyncPolicy::EverySecond), Redis' own default for an
 //!   append-only file, a power failure loses the last second: locks vanish, and tokens repeat.
 //! - There is one server: while it is down, no lock is granted.
 //! - Clients wait by polling, which is unfair.

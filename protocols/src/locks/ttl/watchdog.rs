@@ -94,7 +94,7 @@ impl WatchdogClient {
         match self.watches.get_mut(&lock) {
             Some(watch) if watch.depth > 1 => {
                 watch.depth -= 1;
-                let outcome = Ending::Done;
+                let outcome = Completion::Done;
                 fx.notify(LockEvent::Released { lock, outcome });
             }
             _ => {

@@ -32,7 +32,7 @@
 //! - `WAIT` closes the first of these gaps, at the price that no lock is granted while the replica
 //!   is away. The lease is still judged by two clocks.
 
-use crate::family::{Draw, DrawnFrom, Family, ListedLock};
+use crate::family::{Draw, DrawnValues, Family, ListedLock};
 use crate::prelude::*;
 use crate::redis::RedisSettings;
 use crate::redis::keys::{Keys, KeysChange};
@@ -109,7 +109,7 @@ impl Family for Locks {
     }
 
     fn draws() -> Vec<Draw> {
-        let from = DrawnFrom::OneOf(&["true", "false"]);
+        let from = DrawnValues::OneOf(&["true", "false"]);
         let wait = Draw { key: "wait_for_replica", percent: 50, from };
         RedisSettings::draws().into_iter().chain([wait]).collect()
     }

@@ -18,7 +18,7 @@ use super::message::AttemptId;
 use super::participant::{Participant, Record};
 use super::server::TwoPhaseServer;
 use super::settings::TwoPhaseSettings;
-use crate::contract::{Accord, FactKey, Facts, Servers};
+use crate::contract::{AgreementResult, FactKey, Facts, Servers};
 use crate::id::{LockId, ServerId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +31,7 @@ pub(super) fn look(
     servers: Servers<'_, TwoPhase>,
     stepped: ServerId,
     facts: &mut Facts,
-) -> Accord {
+) -> AgreementResult {
     let mut look = Look { settings, servers, facts, kept: false };
     let result = match servers.get(stepped) {
         None => Ok(()),
@@ -39,9 +39,9 @@ pub(super) fn look(
         Some(TwoPhaseServer::Participant(participant)) => look.at_participant(stepped, participant),
     };
     match result {
-        Err(reason) => Accord::Broken(reason),
-        Ok(()) if look.kept => Accord::Kept,
-        Ok(()) => Accord::NothingToAgree,
+        Err(reason) => AgreementResult::Broken(reason),
+        Ok(()) if look.kept => AgreementResult::Kept,
+        Ok(()) => AgreementResult::NothingToAgree,
     }
 }
 

@@ -10,7 +10,7 @@ mod holdings;
 #[cfg(test)]
 mod tests;
 
-pub use holdings::Holding;
+pub use holdings::HeldLock;
 
 use super::message::{Age, Tokens, TwoPhaseMessage, TwoPhaseRequest};
 use super::settings::TwoPhaseSettings;
@@ -75,7 +75,7 @@ pub struct Client {
     newest: u64,
     /// The claims, by the number of the first request of each.
     claims: BTreeMap<u32, TwoPhaseClaim>,
-    holdings: BTreeMap<LockId, Holding>,
+    holdings: BTreeMap<LockId, HeldLock>,
 }
 
 impl Client {
@@ -97,7 +97,7 @@ impl Client {
     }
 
     /// Returns the locks that it has.
-    pub fn holdings(&self) -> &BTreeMap<LockId, Holding> {
+    pub fn holdings(&self) -> &BTreeMap<LockId, HeldLock> {
         &self.holdings
     }
 

@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// An attempt that is being voted on.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Voting {
+pub struct VotingRound {
     request: TwoPhaseRequest,
     age: Age,
     locks: Vec<LockId>,
@@ -41,7 +41,7 @@ pub struct Coordinator {
     settings: TwoPhaseSettings,
     /// The attempt that began last; before the first one, an attempt with the number 0.
     last: AttemptId,
-    voting: BTreeMap<AttemptId, Voting>,
+    voting: BTreeMap<AttemptId, VotingRound>,
     log: CoordinatorLog,
     /// For each commit of the log, the participants that have not acknowledged it.
     unacknowledged: BTreeMap<AttemptId, BTreeSet<ServerId>>,
@@ -167,7 +167,7 @@ impl Coordinator {
         self.requests.insert(request, CommitStage::Voting(attempt));
         fx.notify(Milestone::Began);
         let (asked, yes) = (BTreeSet::new(), BTreeMap::new());
-        self.voting.insert(attempt, Voting { request, age, locks, copy, asked, yes });
+        self.voting.insert(attempt, VotingRound { request, age, locks, copy, asked, yes });
         if let Some(patience) = self.settings.patience() {
             let timer = CoordinatorTimer::Votes(attempt);
             fx.arm(ServerTimer::Coordinator(timer), Clock::Monotonic, patience);
@@ -186,7 +186,7 @@ impl Coordinator {
         }
         for guard in next {
             voting.asked.insert(guard);
-            let Voting { request, age, locks, .. } = voting;
+            let VotingRound { request, age, locks, .. } = voting;
             let (request, age, locks) = (*request, *age, locks.clone());
             fx.send(
                 guard,
@@ -235,7 +235,8 @@ impl Coordinator {
     /// Begins the second phase with a commit, because all participants have voted yes. The decision
     /// is durable before any other node hears of it.
     fn commit(&mut self, attempt: AttemptId, fx: &mut Fx) {
-        let Some(Voting { request, yes, locks, copy, .. }) = self.end_voting(attempt, fx) else {
+        let Some(VotingRound { request, yes, locks, copy, .. }) = self.end_voting(attempt, fx)
+        else {
             return;
         };
         let mut tokens = Tokens::new();
@@ -256,7 +257,7 @@ impl Coordinator {
     /// Begins the second phase with an abort, because of a no, a timeout, a cancellation or a
     /// wound. Nothing is written: an attempt that is not in the log is aborted.
     fn abort(&mut self, attempt: AttemptId, fx: &mut Fx) {
-        let Some(Voting { request, asked, .. }) = self.end_voting(attempt, fx) else { return };
+        let Some(VotingRound { request, asked, .. }) = self.end_voting(attempt, fx) else { return };
         for guard in asked {
             fx.send(guard, TwoPhaseMessage::Decide(attempt, Decision::Abort));
         }
@@ -264,7 +265,7 @@ impl Coordinator {
         self.answer(request, fx);
     }
 
-    fn end_voting(&mut self, attempt: AttemptId, fx: &mut Fx) -> Option<Voting> {
+    fn end_voting(&mut self, attempt: AttemptId, fx: &mut Fx) -> Option<VotingRound> {
         let voting = self.voting.remove(&attempt)?;
         if self.settings.patience().is_some() {
             fx.disarm(ServerTimer::Coordinator(CoordinatorTimer::Votes(attempt)));

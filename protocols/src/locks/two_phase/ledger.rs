@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Record {
     /// The participant has voted yes, or is about to: it is in doubt until it hears the decision.
-    Prepared(Prepared),
+    Prepared(PreparedAttempt),
     /// The attempt was committed, with these tokens.
     Committed(Tokens),
     /// The participant will never vote yes on it, and has told another participant so.
@@ -19,7 +19,7 @@ pub enum Record {
 
 /// The promise of a participant.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub struct Prepared {
+pub struct PreparedAttempt {
     /// The coordinator's request.
     pub preparation: Preparation,
     /// The locks that the participant guards, each with the token that it proposes.
@@ -56,7 +56,7 @@ pub struct Ledger {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum LedgerChange {
     /// The participant makes this promise.
-    Prepare(Prepared),
+    Prepare(PreparedAttempt),
     /// A prepared attempt is committed, with these tokens.
     Commit(AttemptId, Tokens),
     /// A prepared attempt is aborted.
@@ -95,7 +95,7 @@ impl Ledger {
     }
 
     /// Iterates over the attempts in doubt, oldest first.
-    pub fn prepared(&self) -> impl Iterator<Item = (AttemptId, &Prepared)> {
+    pub fn prepared(&self) -> impl Iterator<Item = (AttemptId, &PreparedAttempt)> {
         self.records.iter().filter_map(|(attempt, record)| match record {
             Record::Prepared(prepared) => Some((*attempt, prepared)),
             Record::Committed(_) | Record::Renounced => None,

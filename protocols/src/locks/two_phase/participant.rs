@@ -13,7 +13,7 @@ mod termination;
 mod tests;
 
 pub use super::effects::ParticipantTimer;
-pub use super::ledger::{Ledger, LedgerChange, ParticipantHold, Prepared, Record};
+pub use super::ledger::{Ledger, LedgerChange, ParticipantHold, PreparedAttempt, Record};
 pub use queue::Blocker;
 
 use self::queue::Verdict;
@@ -21,7 +21,7 @@ use super::attempt_number;
 use super::effects::{Fx, ServerChange, ServerTimer};
 use super::message::{AttemptId, ParticipantVote, Preparation, Tokens, TwoPhaseMessage};
 use super::settings::{ConflictPolicy, TwoPhaseSettings};
-use crate::contract::{Clock, Disk, Doubt, Event, LeaseEvent, Milestone, Party, QueueEntry};
+use crate::contract::{Clock, Disk, Doubt, Event, LeaseEvent, LockAttempt, Milestone, QueueEntry};
 use crate::id::{Incarnation, LockId, ServerId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -201,7 +201,7 @@ impl Participant {
         let attempt = preparation.attempt;
         let locks = self.mine(&preparation).locks.into_iter();
         let tokens: Tokens = locks.map(|lock| (lock, self.ledger.next_token(lock))).collect();
-        let prepared = Prepared { preparation, tokens: tokens.clone() };
+        let prepared = PreparedAttempt { preparation, tokens: tokens.clone() };
         self.write(LedgerChange::Prepare(prepared), fx);
         fx.sync();
         fx.notify(Milestone::Prepared);
@@ -320,14 +320,16 @@ impl Participant {
         let wounds = self.settings.conflict == ConflictPolicy::WoundWait;
         let mut line = Vec::new();
         for wanted in &self.waiting {
-            let waiter =
-                Party { owner: wanted.request.owner, attempt: attempt_number(wanted.attempt) };
+            let waiter = LockAttempt {
+                owner: wanted.request.owner,
+                attempt: attempt_number(wanted.attempt),
+            };
             for blocker in self.blockers(&self.mine(wanted)) {
                 if wounds && blocker.in_doubt && wanted.age < blocker.age {
                     continue;
                 }
                 let owner = blocker.request.owner;
-                let holder = Party { owner, attempt: attempt_number(blocker.attempt) };
+                let holder = LockAttempt { owner, attempt: attempt_number(blocker.attempt) };
                 line.push(QueueEntry { waiter, lock: blocker.lock, holder });
             }
         }

@@ -6,7 +6,7 @@ use super::message::TwoPhaseMessage;
 use super::models;
 use super::server::{ServerDisk, TwoPhaseServer};
 use super::settings::{ConflictPolicy, TwoPhaseSettings};
-use crate::family::{Draw, DrawnFrom, Family, ListedLock};
+use crate::family::{Draw, DrawnValues, Family, ListedLock};
 use crate::margin::check_validity;
 use crate::model::{ModelConfig, ModelSize};
 use crate::prelude::*;
@@ -112,8 +112,8 @@ impl Family for Locks {
 
     fn draws() -> Vec<Draw> {
         vec![
-            Draw { key: "acquire_timeout", percent: 50, from: DrawnFrom::PATIENCE },
-            Draw { key: "spread", percent: 30, from: DrawnFrom::OneOf(&["true", "false"]) },
+            Draw { key: "acquire_timeout", percent: 50, from: DrawnValues::PATIENCE },
+            Draw { key: "spread", percent: 30, from: DrawnValues::OneOf(&["true", "false"]) },
         ]
     }
 
@@ -170,7 +170,7 @@ impl Protocol for TwoPhase {
         servers: Servers<'_, Self>,
         stepped: ServerId,
         facts: &mut Facts,
-    ) -> Accord {
+    ) -> AgreementResult {
         agreement::look(&self.settings, servers, stepped, facts)
     }
 

@@ -18,17 +18,17 @@ fn set(lock: u32, client: u32) -> RedisRequest {
 /// lock 4 for 10 s from the grant; lock 2 is blocked.
 fn keys() -> Keys {
     let mut keys = Keys::default();
-    let granted = |keys: &mut Keys, request: &RedisRequest, end: Option<End>| {
+    let granted = |keys: &mut Keys, request: &RedisRequest, end: Option<KeyExpiry>| {
         let (change, _) = keys.decide(request, end).change.expect("it is free");
         keys.apply(change);
     };
-    let at = End::At(Reading(10_000_000_000));
+    let at = KeyExpiry::At(Reading(10_000_000_000));
     granted(&mut keys, &set(1, 1), Some(at));
     granted(&mut keys, &set(2, 1), Some(at));
     let ended = *keys.get(LockId(2)).expect("it is there");
     keys.apply(keys.end_lease(LockId(2), &ended, 15 * SECOND));
     granted(&mut keys, &request(3, 1, RedisCommand::Setnx), None);
-    granted(&mut keys, &set(4, 1), Some(End::After(10 * SECOND)));
+    granted(&mut keys, &set(4, 1), Some(KeyExpiry::After(10 * SECOND)));
     keys
 }
 

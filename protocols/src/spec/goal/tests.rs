@@ -1,7 +1,7 @@
 //! Runs made by hand, and the goals that they reach.
 
 use super::*;
-use crate::contract::Ending;
+use crate::contract::Completion;
 use crate::id::{Owner, Token};
 
 fn client(number: u32, event: impl Into<Event>) -> Observation {
@@ -53,8 +53,8 @@ fn a_refusal_and_a_release_may_leave_a_client_in_the_dark() {
     reaches(&[refused(true)], &[Goal::Refused]);
     reaches(&[refused(false)], &[Goal::Refused, Goal::UnknownOutcome]);
     let released = |outcome| client(1, LockEvent::Released { lock, outcome });
-    reaches(&[released(Ending::Done), released(Ending::Failed)], &[]);
-    reaches(&[released(Ending::Unknown)], &[Goal::UnknownOutcome]);
+    reaches(&[released(Completion::Done), released(Completion::Failed)], &[]);
+    reaches(&[released(Completion::Unknown)], &[Goal::UnknownOutcome]);
 }
 
 #[test]

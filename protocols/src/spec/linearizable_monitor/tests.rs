@@ -44,9 +44,9 @@ fn a_release_that_is_done_or_may_be_done_makes_room() {
         let history = held().at(5).releases(1, 1).at(6);
         then_granted_to_2(history.released(1, 1, outcome)).judge(plain())
     };
-    assert_eq!(released(Ending::Done), Verdict::Held);
-    assert_eq!(released(Ending::Unknown), Verdict::Held);
-    assert!(released(Ending::Failed).is_broken());
+    assert_eq!(released(Completion::Done), Verdict::Held);
+    assert_eq!(released(Completion::Unknown), Verdict::Held);
+    assert!(released(Completion::Failed).is_broken());
 }
 
 #[test]
@@ -67,15 +67,15 @@ fn a_lease_that_ran_out_ends_when_somebody_notices() {
     };
     let back = |history, outcome| back_at(history, 30, outcome);
     let ended = || lease_ended(held().at(5), 1);
-    assert!(!back(ended(), Ending::Done).judge(plain()).is_broken(), "nobody noticed");
-    assert!(!back(ended(), Ending::Failed).judge(plain()).is_broken(), "the owner noticed");
+    assert!(!back(ended(), Completion::Done).judge(plain()).is_broken(), "nobody noticed");
+    assert!(!back(ended(), Completion::Failed).judge(plain()).is_broken(), "the owner noticed");
     let served = || then_granted_to_2(ended());
-    assert!(back(served(), Ending::Done).judge(plain()).is_broken());
-    assert!(!back(served(), Ending::Failed).judge(plain()).is_broken());
+    assert!(back(served(), Completion::Done).judge(plain()).is_broken());
+    assert!(!back(served(), Completion::Failed).judge(plain()).is_broken());
     let twice = |outcome| then_granted_to_2(back_at(ended(), 10, outcome)).judge(plain());
-    assert_eq!(twice(Ending::Done), Verdict::Held);
-    assert_eq!(twice(Ending::Failed), Verdict::Held);
-    let again = back(ended(), Ending::Done).at(40).acquires(1, 1).at(41).granted(1, 1, None);
+    assert_eq!(twice(Completion::Done), Verdict::Held);
+    assert_eq!(twice(Completion::Failed), Verdict::Held);
+    let again = back(ended(), Completion::Done).at(40).acquires(1, 1).at(41).granted(1, 1, None);
     let again = again.at(42).acquires(2, 1).at(43).granted(2, 1, None);
     assert!(again.judge(plain()).is_broken(), "the end of a lease ends no later hold");
     let asked = lease_ended(held().at(5).lost(1, 1).at(6).acquires(1, 1).at(7), 1);
@@ -89,7 +89,7 @@ fn the_end_of_a_lease_ends_every_grant_of_the_hold() {
     let twice = held().at(3).acquires(1, 1).at(4).granted(1, 1, None).at(5).lost(1, 1);
     let asks = lease_ended(twice.at(6).acquires(1, 1).at(7), 1).at(8).acquires(1, 1);
     let served = asks.at(8).refused(1, 1).at(9).granted(1, 1, None).at(9).releases(1, 1);
-    let back = then_granted_to_2(served.at(10).released(1, 1, Ending::Done));
+    let back = then_granted_to_2(served.at(10).released(1, 1, Completion::Done));
     assert_eq!(back.judge(of(true, false)), Verdict::Held);
 }
 
@@ -116,7 +116,7 @@ fn a_client_that_lost_its_lock_and_asks_again_may_still_give_back_what_it_had() 
             history = history.see(ServerId(1), LeaseEvent::Released { lock, owner, by });
         }
         let history = history.at(8).granted(1, 1, None).at(9).releases(1, 1).at(10);
-        then_granted_to_2(history.released(1, 1, Ending::Done).at(11)).judge(plain())
+        then_granted_to_2(history.released(1, 1, Completion::Done).at(11)).judge(plain())
     };
     assert_eq!(again(true), Verdict::Held);
     assert!(again(false).is_broken());
@@ -191,10 +191,10 @@ fn a_refusal_is_definite_or_not() {
         let history = history.see(ClientId(1), LockEvent::Refused { lock, definite });
         let history = history.at(3).acquires(2, 1).at(4).granted(2, 1, None);
         let history = history.at(5).releases(2, 1).at(6);
-        let history = history.released(2, 1, Ending::Done);
+        let history = history.released(2, 1, Completion::Done);
         // Only an acquire that may have taken effect gives client 1 something to release.
         let history = history.at(7).releases(1, 1).at(8);
-        history.released(1, 1, Ending::Done).judge(plain())
+        history.released(1, 1, Completion::Done).judge(plain())
     };
     assert!(refused(true).is_broken());
     assert!(!refused(false).is_broken());
@@ -212,7 +212,7 @@ fn tokens_must_grow_if_it_is_fenced() {
     let tokens = |first, second| {
         let history = History::new().at(1).takes(1, 1, first).at(2);
         let history = history.releases(1, 1).at(3);
-        let history = history.released(1, 1, Ending::Done).at(4);
+        let history = history.released(1, 1, Completion::Done).at(4);
         history.acquires(2, 1).at(5).granted(2, 1, second)
     };
     assert_eq!(tokens(1, 2).judge(of(false, true)), Verdict::Held);
@@ -224,7 +224,7 @@ fn a_client_that_died_while_it_asked_may_have_got_the_lock_or_not() {
     let history = History::new().at(1).acquires(1, 1).at(2).crashes(1);
     let history = history.starts(1).at(3).acquires(1, 1).at(4);
     let history = history.granted(1, 1, None).at(5).releases(1, 1).at(6);
-    let history = history.released(1, 1, Ending::Done);
+    let history = history.released(1, 1, Completion::Done);
     assert_eq!(then_granted_to_2(history).judge(plain()), Verdict::Held);
 }
 
@@ -232,7 +232,7 @@ fn a_client_that_died_while_it_asked_may_have_got_the_lock_or_not() {
 fn asking_again_before_the_answer_leaves_the_first_outcome_open() {
     let history = History::new().at(1).acquires(1, 1).at(2).acquires(1, 1);
     let late = history.at(3).refused(1, 1).at(4).granted(1, 1, None);
-    let back = late.at(5).releases(1, 1).at(6).released(1, 1, Ending::Done);
+    let back = late.at(5).releases(1, 1).at(6).released(1, 1, Completion::Done);
     assert_eq!(then_granted_to_2(back).judge(plain()), Verdict::Held);
     let thrice = History::new().at(1).takes(1, 1, None).at(2).granted(1, 1, None);
     assert!(matches!(thrice.judge(plain()), Verdict::Unknown { .. }));
@@ -255,8 +255,9 @@ fn a_reader_beside_a_writer_does_not_fit() {
     let two = || read(read(History::shared(Sharing::Modes), 1), 2).at(5);
     assert!(is_idle(&two().judge(modes())), "nobody was kept out");
     assert!(takes(two(), 3, Mode::Exclusive).at(6).judge(modes()).is_broken());
-    let back =
-        |history: History, client| history.releases(client, 1).released(client, 1, Ending::Done);
+    let back = |history: History, client| {
+        history.releases(client, 1).released(client, 1, Completion::Done)
+    };
     let free = takes(back(back(two(), 1), 2).at(6), 3, Mode::Exclusive).at(7);
     assert_eq!(read(back(free, 3).at(8), 1).at(9).judge(modes()), Verdict::Held);
 }

@@ -2,7 +2,7 @@
 
 use super::super::testing::History;
 use super::*;
-use crate::contract::{Ending, Event, HostEvent};
+use crate::contract::{Completion, Event, HostEvent};
 use crate::id::{ClientId, LockId, ServerId};
 use proptest::prelude::*;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -120,7 +120,7 @@ fn a_good_run() -> History {
             .at(start + 6)
             .owners(1, [])
             .at(start + 7)
-            .released(client, 1, Ending::Done)
+            .released(client, 1, Completion::Done)
     })
 }
 
@@ -170,7 +170,7 @@ fn anything(history: History, (kind, client, lock): (u8, u32, u32)) -> History {
         11 => history.host(ServerId(lock), HostEvent::Crashed),
         12 => history.pauses(client),
         13 => history.resumes(client),
-        14 => history.released(client, lock, Ending::Done),
+        14 => history.released(client, lock, Completion::Done),
         15 => history.writes(client, lock, u64::from(client), (0, u64::from(lock))),
         16 => history.owners(lock, []),
         18 => history.due(client, lock.into()),

@@ -233,9 +233,9 @@ impl<P: Hosted> Host<P> {
     fn look(&mut self, stepped: ServerId) {
         let servers = Servers::<P>::new(&self.servers);
         match self.protocol.agreement(servers, stepped, &mut self.facts) {
-            Accord::Broken(reason) => panic!("{reason}"),
-            Accord::Kept => self.agreed = true,
-            Accord::NothingToAgree => {}
+            AgreementResult::Broken(reason) => panic!("{reason}"),
+            AgreementResult::Kept => self.agreed = true,
+            AgreementResult::NothingToAgree => {}
         }
         for lock in LOCKS {
             let owners = self.protocol.owners(servers, lock);

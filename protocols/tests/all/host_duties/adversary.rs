@@ -176,7 +176,9 @@ impl<P: Protocol> Adversary<P> {
         };
         server.step(input, &mut fx);
         let servers = Servers::new(&self.servers);
-        if let Accord::Broken(reason) = self.protocol.agreement(servers, id, &mut self.facts) {
+        if let AgreementResult::Broken(reason) =
+            self.protocol.agreement(servers, id, &mut self.facts)
+        {
             panic!("{reason}");
         }
         let effects: Vec<_> = take(&mut fx);

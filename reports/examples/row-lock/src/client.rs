@@ -58,7 +58,7 @@ impl RowClient {
 
     fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         let Some(State::Holds(version, _)) = self.locks.get(&lock).copied() else {
-            return fx.notify(LockEvent::Released { lock, outcome: Ending::Failed });
+            return fx.notify(LockEvent::Released { lock, outcome: Completion::Failed });
         };
         self.locks.insert(lock, State::Returns(version, false));
         self.next(lock, fx);
@@ -146,9 +146,9 @@ impl RowClient {
                 }
                 self.forget(lock, fx);
                 let outcome = match row.claim {
-                    None if row.version == version + 1 => Ending::Done,
-                    _ if repeated => Ending::Unknown,
-                    _ => Ending::Failed,
+                    None if row.version == version + 1 => Completion::Done,
+                    _ if repeated => Completion::Unknown,
+                    _ => Completion::Failed,
                 };
                 fx.notify(LockEvent::Released { lock, outcome });
             }

@@ -4,13 +4,15 @@ use locklab::prelude::*;
 use locklab::proptest::proptest;
 use locklab::proptest::test_runner::{Config, RngSeed};
 use locklab::scenarios::scenario::Scenario;
-use locklab::sim::fault::{Lasting, Pause, StrikeTime, Target};
+use locklab::sim::fault::{FaultDuration, Pause, StrikeTime, Target};
 use row_lock::RowLock;
 
 #[test]
 fn a_short_pause_breaks_nothing() {
-    let pause =
-        Pause { target: Target::Holder.into(), lasting: Lasting::For(Duration::from_millis(300)) };
+    let pause = Pause {
+        target: Target::Holder.into(),
+        lasting: FaultDuration::For(Duration::from_millis(300)),
+    };
     let scenario =
         Scenario::new("short-pause").fault(StrikeTime::At(Duration::from_secs(5)), pause.into());
     for seed in 0..20 {

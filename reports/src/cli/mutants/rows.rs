@@ -4,7 +4,7 @@
 use super::Job;
 use crate::cli::note;
 use crate::cli::output::Output;
-use crate::mutants::attempt::{NoTrial, attempt};
+use crate::mutants::attempt::{TrialError, attempt};
 use crate::mutants::patch::Mutant;
 use crate::mutants::score::{ControlTrial, MutantRow, Score};
 use crate::mutants::trial::Trial;
@@ -66,9 +66,9 @@ impl<'a> Rows<'a> {
                 let planted = job.mutant.map(|mutant| mutant.id.as_str());
                 match attempt(program, planted, &job.task, stop) {
                     Ok(trial) => self.add(job, program, trial),
-                    Err(NoTrial::Stopped) => {}
-                    Err(NoTrial::Killed(why)) => bar.suspend(|| note(self.quiet, &why)),
-                    Err(NoTrial::Impossible(why)) => {
+                    Err(TrialError::Stopped) => {}
+                    Err(TrialError::Killed(why)) => bar.suspend(|| note(self.quiet, &why)),
+                    Err(TrialError::Impossible(why)) => {
                         self.impossible.lock().expect("nobody panicked").get_or_insert(why);
                         stop.store(true, Ordering::Relaxed);
                     }

@@ -11,7 +11,7 @@ use locklab::report::{Report, ReportContext, ReportShard, Seeds};
 use locklab::summary::{self, Summary};
 use locklab::terminal::Terminal;
 use locklab::{ReplayCommands, html, junit, markdown};
-use locklab_protocols::contract::{Encoded, Erased, Guarantee};
+use locklab_protocols::contract::{EncodedValue, Erased, Guarantee};
 use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::spec::linearizable::{
     Budget, History, LockSemantics, MutexSemantics, check, read_edn, read_json_lines,
@@ -277,7 +277,7 @@ fn frame(input: &[u8]) -> Result<(), String> {
     let (lock, payload) = erased(input)?;
     let payload =
         frame::of_datagram(&frame::frame(7, payload), 7).map_err(|why| why.to_string())?;
-    let envelope = frame::open::<Encoded>(&payload).map_err(|why| why.to_string())?;
+    let envelope = frame::open::<EncodedValue>(&payload).map_err(|why| why.to_string())?;
     envelope.decode(&lock).map(drop).map_err(|why| why.to_string())
 }
 

@@ -2,11 +2,11 @@
 
 use super::{Cluster, Happened, Heard, PATIENCE};
 use crate::live::LiveError;
-use crate::live::journal::{Control, Entry};
+use crate::live::journal::{ControlMessage, JournalEntry};
 use locklab_sim::fault::engine;
 
 impl Cluster {
-    pub(super) fn read(&self, slot: usize, said: &[u8]) -> Result<Entry, LiveError> {
+    pub(super) fn read(&self, slot: usize, said: &[u8]) -> Result<JournalEntry, LiveError> {
         postcard::from_bytes(said).map_err(|error| self.not_understood(slot, &error))
     }
 
@@ -33,11 +33,11 @@ impl Cluster {
     pub(super) fn take(
         &mut self,
         slot: usize,
-        entry: Entry,
+        entry: JournalEntry,
         said: Vec<u8>,
     ) -> Result<(), LiveError> {
         let at = match &entry {
-            Entry::Listening(address) => {
+            JournalEntry::Listening(address) => {
                 self.relay.reach(slot, *address);
                 self.begin(slot);
                 if self.options.direct {
@@ -46,31 +46,31 @@ impl Cluster {
                 }
                 return Ok(());
             }
-            Entry::Note(note) => {
+            JournalEntry::Note(note) => {
                 self.notes.push(note.clone());
                 return Ok(());
             }
-            Entry::Refused { times, reason } => {
+            JournalEntry::Refused { times, reason } => {
                 self.refused.insert(slot, (*times, reason.clone()));
                 return Ok(());
             }
-            Entry::Halted => {
+            JournalEntry::Halted => {
                 if let Some(trigger) = self.managed[slot].halt.take() {
                     engine::happened(self, trigger, slot)?;
                 }
-                self.say(slot, &Control::Go);
+                self.say(slot, &ControlMessage::Go);
                 return Ok(());
             }
-            Entry::Started { at, durable, .. } => {
+            JournalEntry::Started { at, durable, .. } => {
                 self.managed[slot].durable = *durable;
                 self.is_over(slot, true, *at);
                 *at
             }
-            Entry::Went { at, durable, .. } => {
+            JournalEntry::Went { at, durable, .. } => {
                 self.managed[slot].durable = *durable;
                 *at
             }
-            Entry::Step { at, .. } => *at,
+            JournalEntry::Step { at, .. } => *at,
         };
         self.happened.push((at, Happened::Entry(slot, said)));
         let halt = self.replay.entry(slot, entry, &mut self.online);
@@ -102,9 +102,9 @@ impl Cluster {
                 Some(said) => {
                     let at = match self.read(slot, &said) {
                         Ok(
-                            Entry::Started { at, .. }
-                            | Entry::Step { at, .. }
-                            | Entry::Went { at, .. },
+                            JournalEntry::Started { at, .. }
+                            | JournalEntry::Step { at, .. }
+                            | JournalEntry::Went { at, .. },
                         ) => at,
                         _ => continue,
                     };

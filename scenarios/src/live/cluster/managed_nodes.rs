@@ -4,7 +4,7 @@
 use super::{Cluster, Happened};
 use crate::live::LiveError;
 use crate::live::clocks::NodeClocks;
-use crate::live::journal::{Control, DiskState, NodeConfig};
+use crate::live::journal::{ControlMessage, DiskState, NodeConfig};
 use crate::live::plain_file;
 use crate::live::process::Process;
 use crate::live::replay::Outside;
@@ -113,10 +113,10 @@ impl Cluster {
 
     pub(super) fn begin(&mut self, slot: usize) {
         let (peers, epoch) = (self.ports.clone(), self.epoch);
-        self.say(slot, &Control::Begin { peers, epoch });
+        self.say(slot, &ControlMessage::Begin { peers, epoch });
     }
 
-    pub(in crate::live) fn say(&mut self, slot: usize, control: &Control) {
+    pub(in crate::live) fn say(&mut self, slot: usize, control: &ControlMessage) {
         if let Some(process) = &mut self.managed[slot].process {
             process.say(control);
         }

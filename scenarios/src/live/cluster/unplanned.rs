@@ -14,7 +14,7 @@ use crate::live::replay::Outside;
 use locklab_protocols::contract::HostEvent;
 use locklab_protocols::id::NodeId;
 use locklab_protocols::time::Time;
-use locklab_sim::fault::{Crash, DiskLoss, Fault, FaultSpec, Lasting, NodeFault, Pause};
+use locklab_sim::fault::{Crash, DiskLoss, Fault, FaultDuration, FaultSpec, NodeFault, Pause};
 use locklab_sim::fault::{StrikeTime, Target};
 use locklab_sim::outcome::Bites;
 use std::time::Duration;
@@ -42,14 +42,14 @@ impl Unplanned {
     pub(in crate::live) fn as_planned(&self, heal: Time) -> Fault {
         // To the millisecond: nobody wants to read more, and no more is known.
         let millis = |time: Duration| Duration::from_millis(time.as_millis() as u64 + 1);
-        let lasts = self.until.map(|until| Lasting::For(millis(until.since(self.since))));
+        let lasts = self.until.map(|until| FaultDuration::For(millis(until.since(self.since))));
         let target = Target::from(self.node).into();
         let kind = if self.killed {
             // Nobody promises to bear a crash after the end of all faults.
-            let lasting = lasts.filter(|_| self.since < heal).unwrap_or(Lasting::ForEver);
+            let lasting = lasts.filter(|_| self.since < heal).unwrap_or(FaultDuration::ForEver);
             FaultSpec::Crash(Crash { target, lasting, disk: DiskLoss::Kept, flush: false })
         } else {
-            FaultSpec::Pause(Pause { target, lasting: lasts.unwrap_or(Lasting::UntilHeal) })
+            FaultSpec::Pause(Pause { target, lasting: lasts.unwrap_or(FaultDuration::UntilHeal) })
         };
         Fault { when: StrikeTime::At(millis(self.since.since(Time::ZERO))), kind }
     }

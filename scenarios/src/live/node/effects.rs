@@ -3,7 +3,7 @@
 use super::{Armed, LiveNode, NodeError, Question};
 use crate::live::codec::{encode_packet, record_of_change, record_of_disk};
 use crate::live::frame::{self, Envelope};
-use crate::live::journal::{Barrier, Entry};
+use crate::live::journal::{Barrier, JournalEntry};
 use crate::live::words::told;
 use locklab_protocols::contract::{Clock, Effect, Erased, Input, TimerExpiry};
 use locklab_protocols::system::{SystemEffect, SystemInput, TimerOf};
@@ -49,7 +49,7 @@ impl LiveNode {
             Effect::Notify(event) => {
                 self.halted = barrier == Barrier::After;
                 if self.halted {
-                    self.note(&Entry::Halted)?;
+                    self.note(&JournalEntry::Halted)?;
                 }
                 if let (Some(tell), Some(told)) = (&self.tell, told(&event)) {
                     tell(&told);

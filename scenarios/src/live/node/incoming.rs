@@ -1,8 +1,8 @@
 //! The intake of what comes in at a node's port, if it is a message for this node.
 
 use super::{IncomingMessage, Journal, MAILBOX, Tell};
-use crate::live::frame::{self, Refusal};
-use crate::live::journal::{Entry, NodeConfig, say};
+use crate::live::frame::{self, FrameError};
+use crate::live::journal::{JournalEntry, NodeConfig, say};
 use crate::live::mailbox::{ConnectionLimiter, Deliver, Inbox, Port, take_in, told_less_and_less};
 use crate::live::words::refused;
 use locklab_protocols::contract::{Erased, Protocol};
@@ -27,7 +27,11 @@ pub(super) fn mailbox(
         let message = message.and_then(|envelope| {
             let (from, to) = (envelope.from, envelope.to);
             let known = number_of(from) > 0 && slot_of(from, &protocol, clients).is_some();
-            if to == me && known { Ok(envelope) } else { Err(Refusal::Misaddressed { from, to }) }
+            if to == me && known {
+                Ok(envelope)
+            } else {
+                Err(FrameError::Misaddressed { from, to })
+            }
         });
         Box::pin(async move {
             slot.put(message?, length).await;
@@ -38,7 +42,7 @@ pub(super) fn mailbox(
         if let Some(tell) = &tell {
             tell(&refused(times, refusal));
         }
-        let entry = Entry::Refused { times, reason: refusal.to_string() };
+        let entry = JournalEntry::Refused { times, reason: refusal.to_string() };
         let _gone = say(&mut *journal.borrow_mut(), &entry);
     });
     let limiter = ConnectionLimiter::of_process(setting.protocol.servers() + clients);

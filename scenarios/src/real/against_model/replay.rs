@@ -11,7 +11,7 @@ use crate::real::servers::Servers;
 use crate::real::{RealError, Site, shipped};
 use locklab_protocols::contract::Reading;
 use locklab_protocols::id::LockId;
-use locklab_protocols::redis::keys::{End, Key, Keys};
+use locklab_protocols::redis::keys::{Key, KeyExpiry, Keys};
 use locklab_protocols::redis::message::{RedisAnswer, RedisCommand, RedisRequest};
 use locklab_protocols::time::nanos;
 use std::collections::BTreeMap;
@@ -185,7 +185,7 @@ impl RealRedis {
         for (lock, key) in keys.iter() {
             let (name, value) = (lock.to_string(), key.value.to_string());
             self.ask(&["SET", &name, &value])?;
-            if let Some(End::At(end)) = key.end {
+            if let Some(KeyExpiry::At(end)) = key.end {
                 self.ends.insert(lock, self.millis(end.0));
                 let end = (BEGINS + self.millis(end.0)).to_string();
                 self.ask(&["PEXPIREAT", &name, &end])?;
@@ -286,7 +286,7 @@ fn token_of(lock: LockId) -> String {
 /// The latest moment that something speaks of, in nanoseconds.
 fn reaches(lived: &ServerStep) -> u64 {
     let of_key = |key: &Key| match key.end {
-        Some(End::At(end)) => end.0,
+        Some(KeyExpiry::At(end)) => end.0,
         _ => 0,
     };
     match lived {

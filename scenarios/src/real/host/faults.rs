@@ -9,11 +9,11 @@ use crate::real::RealError;
 use locklab_protocols::contract::HostEvent;
 use locklab_protocols::time::Time;
 use locklab_sim::aim::NodeSet;
-use locklab_sim::fault::engine::{self, Due, Engine};
-use locklab_sim::fault::{Cut, FaultSpec, NodeFault, Shape, Targets};
-use locklab_sim::links::Rule;
+use locklab_sim::fault::engine::{self, Engine, ScheduledAction};
+use locklab_sim::fault::{Cut, FaultSpec, NodeFault, PartitionShape, Targets};
+use locklab_sim::links::LinkRule;
 use locklab_sim::outcome::TraceEvent;
-use locklab_sim::text::Shift;
+use locklab_sim::text::SignedDuration;
 
 impl engine::Host for Host<'_> {
     type Error = RealError;
@@ -30,7 +30,7 @@ impl engine::Host for Host<'_> {
         self.time()
     }
 
-    fn later(&mut self, at: Time, due: Due) {
+    fn later(&mut self, at: Time, due: ScheduledAction) {
         let number = self.number();
         self.agenda.insert((at, number), due);
     }
@@ -40,7 +40,7 @@ impl engine::Host for Host<'_> {
         self.aim_context(&seen, subject).aim(targets)
     }
 
-    fn apart(&self, shape: Shape) -> Vec<(NodeSet, NodeSet)> {
+    fn apart(&self, shape: PartitionShape) -> Vec<(NodeSet, NodeSet)> {
         let seen = self.seen_servers();
         self.aim_context(&seen, None).apart(shape)
     }
@@ -68,8 +68,8 @@ impl engine::Host for Host<'_> {
         let _nothing_waits = self.see(slot, event);
     }
 
-    fn put_rule(&mut self, rule: Rule) {
-        let Rule { strike, fault, from, to, policy, chance } = &rule;
+    fn put_rule(&mut self, rule: LinkRule) {
+        let LinkRule { strike, fault, from, to, policy, chance } = &rule;
         let (strike, fault, policy, chance) = (*strike, *fault, *policy, chance.clone());
         // It comes once for each way, and connections go both.
         if let FaultSpec::Cut(Cut { reset: Some(told), .. }) = &self.plan.faults[fault].kind
@@ -77,7 +77,14 @@ impl engine::Host for Host<'_> {
         {
             self.proxy.reset(fault, from, to, *told);
         }
-        self.proxy.put(Rule { strike, fault, from: from.clone(), to: to.clone(), policy, chance });
+        self.proxy.put(LinkRule {
+            strike,
+            fault,
+            from: from.clone(),
+            to: to.clone(),
+            policy,
+            chance,
+        });
         self.put_on_links(rule);
     }
 
@@ -106,7 +113,7 @@ impl engine::Host for Host<'_> {
         }
     }
 
-    fn set_clock(&mut self, slot: usize, fault: usize, by: Shift) {
+    fn set_clock(&mut self, slot: usize, fault: usize, by: SignedDuration) {
         self.count_from_now(slot, fault);
         let set = self.clock(slot).map(|clock| clock.jump(by));
         self.clock_was_set(slot, set);

@@ -9,7 +9,7 @@ use crate::real::line_protocol::{
     AdapterAnswer, AdapterDescription, AdapterEvent, AdapterLine, AdapterMessage, AdapterResult,
     ReleaseOutcome,
 };
-use locklab_protocols::contract::{Ending, Event, Input, LockEvent};
+use locklab_protocols::contract::{Completion, Event, Input, LockEvent};
 use locklab_protocols::id::{LockId, NodeId, Token, Version};
 use locklab_protocols::storage::{Request, StorageMessage, StorageOperation, StorageReply};
 use locklab_protocols::time::Time;
@@ -178,11 +178,11 @@ impl Host<'_> {
             }
             (Ask::Release(lock), AdapterResult::Released { outcome, .. }) => {
                 let outcome = match outcome {
-                    ReleaseOutcome::Done => Ending::Done,
-                    ReleaseOutcome::Failed => Ending::Failed,
-                    ReleaseOutcome::Unknown => Ending::Unknown,
+                    ReleaseOutcome::Done => Completion::Done,
+                    ReleaseOutcome::Failed => Completion::Failed,
+                    ReleaseOutcome::Unknown => Completion::Unknown,
                 };
-                self.lease_may_have_ended(client, lock, outcome != Ending::Failed)?;
+                self.lease_may_have_ended(client, lock, outcome != Completion::Failed)?;
                 self.tell(client, LockEvent::Released { lock, outcome })
             }
             (Ask::LetGo(lock), AdapterResult::Released { outcome, .. }) => {

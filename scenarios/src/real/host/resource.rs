@@ -7,7 +7,7 @@ use crate::real::RealError;
 use locklab_protocols::contract::{Event, Input, StorageEvent, WorkEvent};
 use locklab_protocols::id::{LockId, NodeId, Version};
 use locklab_protocols::storage::{Request, StorageMessage, StorageReply};
-use locklab_sim::links::{LinkFault, Rule};
+use locklab_sim::links::{LinkFault, LinkRule};
 use locklab_sim::outcome::{Fate, TraceEvent};
 
 /// A message on its way.
@@ -128,7 +128,7 @@ impl Host<'_> {
     }
 
     /// A rule is on the links from now on; a cut takes what is on its way.
-    pub(super) fn put_on_links(&mut self, rule: Rule) {
+    pub(super) fn put_on_links(&mut self, rule: LinkRule) {
         if matches!(rule.policy, LinkFault::Cut) {
             let is_cut = |message: &StorageDelivery| {
                 rule.from.contains(message.from) && rule.to.contains(message.to)

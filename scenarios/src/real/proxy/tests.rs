@@ -49,7 +49,7 @@ fn bytes_wait_while_a_link_is_cut_and_come_when_it_is_not() {
     let mut stream = connected(port);
     let (from, to, policy) = (only(SERVER), only(CLIENT), LinkFault::Cut);
     let chance = Chance::new(1, &"test");
-    proxy.put(Rule { strike: 5, fault: 1, from, to, policy, chance });
+    proxy.put(LinkRule { strike: 5, fault: 1, from, to, policy, chance });
     let waits = asks(&mut stream).expect_err("no answer comes");
     assert!(matches!(waits.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut), "{waits}");
     proxy.lift(5);

@@ -6,7 +6,7 @@ use crate::real::RealError;
 use crate::real::adapter_process::last_words;
 use crate::real::clock::WallClock;
 use crate::real::commands::{command, first_line};
-use crate::real::recipe::{AfterPowerFailure, ProcessRecipe, ServerCheck};
+use crate::real::recipe::{Durability, ProcessRecipe, ServerCheck};
 use locklab_sim::fault::{DiskLoss, NodeFaults};
 use nix::sys::signal::Signal;
 use nix::unistd::{Gid, Uid, User, chown, geteuid};
@@ -218,7 +218,7 @@ impl ManagedServer {
         let is_lost = match loss {
             DiskLoss::Kept => false,
             DiskLoss::Wiped => true,
-            DiskLoss::UnsyncedLost => self.recipe.power_failure == AfterPowerFailure::Nothing,
+            DiskLoss::UnsyncedLost => self.recipe.power_failure == Durability::Nothing,
         };
         if is_lost {
             self.clean();

@@ -14,13 +14,13 @@ use super::{Draw, TRIES, millis, name, text};
 use crate::any_lock::AnyLock;
 use crate::registry::RegisteredLock;
 use crate::scenario::{COMMON, ClientSettings, KnownLocks, Scenario, ServerSettings};
-use locklab_protocols::application::{Arrivals, Choice, LockOrder, Workload};
+use locklab_protocols::application::{Arrivals, LockDistribution, LockOrder, Workload};
 use locklab_protocols::contract::{Fencing, Side, Span};
 use locklab_protocols::family::{Description, Values};
 use locklab_protocols::id::{ClientId, ServerId};
 use locklab_protocols::text::parse_duration;
 use locklab_sim::chance::Chance;
-use locklab_sim::fault::{Extremes, Lasting, StrikeTime, Target, Targets};
+use locklab_sim::fault::{Extremes, FaultDuration, StrikeTime, Target, Targets};
 use locklab_sim::network::{Delay, Link, Network, Topology};
 use std::time::Duration;
 
@@ -137,7 +137,7 @@ impl Draw {
         workload.locks_at_once = workload.locks_at_once.min(most);
         let several = |draw: &mut Self| draw.number(1, most.into()) as u32;
         self.odd(percent, &mut workload.locks_at_once, several);
-        let choices = [Choice::Uniform, Choice::Zipf];
+        let choices = [LockDistribution::Uniform, LockDistribution::Zipf];
         self.odd(percent, &mut workload.choice, |draw| draw.one_of(&choices));
         let orders = [LockOrder::Global, LockOrder::Own, LockOrder::Set];
         self.odd(percent, &mut workload.order, |draw| draw.one_of(&orders));
@@ -252,7 +252,7 @@ impl Draw {
             if fault.when.moment().is_some() && self.chance.percent(30) {
                 let every = self.time(SHORT * 2, LONG / 4);
                 fault.when = StrikeTime::Recurring { first: fault.when.into(), every };
-                *fault.kind.lasting_mut() = Lasting::For(every * 2 / 3);
+                *fault.kind.lasting_mut() = FaultDuration::For(every * 2 / 3);
             }
             let mut with = scenario.clone();
             with.faults.push(fault);

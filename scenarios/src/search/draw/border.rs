@@ -11,11 +11,11 @@ use crate::scenario::Scenario;
 use locklab_protocols::contract::{Assumption, Promise, Trigger};
 use locklab_protocols::id::ServerId;
 use locklab_sim::fault::{
-    ClockJump, ClockRate, Crash, DiskLoss, Fault, FaultSpec, Lasting, Pause, SlowLinks, StrikeTime,
-    Target, Targets,
+    ClockJump, ClockRate, Crash, DiskLoss, Fault, FaultDuration, FaultSpec, Pause, SlowLinks,
+    StrikeTime, Target, Targets,
 };
 use locklab_sim::network::Delay;
-use locklab_sim::text::Shift;
+use locklab_sim::text::SignedDuration;
 use std::time::Duration;
 
 /// The largest number of clients: many of them make a run long.
@@ -55,7 +55,7 @@ impl Draw {
                 if let Some(left) = most.checked_sub(promise::delay(scenario)) {
                     let ends = [Target::All, Target::Clients, Target::Servers, Target::Storage];
                     let [from, to] = [(); 2].map(|()| Targets::from(self.one_of(&ends)));
-                    let (by, lasting) = (Delay::Constant(left), Lasting::UntilHeal);
+                    let (by, lasting) = (Delay::Constant(left), FaultDuration::UntilHeal);
                     let slow = SlowLinks { from, to, by, lasting };
                     let when = StrikeTime::At(millis(self.chance.between(0, 2_000)));
                     scenario.faults.push(Fault { when, kind: slow.into() });
@@ -66,10 +66,10 @@ impl Draw {
             }
             Assumption::ClockRateWithinPercent(percent) => self.wrong_clocks(percent, scenario),
             Assumption::ClocksJumpAtMost(most) | Assumption::ClientClocksJumpAtMost(most) => {
-                let by = Shift { back: self.chance.percent(60), by: most };
+                let by = SignedDuration { back: self.chance.percent(60), by: most };
                 let of_clients = matches!(assumption, Assumption::ClientClocksJumpAtMost(_));
                 let target = if of_clients { Target::Clients } else { Target::Servers };
-                let (target, lasting) = (target.into(), Lasting::UntilHeal);
+                let (target, lasting) = (target.into(), FaultDuration::UntilHeal);
                 let when = StrikeTime::At(self.moment(scenario));
                 let kind = ClockJump { target, by, lasting }.into();
                 scenario.faults.extend((!most.is_zero()).then_some(Fault { when, kind }));
@@ -114,7 +114,8 @@ impl Draw {
     /// Lets so many servers die for good.
     fn lose_servers(&mut self, count: u32, scenario: &mut Scenario) {
         for number in 1..=count {
-            let (target, lasting) = (Target::Server(ServerId(number)).into(), Lasting::ForEver);
+            let (target, lasting) =
+                (Target::Server(ServerId(number)).into(), FaultDuration::ForEver);
             let kind = Crash { target, lasting, disk: DiskLoss::Kept, flush: false };
             let when = StrikeTime::At(self.moment(scenario));
             scenario.faults.push(Fault { when, kind: kind.into() });
@@ -134,7 +135,7 @@ impl Draw {
         }
         let nth = self.chance.between(1, 6) as u32;
         let when = StrikeTime::Event { event, nth, at: Targets::default(), after: Duration::ZERO };
-        let pause = Pause { target: Target::Subject.into(), lasting: Lasting::For(lasts) };
+        let pause = Pause { target: Target::Subject.into(), lasting: FaultDuration::For(lasts) };
         scenario.faults.push(Fault { when, kind: pause.into() });
     }
 
@@ -147,7 +148,8 @@ impl Draw {
             return;
         }
         for (target, percent) in [(Target::Clients, clients), (Target::Servers, servers)] {
-            let rate = ClockRate { target: target.into(), percent, lasting: Lasting::UntilHeal };
+            let rate =
+                ClockRate { target: target.into(), percent, lasting: FaultDuration::UntilHeal };
             let kind = FaultSpec::from(rate);
             scenario.faults.push(Fault { when: StrikeTime::At(Duration::ZERO), kind });
         }

@@ -5,8 +5,8 @@ use crate::scenario::Scenario;
 use locklab_protocols::contract::{Span, Trigger};
 use locklab_sim::chance::Chance;
 use locklab_sim::fault::{
-    Crash, Cut, DiskLoss, Fault, FaultSpec, KindInfo, Lasting, Pause, Sampler, Slow, StrikeTime,
-    Target, Targets,
+    Crash, Cut, DiskLoss, Fault, FaultDuration, FaultSpec, KindInfo, Pause, Sampler, Slow,
+    StrikeTime, Target, Targets,
 };
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ fn is_classic(fault: &Fault) -> bool {
         StrikeTime::Event { event: Trigger::Checked | Trigger::Granted, after: Duration::ZERO, .. }
     );
     at_own_event
-        && matches!(&fault.kind, FaultSpec::Pause(Pause { target, lasting: Lasting::For(_) })
+        && matches!(&fault.kind, FaultSpec::Pause(Pause { target, lasting: FaultDuration::For(_) })
             if *target == Target::Subject.into())
 }
 
@@ -93,7 +93,7 @@ impl<'a> FaultDraw<'a> {
         let left =
             millis(self.sampler.heal_at).checked_sub(begins).filter(|left| !left.is_zero())?;
         match fault.kind.lasting() {
-            Lasting::For(time) if time > left => Some(fault.lasting(left)),
+            FaultDuration::For(time) if time > left => Some(fault.lasting(left)),
             _ => Some(fault),
         }
     }
@@ -172,7 +172,7 @@ impl<'a> FaultDraw<'a> {
 
     /// The time of a fault that has to do with another one: it begins with it,
     /// while it lasts, or shortly before it ends. Deep failures need two faults that meet.
-    fn around(&mut self, other: &Fault) -> (StrikeTime, Lasting) {
+    fn around(&mut self, other: &Fault) -> (StrikeTime, FaultDuration) {
         let lasts = self.millis_of(other.kind.lasting());
         let after = match self.sampler.below(4) {
             0 => 0,
@@ -185,18 +185,20 @@ impl<'a> FaultDraw<'a> {
     }
 
     /// From shortly before until shortly after the end of another fault.
-    fn about_the_end_of(&mut self, other: &Fault) -> (StrikeTime, Lasting) {
+    fn about_the_end_of(&mut self, other: &Fault) -> (StrikeTime, FaultDuration) {
         let lasts = self.millis_of(other.kind.lasting());
         let ahead = self.sampler.chance.between(1, (self.sampler.lease / 2).min(lasts).max(1));
         let beyond = self.sampler.chance.between(1, 1_500);
         let when = later(&other.when, millis(lasts.saturating_sub(ahead)));
-        (when, Lasting::For(millis(ahead + beyond)))
+        (when, FaultDuration::For(millis(ahead + beyond)))
     }
 
-    fn millis_of(&self, lasting: Lasting) -> u64 {
+    fn millis_of(&self, lasting: FaultDuration) -> u64 {
         match lasting {
-            Lasting::For(time) => u64::try_from(time.as_millis()).unwrap_or(self.sampler.heal_at),
-            Lasting::UntilHeal | Lasting::ForEver => self.sampler.heal_at / 2,
+            FaultDuration::For(time) => {
+                u64::try_from(time.as_millis()).unwrap_or(self.sampler.heal_at)
+            }
+            FaultDuration::UntilHeal | FaultDuration::ForEver => self.sampler.heal_at / 2,
         }
     }
 
@@ -240,17 +242,17 @@ impl<'a> FaultDraw<'a> {
 
     /// A duration with which it surely ends before the heal: for a moment, for a good part of a
     /// lease, or for longer than one.
-    fn lasting(&mut self, when: &StrikeTime) -> Lasting {
+    fn lasting(&mut self, when: &StrikeTime) -> FaultDuration {
         let begins = u64::try_from(when.delay().as_millis()).unwrap_or(0);
         let left = self.sampler.heal_at.saturating_sub(begins).max(1);
         let lease = self.sampler.lease;
         let lasts = match self.sampler.chance.below(8) {
-            0 => return Lasting::UntilHeal,
+            0 => return FaultDuration::UntilHeal,
             1 | 2 => self.sampler.chance.between(1, 100),
             3..5 => self.sampler.chance.between(lease / 20 + 1, lease / 4 + 2),
             5 | 6 => self.sampler.chance.between(lease / 4 + 1, lease + 1),
             _ => self.sampler.chance.between(lease, lease * 3),
         };
-        Lasting::For(millis(lasts.min(left)))
+        FaultDuration::For(millis(lasts.min(left)))
     }
 }

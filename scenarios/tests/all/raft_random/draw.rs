@@ -8,8 +8,8 @@ use locklab_protocols::locks::raft::{Raft, RaftSettings};
 use locklab_scenarios::scenario::Scenario;
 use locklab_sim::chance::Chance;
 use locklab_sim::fault::{
-    ClockRate, Crash, Cut, DiskLoss, DiskStall, Duplicate, Fault, FaultSpec, Lasting, Loss,
-    Partition, Pause, Reorder, Shape, Slow, SlowLinks, StrikeTime, Target, Targets,
+    ClockRate, Crash, Cut, DiskLoss, DiskStall, Duplicate, Fault, FaultDuration, FaultSpec, Loss,
+    Partition, PartitionShape, Pause, Reorder, Slow, SlowLinks, StrikeTime, Target, Targets,
 };
 use locklab_sim::network::Delay;
 use std::time::Duration;
@@ -111,11 +111,11 @@ impl Draw {
         }
     }
 
-    fn lasting(&mut self) -> Lasting {
+    fn lasting(&mut self) -> FaultDuration {
         match self.chance.below(8) {
-            0 => Lasting::UntilHeal,
-            1..4 => Lasting::For(millis(self.chance.between(1, 200))),
-            _ => Lasting::For(millis(self.chance.between(200, 8_000))),
+            0 => FaultDuration::UntilHeal,
+            1..4 => FaultDuration::For(millis(self.chance.between(1, 200))),
+            _ => FaultDuration::For(millis(self.chance.between(200, 8_000))),
         }
     }
 
@@ -156,7 +156,7 @@ impl Draw {
         Some(Fault { when, kind: self.kind(kind, lasting) })
     }
 
-    fn kind(&mut self, kind: u64, lasting: Lasting) -> FaultSpec {
+    fn kind(&mut self, kind: u64, lasting: FaultDuration) -> FaultSpec {
         match kind {
             0 => FaultSpec::Pause(Pause { target: self.nodes(), lasting }),
             1 => {
@@ -226,10 +226,14 @@ impl Draw {
         (percent, self.end(), self.end())
     }
 
-    fn partition(&mut self, lasting: Lasting) -> FaultSpec {
+    fn partition(&mut self, lasting: FaultDuration) -> FaultSpec {
         match self.chance.below(3) {
             0 => {
-                let shapes = [Shape::Halves, Shape::Bridge, Shape::MajoritiesRing];
+                let shapes = [
+                    PartitionShape::Halves,
+                    PartitionShape::Bridge,
+                    PartitionShape::MajoritiesRing,
+                ];
                 let shape = Some(*self.one_of(&shapes));
                 FaultSpec::Partition(Partition { sides: Vec::new(), shape, lasting })
             }
@@ -240,7 +244,7 @@ impl Draw {
 
     /// The leader alone, with a minority or with a majority; the holder with it, with the others,
     /// or with both.
-    fn around_the_leader(&mut self, lasting: Lasting) -> FaultSpec {
+    fn around_the_leader(&mut self, lasting: FaultDuration) -> FaultSpec {
         let (with, without) = *self.one_of(&[
             (Target::Leader, Target::Followers),
             (Target::LeaderMinority, Target::OtherMajority),
@@ -253,7 +257,7 @@ impl Draw {
         FaultSpec::Partition(Partition { sides, shape: None, lasting })
     }
 
-    fn at_random(&mut self, lasting: Lasting) -> FaultSpec {
+    fn at_random(&mut self, lasting: FaultDuration) -> FaultSpec {
         let mut sides = [vec![], vec![]];
         for server in 0..self.servers {
             sides[usize::from(self.chance.percent(50))].push(Target::Server(ServerId::at(server)));

@@ -8,8 +8,8 @@ use locklab_protocols::locks::two_phase::{ConflictPolicy, Placement, TwoPhase, T
 use locklab_scenarios::scenario::Scenario;
 use locklab_sim::chance::Chance;
 use locklab_sim::fault::{
-    ClockRate, Crash, Cut, DiskLoss, DiskStall, Duplicate, Fault, FaultSpec, Lasting, Loss,
-    Partition, Pause, Reorder, Shape, Slow, SlowLinks, StrikeTime, Target, Targets,
+    ClockRate, Crash, Cut, DiskLoss, DiskStall, Duplicate, Fault, FaultDuration, FaultSpec, Loss,
+    Partition, PartitionShape, Pause, Reorder, Slow, SlowLinks, StrikeTime, Target, Targets,
 };
 use locklab_sim::network::Delay;
 use std::time::Duration;
@@ -107,9 +107,9 @@ fn node(chance: &mut Chance, lock: &TwoPhase, clients: usize) -> Target {
     }
 }
 
-fn lasting(chance: &mut Chance) -> Lasting {
+fn lasting(chance: &mut Chance) -> FaultDuration {
     let longest = *pick(chance, &[50, 500, 2_000, 3_000]);
-    Lasting::For(millis(chance.between(10, longest)))
+    FaultDuration::For(millis(chance.between(10, longest)))
 }
 
 fn fault(chance: &mut Chance, kind: u64, lock: &TwoPhase, clients: usize) -> Fault {
@@ -130,12 +130,15 @@ fn fault(chance: &mut Chance, kind: u64, lock: &TwoPhase, clients: usize) -> Fau
             // While the storage is gone, whoever holds a lock goes on holding it.
             let may_stay_down = !matches!(target.0[..], [Target::Storage | Target::Subject]);
             let for_ever = may_stay_down && chance.percent(10);
-            let lasting = if for_ever { Lasting::ForEver } else { lasting };
+            let lasting = if for_ever { FaultDuration::ForEver } else { lasting };
             FaultSpec::Crash(Crash { target, lasting, disk, flush: false })
         }
         4 => FaultSpec::Cut(Cut { from, to, one_way: chance.percent(50), lasting, reset: None }),
         5 => {
-            let shape = *pick(chance, &[Shape::Halves, Shape::Bridge, Shape::MajoritiesRing]);
+            let shape = *pick(
+                chance,
+                &[PartitionShape::Halves, PartitionShape::Bridge, PartitionShape::MajoritiesRing],
+            );
             let (sides, shape) = match chance.percent(50) {
                 true => (Vec::new(), Some(shape)),
                 false => (vec![from, to], None),

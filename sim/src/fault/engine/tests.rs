@@ -11,10 +11,10 @@ const SECOND: Duration = Duration::from_secs(1);
 struct Notes {
     engine: Engine,
     now: Time,
-    agenda: BTreeMap<(Time, usize), Due>,
+    agenda: BTreeMap<(Time, usize), ScheduledAction>,
     dues: usize,
     said: Vec<String>,
-    rules: Vec<Rule>,
+    rules: Vec<LinkRule>,
 }
 
 impl Notes {
@@ -74,7 +74,7 @@ impl Host for Notes {
         self.now
     }
 
-    fn later(&mut self, at: Time, due: Due) {
+    fn later(&mut self, at: Time, due: ScheduledAction) {
         self.dues += 1;
         self.agenda.insert((at, self.dues), due);
     }
@@ -98,7 +98,7 @@ impl Host for Notes {
         NodeSet::new((0..4).map(|slot| slots.contains(&slot)))
     }
 
-    fn apart(&self, _: Shape) -> Vec<(NodeSet, NodeSet)> {
+    fn apart(&self, _: PartitionShape) -> Vec<(NodeSet, NodeSet)> {
         Vec::new()
     }
 
@@ -120,7 +120,7 @@ impl Host for Notes {
         }
     }
 
-    fn put_rule(&mut self, rule: Rule) {
+    fn put_rule(&mut self, rule: LinkRule) {
         self.rules.push(rule);
     }
 
@@ -138,7 +138,7 @@ impl Host for Notes {
         Ok(())
     }
 
-    fn set_clock(&mut self, slot: usize, _: usize, by: Shift) {
+    fn set_clock(&mut self, slot: usize, _: usize, by: SignedDuration) {
         self.say(format!("clock of {slot} set by {by}"));
     }
 }
@@ -151,16 +151,20 @@ fn at(moment: Duration, kind: impl Into<FaultSpec>) -> Fault {
     Fault { when: StrikeTime::At(moment), kind: kind.into() }
 }
 
-fn pause(target: Targets, lasting: Lasting) -> Pause {
+fn pause(target: Targets, lasting: FaultDuration) -> Pause {
     Pause { target, lasting }
 }
 
 #[test]
 fn a_fault_strikes_and_ends_in_its_time_or_with_all_others() {
-    let short = pause(client(1), Lasting::For(SECOND));
-    let long = pause(client(2), Lasting::UntilHeal);
-    let gone =
-        Crash { target: client(1), lasting: Lasting::ForEver, disk: DiskLoss::Kept, flush: false };
+    let short = pause(client(1), FaultDuration::For(SECOND));
+    let long = pause(client(2), FaultDuration::UntilHeal);
+    let gone = Crash {
+        target: client(1),
+        lasting: FaultDuration::ForEver,
+        disk: DiskLoss::Kept,
+        flush: false,
+    };
     let mut notes = Notes::of(vec![at(SECOND, short), at(3 * SECOND, long), at(4 * SECOND, gone)]);
     assert_eq!(
         notes.until(20 * SECOND).said(),
@@ -187,7 +191,7 @@ fn a_fault_strikes_and_ends_in_its_time_or_with_all_others() {
 fn a_fault_waits_for_its_event_at_its_node_and_for_none_after_the_heal() {
     let when =
         |at: Targets, after| StrikeTime::Event { event: Trigger::Granted, nth: 2, at, after };
-    let kind: FaultSpec = pause(Target::Subject.into(), Lasting::For(SECOND)).into();
+    let kind: FaultSpec = pause(Target::Subject.into(), FaultDuration::For(SECOND)).into();
     let faults = vec![
         Fault { when: when(Targets::default(), Duration::ZERO), kind: kind.clone() },
         Fault { when: when(client(2), SECOND), kind: kind.clone() },
@@ -222,7 +226,7 @@ fn a_fault_waits_for_a_node_if_it_is_to() {
         at: Targets::default(),
         after: SECOND / 2,
     };
-    let holder: FaultSpec = pause(Target::Holder.into(), Lasting::For(SECOND)).into();
+    let holder: FaultSpec = pause(Target::Holder.into(), FaultDuration::For(SECOND)).into();
     let waits = |when: StrikeTime| StrikeTime::WhenPossible(when.into());
     let times = [StrikeTime::At(SECOND), waits(StrikeTime::At(SECOND)), waits(granted)];
     let faults = times.map(|when| Fault { when, kind: holder.clone() });
@@ -241,8 +245,8 @@ fn a_recurring_fault_strikes_again_and_again() {
         let when = StrikeTime::Recurring { first: StrikeTime::At(first).into(), every: 3 * SECOND };
         Fault { when, kind }
     };
-    let holder = every(SECOND, pause(Target::Holder.into(), Lasting::For(SECOND)).into());
-    let one = every(2 * SECOND, pause(client(2), Lasting::For(2 * SECOND)).into());
+    let holder = every(SECOND, pause(Target::Holder.into(), FaultDuration::For(SECOND)).into());
+    let one = every(2 * SECOND, pause(client(2), FaultDuration::For(2 * SECOND)).into());
     let mut notes = Notes::of(vec![holder, one]);
     let said = notes.until(20 * SECOND).said();
     let begun: Vec<&String> = said.iter().filter(|said| said.contains("begins")).collect();
@@ -257,7 +261,7 @@ fn a_recurring_fault_strikes_again_and_again() {
 #[test]
 fn no_fault_waits_beyond_the_heal() {
     let late = StrikeTime::WhenPossible(StrikeTime::At(4 * SECOND).into());
-    let kind = pause(Target::Holder.into(), Lasting::For(SECOND)).into();
+    let kind = pause(Target::Holder.into(), FaultDuration::For(SECOND)).into();
     let mut notes = Notes::of(vec![Fault { when: late, kind }]);
     assert_eq!(notes.until(20 * SECOND).said(), ["10000 healed, as 3 says"]);
     assert!(notes.agenda.is_empty());
@@ -271,22 +275,25 @@ fn a_fault_that_the_heal_cuts_short_says_so() {
         at: Targets::default(),
         after: Duration::ZERO,
     };
-    let long = pause(client(1), Lasting::For(29 * SECOND)).into();
-    let whole = at(2 * SECOND, pause(client(2), Lasting::For(SECOND)));
-    let open = at(2 * SECOND, pause(client(2), Lasting::UntilHeal));
+    let long = pause(client(1), FaultDuration::For(29 * SECOND)).into();
+    let whole = at(2 * SECOND, pause(client(2), FaultDuration::For(SECOND)));
+    let open = at(2 * SECOND, pause(client(2), FaultDuration::UntilHeal));
     let mut notes = Notes::of(vec![Fault { when, kind: long }, whole, open]);
     notes.until(7 * SECOND).event(Trigger::Granted, 1).until(20 * SECOND);
     let cut_short = notes.engine.bites().into_iter().map(|bites| bites.cut_short);
-    let cut_short: Vec<Option<CutShort>> = cut_short.collect();
-    assert_eq!(cut_short, [Some(CutShort { after: 3 * SECOND, whole: 29 * SECOND }), None, None]);
+    let cut_short: Vec<Option<TruncatedFault>> = cut_short.collect();
+    assert_eq!(
+        cut_short,
+        [Some(TruncatedFault { after: 3 * SECOND, whole: 29 * SECOND }), None, None]
+    );
     let said = cut_short[0].expect("it was").to_string();
     assert_eq!(said, "cut short by the heal after 3s of 29s");
 }
 
 #[test]
 fn a_strobe_goes_to_and_fro_and_leaves_the_clock_right() {
-    let by = Shift { back: false, by: SECOND };
-    let lasting = Lasting::For(Duration::from_millis(2_500));
+    let by = SignedDuration { back: false, by: SECOND };
+    let lasting = FaultDuration::For(Duration::from_millis(2_500));
     let mut notes =
         Notes::of(vec![at(SECOND, ClockStrobe { target: client(1), by, every: SECOND, lasting })]);
     let said = notes.until(9 * SECOND).said();
@@ -305,7 +312,7 @@ fn a_strobe_goes_to_and_fro_and_leaves_the_clock_right() {
 #[test]
 fn a_cut_stands_both_ways_until_it_ends() {
     let server: Targets = Target::Server(ServerId(1)).into();
-    let lasting = Lasting::For(SECOND);
+    let lasting = FaultDuration::For(SECOND);
     let cut = |one_way| Cut { from: client(1), to: server.clone(), one_way, lasting, reset: None };
     let mut notes = Notes::of(vec![at(SECOND, cut(false)), at(3 * SECOND, cut(true))]);
     let ends = |notes: &Notes| -> Vec<(usize, usize)> {
@@ -322,7 +329,7 @@ fn a_cut_stands_both_ways_until_it_ends() {
 #[test]
 fn taking_a_fault_out_leaves_the_chance_of_the_others_alone() {
     let loss = |percent| {
-        let lasting = Lasting::UntilHeal;
+        let lasting = FaultDuration::UntilHeal;
         at(SECOND, Loss { from: Targets::default(), to: Targets::default(), percent, lasting })
     };
     let draws = |faults: Vec<Fault>| -> Vec<u64> {
@@ -336,7 +343,7 @@ fn taking_a_fault_out_leaves_the_chance_of_the_others_alone() {
 
 #[test]
 fn what_is_felt_is_counted_as_things_stand() {
-    let mut notes = Notes::of(vec![at(SECOND, pause(client(1), Lasting::UntilHeal))]);
+    let mut notes = Notes::of(vec![at(SECOND, pause(client(1), FaultDuration::UntilHeal))]);
     notes.engine.bite(0);
     notes.engine.things_stand(true, false);
     notes.engine.bite_often(0, 2);

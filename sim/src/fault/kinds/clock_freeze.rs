@@ -1,7 +1,7 @@
 //! Wall clocks stand still.
 
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
 use serde::{Deserialize, Serialize};
 
 /// Wall clocks stand still.
@@ -12,13 +12,13 @@ pub struct ClockFreeze {
     pub target: Targets,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for ClockFreeze {
     const NAME: &'static str = "clock-freeze";
     const ABOUT: &'static str = "wall clocks stand still";
-    const GROUP: Group = Group::Clocks;
+    const GROUP: FaultGroup = FaultGroup::Clocks;
     const NEEDS_WALL_CLOCK: bool = true;
 
     fn tier(&self) -> Tier {
@@ -29,11 +29,11 @@ impl FaultKind for ClockFreeze {
         FaultAction::ToNodes(&self.target, NodeFault::ClockFrozen)
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -41,7 +41,7 @@ impl FaultKind for ClockFreeze {
         format!("wall clock of {} stands still{time}", self.target)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         Self { target: from.nodes(by_event), lasting }
     }
 }

@@ -1,8 +1,8 @@
 //! Wall clocks are set forward or back.
 
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Extremes, FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
-use crate::text::Shift;
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
+use crate::text::SignedDuration;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -13,16 +13,16 @@ pub struct ClockJump {
     /// The nodes that it strikes.
     pub target: Targets,
     /// The distance, forward or back.
-    pub by: Shift,
+    pub by: SignedDuration,
     /// The time until the clock is set right.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for ClockJump {
     const NAME: &'static str = "clock-jump";
     const ABOUT: &'static str = "wall clocks are set forward or back";
-    const GROUP: Group = Group::Clocks;
+    const GROUP: FaultGroup = FaultGroup::Clocks;
     const NEEDS_WALL_CLOCK: bool = true;
 
     fn tier(&self) -> Tier {
@@ -33,11 +33,11 @@ impl FaultKind for ClockJump {
         FaultAction::ToNodes(&self.target, NodeFault::ClockSet(self.by))
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -45,7 +45,7 @@ impl FaultKind for ClockJump {
         format!("wall clock of {} set by {}{time}", self.target, self.by)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         let by = from.shift();
         Self { target: from.nodes(by_event), by, lasting }
     }

@@ -1,9 +1,9 @@
 //! Clocks run fast or slow.
 
 use crate::bounds::CLOCK_RATE;
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Extremes, FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
-use locklab_protocols::text::Mistake;
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
+use locklab_protocols::text::UsageError;
 use serde::{Deserialize, Serialize};
 
 /// Clocks run fast or slow. The error that has gathered stays after the heal.
@@ -16,13 +16,13 @@ pub struct ClockRate {
     pub percent: u32,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for ClockRate {
     const NAME: &'static str = "clock-rate";
     const ABOUT: &'static str = "clocks run fast or slow";
-    const GROUP: Group = Group::Clocks;
+    const GROUP: FaultGroup = FaultGroup::Clocks;
 
     fn tier(&self) -> Tier {
         Tier::Rare
@@ -32,11 +32,11 @@ impl FaultKind for ClockRate {
         FaultAction::ToNodes(&self.target, NodeFault::ClockRate(self.percent))
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -44,11 +44,11 @@ impl FaultKind for ClockRate {
         format!("clocks of {} at {} % of the true rate{time}", self.target, self.percent)
     }
 
-    fn check(&self) -> Result<(), Mistake> {
+    fn check(&self) -> Result<(), UsageError> {
         CLOCK_RATE.check(self.percent)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         let percent = from.one_of(&[50, 90, 95, 99, 101, 105, 110, 200]);
         Self { target: from.nodes(by_event), percent, lasting }
     }

@@ -1,9 +1,9 @@
 //! Wall clocks jump to and fro.
 
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Extremes, FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
-use crate::text::{Shift, duration};
-use locklab_protocols::text::Mistake;
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
+use crate::text::{SignedDuration, duration};
+use locklab_protocols::text::UsageError;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -14,19 +14,19 @@ pub struct ClockStrobe {
     /// The nodes that it strikes.
     pub target: Targets,
     /// The distance, forward or back.
-    pub by: Shift,
+    pub by: SignedDuration,
     /// The time for which they stay wrong, and then right, in turn.
     #[serde(with = "duration")]
     pub every: Duration,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for ClockStrobe {
     const NAME: &'static str = "clock-strobe";
     const ABOUT: &'static str = "wall clocks jump to and fro";
-    const GROUP: Group = Group::Clocks;
+    const GROUP: FaultGroup = FaultGroup::Clocks;
     const NEEDS_WALL_CLOCK: bool = true;
 
     fn tier(&self) -> Tier {
@@ -38,11 +38,11 @@ impl FaultKind for ClockStrobe {
         FaultAction::ToNodes(&self.target, NodeFault::ClockStrobes { by, every })
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -51,7 +51,7 @@ impl FaultKind for ClockStrobe {
         format!("wall clock of {target} jumps by {by} to and fro every {every}{time}")
     }
 
-    fn check(&self) -> Result<(), Mistake> {
+    fn check(&self) -> Result<(), UsageError> {
         if self.every.is_zero() {
             return Err("a strobe needs a time between its jumps: `every` is zero"
                 .to_owned()
@@ -60,7 +60,7 @@ impl FaultKind for ClockStrobe {
         Ok(())
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         let (by, every) = (from.shift(), from.millis(20, 500));
         Self { target: from.nodes(by_event), by, every, lasting }
     }

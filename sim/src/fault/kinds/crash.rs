@@ -1,8 +1,8 @@
 //! Processes die and come back.
 
-use crate::fault::kind::{FaultKind, Group};
+use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{
-    DiskLoss, Extremes, FaultAction, Lasting, NodeFault, Sampler, Target, Targets, Tier,
+    DiskLoss, Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Target, Targets, Tier,
 };
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +14,7 @@ pub struct Crash {
     pub target: Targets,
     /// The time for which they stay down.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
     /// The loss of their disks.
     #[serde(default)]
     pub disk: DiskLoss,
@@ -27,15 +27,15 @@ impl FaultKind for Crash {
     const NAME: &'static str = "crash";
     const ABOUT: &'static str =
         "processes die and come back; disks kept, unsynced writes lost, or wiped";
-    const GROUP: Group = Group::Crashes;
+    const GROUP: FaultGroup = FaultGroup::Crashes;
     const MAY_LAST_FOR_EVER: bool = true;
     const REPORTED_BY_NODES: bool = true;
 
     fn tier(&self) -> Tier {
         match (self.disk, self.lasting) {
             (DiskLoss::Wiped, _) => Tier::Disaster,
-            (DiskLoss::UnsyncedLost, _) | (_, Lasting::ForEver) => Tier::Rare,
-            (DiskLoss::Kept, Lasting::For(_) | Lasting::UntilHeal) => Tier::Everyday,
+            (DiskLoss::UnsyncedLost, _) | (_, FaultDuration::ForEver) => Tier::Rare,
+            (DiskLoss::Kept, FaultDuration::For(_) | FaultDuration::UntilHeal) => Tier::Everyday,
         }
     }
 
@@ -43,11 +43,11 @@ impl FaultKind for Crash {
         FaultAction::ToNodes(&self.target, NodeFault::Crashed(self.disk))
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -63,7 +63,7 @@ impl FaultKind for Crash {
         format!("crash of {}{time}, {disk}", self.target)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         let disk = DiskLoss::UnsyncedLost;
         match from.below(9) {
             8 => Self { target: Target::Storage.into(), lasting, disk, flush: false },
@@ -73,7 +73,7 @@ impl FaultKind for Crash {
             }
             4 => {
                 let target = from.one_of(&[Target::Holder, Target::NextWaiter]).into();
-                Self { target, lasting: Lasting::ForEver, disk: DiskLoss::Kept, flush: false }
+                Self { target, lasting: FaultDuration::ForEver, disk: DiskLoss::Kept, flush: false }
             }
             _ => Self { target: from.nodes(by_event), lasting, disk: DiskLoss::Kept, flush: false },
         }
@@ -86,7 +86,7 @@ impl FaultKind for Crash {
             self.target = Target::Storage.into();
         }
         if from.0.percent(40) {
-            self.lasting = Lasting::ForEver;
+            self.lasting = FaultDuration::ForEver;
         }
     }
 

@@ -1,7 +1,9 @@
 //! Links between two groups are cut, both ways or one way, with what is in flight on them.
 
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, FaultAction, Lasting, Sampler, StrikeTime, Target, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{
+    FaultAction, FaultDuration, LinkSelector, Sampler, StrikeTime, Target, Targets, Tier,
+};
 use crate::links::LinkFault;
 use locklab_protocols::contract::Trigger;
 use serde::{Deserialize, Serialize};
@@ -23,7 +25,7 @@ pub struct Cut {
     pub reset: Option<ResetEnds>,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 /// The ends of a connection that hear that it broke.
@@ -54,7 +56,7 @@ impl FaultKind for Cut {
     const NAME: &'static str = "cut";
     const ABOUT: &'static str =
         "links between two groups are cut, with what is in flight; both ways or one way";
-    const GROUP: Group = Group::Partitions;
+    const GROUP: FaultGroup = FaultGroup::Partitions;
 
     fn tier(&self) -> Tier {
         Tier::Rare
@@ -62,17 +64,17 @@ impl FaultKind for Cut {
 
     fn does(&self) -> FaultAction<'_> {
         let between = match self.one_way {
-            true => Between::OneWay(&self.from, &self.to),
-            false => Between::BothWays(&self.from, &self.to),
+            true => LinkSelector::OneWay(&self.from, &self.to),
+            false => LinkSelector::BothWays(&self.from, &self.to),
         };
         FaultAction::ToLinks(between, LinkFault::Cut)
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -82,7 +84,7 @@ impl FaultKind for Cut {
         format!("links {way} {} {link} {}{reset} cut{time}", self.from, self.to)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         let (one, other) = (from.nodes(by_event), from.end(by_event));
         Self { from: one, to: other, one_way: from.chance.percent(40), reset: None, lasting }
     }
@@ -95,7 +97,7 @@ impl FaultKind for Cut {
         }
         let lease = from.lease;
         let after = from.millis(lease * 27 / 100, lease * 34 / 100);
-        let lasting = Lasting::For(from.millis(lease / 20, lease / 6));
+        let lasting = FaultDuration::For(from.millis(lease / 20, lease / 6));
         let nth = from.chance.between(1, 6) as u32;
         let cut = Self {
             from: Target::Subject.into(),

@@ -1,7 +1,7 @@
 //! Messages take longer.
 
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, Extremes, FaultAction, Lasting, Sampler, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
 use crate::links::LinkFault;
 use crate::network::Delay;
 use serde::{Deserialize, Serialize};
@@ -21,27 +21,27 @@ pub struct SlowLinks {
     pub by: Delay,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for SlowLinks {
     const NAME: &'static str = "delay";
     const ABOUT: &'static str = "messages take longer";
-    const GROUP: Group = Group::Messages;
+    const GROUP: FaultGroup = FaultGroup::Messages;
 
     fn tier(&self) -> Tier {
         Tier::Everyday
     }
 
     fn does(&self) -> FaultAction<'_> {
-        FaultAction::ToLinks(Between::OneWay(&self.from, &self.to), LinkFault::Delay(self.by))
+        FaultAction::ToLinks(LinkSelector::OneWay(&self.from, &self.to), LinkFault::Delay(self.by))
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -50,7 +50,7 @@ impl FaultKind for SlowLinks {
         format!("messages from {} to {} up to {most} late{time}", self.from, self.to)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         let most = from.one_of_millis(&[20, 150, 900]);
         let by = Delay::Uniform(Duration::from_millis(1), most);
         Self { from: from.end(by_event), to: from.end(by_event), by, lasting }

@@ -1,7 +1,9 @@
 //! Disks say that a sync is done and do nothing.
 
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Extremes, FaultAction, Lasting, NodeFault, Sampler, Target, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{
+    Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Target, Targets, Tier,
+};
 use serde::{Deserialize, Serialize};
 
 /// Disks say that a sync is done and do nothing.
@@ -12,13 +14,13 @@ pub struct DiskLie {
     pub target: Targets,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for DiskLie {
     const NAME: &'static str = "disk-lie";
     const ABOUT: &'static str = "disks say that a sync is done and do nothing";
-    const GROUP: Group = Group::Disks;
+    const GROUP: FaultGroup = FaultGroup::Disks;
 
     fn tier(&self) -> Tier {
         Tier::Disaster
@@ -28,11 +30,11 @@ impl FaultKind for DiskLie {
         FaultAction::ToNodes(&self.target, NodeFault::DiskLies)
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -41,7 +43,7 @@ impl FaultKind for DiskLie {
     }
 
     /// The data must survive the storage, or they say nothing of the lock.
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, _: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, _: bool) -> Self {
         // Peers keep on their own disks what servers would.
         let target = if from.servers == 0 { from.client() } else { from.server() };
         Self { target: target.into(), lasting }

@@ -1,7 +1,7 @@
 //! Disks take no write and finish no sync.
 
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
 use serde::{Deserialize, Serialize};
 
 /// Disks take no write and finish no sync.
@@ -12,13 +12,13 @@ pub struct DiskStall {
     pub target: Targets,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for DiskStall {
     const NAME: &'static str = "disk-stall";
     const ABOUT: &'static str = "disks take no write and finish no sync";
-    const GROUP: Group = Group::Disks;
+    const GROUP: FaultGroup = FaultGroup::Disks;
 
     fn tier(&self) -> Tier {
         Tier::Everyday
@@ -28,11 +28,11 @@ impl FaultKind for DiskStall {
         FaultAction::ToNodes(&self.target, NodeFault::DiskStalled)
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -40,7 +40,7 @@ impl FaultKind for DiskStall {
         format!("disk of {} does nothing{time}", self.target)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, _: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, _: bool) -> Self {
         Self { target: from.server_or_storage(), lasting }
     }
 }

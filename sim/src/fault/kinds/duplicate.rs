@@ -1,10 +1,10 @@
 //! Messages arrive twice.
 
 use crate::bounds::DUPLICATE;
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, Extremes, FaultAction, Lasting, Sampler, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
 use crate::links::LinkFault;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use serde::{Deserialize, Serialize};
 
 /// Messages arrive twice.
@@ -21,13 +21,13 @@ pub struct Duplicate {
     pub percent: u32,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for Duplicate {
     const NAME: &'static str = "duplicate";
     const ABOUT: &'static str = "a share of the messages arrives twice";
-    const GROUP: Group = Group::Messages;
+    const GROUP: FaultGroup = FaultGroup::Messages;
 
     fn tier(&self) -> Tier {
         Tier::Everyday
@@ -35,14 +35,14 @@ impl FaultKind for Duplicate {
 
     fn does(&self) -> FaultAction<'_> {
         let policy = LinkFault::Duplicate { percent: self.percent };
-        FaultAction::ToLinks(Between::OneWay(&self.from, &self.to), policy)
+        FaultAction::ToLinks(LinkSelector::OneWay(&self.from, &self.to), policy)
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -51,11 +51,11 @@ impl FaultKind for Duplicate {
         format!("{percent} % of messages from {from} to {to} doubled{time}")
     }
 
-    fn check(&self) -> Result<(), Mistake> {
+    fn check(&self) -> Result<(), UsageError> {
         DUPLICATE.check(self.percent)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         let (percent, from, to) = from.share(by_event);
         Self { from, to, percent, lasting }
     }

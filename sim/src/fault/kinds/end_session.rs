@@ -1,7 +1,7 @@
 //! An operator ends sessions of clients, whose processes live on.
 
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
 use locklab_protocols::contract::OperatorAct;
 use serde::{Deserialize, Serialize};
 
@@ -12,14 +12,14 @@ pub struct EndSession {
     /// The clients that it strikes.
     pub target: Targets,
     /// The time for which they count as disturbed. What is gone stays gone.
-    #[serde(rename = "for", default = "Lasting::at_once")]
-    pub lasting: Lasting,
+    #[serde(rename = "for", default = "FaultDuration::at_once")]
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for EndSession {
     const NAME: &'static str = "end-session";
     const ABOUT: &'static str = "an operator ends sessions of clients, whose processes live on";
-    const GROUP: Group = Group::Operators;
+    const GROUP: FaultGroup = FaultGroup::Operators;
     const FEW_FEEL_IT: bool = true;
 
     fn tier(&self) -> Tier {
@@ -30,11 +30,11 @@ impl FaultKind for EndSession {
         FaultAction::ToNodes(&self.target, NodeFault::Operated(OperatorAct::EndSession))
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -42,7 +42,7 @@ impl FaultKind for EndSession {
         format!("session of {} ended by an operator", self.target)
     }
 
-    fn draw(from: &mut Sampler<'_>, _: Lasting, _: bool) -> Self {
-        Self { target: from.client().into(), lasting: Lasting::at_once() }
+    fn draw(from: &mut Sampler<'_>, _: FaultDuration, _: bool) -> Self {
+        Self { target: from.client().into(), lasting: FaultDuration::at_once() }
     }
 }

@@ -1,10 +1,10 @@
 //! Messages are lost.
 
 use crate::bounds::LOSS;
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, Extremes, FaultAction, Lasting, Sampler, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
 use crate::links::LinkFault;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use serde::{Deserialize, Serialize};
 
 /// Messages are lost.
@@ -21,13 +21,13 @@ pub struct Loss {
     pub percent: u32,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for Loss {
     const NAME: &'static str = "loss";
     const ABOUT: &'static str = "a share of the messages is lost";
-    const GROUP: Group = Group::Messages;
+    const GROUP: FaultGroup = FaultGroup::Messages;
 
     fn tier(&self) -> Tier {
         Tier::Everyday
@@ -35,14 +35,14 @@ impl FaultKind for Loss {
 
     fn does(&self) -> FaultAction<'_> {
         let policy = LinkFault::Loss { percent: self.percent };
-        FaultAction::ToLinks(Between::OneWay(&self.from, &self.to), policy)
+        FaultAction::ToLinks(LinkSelector::OneWay(&self.from, &self.to), policy)
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -51,11 +51,11 @@ impl FaultKind for Loss {
         format!("{percent} % of messages from {from} to {to} lost{time}")
     }
 
-    fn check(&self) -> Result<(), Mistake> {
+    fn check(&self) -> Result<(), UsageError> {
         LOSS.check(self.percent)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         let (percent, from, to) = from.share(by_event);
         Self { from, to, percent, lasting }
     }

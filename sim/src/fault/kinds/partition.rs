@@ -1,10 +1,12 @@
 //! The network falls into parts.
 
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, FaultAction, Lasting, Sampler, Shape, Target, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{
+    FaultAction, FaultDuration, LinkSelector, PartitionShape, Sampler, Target, Targets, Tier,
+};
 use crate::links::LinkFault;
 use locklab_protocols::id::{ClientId, ServerId};
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use serde::{Deserialize, Serialize};
 
 /// The network falls into parts. Exactly one of `sides` and `shape` is given.
@@ -16,17 +18,17 @@ pub struct Partition {
     pub sides: Vec<Targets>,
     /// A partition among the servers by its shape.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub shape: Option<Shape>,
+    pub shape: Option<PartitionShape>,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for Partition {
     const NAME: &'static str = "partition";
     const ABOUT: &'static str =
         "the network falls into sides, or into a bridge or a ring of majorities";
-    const GROUP: Group = Group::Partitions;
+    const GROUP: FaultGroup = FaultGroup::Partitions;
 
     fn tier(&self) -> Tier {
         Tier::Rare
@@ -34,25 +36,27 @@ impl FaultKind for Partition {
 
     fn does(&self) -> FaultAction<'_> {
         let between = match self.shape {
-            Some(shape) => Between::Shape(shape),
-            None => Between::Sides(&self.sides),
+            Some(shape) => LinkSelector::Shape(shape),
+            None => LinkSelector::Sides(&self.sides),
         };
         FaultAction::ToLinks(between, LinkFault::Cut)
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
     fn words(&self, time: &str) -> String {
         match self.shape {
-            Some(Shape::Halves) => format!("servers in two halves{time}"),
-            Some(Shape::Bridge) => format!("servers in two halves with a bridge{time}"),
-            Some(Shape::MajoritiesRing) => format!("servers in a ring of majorities{time}"),
+            Some(PartitionShape::Halves) => format!("servers in two halves{time}"),
+            Some(PartitionShape::Bridge) => format!("servers in two halves with a bridge{time}"),
+            Some(PartitionShape::MajoritiesRing) => {
+                format!("servers in a ring of majorities{time}")
+            }
             None => {
                 let sides: Vec<String> =
                     self.sides.iter().map(|side| format!("[{side}]")).collect();
@@ -61,7 +65,7 @@ impl FaultKind for Partition {
         }
     }
 
-    fn check(&self) -> Result<(), Mistake> {
+    fn check(&self) -> Result<(), UsageError> {
         match (self.sides.len(), self.shape) {
             (0, Some(_)) | (2.., None) => Ok(()),
             (0, None) => Err("a partition needs `sides` or a `shape`".to_owned().into()),
@@ -70,9 +74,13 @@ impl FaultKind for Partition {
         }
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, _: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, _: bool) -> Self {
         if from.servers >= 3 && from.chance.percent(50) {
-            let shape = from.one_of(&[Shape::Halves, Shape::Bridge, Shape::MajoritiesRing]);
+            let shape = from.one_of(&[
+                PartitionShape::Halves,
+                PartitionShape::Bridge,
+                PartitionShape::MajoritiesRing,
+            ]);
             return Self { sides: Vec::new(), shape: Some(shape), lasting };
         }
         let mut sides = [vec![], vec![]];

@@ -1,7 +1,9 @@
 //! Nodes stand still, as in a GC pause: time and their mailboxes go on.
 
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{FaultAction, Lasting, NodeFault, Sampler, StrikeTime, Target, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{
+    FaultAction, FaultDuration, NodeFault, Sampler, StrikeTime, Target, Targets, Tier,
+};
 use locklab_protocols::contract::Trigger;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -14,13 +16,13 @@ pub struct Pause {
     pub target: Targets,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for Pause {
     const NAME: &'static str = "pause";
     const ABOUT: &'static str = "nodes stand still, as in a GC pause; time and mailboxes go on";
-    const GROUP: Group = Group::Pauses;
+    const GROUP: FaultGroup = FaultGroup::Pauses;
     const REPORTED_BY_NODES: bool = true;
 
     fn tier(&self) -> Tier {
@@ -31,11 +33,11 @@ impl FaultKind for Pause {
         FaultAction::ToNodes(&self.target, NodeFault::Paused)
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -43,7 +45,7 @@ impl FaultKind for Pause {
         format!("pause of {}{time}", self.target)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         Self { target: from.nodes(by_event), lasting }
     }
 
@@ -62,7 +64,7 @@ impl FaultKind for Pause {
             true => from.chance.between(lease * 8 / 10, lease * 11 / 10),
             false => from.chance.between(lease, lease * 2),
         };
-        let lasting = Lasting::For(Duration::from_millis(lasts.min(from.heal_at)));
+        let lasting = FaultDuration::For(Duration::from_millis(lasts.min(from.heal_at)));
         let when = StrikeTime::Event { event, nth, at: Targets::default(), after: Duration::ZERO };
         Some((when, Self { target: Target::Subject.into(), lasting }))
     }

@@ -1,7 +1,7 @@
 //! Renewals are lost, and no other message.
 
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, FaultAction, Lasting, Sampler, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
 use crate::links::LinkFault;
 use serde::{Deserialize, Serialize};
 
@@ -18,13 +18,13 @@ pub struct RenewalLoss {
     pub to: Targets,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for RenewalLoss {
     const NAME: &'static str = "renewal-loss";
     const ABOUT: &'static str = "renewals of leases and sessions are lost, and no other message";
-    const GROUP: Group = Group::Messages;
+    const GROUP: FaultGroup = FaultGroup::Messages;
     const FEW_FEEL_IT: bool = true;
 
     fn tier(&self) -> Tier {
@@ -32,14 +32,14 @@ impl FaultKind for RenewalLoss {
     }
 
     fn does(&self) -> FaultAction<'_> {
-        FaultAction::ToLinks(Between::OneWay(&self.from, &self.to), LinkFault::RenewalLoss)
+        FaultAction::ToLinks(LinkSelector::OneWay(&self.from, &self.to), LinkFault::RenewalLoss)
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -47,7 +47,7 @@ impl FaultKind for RenewalLoss {
         format!("renewals from {} to {} lost{time}", self.from, self.to)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, _: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, _: bool) -> Self {
         Self { from: from.client().into(), to: Targets::default(), lasting }
     }
 }

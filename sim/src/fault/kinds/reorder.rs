@@ -1,11 +1,11 @@
 //! Some messages take longer, so that later ones overtake them.
 
 use crate::bounds::REORDER;
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Between, Extremes, FaultAction, Lasting, Sampler, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
 use crate::links::LinkFault;
 use crate::text::duration;
-use locklab_protocols::text::Mistake;
+use locklab_protocols::text::UsageError;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -26,13 +26,13 @@ pub struct Reorder {
     pub by: Duration,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for Reorder {
     const NAME: &'static str = "reorder";
     const ABOUT: &'static str = "a share of the messages is overtaken by later ones";
-    const GROUP: Group = Group::Messages;
+    const GROUP: FaultGroup = FaultGroup::Messages;
 
     fn tier(&self) -> Tier {
         Tier::Everyday
@@ -40,14 +40,14 @@ impl FaultKind for Reorder {
 
     fn does(&self) -> FaultAction<'_> {
         let policy = LinkFault::Reorder { percent: self.percent, by: self.by };
-        FaultAction::ToLinks(Between::OneWay(&self.from, &self.to), policy)
+        FaultAction::ToLinks(LinkSelector::OneWay(&self.from, &self.to), policy)
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -56,11 +56,11 @@ impl FaultKind for Reorder {
         format!("{percent} % of messages from {from} to {to} held back by up to {by}{time}")
     }
 
-    fn check(&self) -> Result<(), Mistake> {
+    fn check(&self) -> Result<(), UsageError> {
         REORDER.check(self.percent)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         let (percent, one, other) = from.share(by_event);
         Self { from: one, to: other, percent, by: from.millis(5, 1_500), lasting }
     }

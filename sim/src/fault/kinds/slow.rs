@@ -1,7 +1,7 @@
 //! Every step of the nodes takes longer.
 
-use crate::fault::kind::{FaultKind, Group};
-use crate::fault::{Extremes, FaultAction, Lasting, NodeFault, Sampler, Targets, Tier};
+use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
 use crate::text::duration;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -17,13 +17,13 @@ pub struct Slow {
     pub step: Duration,
     /// Its duration.
     #[serde(rename = "for", default)]
-    pub lasting: Lasting,
+    pub lasting: FaultDuration,
 }
 
 impl FaultKind for Slow {
     const NAME: &'static str = "slow";
     const ABOUT: &'static str = "every step of a node takes longer";
-    const GROUP: Group = Group::Pauses;
+    const GROUP: FaultGroup = FaultGroup::Pauses;
 
     fn tier(&self) -> Tier {
         Tier::Everyday
@@ -33,11 +33,11 @@ impl FaultKind for Slow {
         FaultAction::ToNodes(&self.target, NodeFault::Slow(self.step))
     }
 
-    fn lasting(&self) -> Lasting {
+    fn lasting(&self) -> FaultDuration {
         self.lasting
     }
 
-    fn lasting_mut(&mut self) -> &mut Lasting {
+    fn lasting_mut(&mut self) -> &mut FaultDuration {
         &mut self.lasting
     }
 
@@ -46,7 +46,7 @@ impl FaultKind for Slow {
         format!("{} slow, {step} a step,{time}", self.target)
     }
 
-    fn draw(from: &mut Sampler<'_>, lasting: Lasting, by_event: bool) -> Self {
+    fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {
         let step = from.one_of_millis(&[1, 10, 60]);
         Self { target: from.nodes(by_event), step, lasting }
     }

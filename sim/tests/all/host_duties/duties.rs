@@ -8,8 +8,8 @@
 use locklab_protocols::contract::{Milestone, Trigger};
 use locklab_protocols::prelude::*;
 use locklab_sim::fault::{
-    Crash, DiskLie, DiskLoss, DiskStall, Fault, FaultSpec, Lasting, Pause, StrikeTime, Target,
-    Targets,
+    Crash, DiskLie, DiskLoss, DiskStall, Fault, FaultDuration, FaultSpec, Pause, StrikeTime,
+    Target, Targets,
 };
 use locklab_sim::network::{Delay, Network};
 use locklab_sim::outcome::{RunOutcome, TraceEvent};
@@ -195,7 +195,7 @@ fn when(event: Trigger) -> StrikeTime {
 }
 
 fn crash(event: Trigger, disk: DiskLoss) -> Fault {
-    let lasting = Lasting::For(100 * MILLISECOND);
+    let lasting = FaultDuration::For(100 * MILLISECOND);
     let target = Target::Server(ServerId(1)).into();
     Fault {
         when: when(event),
@@ -241,7 +241,8 @@ pub(crate) fn duty_1_what_reached_the_system_survives_a_crash_of_the_process(pla
 
 pub(crate) fn duty_1_a_disk_that_lies_loses_what_it_said_was_durable(play: Host<'_>) {
     let target = Target::Server(ServerId(1));
-    let lie = FaultSpec::DiskLie(DiskLie { target: target.into(), lasting: Lasting::UntilHeal });
+    let lie =
+        FaultSpec::DiskLie(DiskLie { target: target.into(), lasting: FaultDuration::UntilHeal });
     let lie = Fault { when: when(Trigger::Began), kind: lie };
     let faults = vec![lie, crash(Trigger::Prepared, DiskLoss::UnsyncedLost)];
     let outcome = play(Script::WriteSyncWrite, plan(faults));
@@ -252,7 +253,7 @@ pub(crate) fn duty_1_a_disk_that_lies_loses_what_it_said_was_durable(play: Host<
 pub(crate) fn duty_1_a_disk_that_stalls_keeps_back_what_follows_a_write(play: Host<'_>) {
     let stall = 500 * MILLISECOND;
     let target = Target::Server(ServerId(1)).into();
-    let kind = FaultSpec::DiskStall(DiskStall { target, lasting: Lasting::For(stall) });
+    let kind = FaultSpec::DiskStall(DiskStall { target, lasting: FaultDuration::For(stall) });
     let outcome = play(Script::KeepTheWord, plan(vec![Fault { when: when(Trigger::Began), kind }]));
     assert_eq!(words(&outcome), ["life 1 with []", "kept"]);
     let struck = outcome.bites[0].struck.expect("it struck");
@@ -268,7 +269,7 @@ pub(crate) fn duty_1_a_disk_that_stalls_keeps_back_what_follows_a_write(play: Ho
 /// The words of a server that stood still while two timers fell due and a message came.
 pub(crate) fn after_a_pause(play: Host<'_>, after_pause: AfterPause) -> Vec<String> {
     let target = Target::Server(ServerId(1));
-    let lasting = Lasting::For(2000 * MILLISECOND);
+    let lasting = FaultDuration::For(2000 * MILLISECOND);
     let kind = FaultSpec::Pause(Pause { target: target.into(), lasting });
     let pause = Fault { when: when(Trigger::Began), kind };
     let outcome = play(Script::TwoTimersAndAWord, Plan { after_pause, ..plan(vec![pause]) });

@@ -7,7 +7,7 @@
 //! the nodes in it the one with the largest number gives up what it has.
 
 use super::{DlmNode, DlmTimer};
-use crate::contract::{Event, Party, QueueEntry};
+use crate::contract::{Event, LockAttempt, QueueEntry};
 use crate::locks::dlm::{DlmBody, DlmWait};
 use crate::prelude::*;
 
@@ -71,7 +71,8 @@ impl DlmNode {
 
     /// Reports a circle, and has one of its nodes end it. All who find it choose the same one.
     fn found(&mut self, circle: &[DlmWait], fx: &mut Effects<Self>) {
-        let party = |wait: &DlmWait| Party { owner: self.life(wait.node), attempt: wait.number };
+        let party =
+            |wait: &DlmWait| LockAttempt { owner: self.life(wait.node), attempt: wait.number };
         let next = circle.iter().cycle().skip(1);
         let entry = |(wait, next): (&DlmWait, &DlmWait)| QueueEntry {
             waiter: party(wait),

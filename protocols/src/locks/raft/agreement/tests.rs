@@ -7,7 +7,7 @@ use crate::id::{ClientId, Incarnation, LockId, Owner};
 use crate::locks::raft::lock_table::Operation;
 use crate::locks::raft::log::{Log, LogEntry, Proposal, Term};
 use crate::locks::raft::message::Query;
-use crate::locks::raft::{Answered, Leader, RaftDisk, Read, State};
+use crate::locks::raft::{AnswerRecord, Leader, RaftDisk, Read, State};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -32,19 +32,19 @@ impl Cluster {
         self.machines[number - 1].node_mut().expect("it is up")
     }
 
-    fn look(&mut self, number: u32) -> Accord {
+    fn look(&mut self, number: u32) -> AgreementResult {
         look(Servers::new(&self.machines), ServerId(number), &mut self.facts)
     }
 
     #[track_caller]
     fn is_broken(&mut self, number: u32, reason: &str) {
-        assert_eq!(self.look(number), Accord::Broken(reason.to_owned()));
+        assert_eq!(self.look(number), AgreementResult::Broken(reason.to_owned()));
     }
 
     #[track_caller]
     fn is_fine(&mut self, number: u32) {
         let accord = self.look(number);
-        assert!(!matches!(accord, Accord::Broken(_)), "{accord:?}");
+        assert!(!matches!(accord, AgreementResult::Broken(_)), "{accord:?}");
     }
 }
 
@@ -87,7 +87,7 @@ impl RaftServer {
 fn a_term_has_one_leader() {
     let mut cluster = Cluster::of(3);
     cluster.server(1).leads_in(1);
-    assert_eq!(cluster.look(1), Accord::NothingToAgree, "nothing is committed");
+    assert_eq!(cluster.look(1), AgreementResult::NothingToAgree, "nothing is committed");
     cluster.server(3).leads_in(2);
     cluster.is_fine(3);
     cluster.server(2).leads_in(1);
@@ -113,7 +113,7 @@ fn a_vote_and_a_term_outlast_a_life_once_they_are_durable() {
     cluster.server(1).votes_for(3, Some(2));
     cluster.is_fine(1);
     cluster.server(1).answered =
-        Some(Answered { client: ClientId(1), number: 1, applied: Index(0) });
+        Some(AnswerRecord { client: ClientId(1), number: 1, applied: Index(0) });
     cluster.is_fine(1);
     cluster.server(1).life = Incarnation(2);
     cluster.server(1).votes_for(3, None);
@@ -162,7 +162,7 @@ fn a_commit_index_does_not_go_back_within_a_life() {
         cluster.server(number).has(&[1, 1], 0);
     }
     cluster.server(1).commit_index = Index(2);
-    assert_eq!(cluster.look(1), Accord::Kept);
+    assert_eq!(cluster.look(1), AgreementResult::Kept);
     cluster.server(1).commit_index = Index(1);
     cluster.is_broken(1, "the commit index of s1 went back: 2, 1");
     cluster.server(1).commit_index = Index(2);
@@ -352,13 +352,17 @@ fn a_large_table_is_compared_now_and_then() {
             cluster.server(2).table = table(rows - 1);
         }
         cluster.is_fine(1);
-        assert_eq!(matches!(cluster.look(2), Accord::Broken(_)), compared, "{rows} at {applied}");
+        assert_eq!(
+            matches!(cluster.look(2), AgreementResult::Broken(_)),
+            compared,
+            "{rows} at {applied}"
+        );
     }
 }
 
 /// Returns the record of an answer as of `applied`.
-fn answered(number: u64, applied: u64) -> Option<Answered> {
-    Some(Answered { client: ClientId(9), number, applied: Index(applied) })
+fn answered(number: u64, applied: u64) -> Option<AnswerRecord> {
+    Some(AnswerRecord { client: ClientId(9), number, applied: Index(applied) })
 }
 
 #[test]
@@ -437,9 +441,9 @@ fn a_server_that_is_down_or_as_it_was_says_nothing_new() {
         cluster.server(number).has(&[1], 0);
     }
     cluster.server(1).commit_index = Index(1);
-    assert_eq!(cluster.look(1), Accord::Kept);
-    assert_eq!(cluster.look(1), Accord::Kept, "its writes are durable now");
-    assert_eq!(cluster.look(1), Accord::NothingToAgree);
+    assert_eq!(cluster.look(1), AgreementResult::Kept);
+    assert_eq!(cluster.look(1), AgreementResult::Kept, "its writes are durable now");
+    assert_eq!(cluster.look(1), AgreementResult::NothingToAgree);
     cluster.machines[0].crash();
-    assert_eq!(cluster.look(1), Accord::NothingToAgree);
+    assert_eq!(cluster.look(1), AgreementResult::NothingToAgree);
 }

@@ -3,8 +3,8 @@
 use super::super::lock_table::{Operation, SessionId};
 use super::super::message::RaftMessage;
 use super::super::service::Belief;
-use super::{Asked, Fx, RaftClient, RaftClientTimer};
-use crate::contract::{Clock, Ending, LockEvent};
+use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
+use crate::contract::{Clock, Completion, LockEvent};
 use std::collections::BTreeSet;
 
 /// The state of a client's session.
@@ -170,16 +170,18 @@ impl RaftClient {
         }
         for (sequence, asked) in std::mem::take(&mut self.asked) {
             match asked {
-                Asked::Acquire(locks) | Asked::Waits(locks) | Asked::GivenUp(locks) => {
+                PendingRequest::Acquire(locks)
+                | PendingRequest::Waits(locks)
+                | PendingRequest::GivenUp(locks) => {
                     fx.disarm(RaftClientTimer::GiveUp(sequence));
                     for lock in locks.iter() {
                         fx.notify(LockEvent::Refused { lock, definite: false });
                     }
                 }
-                Asked::Release(lock) => {
-                    fx.notify(LockEvent::Released { lock, outcome: Ending::Unknown });
+                PendingRequest::Release(lock) => {
+                    fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
                 }
-                Asked::Cancel(_) => {}
+                PendingRequest::Cancel(_) => {}
             }
         }
     }

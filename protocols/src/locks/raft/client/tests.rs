@@ -63,7 +63,7 @@ fn an_answer_about_another_session_changes_nothing() {
     assert_eq!(harness.0.held(), before.held());
     harness.step(Input::Command(Command::Release { lock: LOCK }));
     assert_eq!(harness.told(answer(6, 2, Answer::Released)), nothing);
-    assert_eq!(harness.0.asked().get(&Sequence(2)), Some(&Asked::Release(LOCK)));
+    assert_eq!(harness.0.asked().get(&Sequence(2)), Some(&PendingRequest::Release(LOCK)));
     let released = ["Released { lock: LockId(1), outcome: Done }"];
     assert_eq!(harness.told(answer(7, 2, Answer::Released)), released);
     assert_eq!(harness.told(Reply::Gone { session: SessionId(7) }), nothing);

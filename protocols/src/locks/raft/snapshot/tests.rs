@@ -35,7 +35,7 @@ fn sends() -> RaftServer {
     leader.kept.log.begin_after(snapshot.last);
     leader.kept.snapshot = Some(snapshot.clone());
     let follower = leader.leader().expect("it leads").followers.get_mut(&ServerId(2));
-    follower.expect("it follows").sending = Some(Sending { snapshot, offset: 2 });
+    follower.expect("it follows").sending = Some(OutgoingSnapshot { snapshot, offset: 2 });
     leader
 }
 

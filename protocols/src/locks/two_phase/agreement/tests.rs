@@ -8,7 +8,7 @@ use crate::locks::two_phase::coordinator::{Commit, LogChange};
 use crate::locks::two_phase::message::{
     Age, Decision, ParticipantVote, Preparation, Tokens, TwoPhaseMessage, TwoPhaseRequest,
 };
-use crate::locks::two_phase::participant::{LedgerChange, Prepared};
+use crate::locks::two_phase::participant::{LedgerChange, PreparedAttempt};
 use crate::locks::two_phase::{ServerChange, ServerDisk};
 
 const COORDINATOR: u32 = 1;
@@ -35,7 +35,7 @@ fn prepares_after(attempt: AttemptId, floor: AttemptId) -> ServerChange {
     let locks = vec![LockId(1)];
     let (request, age) = (request(attempt), age(attempt));
     let preparation = Preparation { attempt, request, age, locks, floor };
-    let prepared = Prepared { preparation, tokens: tokens() };
+    let prepared = PreparedAttempt { preparation, tokens: tokens() };
     ServerChange::Participant(LedgerChange::Prepare(prepared))
 }
 
@@ -105,7 +105,7 @@ impl Cluster {
         self.step(COORDINATOR, Input::Message { from: NodeId::Server(ServerId(from)), body });
     }
 
-    fn look(&mut self, number: u32) -> Accord {
+    fn look(&mut self, number: u32) -> AgreementResult {
         let servers = Servers::new(&self.machines);
         look(&self.protocol.settings, servers, ServerId(number), &mut self.facts)
     }
@@ -113,13 +113,13 @@ impl Cluster {
     #[track_caller]
     fn is_fine(&mut self, number: u32) -> &mut Self {
         let accord = self.look(number);
-        assert!(!matches!(accord, Accord::Broken(_)), "{accord:?}");
+        assert!(!matches!(accord, AgreementResult::Broken(_)), "{accord:?}");
         self
     }
 
     #[track_caller]
     fn is_broken(&mut self, number: u32, reason: &str) {
-        assert_eq!(self.look(number), Accord::Broken(reason.to_owned()));
+        assert_eq!(self.look(number), AgreementResult::Broken(reason.to_owned()));
     }
 
     fn decision(&self, attempt: AttemptId) -> Option<u64> {
@@ -134,11 +134,11 @@ fn gave_up_alone() -> String {
 #[test]
 fn what_is_decided_is_kept() {
     let mut cluster = Cluster::new();
-    assert_eq!(cluster.look(1), Accord::NothingToAgree, "it is down");
+    assert_eq!(cluster.look(1), AgreementResult::NothingToAgree, "it is down");
     cluster.is(2, 1, &[prepares(FIRST)]);
-    assert_eq!(cluster.look(2), Accord::NothingToAgree, "nothing is decided");
+    assert_eq!(cluster.look(2), AgreementResult::NothingToAgree, "nothing is decided");
     cluster.is(2, 1, &[prepares(FIRST), commits(FIRST)]);
-    assert_eq!(cluster.look(2), Accord::Kept);
+    assert_eq!(cluster.look(2), AgreementResult::Kept);
     assert_eq!(cluster.decision(FIRST), Some(COMMITTED));
     let id = |number| u64::from(ServerId(number).0);
     assert_eq!(cluster.facts.about(OPEN, id(2)).count(), 0, "its promise is over");
@@ -149,19 +149,19 @@ fn what_is_not_voted_on_any_more_and_not_committed_is_aborted_for_ever() {
     let mut cluster = Cluster::new();
     cluster.is(1, 1, &[]).begins(FIRST);
     cluster.begins(SECOND);
-    assert_eq!(cluster.look(1), Accord::NothingToAgree);
+    assert_eq!(cluster.look(1), AgreementResult::NothingToAgree);
     cluster.hears(2, TwoPhaseMessage::Vote(SECOND, ParticipantVote::No));
-    assert_eq!(cluster.look(1), Accord::Kept);
+    assert_eq!(cluster.look(1), AgreementResult::Kept);
     assert_eq!((cluster.decision(FIRST), cluster.decision(SECOND)), (None, Some(ABORTED)));
     let unfinished = |cluster: &Cluster| {
         cluster.facts.about(UNFINISHED, 1).map(|(number, _)| number).collect::<Vec<u64>>()
     };
     assert_eq!(unfinished(&cluster), [1], "the first is being voted on");
     cluster.hears(2, TwoPhaseMessage::Vote(FIRST, ParticipantVote::No));
-    assert_eq!(cluster.look(1), Accord::Kept);
+    assert_eq!(cluster.look(1), AgreementResult::Kept);
     assert_eq!(cluster.decision(FIRST), Some(ABORTED));
     assert!(unfinished(&cluster).is_empty());
-    assert_eq!(cluster.look(1), Accord::NothingToAgree, "nothing is new");
+    assert_eq!(cluster.look(1), AgreementResult::NothingToAgree, "nothing is new");
     cluster.is(3, 1, &[prepares(SECOND), commits(SECOND)]);
     cluster.is_broken(3, &format!("s3 committed {SECOND}, which had been aborted"));
 }
@@ -214,7 +214,7 @@ fn a_commit_counts_once_it_is_durable() {
     assert_eq!(cluster.decision(FIRST), None);
     cluster.is(1, 2, &[logs(FIRST)]).is_fine(1);
     assert_eq!(cluster.decision(FIRST), None, "another life");
-    assert_eq!(cluster.look(1), Accord::Kept);
+    assert_eq!(cluster.look(1), AgreementResult::Kept);
     assert_eq!(cluster.decision(FIRST), Some(COMMITTED));
     // It was checked when it was new: a participant that acknowledged it may have forgotten it.
     cluster.is(3, 1, &[]).is(1, 3, &[logs(FIRST)]).is_fine(1);

@@ -6,14 +6,14 @@
 //! client that stood in line for long is not granted a lock that is nearly lost.
 
 use super::{Client, Fx, TwoPhaseClaim, TwoPhaseClientTimer};
-use crate::contract::{Clock, Ending, LockEvent};
+use crate::contract::{Clock, Completion, LockEvent};
 use crate::id::{LockId, ServerId};
 use crate::locks::two_phase::message::{TwoPhaseMessage, TwoPhaseRequest};
 use std::collections::BTreeSet;
 
 /// A lock that a client has.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Holding {
+pub struct HeldLock {
     /// The number of the request that was granted it.
     pub number: u32,
     /// Set while it is being released.
@@ -37,7 +37,7 @@ impl Client {
     /// copy of the request was sent.
     pub(super) fn hold(&mut self, lock: LockId, claim: &TwoPhaseClaim, copy: u32, fx: &mut Fx) {
         let TwoPhaseClaim { number, copies, outdated, .. } = *claim;
-        let holding = Holding { number, renewal: copies, counted: copy, ..Holding::default() };
+        let holding = HeldLock { number, renewal: copies, counted: copy, ..HeldLock::default() };
         self.holdings.insert(lock, holding);
         if let Some(lease) = self.settings.lease {
             for other in (outdated + 1..=copies).filter(|other| *other != copy) {
@@ -48,7 +48,7 @@ impl Client {
     }
 
     /// Returns the holding of a lock, if it was granted to this request.
-    fn holding(&mut self, lock: LockId, number: u32) -> Option<&mut Holding> {
+    fn holding(&mut self, lock: LockId, number: u32) -> Option<&mut HeldLock> {
         self.holdings.get_mut(&lock).filter(|holding| holding.number == number)
     }
 
@@ -154,7 +154,7 @@ impl Client {
     pub(super) fn release(&mut self, lock: LockId, fx: &mut Fx) {
         let Some(holding) = self.holdings.get_mut(&lock) else {
             // It was lost before.
-            fx.notify(LockEvent::Released { lock, outcome: Ending::Failed });
+            fx.notify(LockEvent::Released { lock, outcome: Completion::Failed });
             return;
         };
         if holding.releasing {
@@ -201,9 +201,9 @@ impl Client {
             return;
         }
         let outcome = match (holding.freed.is_empty(), holding.copies) {
-            (false, _) => Ending::Done,
-            (true, 1) => Ending::Failed,
-            (true, _) => Ending::Unknown,
+            (false, _) => Completion::Done,
+            (true, 1) => Completion::Failed,
+            (true, _) => Completion::Unknown,
         };
         self.end_holding(lock, fx);
         fx.notify(LockEvent::Released { lock, outcome });
@@ -213,7 +213,7 @@ impl Client {
     pub(super) fn release_over(&mut self, lock: LockId, number: u32, fx: &mut Fx) {
         if self.holding(lock, number).is_some_and(|holding| holding.releasing) {
             self.end_holding(lock, fx);
-            fx.notify(LockEvent::Released { lock, outcome: Ending::Unknown });
+            fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
         }
     }
 

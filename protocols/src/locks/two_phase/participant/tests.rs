@@ -105,7 +105,7 @@ fn a_floor_forgets_what_is_over_of_its_own_coordinator() {
     }
     let raised = |number, floor| Preparation { floor, ..preparation(number, 1, 1) };
     let prepare =
-        |preparation| LedgerChange::Prepare(Prepared { preparation, tokens: Tokens::new() });
+        |preparation| LedgerChange::Prepare(PreparedAttempt { preparation, tokens: Tokens::new() });
     ledger.apply(prepare(raised(2, of(1, 2))));
     ledger.apply(prepare(raised(4, of(1, 3))));
     let known: Vec<AttemptId> = ledger.records().keys().copied().collect();

@@ -5,7 +5,7 @@ use super::super::source_docs::{Member, members, story};
 use super::{code, table};
 use crate::program::{command, stdout};
 use locklab::scenarios::scenario::{DURATIONS, Scenario, numbers};
-use locklab::sim::fault::{FaultSpec, Group, TARGET_NAMES};
+use locklab::sim::fault::{FaultGroup, FaultSpec, TARGET_NAMES};
 use locklab::spec::Goal;
 use std::path::{Path, PathBuf};
 
@@ -33,7 +33,7 @@ pub(super) fn part(name: &str) -> String {
             let rows = Goal::ALL.iter().map(|goal| [code(goal.name()), goal.about().to_owned()]);
             table(["goal", "means"], rows)
         }
-        "verdicts" => words(SCENARIO, "Expected", "verdict"),
+        "verdicts" => words(SCENARIO, "ExpectedVerdict", "verdict"),
         "exit-codes" => exit_codes(),
         "line-protocol" => line_protocol(),
         "commands" => commands(),
@@ -110,19 +110,19 @@ fn takes(path: &str, member: &Member) -> String {
             "`closed`, or `{ fixed = TIME }`, `{ poisson = TIME }` or `{ scheduled = TIME }` between two of them".to_owned()
         }
         "Option<Topology>" => "a table".to_owned(),
-        "Shift" => "a duration with a sign: `+11s`, `-11s`".to_owned(),
-        "Lasting" => "a duration, `heal`, `ever`".to_owned(),
+        "SignedDuration" => "a duration with a sign: `+11s`, `-11s`".to_owned(),
+        "FaultDuration" => "a duration, `heal`, `ever`".to_owned(),
         "Delay" => "a delay".to_owned(),
         "Targets" => "targets".to_owned(),
         "Vec<Targets>" => "a list of targets".to_owned(),
         "BTreeSet<String>" => "a list of names".to_owned(),
-        "Choice" | "LockOrder" => words(WORKLOAD, &member.of),
+        "LockDistribution" | "LockOrder" => words(WORKLOAD, &member.of),
         "Option<Purpose>" => words("protocols/src/application/purpose.rs", "Purpose"),
         "Fencing" => words("protocols/src/contract/fencing.rs", "Fencing"),
         "AfterPause" => words("sim/src/after_pause.rs", "AfterPause"),
         "DiskLoss" => words("sim/src/fault/does.rs", "DiskLoss"),
         "Option<ResetEnds>" => words("sim/src/fault/kinds/cut.rs", "ResetEnds"),
-        "Option<Shape>" => words("sim/src/fault/does.rs", "Shape"),
+        "Option<PartitionShape>" => words("sim/src/fault/does.rs", "PartitionShape"),
         "Vec<Link>" | "Vec<Fault>" => "tables".to_owned(),
         "LockSettings" | "Workload" | "Network" => "a table".to_owned(),
         of if of.starts_with("BTree") => "a table".to_owned(),
@@ -134,7 +134,7 @@ fn takes(path: &str, member: &Member) -> String {
 fn faults() -> String {
     let scenarios = scenario_files();
     let mut text = String::new();
-    for group in Group::ALL {
+    for group in FaultGroup::ALL {
         text += &format!("## {}\n\n", group.heading());
         for kind in FaultSpec::ALL.iter().filter(|kind| kind.group == group) {
             let (file, item) = type_of(kind.name);
