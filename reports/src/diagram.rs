@@ -24,6 +24,7 @@ mod narrow;
 mod tests;
 
 use locklab_scenarios::recorded_run::RecordedRun;
+use locklab_scenarios::sim::outcome::{TraceEntry, TraceEvent};
 use locklab_scenarios::story::StoryLine;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -181,23 +182,43 @@ pub struct LeaseEnding {
 impl Diagram {
     /// The whole of a run, with all lines of its story. It takes as much memory as its trace.
     pub fn of(run: &dyn RecordedRun, story: &[StoryLine]) -> Self {
-        Self::built(run, story, None)
+        Self::built(run, story, None, &|_| true)
     }
 
     /// The part of a run that a reader wants to see, [narrowed](Self::narrowed), in a bounded amount
     /// of memory.
     pub fn in_short(run: &dyn RecordedRun, story: &[StoryLine]) -> Self {
-        let moments = (!run.is_kept()).then(|| moments::Moments::of(run.outcome(), story));
-        Self::built(run, story, moments).narrowed(story)
+        let whole = if run.is_kept() {
+            let sent = narrow::times_of_sending(run, story);
+            Self::built(run, story, None, &|event| match event.what {
+                TraceEvent::Sent { .. } => sent.contains(&event.at.0),
+                TraceEvent::Delivered { sent: at, .. } => sent.contains(&at.0),
+                // A node whose timer fires has reported its start, and has its lane.
+                TraceEvent::Fired { .. } => false,
+                TraceEvent::Seen(_)
+                | TraceEvent::Lead { .. }
+                | TraceEvent::FaultBegins { .. }
+                | TraceEvent::FaultEnds { .. } => true,
+            })
+        } else {
+            Self::built(run, story, Some(moments::Moments::of(run.outcome(), story)), &|_| true)
+        };
+        whole.narrowed(story)
     }
 
+    /// Draws the events that matter.
     fn built(
         run: &dyn RecordedRun,
         story: &[StoryLine],
         moments: Option<moments::Moments>,
+        matters: &dyn Fn(&TraceEntry) -> bool,
     ) -> Self {
         let mut builder = builder::DiagramBuilder::new(&run.outcome().bites, moments);
-        run.hear(&mut |event| builder.hear(event.at, &event.what));
+        run.hear(&mut |event| {
+            if matters(event) {
+                builder.hear(event.at, &event.what);
+            }
+        });
         builder.finish(run.outcome().end, story.len())
     }
 

@@ -15,7 +15,8 @@ use crate::html;
 use crate::report::ReportFailure;
 use locklab_models::{ExploredStep, Explorer, StepKind};
 use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::story::{self, StoryDetail, gist};
+use locklab_scenarios::sim::trace::gist;
+use locklab_scenarios::story::{self, StoryDetail};
 use serde_json::{Value, json};
 
 /// So many states are searched for a way to a break.

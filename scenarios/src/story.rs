@@ -29,7 +29,7 @@ mod world;
 mod writer;
 
 pub use excerpt::excerpt;
-pub use words::{gist, span};
+pub use words::span;
 
 use crate::recorded_run::RecordedRun;
 use locklab_protocols::id::NodeId;

@@ -13,6 +13,9 @@ const BATCH: usize = 256;
 /// The number of batches that wait for a listener, at the most; then the run waits for it.
 const WAITING: usize = 4;
 
+/// The field of a message that names its operation, as the program prints it.
+const OPERATION: &str = "operation: ";
+
 /// The trace of a run in the making.
 #[derive(Debug)]
 pub struct Trace {
@@ -55,5 +58,42 @@ impl Trace {
             }
             None => self.events,
         }
+    }
+}
+
+/// The subject of a message: the names that open what the program prints, each once, and the
+/// operation in it if it says one. `Storage(Request(Request { operation: Read, .. }))` is about a
+/// `Request Read`.
+pub fn gist(message: &str) -> String {
+    fn name(text: &str) -> &str {
+        &text[..text.find(|c: char| !c.is_alphanumeric()).unwrap_or(text.len())]
+    }
+
+    let mut names: Vec<&str> = Vec::new();
+    let opening = message.split('{').next().unwrap_or_default();
+    for part in opening.split('(').map(name).filter(|name| !name.is_empty()) {
+        let wrapper = names.is_empty() && matches!(part, "Lock" | "Storage");
+        if !wrapper && names.last() != Some(&part) {
+            names.push(part);
+        }
+    }
+    // Few messages have one, and to see that is quicker than to look for its place.
+    if message.contains(OPERATION) {
+        names.extend(message.split_once(OPERATION).map(|(_, operation)| name(operation)));
+    }
+    names.join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_gist_of_a_message_is_its_names() {
+        let read = "Storage(Request(Request { number: 1, operation: Read }))";
+        assert_eq!(gist(read), "Request Read");
+        let write = "Storage(Request(Request { operation: Write { based_on: Version(3) } }))";
+        assert_eq!(gist(write), "Request Write");
+        assert_eq!(gist("Ask"), "Ask");
     }
 }

@@ -9,7 +9,7 @@ use locklab_protocols::contract::{
 use locklab_protocols::id::{ClientId, LockId, NodeId, Owner, ServerId, Token};
 use locklab_protocols::time::Time;
 use locklab_scenarios::sim::outcome::{Bites, Fate, TraceEvent};
-use locklab_scenarios::story::gist;
+use locklab_scenarios::sim::trace::gist;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Follows a run and draws it. Lanes are nodes until the end, when they get their places.

@@ -2,8 +2,11 @@
 
 use super::{Arrow, ArrowFate, Bar, Diagram, LeaseEnding};
 use locklab_protocols::time::Time;
+use locklab_scenarios::recorded_run::RecordedRun;
+use locklab_scenarios::sim::outcome::TraceEvent;
 use locklab_scenarios::story::{LineKind, StoryLine};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 /// So many lines are shown before the first break.
 const BEFORE: usize = 14;
@@ -100,21 +103,23 @@ impl Diagram {
     /// The messages that these steps come of and that they sent, within a time; and those that
     /// did not get through.
     fn causes(&self, roots: &BTreeSet<(usize, u64)>, (from, to): (u64, u64)) -> BTreeSet<usize> {
-        let mut handed: BTreeMap<(usize, u64), Vec<usize>> = BTreeMap::new();
-        let mut sent: BTreeMap<(usize, u64), Vec<usize>> = BTreeMap::new();
+        // For each lane the messages that it sent, and those that it was handed, by their moments.
+        let mut sent = vec![Vec::new(); self.lanes.len()];
+        let mut handed = sent.clone();
         for (position, arrow) in self.messages.iter().enumerate() {
-            sent.entry((arrow.from, arrow.sent)).or_default().push(position);
+            sent[arrow.from].push((arrow.sent, position));
             if let Some(arrived) = arrow.arrived {
-                handed.entry((arrow.to, arrived)).or_default().push(position);
+                handed[arrow.to].push((arrived, position));
             }
         }
+        // They are nearly in order as they come.
+        sent.iter_mut().chain(&mut handed).for_each(|lane| lane.sort_by_key(|(at, _)| *at));
         let mut kept = BTreeSet::new();
         let mut open: Vec<usize> = Vec::new();
-        for root in roots {
-            open.extend(handed.get(root).into_iter().flatten());
+        for (lane, at) in roots {
+            open.extend(at_moment(&handed[*lane], *at));
             // What a told step sends is shown, unless it sends to half the world.
-            let sends = sent.get(root).map_or(&[][..], Vec::as_slice);
-            open.extend(sends.iter().take(6));
+            open.extend(at_moment(&sent[*lane], *at).take(6));
         }
         while let Some(next) = open.pop() {
             let arrow = &self.messages[next];
@@ -123,8 +128,11 @@ impl Diagram {
                 continue;
             }
             // A server that writes to its disk first answers a little later.
-            let earlier = (arrow.from, arrow.sent.saturating_sub(SYNC))..=(arrow.from, arrow.sent);
-            open.extend(handed.range(earlier).next_back().into_iter().flat_map(|(_, all)| all));
+            let lane = &handed[arrow.from];
+            let last = lane[..lane.partition_point(|(at, _)| *at <= arrow.sent)].last();
+            if let Some((at, _)) = last.filter(|(at, _)| arrow.sent - at <= SYNC) {
+                open.extend(at_moment(lane, *at));
+            }
         }
         let is_lost = |arrow: &Arrow| {
             matches!(arrow.fate, ArrowFate::Lost | ArrowFate::Cut)
@@ -168,6 +176,12 @@ impl Diagram {
     }
 }
 
+/// The positions of the messages at one moment, of those in a list that is in the order of time.
+fn at_moment(messages: &[(u64, usize)], moment: u64) -> impl Iterator<Item = usize> {
+    let from = &messages[messages.partition_point(|(at, _)| *at < moment)..];
+    from.iter().take_while(move |(at, _)| *at == moment).map(|(_, position)| *position)
+}
+
 /// The lines of a story to show.
 pub(super) fn window(story: &[StoryLine]) -> (usize, usize) {
     let is_break = |line: &StoryLine| line.mark == LineKind::Break;
@@ -181,6 +195,25 @@ pub(super) fn window(story: &[StoryLine]) -> (usize, usize) {
     let end = told.map_or(last + AFTER, |(at, _)| at.max(last + AFTER));
     let far = end.min(from + LINES).max(first + AFTER);
     (from, (far + 1).min(story.len()))
+}
+
+/// The times between which all messages were sent that a narrowed diagram may show or count. Most messages of a run are
+/// outside them.
+pub(super) fn times_of_sending(run: &dyn RecordedRun, story: &[StoryLine]) -> RangeInclusive<u64> {
+    let (first, behind) = window(story);
+    let told = story[first..behind].iter().filter(|line| line.mark != LineKind::Fold);
+    let told = told.map(|line| line.at.0);
+    let (from, to) = (told.clone().min().unwrap_or(0), told.max().unwrap_or(u64::MAX));
+    let mut earliest = from;
+    run.hear(&mut |event| {
+        if let TraceEvent::Delivered { sent, .. } = event.what
+            && sent.0 < earliest
+            && event.at.0 >= from
+        {
+            earliest = sent.0;
+        }
+    });
+    earliest..=to
 }
 
 /// The steps of which these lines tell: where and when.

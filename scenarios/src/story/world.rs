@@ -3,12 +3,13 @@
 use super::LineKind;
 use super::StoryDetail;
 use super::run_state::Phase;
-use super::words::{count, gist, list, span};
+use super::words::{count, list, span};
 use super::writer::{Awaited, Consequence, Importance, LOST_TOLD, StoryWriter};
 use locklab_protocols::contract::HostEvent;
 use locklab_protocols::id::{ClientId, NodeId};
 use locklab_protocols::time::Time;
 use locklab_sim::outcome::{Bites, Fate};
+use locklab_sim::trace::gist;
 use std::time::Duration;
 
 /// A message that was on its way for longer than this is late.
