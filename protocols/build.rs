@@ -8,10 +8,9 @@ use std::{env, fs, io};
 fn main() -> io::Result<()> {
     // Not the whole folder: golden text and planted mistakes change often, and nothing here depends on them. A file that is
     // new beside a page is found when the list of locks changes; a test says so before.
-    println!("cargo:rerun-if-changed=src/locks.rs");
-    println!("cargo:rerun-if-changed=build.rs");
-    let locks =
-        PathBuf::from(env::var("CARGO_MANIFEST_DIR").expect("set by cargo")).join("src/locks");
+    let locks = folder_of_locks();
+    println!("cargo:rerun-if-changed={}", locks.with_extension("rs").display());
+    println!("cargo:rustc-env=LOCKLAB_LOCKS={}", locks.display());
     let mut table = String::from("&[\n");
     let mut crashes = String::new();
     let on_the_shelf = env::var_os("CARGO_FEATURE_SHELF").is_some();
@@ -38,7 +37,7 @@ fn main() -> io::Result<()> {
                 .replace('\\', "/");
             let _ = writeln!(
                 table,
-                "        (\"{within}\", include_str!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/src/locks/{name}/{within}\"))),"
+                "        (\"{within}\", include_str!(concat!(env!(\"LOCKLAB_LOCKS\"), \"/{name}/{within}\"))),"
             );
         }
         table.push_str("    ]),\n");
@@ -47,6 +46,15 @@ fn main() -> io::Result<()> {
     let out = PathBuf::from(env::var("OUT_DIR").expect("set by cargo"));
     fs::write(out.join("crashes.rs"), crashes)?;
     fs::write(out.join("folders.rs"), table)
+}
+
+/// Finds the folder of the locks, from this package or from the top of the workspace, which builds the unit tests.
+fn folder_of_locks() -> PathBuf {
+    let mut folder = PathBuf::from(env::var("CARGO_MANIFEST_DIR").expect("set by cargo"));
+    if folder.join("protocols").is_dir() {
+        folder.push("protocols");
+    }
+    folder.join("src").join("locks")
 }
 
 /// All files of a folder that are read when Locklab runs; not its code, nor what

@@ -14,9 +14,9 @@ use crate::node::StepEnd;
 use crate::route::{CrashPoint, RouteCause};
 use crate::state::{InFlightMessage, MessageSlot, SystemState};
 use crate::state_space::LockModel;
-use locklab_protocols::contract::{Event, Protocol};
+use locklab_protocols::contract::{Erased, Event};
 use locklab_protocols::id::NodeId;
-use locklab_protocols::model::MOST_IN_FLIGHT;
+use locklab_protocols::model::{MOST_IN_FLIGHT, ModelConfig};
 use locklab_protocols::text::UsageError;
 
 /// A step of a trace, as a host saw it.
@@ -39,15 +39,16 @@ pub struct TraceStep {
 
 /// Follows a run through the model.
 #[derive(Debug)]
-pub struct TraceValidator<'a, P: Protocol> {
-    model: &'a LockModel<P>,
+pub struct TraceValidator {
+    model: LockModel<Erased>,
     states: Vec<SystemState>,
 }
 
-impl<'a, P: Protocol> TraceValidator<'a, P> {
+impl TraceValidator {
     /// At the beginning, when all nodes have just started.
-    pub fn new(model: &'a LockModel<P>) -> Self {
-        Self { model, states: vec![model.plain_begin()] }
+    pub fn new(configuration: ModelConfig<Erased>) -> Self {
+        let model = LockModel::new(configuration);
+        Self { states: vec![model.plain_begin()], model }
     }
 
     /// The states that the run can be in.
@@ -114,7 +115,7 @@ impl<'a, P: Protocol> TraceValidator<'a, P> {
     }
 }
 
-impl<P: Protocol> LockModel<P> {
+impl LockModel<Erased> {
     /// The messages that a step sends, what it reports, and how it ends.
     fn looks(&self, transition: u32) -> (Vec<(NodeId, String)>, &[Event], StepEnd) {
         let transition = self.expander().get(transition);

@@ -6,12 +6,12 @@
 //! which timer fires, where a process dies.
 //!
 //! ```
-//! use locklab_models::{CheckOutcome, Limits, check};
+//! use locklab_models::{CheckOutcome, Limits, ModelCheck};
 //! use locklab_protocols::contract::{Fencing, Guarantee};
 //! use locklab_protocols::locks::ttl::models::ttl;
 //!
 //! let limits = Limits { threads: 1, breadth: 100_000, states: 1_000_000 };
-//! let report = check(&ttl(2, 1, Fencing::Writes), limits, |_| true);
+//! let report = ttl(2, 1, Fencing::Writes).erased().check(limits, &mut |_| true);
 //! let outcome = |of| report.outcomes.iter().find(|(guarantee, _)| *guarantee == of);
 //!
 //! // A pause is a pause: two clients believe that they hold the lock.

@@ -90,7 +90,7 @@ impl ObserverState {
             told(&seen);
         };
         if let NodeId::Server(stepped) = node {
-            self.monitors.look(NOW, protocol, during.servers(), stepped);
+            self.monitors.look(NOW, &(protocol, during.servers()), stepped);
         }
         for (place, event) in events.iter().enumerate() {
             tell(self, event.clone());
@@ -101,8 +101,8 @@ impl ObserverState {
                     let expired = Event::Lease(LeaseEvent::Expired { lock, owner });
                     events[place..].contains(&expired)
                 };
-                let report = |change| changes.push(change);
-                self.account.hear(protocol, servers, *lease, ran_out, report);
+                let report = &mut |change| changes.push(change);
+                self.account.hear(&(protocol, servers), *lease, &ran_out, report);
                 changes.into_iter().for_each(|change| tell(self, change));
             }
         }
@@ -110,15 +110,17 @@ impl ObserverState {
             tell(self, Event::Host(HostEvent::Crashed));
             if let NodeId::Client(client) = node {
                 let mut changes = Vec::new();
-                self.account.peer_died(protocol, client, |change| changes.push(change));
+                self.account.peer_died(&(protocol, during.servers()), client, &mut |change| {
+                    changes.push(change)
+                });
                 changes.into_iter().for_each(|change| tell(self, change));
             }
         }
         if let NodeId::Server(_) = node {
             let mut changes = Vec::new();
             let servers = after_crash.unwrap_or(during).servers();
-            let report = |change| changes.push(change);
-            self.account.look_at_all(protocol, servers, locks, |_, _| false, report);
+            let report = &mut |change| changes.push(change);
+            self.account.look_at_all(&(protocol, servers), locks, &|_, _| false, report);
             changes.into_iter().for_each(|change| tell(self, change));
         }
         self.broken = Guarantee::ALL.into_iter().filter(|g| self.monitors.is_broken(*g)).collect();

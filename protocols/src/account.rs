@@ -1,7 +1,7 @@
 //! The servers' account of their locks, followed as it changes.
 //!
 //! A protocol derives the owners of a lock from the states of its live servers
-//! ([`Protocol::owners`]). An [`Account`] keeps the last answer for each lock and reports every
+//! ([`Protocol::owners`](crate::contract::Protocol::owners)). An [`Account`] keeps the last answer for each lock and reports every
 //! change as [`Event::Owners`], after the modes of the owners if the lock has any. If an owner
 //! disappears because its lease ran out on a server, the servers ended the lease, and
 //! [`Event::LeaseEnded`] is reported first. If it disappears in any other way without having
@@ -25,7 +25,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::contract::{Event, LeaseEvent, Mode, Protocol, Servers, Sharing};
+use crate::contract::{Event, LeaseEvent, Mode, ServerView, Sharing};
 use crate::id::{ClientId, LockId, Owner};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,71 +43,64 @@ pub struct Account {
 
 impl Account {
     /// Returns the owners of a lock as of the last look at the servers.
+    #[inline]
     pub fn owners(&self, lock: LockId) -> &[Owner] {
         self.owners.get(&lock).map_or(&[], Vec::as_slice)
     }
 
     /// Returns true if [`look_at_all`](Self::look_at_all) would report nothing. Most steps change
     /// no owner, and this is the quickest way to see it.
-    pub fn is_up_to_date<P: Protocol>(
-        &self,
-        protocol: &P,
-        servers: Servers<'_, P>,
-        locks: u32,
-    ) -> bool {
-        if protocol.servers() == 0 {
+    pub fn is_up_to_date(&self, servers: &(impl ServerView + ?Sized), locks: u32) -> bool {
+        if servers.servers() == 0 {
             return true;
         }
         self.ended.is_empty()
             && self.unlisted.is_empty()
-            && protocol.has_account(servers)
+            && servers.has_account()
             && (0..locks).all(|lock| {
                 let lock = LockId(lock + 1);
                 let known = self.owners(lock);
-                protocol.owners(servers, lock) == known
-                    && self.new_modes(protocol, servers, lock, known).is_none()
+                servers.owners(lock) == known && self.new_modes(servers, lock, known).is_none()
             })
     }
 
     /// Updates the account of the lock that a server reported on. `ran_out` says whether the lease
     /// of an owner ran out on a server.
-    pub fn hear<P: Protocol>(
+    pub fn hear(
         &mut self,
-        protocol: &P,
-        servers: Servers<'_, P>,
+        servers: &dyn ServerView,
         told: LeaseEvent,
-        ran_out: impl Fn(LockId, Owner) -> bool,
-        mut report: impl FnMut(Event),
+        ran_out: &dyn Fn(LockId, Owner) -> bool,
+        report: &mut dyn FnMut(Event),
     ) {
-        if protocol.servers() == 0 {
-            return self.hear_peer(told, &mut report);
+        if servers.servers() == 0 {
+            return self.hear_peer(told, report);
         }
         if let LeaseEvent::Granted { lock, owner, .. } = told {
-            let is_over_at_once = protocol.semantics().lease_precedes_grant
+            let is_over_at_once = servers.semantics().lease_precedes_grant
                 && ran_out(lock, owner)
                 && !self.owners(lock).contains(&owner);
-            if is_over_at_once || !protocol.has_account(servers) {
+            if is_over_at_once || !servers.has_account() {
                 self.unlisted.insert((lock, owner));
             }
         }
-        self.look(protocol, servers, told.lock(), ran_out, report);
+        self.look(servers, told.lock(), ran_out, report);
     }
 
     /// Updates the account of every lock from 1 to `locks`, as a crash or a restart of a server
     /// requires.
-    pub fn look_at_all<P: Protocol>(
+    pub fn look_at_all(
         &mut self,
-        protocol: &P,
-        servers: Servers<'_, P>,
+        servers: &dyn ServerView,
         locks: u32,
-        ran_out: impl Fn(LockId, Owner) -> bool,
-        mut report: impl FnMut(Event),
+        ran_out: &dyn Fn(LockId, Owner) -> bool,
+        report: &mut dyn FnMut(Event),
     ) {
-        if protocol.servers() == 0 {
+        if servers.servers() == 0 {
             return;
         }
         for lock in (1..=locks).map(LockId) {
-            self.look(protocol, servers, lock, &ran_out, &mut report);
+            self.look(servers, lock, ran_out, report);
         }
     }
 
@@ -133,14 +126,14 @@ impl Account {
     }
 
     /// Ends what a client held, if it is a peer of a lock without servers: it died.
-    pub fn peer_died<P: Protocol>(
+    pub fn peer_died(
         &mut self,
-        protocol: &P,
+        servers: &dyn ServerView,
         client: ClientId,
-        mut report: impl FnMut(Event),
+        report: &mut dyn FnMut(Event),
     ) {
-        if protocol.servers() == 0 {
-            self.end_holds(client, &mut report);
+        if servers.servers() == 0 {
+            self.end_holds(client, report);
         }
     }
 
@@ -169,37 +162,35 @@ impl Account {
 
     /// Returns these owners of a lock with their modes, if it has modes and they are not those that
     /// were reported.
-    fn new_modes<P: Protocol>(
+    fn new_modes(
         &self,
-        protocol: &P,
-        servers: Servers<'_, P>,
+        servers: &(impl ServerView + ?Sized),
         lock: LockId,
         owners: &[Owner],
     ) -> Option<Vec<(Owner, Mode)>> {
-        if protocol.semantics().sharing != Sharing::Modes {
+        if servers.semantics().sharing != Sharing::Modes {
             return None;
         }
-        let with_mode = |owner: &Owner| (*owner, protocol.mode(servers, lock, *owner));
+        let with_mode = |owner: &Owner| (*owner, servers.mode(lock, *owner));
         let modes: Vec<_> = owners.iter().map(with_mode).collect();
         let known = self.modes.get(&lock).map_or(&[][..], Vec::as_slice);
         (modes != known).then_some(modes)
     }
 
-    /// Asks the servers. Everything else is the same for all protocols, and is compiled once.
-    fn look<P: Protocol>(
+    /// Updates the account of one lock.
+    fn look(
         &mut self,
-        protocol: &P,
-        servers: Servers<'_, P>,
+        servers: &dyn ServerView,
         lock: LockId,
-        ran_out: impl Fn(LockId, Owner) -> bool,
-        mut report: impl FnMut(Event),
+        ran_out: &dyn Fn(LockId, Owner) -> bool,
+        report: &mut dyn FnMut(Event),
     ) {
-        if !protocol.has_account(servers) {
-            return self.end_leases(lock, &ran_out, &mut report);
+        if !servers.has_account() {
+            return self.end_leases(lock, ran_out, report);
         }
-        let now = in_order(protocol.owners(servers, lock));
-        let modes = self.new_modes(protocol, servers, lock, &now);
-        self.update(lock, now, modes, &ran_out, &mut report);
+        let now = in_order(servers.owners(lock));
+        let modes = self.new_modes(servers, lock, &now);
+        self.update(lock, now, modes, ran_out, report);
     }
 
     /// Reports the leases that ran out while the servers have no account.

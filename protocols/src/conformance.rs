@@ -5,7 +5,7 @@
 //! The folder of a lock holds all that the suite needs to know of it beyond its public interface:
 //! its [`Conformance`], in which every method has a default, and its recorded behaviour as text.
 //! The scripts in `transcripts/` are written by hand; `golden/` is written for a new lock by
-//! `LOCKLAB_REWRITE=1 cargo test -p locklab-protocols conformance`. For an old one, keep a difference only
+//! `LOCKLAB_REWRITE=1 cargo test -p locklab-protocols --lib conformance`. For an old one, keep a difference only
 //! if you can explain it.
 //!
 //! | part | tests |
@@ -77,7 +77,7 @@ fn named<F: Family>(name: &str) -> Option<F::Protocol> {
 
 /// Returns the path of a file or folder in the folder of a family.
 fn in_folder(folder: &str, path: &str) -> PathBuf {
-    [env!("CARGO_MANIFEST_DIR"), "src/locks", folder, path].iter().collect()
+    [env!("LOCKLAB_LOCKS"), folder, path].iter().collect()
 }
 
 /// Compares the present text of a family with `golden/KIND.txt` in its folder, line by line, or

@@ -118,6 +118,7 @@ mod promise;
 mod protocol;
 #[cfg(test)]
 pub(crate) mod scripted;
+mod server_view;
 mod session_event;
 
 pub use effects::{Effect, EffectList, Effects, Span, TimerExpiry};
@@ -142,4 +143,5 @@ pub use promise::{Assumption, Pace, Promise};
 pub use protocol::{
     AGED, AGED_LOCKS, AgreementResult, Protocol, Role, Semantics, ServerStates, Servers,
 };
+pub use server_view::ServerView;
 pub use session_event::SessionEvent;

@@ -5,11 +5,14 @@
 //! family's page (`page.md`), the scenarios that are about it alone (`scenarios/`), the guarantees
 //! that it is known to break elsewhere (`exceptions.toml`) and the golden text of its tests.
 
+use crate::contract::Erased;
 #[cfg(feature = "shelf")]
 use crate::contract::Protocol;
 use crate::family::{Description, Family, describe};
+use crate::system::SystemBuilder;
 #[cfg(feature = "shelf")]
 use std::any::{Any, TypeId};
+use std::sync::Arc;
 
 /// An operation on every family, whatever its types.
 pub trait Visitor {
@@ -80,6 +83,23 @@ pub fn descriptions() -> Vec<Description> {
     let mut all = Describe(Vec::new());
     visit(&mut all);
     all.0
+}
+
+/// Returns a lock with its types, as a builder of systems, if it is on the shelf and all its nodes have the same settings.
+pub fn system_builder(lock: &Erased) -> Option<Arc<dyn SystemBuilder>> {
+    struct Lookup<'a>(&'a Erased, Option<Arc<dyn SystemBuilder>>);
+
+    impl Visitor for Lookup<'_> {
+        fn visit<F: Family>(&mut self, _: &'static str) {
+            if let Some(typed) = self.0.typed::<F::Protocol>() {
+                self.1 = Some(Arc::new(typed.clone()));
+            }
+        }
+    }
+
+    let mut lookup = Lookup(lock, None);
+    visit(&mut lookup);
+    lookup.1
 }
 
 /// Returns the locks on the shelf that are of this protocol type, whatever their folders.
@@ -167,7 +187,7 @@ mod tests {
     #[test]
     fn the_program_has_every_file_that_stands_beside_a_page() {
         for family in FAMILIES {
-            let folder = format!("{}/src/locks/{family}", env!("CARGO_MANIFEST_DIR"));
+            let folder = format!("{}/{family}", env!("LOCKLAB_LOCKS"));
             let found = std::fs::read_dir(folder).expect("a readable folder");
             let names = found.map(|file| file.expect("a file").file_name());
             let names = names.map(|name| name.to_string_lossy().into_owned());

@@ -5,14 +5,19 @@
 //! their disks), and nothing of how the world treats them: messages on their way, armed timers
 //! and true time belong to the host.
 
-mod effect_sink;
+mod any_system;
+mod handles;
 mod node_machine;
+mod pending;
 mod process;
+mod sink;
 #[cfg(test)]
 mod tests;
 
-pub use effect_sink::EffectSink;
+pub use any_system::{AnySystem, SystemBuilder};
+pub use handles::{ChangeHandle, MessageHandle, TimerHandle};
 pub use node_machine::NodeMachine;
+pub use pending::{HostInput, PendingEffect, PendingEffects};
 pub use process::{ClientProcess, ClientTimer};
 
 use crate::application::{AppTimer, Workload};
@@ -23,6 +28,7 @@ use crate::id::{ClientId, Incarnation, NodeId, ServerId};
 use crate::storage::{Storage, StorageChange, StorageDisk, StorageMessage};
 use process::Scratch;
 use serde::{Deserialize, Serialize};
+use sink::{EffectSink, Lifted, OfClient};
 use std::sync::Arc;
 
 /// A message between any two nodes.
@@ -117,7 +123,6 @@ pub struct System<P: Protocol> {
 pub struct Buffers<P: Protocol> {
     server: Effects<P::Server>,
     storage: Effects<Storage>,
-    client: Effects<ClientProcess<P>>,
     scratch: Scratch<P>,
 }
 
@@ -126,7 +131,6 @@ impl<P: Protocol> Default for Buffers<P> {
         Self {
             server: Effects::<P::Server>::default(),
             storage: Effects::<Storage>::default(),
-            client: Effects::<ClientProcess<P>>::default(),
             scratch: Scratch::default(),
         }
     }
@@ -301,15 +305,19 @@ impl<P: Protocol> System<P> {
         node: NodeId,
         input: SystemInput<P>,
         buffers: &mut Buffers<P>,
-        out: &mut impl EffectSink<P>,
+        out: &mut impl Extend<SystemEffect<P>>,
     ) {
-        self.step_into(node, input, buffers);
-        buffers.hand_out(node, out);
+        self.step_into(node, input, buffers, &mut Lifted(out));
     }
 
-    /// Does the same as [`step`](Self::step), but leaves the effects where [`Buffers::hand_out`]
-    /// finds them.
-    pub fn step_into(&mut self, node: NodeId, input: SystemInput<P>, buffers: &mut Buffers<P>) {
+    /// Does the same as [`step`](Self::step), for any receiver of effects.
+    fn step_into(
+        &mut self,
+        node: NodeId,
+        input: SystemInput<P>,
+        buffers: &mut Buffers<P>,
+        out: &mut impl EffectSink<P>,
+    ) {
         match node {
             NodeId::Server(id) => {
                 if let Some(server) = self.servers[id.index()].node_mut()
@@ -317,12 +325,14 @@ impl<P: Protocol> System<P> {
                 {
                     server.step(input, &mut buffers.server);
                 }
+                let effects = &mut buffers.server;
+                out.take(effects, Packet::Lock, SystemTimer::Server, SystemChange::Server);
             }
             NodeId::Client(id) => {
                 if let Some(client) = self.clients[id.index()].node_mut()
                     && let Some(input) = for_client::<P>(input)
                 {
-                    client.step_with(input, &mut buffers.scratch, &mut buffers.client);
+                    client.step_with(input, &mut buffers.scratch, &mut OfClient(out));
                 }
             }
             NodeId::Storage => {
@@ -331,15 +341,10 @@ impl<P: Protocol> System<P> {
                 {
                     storage.step(input, &mut buffers.storage);
                 }
+                let effects = &mut buffers.storage;
+                out.take(effects, Packet::Storage, |never| match never {}, SystemChange::Storage);
             }
         }
-    }
-}
-
-fn lift_timer<P: Protocol>(timer: ClientTimerOf<P>) -> TimerOf<P> {
-    match timer {
-        ClientTimer::Client(timer) => SystemTimer::Client(timer),
-        ClientTimer::Application(timer) => SystemTimer::Application(timer),
     }
 }
 

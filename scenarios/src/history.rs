@@ -82,7 +82,8 @@ pub fn judged(history: &History, kind: LockSemantics, linearizable: Verdict) -> 
         clients.entry(process.client).or_insert(next);
     }
     let plan = Plan { clients: clients.len(), ..Plan::default() };
-    let mut observer = Observer::new(&lock, &plan, Some(Trace::kept())).without_history();
+    let mut observer =
+        Observer::new(lock.semantics(), &plan, Some(Trace::kept())).without_history();
     let mut locks = BTreeMap::new();
     let mut lives = BTreeMap::new();
     let mut end = Time::ZERO;

@@ -6,6 +6,7 @@ use locklab_protocols::contract::{Erased, Portable, Protocol};
 use locklab_protocols::family::{Description, Family, describe};
 use locklab_protocols::locks;
 use locklab_protocols::text::UsageError;
+use locklab_sim::Simulator;
 use locklab_sim::names::{nearest, unknown};
 use std::fmt;
 use std::sync::Arc;
@@ -91,7 +92,7 @@ impl Registry {
 
     /// All the locks on the shelf.
     pub fn shelf() -> Self {
-        Self::empty().with_described(locks::descriptions(), locklab_sim::simulator)
+        Self::empty().with_described(locks::descriptions(), Simulator::of_erased)
     }
 
     /// Adds the locks of this family: with settings, models and whatever else it says of them. A lock
@@ -100,13 +101,13 @@ impl Registry {
     pub fn with_family<F: Family>(self) -> Self {
         let first = F::locks().into_iter().next();
         let name = first.map_or("", |lock| Protocol::name(&lock.usual));
-        self.with_described(describe::<F>(name), locklab_sim::simulator_of::<F::Protocol>)
+        self.with_described(describe::<F>(name), Simulator::of_erased_as::<F::Protocol>)
     }
 
     fn with_described(
         mut self,
         locks: Vec<Description>,
-        simulator: fn(&Erased) -> Box<dyn locklab_sim::Simulator>,
+        simulator: fn(&Erased) -> Simulator,
     ) -> Self {
         for description in locks {
             let known = description.clone();

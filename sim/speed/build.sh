@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Measures what a build costs: the seconds of a fresh build of the README's command, the seconds
-# from an edit of one lock until it has run again, those for one lock more, and the machine code by
-# family of locks. With `--tests`, the seconds to build the tests and to run them, too.
+# Measures what a build costs. For the README's command: the seconds of a fresh build, the machine code by family of
+# locks, and that of one lock more. For the profile `quick`: the seconds from an edit of one lock until it has run again,
+# and those for one lock more. With `--tests`, the seconds to build the tests and to run them, too.
 #
 # It works on a copy of the source tree, and nothing of an earlier build is used; what cargo has
 # downloaded is. On two quiet cores it takes some minutes. The figures are those of this machine.
 #
-#     sim/speed/build.sh [--tests] [PROFILE]     # `release` if none is given
+#     sim/speed/build.sh [--tests] [PROFILE]     # in place of `release`
 set -euo pipefail
 
 tests=false
@@ -29,8 +29,9 @@ cd "$work/source"
 export RUSTFLAGS="--cfg madsim -C symbol-mangling-version=v0"
 export CARGO_TARGET_DIR="$work/target"
 
-run=(cargo run --locked --quiet --profile "$profile" --
-    run gc-pause-past-lease --protocol raft --seed 1)
+run() {
+    cargo run --locked --quiet --profile "$1" -- run gc-pause-past-lease --protocol raft --seed 1
+}
 
 # Runs the command, whose exit code 1 says that a guarantee broke, and prints the seconds that pass.
 seconds() {
@@ -45,14 +46,16 @@ seconds() {
 }
 
 cargo fetch --locked --quiet
-fresh="$(seconds "${run[@]}")"
-echo "fresh build and first run: $fresh s"
+fresh="$(seconds run "$profile")"
+echo "$profile: fresh build and first run: $fresh s"
+fresh="$(seconds run quick)"
+echo "quick: fresh build and first run: $fresh s"
 
 edited=protocols/src/locks/raft/election.rs
 sed --in-place '0,/^    \(pub.* \)\?fn .*{$/s//&\n        std::hint::black_box(());/' "$edited"
 cmp --silent "$edited" "$source/$edited" && { echo "$edited is as before" >&2; exit 1; }
-again="$(seconds "${run[@]}")"
-echo "edit of $edited, build and run: $again s"
+again="$(seconds run quick)"
+echo "quick: edit of $edited, build and run: $again s"
 
 folder="$profile"
 [[ $folder == dev ]] && folder=debug
@@ -76,8 +79,10 @@ sed --in-place 's/"ticket"/"another"/' protocols/src/locks/another/lock.rs
 sed --in-place 's/`ticket`/`another`/' protocols/src/locks/another/page.md
 sed --in-place 's/\.ticket\]/.another]/' protocols/src/locks/another/exceptions.toml
 sed --in-place 's|^    ticket in .*|&\n    another in "locks/another/lock.rs";|' protocols/src/locks.rs
-more="$(seconds "${run[@]}")"
-echo "one lock more: $((more - again)) s more than an edit, $(($(text) - before)) kB"
+more="$(seconds run quick)"
+echo "quick: one lock more: $((more - again)) s more than an edit"
+more="$(seconds run "$profile")"
+echo "$profile: the edit and one lock more, build and run: $more s, $(($(text) - before)) kB more"
 
 if $tests; then
     unset RUSTFLAGS
@@ -85,6 +90,8 @@ if $tests; then
     rm -r protocols/src/locks/another
     cp "$source/$edited" "$edited"
     export CARGO_TARGET_DIR="$work/tests"
-    echo "fresh build of the tests: $(seconds cargo test --locked --no-run) s"
-    echo "the tests: $(seconds cargo test --locked) s"
+    built="$(seconds cargo test --locked --no-run)"
+    echo "fresh build of the tests: $built s"
+    ran="$(seconds cargo test --locked)"
+    echo "the tests: $ran s"
 fi

@@ -2,7 +2,7 @@
 
 use crate::fault::{PartitionShape, Target, Targets};
 use crate::observer::Roles;
-use locklab_protocols::contract::{Protocol, Role, Servers};
+use locklab_protocols::contract::{Role, ServerView};
 use locklab_protocols::id::{ClientId, NodeId, ServerId};
 
 /// A set of nodes, by their positions.
@@ -52,8 +52,7 @@ impl NodeSet {
 }
 
 /// The position of a node among all of them: servers, clients, storage.
-pub fn slot_of<P: Protocol>(node: NodeId, protocol: &P, clients: usize) -> Option<usize> {
-    let servers = protocol.servers();
+pub fn slot_of(node: NodeId, servers: usize, clients: usize) -> Option<usize> {
     match node {
         NodeId::Server(ServerId(number)) if number as usize <= servers => Some(number as usize - 1),
         NodeId::Client(ClientId(number)) if number as usize <= clients => {
@@ -66,22 +65,29 @@ pub fn slot_of<P: Protocol>(node: NodeId, protocol: &P, clients: usize) -> Optio
 
 /// The moment of a strike, as far as aiming needs to know it.
 #[derive(Debug)]
-pub struct AimContext<'a, P: Protocol> {
-    /// The protocol.
-    pub protocol: &'a P,
-    /// The number of clients.
-    pub clients: usize,
-    /// The servers, as their own states show them.
-    pub servers: Servers<'a, P>,
-    /// The clients that hold and those that wait.
-    pub roles: &'a Roles,
-    /// The node at which the event happened that triggered the fault.
-    pub subject: Option<usize>,
+pub struct AimContext<'a> {
+    servers: usize,
+    clients: usize,
+    leaders: Vec<ServerId>,
+    roles: &'a Roles,
+    subject: Option<usize>,
 }
 
-impl<P: Protocol> AimContext<'_, P> {
+impl<'a> AimContext<'a> {
+    /// Looks at the servers of a lock with so many clients, of which `roles` says who holds and who waits. `subject` is
+    /// the node at which the event happened that triggered the fault.
+    pub fn new(
+        servers: &dyn ServerView,
+        clients: usize,
+        roles: &'a Roles,
+        subject: Option<usize>,
+    ) -> Self {
+        let leaders = servers.in_role(Role::Leader);
+        Self { servers: servers.servers(), clients, leaders, roles, subject }
+    }
+
     fn nodes(&self) -> usize {
-        self.protocol.servers() + self.clients + 1
+        self.servers + self.clients + 1
     }
 
     /// The nodes that the targets stand for now.
@@ -94,7 +100,7 @@ impl<P: Protocol> AimContext<'_, P> {
     }
 
     fn aim_at(&self, target: Target, set: &mut NodeSet) {
-        let servers = self.protocol.servers();
+        let servers = self.servers;
         let storage = self.nodes() - 1;
         let minority = servers.saturating_sub(servers / 2 + 1);
         match target {
@@ -137,10 +143,10 @@ impl<P: Protocol> AimContext<'_, P> {
     /// The servers that lead, with those that come next by number until there are so many; none if
     /// none leads.
     fn around_leaders(&self, many: usize) -> Vec<bool> {
-        let servers = self.protocol.servers();
+        let servers = self.servers;
         let mut chosen = vec![false; servers];
-        let leaders = self.protocol.in_role(Role::Leader, self.servers);
-        for leader in &leaders {
+        let leaders = &self.leaders;
+        for leader in leaders {
             chosen[leader.index()] = true;
         }
         let mut left = many.saturating_sub(leaders.len());
@@ -156,14 +162,14 @@ impl<P: Protocol> AimContext<'_, P> {
     }
 
     fn add_node(&self, node: Option<NodeId>, set: &mut NodeSet) {
-        if let Some(slot) = node.and_then(|node| slot_of(node, self.protocol, self.clients)) {
+        if let Some(slot) = node.and_then(|node| slot_of(node, self.servers, self.clients)) {
             set.add(slot);
         }
     }
 
     /// The pairs of groups among the servers that a shape keeps apart.
     pub fn apart(&self, shape: PartitionShape) -> Vec<(NodeSet, NodeSet)> {
-        let servers = self.protocol.servers();
+        let servers = self.servers;
         let nodes = self.nodes();
         let set = |members: &dyn Fn(usize) -> bool| {
             NodeSet::new((0..nodes).map(|slot| slot < servers && members(slot)))

@@ -50,8 +50,13 @@ pub(crate) fn frame(nodes: usize, waiting: usize) -> u64 {
 /// The bytes that a value takes, roughly: twice what it feeds to a hasher, for collections have room
 /// to spare, and their pointers are not hashed.
 pub(crate) fn memory_of(value: &impl Hash) -> u64 {
+    memory_fed(|mut hasher| value.hash(&mut hasher))
+}
+
+/// The same for all that a function feeds to a hasher.
+pub(crate) fn memory_fed(feed: impl FnOnce(&mut dyn Hasher)) -> u64 {
     let mut counted = HashedBytes(0);
-    value.hash(&mut counted);
+    feed(&mut counted);
     2 * counted.0
 }
 
@@ -122,12 +127,19 @@ impl Budget {
         }
     }
 
-    /// Counts an event. `same_moment` says that it is at the moment of the one before. Returns the
-    /// budget that it is beyond, if any.
+    /// Counts an event, while so many messages and timers wait. `same_moment` says that it is at the moment of the one
+    /// before. Returns true if a budget may be used up: seldom.
     #[inline]
-    pub(crate) fn count(&mut self, same_moment: bool) -> Option<EarlyEnd> {
+    pub(crate) fn count(&mut self, same_moment: bool, waiting: usize) -> bool {
         self.events += 1;
         self.at_once = if same_moment { self.at_once + 1 } else { 0 };
+        self.events > self.most
+            || self.at_once >= self.most_at_once
+            || self.is_time_to_look(waiting)
+    }
+
+    /// Returns the budget of events that the last one is beyond, if any.
+    pub(crate) fn spent(&self) -> Option<EarlyEnd> {
         if self.events > self.most {
             return Some(EarlyEnd::Events(self.most));
         }

@@ -10,7 +10,7 @@ use crate::trace::Trace;
 use crate::updates::UpdateCounter;
 use locklab_protocols::application::Arrivals;
 use locklab_protocols::contract::{
-    Event, HostEvent, LockEvent, Observation, Protocol, Role, Servers, StorageEvent, WorkEvent,
+    Event, HostEvent, LockEvent, Observation, Role, Semantics, ServerView, StorageEvent, WorkEvent,
 };
 use locklab_protocols::id::{ClientId, LockId, NodeId, ServerId};
 use locklab_protocols::spec::{Goals, MonitorSettings, Monitors, Verdict};
@@ -115,11 +115,8 @@ pub struct Observer {
 
 impl Observer {
     /// Has seen nothing yet.
-    pub fn new<P: Protocol>(protocol: &P, plan: &Plan, trace: Option<Trace>) -> Self {
-        let settings = MonitorSettings {
-            semantics: protocol.semantics(),
-            progress_bound: plan.progress_bound,
-        };
+    pub fn new(semantics: Semantics, plan: &Plan, trace: Option<Trace>) -> Self {
+        let settings = MonitorSettings { semantics, progress_bound: plan.progress_bound };
         Self {
             trace,
             measures: Measures::default(),
@@ -148,28 +145,28 @@ impl Observer {
         self
     }
 
-    /// Takes what a node was handed into the hash.
-    pub fn hash_input(&mut self, at: Time, slot: usize, input: &impl Hash) {
+    /// Takes into the hash that a node is handed an input, and returns the hash, for that input to follow.
+    pub fn hash_of_step(&mut self, at: Time, slot: usize) -> &mut StableHasher {
         self.hash.write_u64(at.0);
         self.hash.write_usize(slot);
-        input.hash(&mut self.hash);
+        &mut self.hash
     }
 
     /// Looks at the servers after a step of one of them.
-    pub fn look<P: Protocol>(
-        &mut self,
-        at: Time,
-        protocol: &P,
-        servers: Servers<'_, P>,
-        stepped: ServerId,
-    ) {
-        self.monitors.look(at, protocol, servers, stepped);
+    #[inline]
+    pub fn look(&mut self, at: Time, servers: &dyn ServerView, stepped: ServerId) {
+        self.monitors.look(at, servers, stepped);
         if self.trace.is_some() {
-            let leaders = protocol.in_role(Role::Leader, servers);
-            if leaders != self.leaders {
-                self.leaders.clone_from(&leaders);
-                self.record(at, || TraceEvent::Lead { leaders });
-            }
+            self.record_leaders(at, servers);
+        }
+    }
+
+    #[inline(never)]
+    fn record_leaders(&mut self, at: Time, servers: &dyn ServerView) {
+        let leaders = servers.in_role(Role::Leader);
+        if leaders != self.leaders {
+            self.leaders.clone_from(&leaders);
+            self.record(at, || TraceEvent::Lead { leaders });
         }
     }
 
@@ -225,11 +222,15 @@ impl Observer {
     /// Takes an event into the trace, if one is recorded and somebody still wants it.
     #[inline]
     pub fn record(&mut self, at: Time, what: impl FnOnce() -> TraceEvent) {
-        if let Some(trace) = &mut self.trace
-            && !trace.push(TraceEntry { at, what: what() })
-        {
-            self.trace = None;
+        if self.trace.is_some() {
+            self.record_now(at, what);
         }
+    }
+
+    /// Apart from its callers, most of which never come here.
+    #[inline(never)]
+    fn record_now(&mut self, at: Time, what: impl FnOnce() -> TraceEvent) {
+        self.trace.take_if(|trace| !trace.push(TraceEntry { at, what: what() }));
     }
 
     fn measure_client(&mut self, at: Time, client: ClientId, event: &Event) {

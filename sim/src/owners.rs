@@ -1,9 +1,8 @@
 //! The servers' account of their locks, as a host follows it while the servers take their steps.
 
 use locklab_protocols::account::Account;
-use locklab_protocols::contract::{Effect, Event, LeaseEvent, Protocol, Servers};
+use locklab_protocols::contract::{Event, LeaseEvent, ServerView};
 use locklab_protocols::id::{ClientId, LockId, Owner};
-use std::collections::VecDeque;
 
 /// Up to so many locks the account of all of them is looked at after every step of a server;
 /// with more, of those that the step reports, and of all at every [`LOOKS_EVERY`]-th step.
@@ -40,40 +39,40 @@ impl OwnerTracker {
     /// Returns the changes of the account of the lock that a server has told of. `is_pending` says
     /// if some server has yet to tell of an event: it waits for its disk, or stands still in the
     /// midst of its step.
-    pub fn hear<P: Protocol>(
+    pub fn hear(
         &mut self,
-        protocol: &P,
-        servers: Servers<'_, P>,
+        servers: &dyn ServerView,
         told: LeaseEvent,
         is_pending: impl Fn(&Event) -> bool,
     ) -> Vec<Event> {
         let mut changes = Vec::new();
         let ran_out = ran_out(Some(told), is_pending);
-        self.account.hear(protocol, servers, told, ran_out, |event| changes.push(event));
+        self.account.hear(servers, told, &ran_out, &mut |event| changes.push(event));
         changes
     }
 
     /// Returns the changes of the account because a client died.
-    pub fn client_died<P: Protocol>(&mut self, protocol: &P, client: ClientId) -> Vec<Event> {
+    pub fn client_died(&mut self, servers: &dyn ServerView, client: ClientId) -> Vec<Event> {
         let mut changes = Vec::new();
-        self.account.peer_died(protocol, client, |event| changes.push(event));
+        self.account.peer_died(servers, client, &mut |event| changes.push(event));
         changes
     }
 
+    /// Returns the account as of the last look. Most steps leave it [up to date](Account::is_up_to_date), and need none.
+    pub fn account(&self) -> &Account {
+        &self.account
+    }
+
     /// Returns the changes of the account of all locks.
-    pub fn look<P: Protocol>(
+    pub fn look(
         &mut self,
-        protocol: &P,
-        servers: Servers<'_, P>,
+        servers: &dyn ServerView,
         locks: u32,
         is_pending: impl Fn(&Event) -> bool,
     ) -> Vec<Event> {
-        if self.account.is_up_to_date(protocol, servers, locks) {
-            return Vec::new();
-        }
         let mut changes = Vec::new();
         let ran_out = ran_out(self.told, is_pending);
-        self.account.look_at_all(protocol, servers, locks, ran_out, |event| changes.push(event));
+        self.account.look_at_all(servers, locks, &ran_out, &mut |event| changes.push(event));
         changes
     }
 }
@@ -87,9 +86,4 @@ fn ran_out(
         let expired = LeaseEvent::Expired { lock, owner };
         told == Some(expired) || is_pending(&Event::Lease(expired))
     }
-}
-
-/// Returns true if an event is among the effects that a node has yet to apply.
-pub fn is_pending<M, T, C>(effects: &VecDeque<Effect<M, T, C>>, event: &Event) -> bool {
-    effects.iter().any(|effect| matches!(effect, Effect::Notify(pending) if pending == event))
 }

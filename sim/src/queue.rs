@@ -10,12 +10,13 @@
 use locklab_protocols::time::Time;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::num::NonZeroU64;
 
 /// The width of a bucket is two to this power, in nanoseconds.
 const WIDTH_POWER: u32 = 18;
 
-/// The number of buckets of the wheel.
-const BUCKETS: u64 = 4096;
+/// The number of buckets of the wheel: a bit for each makes as many words as a word has bits.
+const BUCKETS: u64 = 64 * 64;
 
 /// The moment, the place in the order of arrival, and the place in the slab. Reversed, so that the
 /// largest of a heap is the next.
@@ -111,6 +112,8 @@ struct Wheel {
     links: Vec<(Time, u64, u32)>,
     /// The buckets that hold anything, a bit for each.
     filled: [u64; BUCKETS as usize / 64],
+    /// The words of `filled` that are not 0, a bit for each.
+    filled_words: u64,
     /// The things that happen after them.
     later: BinaryHeap<Key>,
 }
@@ -123,6 +126,7 @@ impl Wheel {
             heads: vec![END; BUCKETS as usize],
             links: Vec::new(),
             filled: [0; _],
+            filled_words: 0,
             later: BinaryHeap::new(),
         }
     }
@@ -135,6 +139,7 @@ impl Wheel {
         } else if bucket < self.bucket + BUCKETS {
             let position = (bucket % BUCKETS) as usize;
             self.filled[position / 64] |= 1 << (position % 64);
+            self.filled_words |= 1 << (position / 64);
             let link = (at, place, std::mem::replace(&mut self.heads[position], slot));
             match self.links.get_mut(slot as usize) {
                 Some(known) => *known = link,
@@ -175,27 +180,24 @@ impl Wheel {
         }
         let position = (self.bucket % BUCKETS) as usize;
         self.filled[position / 64] &= !(1 << (position % 64));
+        if self.filled[position / 64] == 0 {
+            self.filled_words &= !(1 << (position / 64));
+        }
         Some(std::mem::replace(&mut self.heads[position], END))
     }
 
     /// The number of the first bucket after the one at hand that holds anything.
     fn next_filled(&self) -> Option<u64> {
-        let start = ((self.bucket + 1) % BUCKETS) as usize;
-        let words = self.filled.len();
-        for turned in 0..=words {
-            let index = (start / 64 + turned) % words;
-            let mut word = self.filled[index];
-            if turned == 0 {
-                word &= !0 << (start % 64);
-            } else if turned == words {
-                word &= !(!0 << (start % 64));
-            }
-            if word != 0 {
-                let position = index as u64 * 64 + u64::from(word.trailing_zeros());
-                return Some(self.bucket + 1 + (position + BUCKETS - start as u64) % BUCKETS);
-            }
+        let next = self.bucket + 1;
+        let near = self.filled[(next / 64 % 64) as usize] >> (next % 64);
+        if near != 0 {
+            return Some(next + u64::from(near.trailing_zeros()));
         }
-        None
+        // The words after this one, and last this one again, for the buckets of the next turn of the wheel.
+        let after = next / 64 + 1;
+        let words = self.filled_words.rotate_right((after % 64) as u32);
+        let word = after + u64::from(NonZeroU64::new(words)?.trailing_zeros());
+        Some(word * 64 + u64::from(self.filled[(word % 64) as usize].trailing_zeros()))
     }
 }
 

@@ -6,11 +6,13 @@
 
 use crate::outcome::{RunOutcome, TraceEntry};
 use crate::plan::Plan;
-use crate::runtime::{self, Follower};
+use crate::runtime;
 use crate::schedule::Schedule;
 use crate::trace::Trace;
 use crate::world::World;
-use locklab_protocols::contract::Protocol;
+use locklab_protocols::contract::{Erased, Protocol};
+use locklab_protocols::locks;
+use locklab_protocols::system::SystemBuilder;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -33,7 +35,7 @@ pub enum Recording<'a> {
 ///
 /// If a node panics: that is a bug in the protocol, and the message says where.
 pub fn run<P: Protocol>(protocol: &P, plan: &Plan, seed: u64, record: Recording<'_>) -> RunOutcome {
-    played(seed, record, |trace| begun(protocol, plan, seed, trace, |world| world)).0
+    Simulator::new(protocol.clone()).run(plan, seed, record)
 }
 
 /// As [`run`], and also writes down what chance decided.
@@ -47,7 +49,7 @@ pub fn write_down<P: Protocol>(
     seed: u64,
     record: Recording<'_>,
 ) -> (RunOutcome, Schedule) {
-    played(seed, record, |trace| begun(protocol, plan, seed, trace, World::written_down))
+    Simulator::new(protocol.clone()).write_down(plan, seed, record)
 }
 
 /// Plays a run without a seed: the schedule decides, and where it says nothing, what is plain.
@@ -62,55 +64,102 @@ pub fn play<P: Protocol>(
     schedule: &Schedule,
     record: Recording<'_>,
 ) -> RunOutcome {
-    let schedule = schedule.clone();
-    let by_schedule = |world: World<P>| world.by_schedule(schedule);
-    played(0, record, |trace| begun(protocol, plan, 0, trace, by_schedule)).0
+    Simulator::new(protocol.clone()).play(plan, schedule, record)
 }
 
-/// A run that is about to be played.
-type Begun = Box<dyn FnOnce(Follower) -> (RunOutcome, Schedule) + Send>;
+/// The simulator with one lock, for callers that do not name its type.
+#[derive(Clone)]
+pub struct Simulator(Arc<dyn SystemBuilder>);
 
-/// Makes a run that can be played. Which protocol plays is not seen any more, so that threads and
-/// runtimes are not built for each.
-fn begun<P: Protocol>(
-    protocol: &P,
-    plan: &Plan,
-    seed: u64,
-    trace: Option<Trace>,
-    prepare: impl FnOnce(World<P>) -> World<P> + Send + 'static,
-) -> Begun {
-    let (protocol, plan) = (protocol.clone(), Arc::new(plan.clone()));
-    Box::new(move |follower| {
-        let world = World::new(protocol, plan, seed, trace);
-        prepare(world).play(follower)
-    })
-}
+impl Simulator {
+    /// Takes a lock as it is. Its nodes are compiled into the caller's crate.
+    pub fn new<P: Protocol>(protocol: P) -> Self {
+        Self(Arc::new(protocol))
+    }
 
-/// Plays a run that begins with this trace, and hands on what is told of it.
-fn played(
-    seed: u64,
-    record: Recording<'_>,
-    begin: impl FnOnce(Option<Trace>) -> Begun,
-) -> (RunOutcome, Schedule) {
-    match record {
-        Recording::Nothing => ended(on_a_thread_of_its_own(seed, begin(None))),
-        Recording::Everything => ended(on_a_thread_of_its_own(seed, begin(Some(Trace::kept())))),
-        Recording::Told(listener) => {
-            let (trace, heard) = Trace::heard();
-            let run = on_a_thread_of_its_own(seed, begin(Some(trace)));
-            // The loop takes the channel with it, by which the run knows that nobody listens.
-            for event in heard.into_iter().flatten() {
-                if listener(event).is_break() {
-                    break;
+    /// Takes a lock without its types, and finds them again if it is on the shelf and all its nodes have the same
+    /// settings. The runs are the same either way, and faster with the types.
+    pub fn of_erased(lock: &Erased) -> Self {
+        locks::system_builder(lock).map_or_else(|| Self::new(lock.clone()), Self)
+    }
+
+    /// As [`of_erased`](Self::of_erased), and finds the types of a `P` that is not on the shelf, too.
+    pub fn of_erased_as<P: Protocol>(lock: &Erased) -> Self {
+        lock.typed::<P>().cloned().map_or_else(|| Self::of_erased(lock), Self::new)
+    }
+
+    /// See [`run`].
+    pub fn run(&self, plan: &Plan, seed: u64, record: Recording<'_>) -> RunOutcome {
+        self.played(plan, seed, record, Chances::Drawn).0
+    }
+
+    /// See [`write_down`].
+    pub fn write_down(
+        &self,
+        plan: &Plan,
+        seed: u64,
+        record: Recording<'_>,
+    ) -> (RunOutcome, Schedule) {
+        self.played(plan, seed, record, Chances::WrittenDown)
+    }
+
+    /// See [`play`].
+    pub fn play(&self, plan: &Plan, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
+        self.played(plan, 0, record, Chances::Scheduled(schedule.clone())).0
+    }
+
+    /// Plays a run, and hands on what is told of it.
+    fn played(
+        &self,
+        plan: &Plan,
+        seed: u64,
+        record: Recording<'_>,
+        chances: Chances,
+    ) -> (RunOutcome, Schedule) {
+        match record {
+            Recording::Nothing => ended(self.spawn(plan, seed, None, chances)),
+            Recording::Everything => ended(self.spawn(plan, seed, Some(Trace::kept()), chances)),
+            Recording::Told(listener) => {
+                let (trace, heard) = Trace::heard();
+                let run = self.spawn(plan, seed, Some(trace), chances);
+                // The loop takes the channel with it, by which the run knows that nobody listens.
+                for event in heard.into_iter().flatten() {
+                    if listener(event).is_break() {
+                        break;
+                    }
                 }
+                ended(run)
             }
-            ended(run)
         }
+    }
+
+    /// Begins a run on a thread of its own.
+    fn spawn(
+        &self,
+        plan: &Plan,
+        seed: u64,
+        trace: Option<Trace>,
+        chances: Chances,
+    ) -> JoinHandle<(RunOutcome, Schedule)> {
+        let (lock, plan) = (self.0.clone(), Arc::new(plan.clone()));
+        let play = move |follower| {
+            let world = World::new(&*lock, plan, seed, trace);
+            match chances {
+                Chances::Drawn => world,
+                Chances::WrittenDown => world.written_down(),
+                Chances::Scheduled(schedule) => world.by_schedule(schedule),
+            }
+            .play(follower)
+        };
+        std::thread::spawn(move || runtime::enter(seed, play))
     }
 }
 
-fn on_a_thread_of_its_own(seed: u64, begun: Begun) -> JoinHandle<(RunOutcome, Schedule)> {
-    std::thread::spawn(move || runtime::enter(seed, begun))
+/// The way in which a run comes by what chance decides.
+enum Chances {
+    Drawn,
+    WrittenDown,
+    Scheduled(Schedule),
 }
 
 fn ended(run: JoinHandle<(RunOutcome, Schedule)>) -> (RunOutcome, Schedule) {
@@ -148,9 +197,8 @@ mod tests {
         let (lock, plan) = (Ttl::with(Policy::Watchdog), by_chance());
         let (written, schedule) = write_down(&lock, &plan, 7, Recording::Nothing);
         let with_seed = |seed| {
-            let schedule = schedule.clone();
-            let play = |world: World<Ttl>| world.by_schedule(schedule);
-            played(seed, Recording::Nothing, |trace| begun(&lock, &plan, seed, trace, play)).0.hash
+            let chances = Chances::Scheduled(schedule.clone());
+            Simulator::new(lock).played(&plan, seed, Recording::Nothing, chances).0.hash
         };
         assert_eq!(with_seed(0), written.hash);
         assert_eq!(with_seed(12_345), written.hash);

@@ -12,11 +12,10 @@ pub(crate) use plain::{Follower, enter};
 #[cfg(madsim)]
 mod madsim_runtime {
     use locklab_protocols::time::Time;
-    use std::time::Duration;
 
-    /// The time by which the runtime's clock is behind ours, at the most: to set it takes as long as
-    /// a tenth of an event.
-    const FOLLOWS: Duration = Duration::from_millis(1);
+    /// The nanoseconds by which the runtime's clock is behind ours, at the most: to set it takes as long as
+    /// a tenth of an event, and only a mistake looks at it.
+    const FOLLOWS: u64 = 100_000_000;
 
     /// The clock of the runtime, as it follows that of a run.
     pub(crate) struct Follower {
@@ -27,10 +26,10 @@ mod madsim_runtime {
 
     impl Follower {
         /// The run is at this moment.
+        #[inline]
         pub(crate) fn reach(&mut self, at: Time) {
-            let passed = at.since(self.now);
-            if passed >= FOLLOWS {
-                self.clock.advance(passed);
+            if at.0 - self.now.0 >= FOLLOWS {
+                self.clock.advance(at.since(self.now));
                 self.now = at;
             }
         }

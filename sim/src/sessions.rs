@@ -3,7 +3,7 @@
 //! Such an event would be one more in the stream of every run, and change its hash. So a host looks at the states of
 //! the servers after each of their steps, and only while a fault waits for something of the kind.
 
-use locklab_protocols::contract::{Protocol, Role, Servers, Trigger};
+use locklab_protocols::contract::{Role, ServerView, Trigger};
 use locklab_protocols::id::{ClientId, NodeId, ServerId};
 use std::collections::BTreeSet;
 
@@ -17,20 +17,14 @@ pub struct ServerTracker {
 impl ServerTracker {
     /// Returns what is new since the last look, each with the node at which it counts as seen. While nobody can name the
     /// sessions they stand as they were last known.
-    pub fn look<P: Protocol>(
-        &mut self,
-        protocol: &P,
-        servers: Servers<'_, P>,
-    ) -> Vec<(Trigger, NodeId)> {
-        let leaders: BTreeSet<ServerId> =
-            protocol.in_role(Role::Leader, servers).into_iter().collect();
+    pub fn look(&mut self, servers: &dyn ServerView) -> Vec<(Trigger, NodeId)> {
+        let leaders: BTreeSet<ServerId> = servers.in_role(Role::Leader).into_iter().collect();
         let begins = leaders.difference(&self.leaders);
         let mut seen: Vec<(Trigger, NodeId)> =
             begins.map(|leader| (Trigger::Leads, NodeId::Server(*leader))).collect();
         self.leaders = leaders;
-        if protocol.has_account(servers) {
-            let sessions: BTreeSet<(ClientId, u64)> =
-                protocol.sessions(servers).into_iter().collect();
+        if servers.has_account() {
+            let sessions: BTreeSet<(ClientId, u64)> = servers.sessions().into_iter().collect();
             let at_client =
                 |trigger| move |(client, _): &(ClientId, u64)| (trigger, NodeId::Client(*client));
             seen.extend(self.sessions.difference(&sessions).map(at_client(Trigger::SessionEnded)));

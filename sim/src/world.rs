@@ -5,6 +5,9 @@
 //! place. Its effects wait in a queue of the node's own and are applied one by one, because a
 //! fault can fall between any two of them: a crash drops the rest, a pause or a slow disk keeps
 //! the rest until the node goes on.
+//!
+//! The world knows no type of any lock. Nodes, messages and timers are in an [`AnySystem`], and what travels here are
+//! handles of them.
 
 mod faults;
 mod group_commit;
@@ -16,7 +19,7 @@ mod step;
 mod timers;
 
 use crate::aim::{AimContext, slot_of};
-use crate::budget::{Budget, EarlyEnd, frame, memory_of, spent_at_start};
+use crate::budget::{Budget, EarlyEnd, frame, memory_fed, spent_at_start};
 use crate::fault::engine::{Engine, ScheduledAction};
 use crate::links::Links;
 use crate::load::Station;
@@ -30,10 +33,12 @@ use crate::schedule::Schedule;
 use crate::sessions::ServerTracker;
 use crate::stop::runs_are_stopped;
 use crate::trace::Trace;
-use locklab_protocols::contract::{Event, Protocol};
-use locklab_protocols::id::NodeId;
+use locklab_protocols::contract::Event;
+use locklab_protocols::id::{ClientId, NodeId, ServerId};
 use locklab_protocols::spec::Verdict;
-use locklab_protocols::system::{Buffers, PacketOf, System, SystemConfig, TimerOf};
+use locklab_protocols::system::{
+    AnySystem, MessageHandle, PendingEffect, SystemBuilder, TimerHandle,
+};
 use locklab_protocols::time::{Time, nanos};
 use node::NodeState;
 use script::Script;
@@ -41,11 +46,11 @@ use std::sync::Arc;
 
 /// The things that wait in the queue.
 #[derive(Debug)]
-enum Next<P: Protocol> {
+enum Next {
     /// A message arrives, unless its link was cut while it was on its way.
-    Arrival { from: usize, to: usize, body: PacketOf<P>, sent: Time, cut: bool },
+    Arrival { from: usize, to: usize, body: MessageHandle, sent: Time, cut: bool },
     /// A timer is due, if it is still the one that was armed then.
-    Due { slot: usize, timer: TimerOf<P>, generation: u64 },
+    Due { slot: usize, timer: TimerHandle, generation: u64 },
     /// The wait of a node is over, if it is still the same one.
     Wake { slot: usize, generation: u64 },
     /// Something that has to do with faults is due.
@@ -53,17 +58,15 @@ enum Next<P: Protocol> {
 }
 
 /// The world of one run.
-pub(crate) struct World<P: Protocol> {
+pub(crate) struct World {
     plan: Arc<Plan>,
     seed: u64,
-    setting: SystemConfig<P>,
-    system: System<P>,
-    /// `None` while the effects of a step are handed out.
-    buffers: Option<Box<Buffers<P>>>,
-    nodes: Vec<NodeState<P>>,
+    system: Box<dyn AnySystem>,
+    servers: usize,
+    nodes: Vec<NodeState>,
     /// The servers, if they need time for messages; empty otherwise.
     stations: Vec<Station>,
-    queue: Queue<Next<P>>,
+    queue: Queue<Next>,
     now: Time,
     links: Links,
     faults: Engine,
@@ -75,28 +78,28 @@ pub(crate) struct World<P: Protocol> {
     steps: u64,
 }
 
-impl<P: Protocol> World<P> {
+impl World {
     /// The world before anything has happened.
-    pub(crate) fn new(protocol: P, plan: Arc<Plan>, seed: u64, trace: Option<Trace>) -> Self {
-        let setting = SystemConfig {
-            protocol,
-            clients: plan.clients,
-            workload: plan.workload.clone(),
-            fencing: plan.fencing,
-        };
-        let system = System::new(&setting);
-        let nodes: Vec<NodeState<P>> = system.nodes().map(|id| NodeState::new(id, seed)).collect();
-        let ids: Vec<NodeId> = nodes.iter().map(|node| node.id).collect();
+    pub(crate) fn new(
+        lock: &dyn SystemBuilder,
+        plan: Arc<Plan>,
+        seed: u64,
+        trace: Option<Trace>,
+    ) -> Self {
+        let system = lock.build(plan.clients, plan.workload.clone(), plan.fencing);
+        let servers = (0..system.servers()).map(|index| NodeId::Server(ServerId::at(index)));
+        let clients = (0..plan.clients).map(|index| NodeId::Client(ClientId::at(index)));
+        let ids: Vec<NodeId> = servers.chain(clients).chain([NodeId::Storage]).collect();
+        let nodes: Vec<NodeState> = ids.iter().map(|id| NodeState::new(*id, seed)).collect();
         Self {
             links: Links::new(&plan.network, &ids),
             faults: Engine::new(plan.clone(), nodes.len(), seed),
             stations: serve::stations(&plan, &ids, seed),
-            observer: Observer::new(&setting.protocol, &plan, trace),
+            observer: Observer::new(system.semantics(), &plan, trace),
             plan,
             seed,
-            setting,
+            servers: system.servers(),
             system,
-            buffers: Some(Box::default()),
             nodes,
             queue: Queue::default(),
             now: Time::ZERO,
@@ -135,16 +138,12 @@ impl<P: Protocol> World<P> {
         let mut budget = Budget::new(&self.plan, self.nodes.len());
         while let Some((at, next)) = self.queue.pop() {
             if at > end {
+                self.discard(next);
                 break;
             }
-            let mut spent = budget.count(at == self.now);
-            if budget.is_time_to_look(self.queue.waiting()) {
-                spent = spent.or(budget.look(self.memory(), self.queue.waiting()));
-            }
-            if runs_are_stopped() {
-                spent = Some(EarlyEnd::Stopped);
-            }
-            if let Some(spent) = spent {
+            if (budget.count(at == self.now, self.queue.waiting()) || runs_are_stopped())
+                && let Some(spent) = self.early_end(&mut budget)
+            {
                 return self.give_up(spent, end);
             }
             if at != self.now {
@@ -153,23 +152,56 @@ impl<P: Protocol> World<P> {
             }
             self.happen(next);
         }
+        assert_eq!(self.system.kept(), self.handles(), "a message or a write was not discarded");
         self.finish(end)
+    }
+
+    /// The reason to end the run now, if there is one.
+    #[cold]
+    fn early_end(&self, budget: &mut Budget) -> Option<EarlyEnd> {
+        if runs_are_stopped() {
+            return Some(EarlyEnd::Stopped);
+        }
+        let waiting = self.queue.waiting();
+        let is_time = budget.is_time_to_look(waiting);
+        budget.spent().or_else(|| is_time.then(|| budget.look(self.memory(), waiting))?)
     }
 
     /// The memory of the run in bytes, roughly: nodes with their disks, what waits on its way or at
     /// nodes that stand still, and what is known of the history. What is written down for people is
     /// not counted, for whether it is changes nothing in a run.
     fn memory(&self) -> u64 {
-        let withheld = || self.nodes.iter().flat_map(|node| &node.withheld_messages);
+        let withheld = self.nodes.iter().map(|node| node.withheld_messages.len()).sum::<usize>();
+        let content = memory_fed(|hasher| {
+            self.messages().for_each(|message| self.system.hash_message(message, hasher));
+            self.system.hash_nodes(hasher);
+        });
+        frame(self.nodes.len(), self.queue.waiting() + withheld) + content + self.observer.memory()
+    }
+
+    /// The messages that are on their way, or wait at nodes.
+    fn messages(&self) -> impl Iterator<Item = &MessageHandle> {
         let travelling = self.queue.iter().filter_map(|next| match next {
             Next::Arrival { body, .. } => Some(body),
             Next::Due { .. } | Next::Wake { .. } | Next::Fault(_) => None,
         });
-        let messages = travelling.chain(withheld().map(|withheld| &withheld.body)).map(memory_of);
-        frame(self.nodes.len(), self.queue.waiting() + withheld().count())
-            + messages.sum::<u64>()
-            + memory_of(&self.system)
-            + self.observer.memory()
+        let withheld = self.nodes.iter().flat_map(|node| &node.withheld_messages);
+        travelling.chain(withheld.map(|withheld| &withheld.body))
+    }
+
+    /// The number of messages and writes of which the world has a handle.
+    fn handles(&self) -> usize {
+        let pending = self.nodes.iter().flat_map(|node| &node.pending.effects);
+        let pending = pending
+            .filter(|effect| matches!(effect, PendingEffect::Send(..) | PendingEffect::Write(_)));
+        self.messages().count() + pending.count()
+    }
+
+    /// Drops something that will not happen.
+    fn discard(&mut self, next: Next) {
+        if let Next::Arrival { body, .. } = next {
+            self.system.discard_message(body);
+        }
     }
 
     /// Ends the run before its end: of what has not broken so far, nothing is known.
@@ -184,7 +216,7 @@ impl<P: Protocol> World<P> {
 
     fn begin(&mut self) -> Option<EarlyEnd> {
         self.begin_faults();
-        let servers = self.setting.protocol.servers();
+        let servers = self.servers;
         let storage = self.nodes.len() - 1;
         (0..servers).chain([storage]).chain(servers..storage).find_map(|slot| {
             self.start(slot);
@@ -192,9 +224,9 @@ impl<P: Protocol> World<P> {
         })
     }
 
-    fn happen(&mut self, next: Next<P>) {
+    fn happen(&mut self, next: Next) {
         match next {
-            Next::Arrival { cut: true, .. } => {}
+            Next::Arrival { cut: true, .. } => self.discard(next),
             Next::Arrival { from, to, body, sent, .. } => self.arrive(from, to, body, sent),
             Next::Due { slot, timer, generation } => self.due(slot, timer, generation),
             Next::Wake { slot, generation } => self.wake(slot, generation),
@@ -212,22 +244,16 @@ impl<P: Protocol> World<P> {
 
     /// The position of a node among the nodes.
     fn slot(&self, node: NodeId) -> Option<usize> {
-        slot_of(node, &self.setting.protocol, self.plan.clients)
+        slot_of(node, self.servers, self.plan.clients)
     }
 
     /// The context that an aim needs now.
-    fn aim_context(&self, subject: Option<usize>) -> AimContext<'_, P> {
-        AimContext {
-            protocol: &self.setting.protocol,
-            clients: self.plan.clients,
-            servers: self.system.servers(),
-            roles: &self.observer.roles,
-            subject,
-        }
+    fn aim_context(&self, subject: Option<usize>) -> AimContext<'_> {
+        AimContext::new(&*self.system, self.plan.clients, &self.observer.roles, subject)
     }
 
     fn is_server(&self, slot: usize) -> bool {
-        slot < self.setting.protocol.servers()
+        slot < self.servers
     }
 
     /// Reports something about a node; faults that wait for it strike at once.

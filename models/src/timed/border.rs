@@ -123,7 +123,7 @@ pub fn draw(
                 let config = lock.erased_config(margin_percent, rate_percent, pause);
                 let place = border.cells.len();
                 let mut goes_on = true;
-                let report = check(&config, most, |progress| {
+                let report = check(&config, most, &mut |progress| {
                     goes_on = watch(place, progress);
                     goes_on
                 });

@@ -6,7 +6,7 @@ use crate::check::without_times;
 use crate::cuts::Bound;
 use crate::route::{RouteStep, route};
 use crate::search::{SearchProgress, shortest_while};
-use locklab_protocols::contract::{Guarantee, Protocol};
+use locklab_protocols::contract::{Erased, Guarantee};
 use locklab_protocols::model::TimedConfig;
 use locklab_protocols::spec::{Goal, Verdict};
 
@@ -57,10 +57,10 @@ impl TimedReport {
 
 /// Searches breadth first until something that is watched breaks, or all states are seen, or `most`
 /// of them. `watch` hears from time to time how far it has come, and says whether it shall go on.
-pub fn check<P: Protocol>(
-    configuration: &TimedConfig<P>,
+pub fn check(
+    configuration: &TimedConfig<Erased>,
     most: usize,
-    mut watch: impl FnMut(SearchProgress) -> bool,
+    mut watch: &mut dyn FnMut(SearchProgress) -> bool,
 ) -> TimedReport {
     let mut model = TimedModel::new(configuration.clone());
     let mut found = shortest_while(&model, most, &mut watch);

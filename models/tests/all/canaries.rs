@@ -5,22 +5,24 @@
 mod counter;
 
 use counter::{Counter, Keeps};
-use locklab_models::{CheckOutcome, CheckReport, Limits, LockModel, StepKind, check, shortest};
-use locklab_protocols::contract::{Fencing, Guarantee};
+use locklab_models::{
+    CheckOutcome, CheckReport, Limits, LockModel, ModelCheck, StepKind, shortest,
+};
+use locklab_protocols::contract::{Erased, Fencing, Guarantee};
 use locklab_protocols::model::{Bounds, CrashingNodes, ModelConfig};
 use locklab_protocols::spec::Goal;
 
 const LIMITS: Limits = Limits { threads: 1, breadth: 1_000_000, states: 1_000_000 };
 
-fn counter(keeps: Keeps, bounds: Bounds) -> ModelConfig<Counter> {
+fn counter(keeps: Keeps, bounds: Bounds) -> ModelConfig<Erased> {
     let mut configuration = ModelConfig::new(Counter { keeps }, 2, 1, Fencing::Writes);
     configuration.bounds = Bounds { acquires: 1, ..bounds };
     configuration.goals = vec![Goal::Granted];
-    configuration
+    configuration.erased()
 }
 
-fn checked(configuration: &ModelConfig<Counter>) -> CheckReport {
-    check(configuration, LIMITS, |_| true)
+fn checked(configuration: &ModelConfig<Erased>) -> CheckReport {
+    configuration.check(LIMITS, &mut |_| true)
 }
 
 /// The story of a break; none if there is no break in any run.

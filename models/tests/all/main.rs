@@ -2,10 +2,8 @@
 //! to compile it, and so the files share the cores. `cargo test --test all NAME` runs those of a file.
 
 mod canaries;
-mod erased;
 mod pinned;
 mod raft;
-mod sizes;
 mod symmetry;
 mod timed;
 mod walks;

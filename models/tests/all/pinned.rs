@@ -4,7 +4,7 @@
 //! the difference before writing down the new one.
 
 use locklab_models::{
-    Bound, CheckOutcome, CheckReport, Limits, LockModel, catalogue, check, shortest,
+    Bound, CheckOutcome, CheckReport, Limits, LockModel, ModelCheck, catalogue, shortest,
 };
 use locklab_protocols::contract::{
     Event, Fencing, Guarantee, LeaseEvent, LockEvent, Portable, StorageEvent, WorkEvent,
@@ -19,7 +19,7 @@ use stateright::{Checker, Model};
 const LIMITS: Limits = Limits { threads: 2, breadth: 2_000_000, states: 10_000_000 };
 
 fn report<P: Portable>(configuration: &ModelConfig<P>) -> CheckReport {
-    let report = check(&configuration.erased(), LIMITS, |_| true);
+    let report = configuration.erased().check(LIMITS, &mut |_| true);
     assert_eq!(report.missed, [], "a search that does not get there proves nothing");
     report
 }
@@ -316,7 +316,7 @@ fn a_bound_that_cuts_is_counted() {
 fn a_search_that_goes_nowhere_misses_its_goals() {
     let mut configuration = locks::ttl::models::ttl(2, 1, Fencing::ReadsAndWrites);
     configuration.bounds.acquires = 0;
-    let report = check(&configuration.erased(), LIMITS, |_| true);
+    let report = configuration.erased().check(LIMITS, &mut |_| true);
     assert_eq!(report.unique, 1);
     assert_eq!(report.missed, configuration.goals);
 }

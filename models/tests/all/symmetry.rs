@@ -1,7 +1,9 @@
 //! Nodes that are alike: a search that takes only one of all states that differ by who is who sees
 //! all the others by it, and finds the same.
 
-use locklab_models::{CheckOutcome, LockModel, SystemAction, SystemState, shortest, tell};
+use locklab_models::{
+    CheckOutcome, LockModel, ModelCheck, SystemAction, SystemState, shortest, tell,
+};
 use locklab_protocols::contract::{Erased, Fencing, Guarantee, Portable};
 use locklab_protocols::family::Family;
 use locklab_protocols::id::{NodeId, ServerId};
@@ -90,9 +92,9 @@ fn nodes_that_are_not_alike_are_not_taken_for_each_other() {
     shortest(&model, usize::MAX);
     assert!(model.contradiction().is_some());
     let limits = locklab_models::Limits { threads: 1, breadth: 1_000_000, states: 1_000_000 };
-    let report = locklab_models::check(&configuration, limits, |_| true);
+    let report = configuration.check(limits, &mut |_| true);
     configuration.alike.clear();
-    assert_eq!(report, locklab_models::check(&configuration, limits, |_| true));
+    assert_eq!(report, configuration.check(limits, &mut |_| true));
 }
 
 /// Consul's model takes followers for alike, which they are not, and finds a break before that search is over. The way there is
@@ -104,6 +106,6 @@ fn a_break_is_told_only_from_a_search_that_was_not_contradicted() {
     let model = LockModel::new(configuration.clone());
     assert!(shortest(&model, usize::MAX).broken.is_some() && model.contradiction().is_some());
     let limits = locklab_models::Limits { threads: 1, breadth: 1_000_000, states: 1_000_000 };
-    let mut outcomes = locklab_models::check(&configuration, limits, |_| true).outcomes.into_iter();
+    let mut outcomes = configuration.check(limits, &mut |_| true).outcomes.into_iter();
     assert!(outcomes.any(|(_, outcome)| matches!(outcome, CheckOutcome::Broken { .. })));
 }

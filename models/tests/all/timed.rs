@@ -145,8 +145,8 @@ fn without_delays_the_border_itself_breaks_at_the_last_moment() {
         border.axes.takes_time = takes_time;
         border.config(20, 0, 2).erased()
     };
-    assert!(check(&config(true), MOST, |_| true).holds());
-    let broken = check(&config(false), MOST, |_| true).broken.expect("at the last moment");
+    assert!(check(&config(true), MOST, &mut |_| true).holds());
+    let broken = check(&config(false), MOST, &mut |_| true).broken.expect("at the last moment");
     assert_eq!(broken.story.last().expect("some moves").at, TICK * 10);
 }
 
@@ -176,7 +176,7 @@ fn promises_of_mutual_exclusion_are_exhausted() {
         let pause = u16::try_from(pause.as_nanos() / TICK.as_nanos()).expect("a few ticks");
         let mut configuration = ttl(10, 20, rate, pause);
         configuration.times.takes_time = true;
-        let report = check(&configuration, MOST, |_| true);
+        let report = check(&configuration, MOST, &mut |_| true);
         assert!(report.holds(), "{promise:?}: {:?}, missed {:?}", report.broken, report.missed);
         exhausted.push((rate, pause));
     }
@@ -186,10 +186,10 @@ fn promises_of_mutual_exclusion_are_exhausted() {
 /// The number of states, and how a lease that is too short for its holder's pause ends.
 #[test]
 fn counts_and_the_shortest_break_are_pinned() {
-    let inside = check(&ttl(10, 25, 0, 2), MOST, |_| true);
+    let inside = check(&ttl(10, 25, 0, 2), MOST, &mut |_| true);
     assert!(inside.holds());
     assert_eq!((inside.unique, inside.generated, inside.depth), TTL_STATES);
-    let outside = check(&ttl(10, 25, 0, 3), MOST, |_| true);
+    let outside = check(&ttl(10, 25, 0, 3), MOST, &mut |_| true);
     let broken = outside.broken.expect("one tick outside");
     assert_eq!(broken.guarantee, Guarantee::MutualExclusion);
     assert_eq!(broken.story.len(), SHORTEST);
@@ -205,7 +205,7 @@ const SHORTEST: usize = 8;
 #[test]
 fn stateright_agrees() {
     let configuration = ttl(5, 30, 10, 0);
-    let ours = check(&configuration, MOST, |_| true);
+    let ours = check(&configuration, MOST, &mut |_| true);
     let theirs = TimedModel::new(configuration).checker().spawn_dfs().join();
     assert_eq!(theirs.unique_state_count(), ours.unique);
     theirs.assert_properties();
@@ -307,7 +307,7 @@ fn a_client_that_counts_from_the_answer_is_caught() {
 fn a_search_that_never_came_by_a_grant_does_not_hold() {
     let mut configuration = ttl(5, 30, 0, 0);
     configuration.untimed.bounds.acquires = 0;
-    let report = check(&configuration, MOST, |_| true);
+    let report = check(&configuration, MOST, &mut |_| true);
     assert!(report.exhausted && report.broken.is_none());
     assert!(!report.holds(), "{:?}", report.missed);
 }

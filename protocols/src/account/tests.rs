@@ -38,7 +38,7 @@ fn ended(client: u32) -> Event {
 fn look(account: &mut Account, says: &ScriptedServers, ran_out: &[u32]) -> Vec<Event> {
     let mut reported = Vec::new();
     let of = |lock, of: Owner| lock == L1 && ran_out.contains(&of.client.0);
-    account.look_at_all(says, Servers::new(&[]), 2, of, |event| reported.push(event));
+    account.look_at_all(&(says, Servers::new(&[])), 2, &of, &mut |event| reported.push(event));
     reported
 }
 
@@ -51,12 +51,13 @@ fn granted(
 ) -> Vec<Event> {
     let told = LeaseEvent::Granted { lock: L1, owner: owner(client), lease: None };
     let mut reported = Vec::new();
-    account.hear(says, Servers::new(&[]), told, |_, _| ran_out, |event| reported.push(event));
+    account
+        .hear(&(says, Servers::new(&[])), told, &|_, _| ran_out, &mut |event| reported.push(event));
     reported
 }
 
 fn is_up_to_date(account: &Account, says: &ScriptedServers) -> bool {
-    account.is_up_to_date(says, Servers::new(&[]), 2)
+    account.is_up_to_date(&(says, Servers::new(&[])), 2)
 }
 
 #[test]
@@ -155,7 +156,7 @@ fn what_is_told_of_one_lock_says_nothing_of_another() {
         let told = LeaseEvent::Granted { lock: L2, owner: owner(2), lease: None };
         let mut reported = Vec::new();
         let hears = |event| reported.push(event);
-        account.hear(says, Servers::new(&[]), told, |_, _| true, hears);
+        account.hear(&(says, Servers::new(&[])), told, &|_, _| true, &mut { hears });
         reported
     };
     let of_second = Event::LeaseEnded { lock: L2, owner: owner(2) };

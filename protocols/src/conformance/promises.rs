@@ -1,5 +1,5 @@
 //! The kind of each lock and its promises, by settings, compared with `golden/promises.txt`. Read
-//! the difference; then `LOCKLAB_REWRITE=1 cargo test -p locklab-protocols promises` rewrites the file.
+//! the difference; then `LOCKLAB_REWRITE=1 cargo test -p locklab-protocols --lib promises` rewrites the file.
 
 use super::{Conformance, Inspection, hold_against_golden};
 use crate::contract::{Protocol, Semantics};

@@ -1,6 +1,6 @@
 //! The behaviour of single locks as golden text: see `transcripts/script.rs` for the format.
 //!
-//! `LOCKLAB_REWRITE=1 cargo test -p locklab-protocols transcripts` records the present behaviour; keep a
+//! `LOCKLAB_REWRITE=1 cargo test -p locklab-protocols --lib transcripts` records the present behaviour; keep a
 //! difference only if you can explain it.
 
 mod harness;

@@ -5,7 +5,7 @@
 //! observations, a hash of everything that was sent, observed, written and judged, and the broken
 //! guarantees. A change of a lock, of an application, of the storage or of a monitor changes
 //! hashes. Look at what else changed, in the transcripts and in the catalogue; then
-//! `LOCKLAB_REWRITE=1 cargo test -p locklab-protocols worlds` rewrites the file.
+//! `LOCKLAB_REWRITE=1 cargo test -p locklab-protocols --lib worlds` rewrites the file.
 
 mod world;
 

@@ -10,7 +10,7 @@ use super::monitor::{FirstBreak, Monitor, Watches};
 use super::monitors::MonitorSettings;
 use super::run_state::RunState;
 use super::verdict::Verdict;
-use crate::contract::{AgreementResult, Facts, Observation, Protocol, Servers};
+use crate::contract::{AgreementResult, Facts, Observation, ServerView};
 use crate::id::ServerId;
 use crate::time::Time;
 
@@ -35,14 +35,8 @@ impl Watches for Agreement {
         Self::default()
     }
 
-    fn look<P: Protocol>(
-        &mut self,
-        at: Time,
-        protocol: &P,
-        servers: Servers<'_, P>,
-        stepped: ServerId,
-    ) {
-        match protocol.agreement(servers, stepped, &mut self.facts) {
+    fn look(&mut self, at: Time, servers: &dyn ServerView, stepped: ServerId) {
+        match servers.agreement(stepped, &mut self.facts) {
             AgreementResult::NothingToAgree => {}
             AgreementResult::Kept => self.kept = true,
             AgreementResult::Broken(reason) => self.first_break.set(at, reason),
@@ -77,8 +71,7 @@ mod tests {
         let mut monitors = Monitors::new(settings);
         monitors.look(
             Time(5),
-            &ScriptedServers { owners: None, accord },
-            Servers::new(&[]),
+            &(&ScriptedServers { owners: None, accord }, Servers::new(&[])),
             ServerId(1),
         );
         let verdict = monitors.verdict(Guarantee::Agreement, Time(9));

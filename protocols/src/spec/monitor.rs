@@ -4,7 +4,7 @@ use super::guarantee::About;
 use super::monitors::MonitorSettings;
 use super::run_state::RunState;
 use super::verdict::Verdict;
-use crate::contract::{Observation, Protocol, Servers};
+use crate::contract::{Observation, ServerView};
 use crate::id::ServerId;
 use crate::time::Time;
 
@@ -39,7 +39,7 @@ pub(super) trait Watches: Monitor {
     fn new(settings: MonitorSettings) -> Self;
 
     /// Checks the states of the servers after a step of one of them.
-    fn look<P: Protocol>(&mut self, _: Time, _: &P, _: Servers<'_, P>, _: ServerId) {}
+    fn look(&mut self, _: Time, _: &dyn ServerView, _: ServerId) {}
 }
 
 /// A monitor that may be left out; the verdict on its guarantee is then unknown.

@@ -6,7 +6,7 @@ use super::monitor::{Monitor, Watches};
 use super::no_double_run::{JobCounts, NoDoubleRun};
 use super::run_state::RunState;
 use super::verdict::Verdict;
-use crate::contract::{Guarantee, Observation, Protocol, Semantics, Servers, with_guarantees};
+use crate::contract::{Guarantee, Observation, Semantics, ServerView, with_guarantees};
 use crate::id::ServerId;
 use crate::time::Time;
 use std::collections::BTreeMap;
@@ -52,15 +52,9 @@ macro_rules! monitors {
 
             /// Checks the states of the servers after a step of one of them, for
             /// [`Guarantee::Agreement`].
-            pub fn look<P: Protocol>(
-                &mut self,
-                at: Time,
-                protocol: &P,
-                servers: Servers<'_, P>,
-                stepped: ServerId,
-            ) {
+            pub fn look(&mut self, at: Time, servers: &dyn ServerView, stepped: ServerId) {
                 $(if let Some(monitor) = &mut self.$field {
-                    monitor.look(at, protocol, servers, stepped);
+                    monitor.look(at, servers, stepped);
                 })*
             }
 

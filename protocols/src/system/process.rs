@@ -76,7 +76,7 @@ impl<P: Protocol> ClientProcess<P> {
         &mut self,
         input: InputOf<Self>,
         scratch: &mut Scratch<P>,
-        fx: &mut Effects<Self>,
+        fx: &mut impl ProcessSink<P>,
     ) {
         match input {
             Input::Started(incarnation) => {
@@ -116,13 +116,18 @@ impl<P: Protocol> ClientProcess<P> {
         self.settle(scratch, fx);
     }
 
-    fn application(&mut self, input: AppInput, scratch: &mut Scratch<P>, fx: &mut Effects<Self>) {
+    fn application(
+        &mut self,
+        input: AppInput,
+        scratch: &mut Scratch<P>,
+        fx: &mut impl ProcessSink<P>,
+    ) {
         self.application.step(input, &mut scratch.application);
         self.drain_application(scratch, fx);
     }
 
     /// Passes events and commands between client and application until there are no more.
-    fn settle(&mut self, scratch: &mut Scratch<P>, fx: &mut Effects<Self>) {
+    fn settle(&mut self, scratch: &mut Scratch<P>, fx: &mut impl ProcessSink<P>) {
         loop {
             self.drain_client(scratch, fx);
             if !scratch.heard.is_empty() {
@@ -140,23 +145,60 @@ impl<P: Protocol> ClientProcess<P> {
         }
     }
 
-    fn drain_client(&mut self, scratch: &mut Scratch<P>, fx: &mut Effects<Self>) {
-        for effect in scratch.client.drain() {
-            match &effect {
+    #[inline]
+    fn drain_client(&mut self, scratch: &mut Scratch<P>, fx: &mut impl ProcessSink<P>) {
+        if scratch.client.as_slice().is_empty() {
+            return;
+        }
+        for effect in scratch.client.as_slice() {
+            match effect {
                 Effect::Notify(Event::Lock(event)) => scratch.heard.push(*event),
                 Effect::Draw(_) | Effect::ReadClock(_) => self.questions.push_back(Asker::Client),
                 _ => {}
             }
-            fx.push(effect.lift(Packet::Lock, ClientTimer::Client, |change| change));
         }
+        fx.take_of_client(&mut scratch.client);
     }
 
-    fn drain_application(&mut self, scratch: &mut Scratch<P>, fx: &mut Effects<Self>) {
-        for effect in scratch.application.effects.drain() {
+    fn drain_application(&mut self, scratch: &mut Scratch<P>, fx: &mut impl ProcessSink<P>) {
+        if scratch.application.effects.as_slice().is_empty() {
+            return;
+        }
+        for effect in scratch.application.effects.as_slice() {
             if matches!(effect, Effect::Draw(_) | Effect::ReadClock(_)) {
                 self.questions.push_back(Asker::Application);
             }
-            fx.push(effect.lift(Packet::Storage, ClientTimer::Application, |never| match never {}));
+        }
+        fx.take_of_application(&mut scratch.application);
+    }
+}
+
+/// A receiver of the effects of a client's process. It is handed those of each part as they are, to lift them once.
+pub(super) trait ProcessSink<P: Protocol> {
+    /// Takes all effects out of the client's list.
+    fn take_of_client(&mut self, effects: &mut Effects<P::Client>);
+
+    /// Takes all effects out of the application's output.
+    fn take_of_application(&mut self, output: &mut AppOutput);
+}
+
+/// The effects of the process as a node by itself.
+struct OfProcess<'a, P: Protocol>(&'a mut Effects<ClientProcess<P>>);
+
+impl<P: Protocol> ProcessSink<P> for OfProcess<'_, P> {
+    fn take_of_client(&mut self, effects: &mut Effects<P::Client>) {
+        for effect in effects.drain() {
+            self.0.push(effect.lift(Packet::Lock, ClientTimer::Client, |change| change));
+        }
+    }
+
+    fn take_of_application(&mut self, output: &mut AppOutput) {
+        for effect in output.effects.drain() {
+            self.0.push(effect.lift(
+                Packet::Storage,
+                ClientTimer::Application,
+                |never| match never {},
+            ));
         }
     }
 }
@@ -167,7 +209,7 @@ impl<P: Protocol> Node for ClientProcess<P> {
     type Disk = <P::Client as Node>::Disk;
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
-        self.step_with(input, &mut Scratch::default(), fx);
+        self.step_with(input, &mut Scratch::default(), &mut OfProcess(fx));
     }
 
     fn closed_connections(&self) -> Vec<(NodeId, PacketOf<P>)> {

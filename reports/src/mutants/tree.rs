@@ -269,7 +269,7 @@ mod tests {
         assert_eq!(versioned(ours, "locklab", 2), ours.replace("1.2.3", "1.2.3+planted.2"));
         let lock = read(&tree().join("Cargo.lock")).expect("text");
         let planted = versioned(&lock, "locklab", 1);
-        assert_eq!(planted.matches("+planted.1\"").count(), 6, "one for each member");
+        assert_eq!(planted.matches("+planted.1\"").count(), 7, "one for each package");
         assert_eq!(planted.replace("+planted.1\"", "\""), lock);
         let manifest = read(&tree().join("Cargo.toml")).expect("text");
         assert!(versioned(&manifest, "locklab", 1).contains("+planted.1\""));

@@ -3,8 +3,8 @@
 //!
 //! Valid inputs of every kind are changed in some places, of their values or of their bytes, and
 //! read. What can still be read is then used: written and read again, shown in every format, gated,
-//! merged, held against promises, played. Each input has a number. Five thousand of each kind are tried
-//! here; more with `LOCKLAB_FUZZ=200000 cargo test -p locklab --test all fuzz`, so many of each
+//! merged, held against promises, played. Each input has a number. Five hundred of each kind are tried
+//! here, and five thousand in CI; more with `LOCKLAB_FUZZ=200000 cargo test -p locklab --test all fuzz`, so many of each
 //! kind. [Fuzz targets](../../../fuzz) call the same readers.
 
 mod mutate;
@@ -31,7 +31,7 @@ const MEMORY: u64 = 1 << 20;
 /// The number of inputs of each kind.
 fn inputs() -> usize {
     let asked = std::env::var("LOCKLAB_FUZZ").ok();
-    asked.map_or(5_000, |asked| asked.parse().expect("LOCKLAB_FUZZ is a number"))
+    asked.map_or(500, |asked| asked.parse().expect("LOCKLAB_FUZZ is a number"))
 }
 
 /// Reads changed inputs of a kind.

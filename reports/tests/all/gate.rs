@@ -1,6 +1,6 @@
 //! The gate, as a pipeline sees it.
 
-use crate::program::{comparison, locklab_in, stderr, stdout};
+use crate::program::{locklab_in, stderr, stdout};
 use std::path::Path;
 
 /// A pause of so many seconds; the lease is ten.
@@ -137,24 +137,4 @@ fn a_baseline_of_an_older_version_is_written_anew_from_a_report() {
     let output = locklab_in(folder.path(), &[&GATE[..], &with_report].concat());
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     assert_eq!(std::fs::read_to_string(&path).expect("it is there"), known);
-}
-
-/// This tree gives the results that `reports/baseline.json` has. If a change is meant, run
-/// `locklab gate --baseline reports/baseline.json --update`, and read the difference.
-#[test]
-fn this_tree_is_as_its_own_baseline_says() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("a workspace");
-    let compared = comparison();
-    assert_eq!(compared.output.status.code(), Some(0), "{}", stderr(&compared.output));
-    let report = compared.report.to_str().expect("a path of text");
-    let gate =
-        ["gate", "--baseline", "reports/baseline.json", "--json", report, "--quiet", "--all"];
-    let output = locklab_in(root, &gate);
-    assert_eq!(output.status.code(), Some(0), "{}{}", stdout(&output), stderr(&output));
-    // Nothing got worse. What is new is not watched until it is written down.
-    if stdout(&output).contains("not in the baseline") {
-        let rewrites = std::env::var_os("LOCKLAB_REWRITE").is_some();
-        assert!(rewrites, "{}LOCKLAB_REWRITE=1 adds what is new to the baseline", stdout(&output));
-        assert!(locklab_in(root, &[&gate[..], &["--update"]].concat()).status.success());
-    }
 }

@@ -35,12 +35,12 @@ const PLAIN: [&str; 13] = [
 /// The nouns of types that mean what they do in any program, or are a habit of Rust (`TimerOf`, `Never`). A word that
 /// means something of its own here belongs in the glossary.
 const PLAIN_NOUNS: &str = "\
-    action axes buffers cause config configurable contents context cost count description detail \
+    action axes buffers builder cause config configurable contents context cost count description detail \
     distribution duration ending ends entry error exit extent file folder hasher header hits id \
     info key kind label limits list log mismatch moment moves never of options order output pair \
     point port predicate problem process progress quality range rating reason redis result row \
     seconds selector serializable set size source style task terminal totals tracker unit value \
-    visitor";
+    view visitor";
 
 /// The name by which the list of locks finds the family of each folder.
 const OF_EACH_FAMILY: &str = "Locks";

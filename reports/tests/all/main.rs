@@ -3,24 +3,16 @@
 
 #[cfg(unix)]
 mod action;
-mod browser;
 mod cli;
 mod fuzz;
 mod gate;
 mod glossary;
-mod hostile;
 mod joined;
 mod lacked_settings;
-mod long_run;
 mod mutants;
 mod names;
 #[cfg(unix)]
 mod outputs;
-#[cfg(unix)]
-mod pages;
-mod paths;
 mod program;
 mod search;
-mod shards;
-mod staging;
 mod untested;

@@ -1,8 +1,7 @@
 //! The `locklab` binary, as a shell calls it and sees it.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Output};
-use std::sync::OnceLock;
 
 /// A call that is still to be made, on a terminal of a hundred columns.
 pub(crate) fn command(arguments: &[&str]) -> Command {
@@ -19,24 +18,6 @@ pub(crate) fn locklab(arguments: &[&str]) -> Output {
 /// Runs it to its end in a folder.
 pub(crate) fn locklab_in(folder: &Path, arguments: &[&str]) -> Output {
     command(arguments).current_dir(folder).output().expect("the binary runs")
-}
-
-/// The comparison of everything, which takes minutes, so that all tests look at the same one.
-pub(crate) struct Comparison {
-    /// The output of `locklab compare`.
-    pub(crate) output: Output,
-    /// The report that it wrote for programs.
-    pub(crate) report: PathBuf,
-}
-
-/// Compares all locks in all scenarios when it is first asked.
-pub(crate) fn comparison() -> &'static Comparison {
-    static COMPARISON: OnceLock<Comparison> = OnceLock::new();
-    COMPARISON.get_or_init(|| {
-        let report = Path::new(env!("CARGO_TARGET_TMPDIR")).join("comparison.json");
-        let file = report.to_str().expect("a path of text");
-        Comparison { output: locklab(&["compare", "--json", file]), report }
-    })
 }
 
 /// Waits until a process has a handler of its own for a signal, or for ten seconds; not at all where that cannot be seen.

@@ -9,7 +9,7 @@ use std::fmt;
 /// A lock that is asked without its types, and run with them.
 pub(crate) struct SimulatedLock {
     pub(crate) lock: Erased,
-    pub(crate) simulator: Box<dyn Simulator>,
+    pub(crate) simulator: Simulator,
 }
 
 impl AnyLock for SimulatedLock {

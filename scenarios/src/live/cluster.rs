@@ -14,7 +14,7 @@ use super::relay::Relay;
 use super::replay::{Outside, Replay, Sink};
 use super::{LiveError, Options, fresh_number};
 use crate::scenario::Scenario;
-use locklab_protocols::contract::{Erased, Event, LockEvent, Protocol, Servers, Trigger};
+use locklab_protocols::contract::{Erased, Event, LockEvent, Protocol, ServerView, Trigger};
 use locklab_protocols::id::{ClientId, NodeId, ServerId};
 use locklab_protocols::system::{PacketOf, System, SystemConfig, TimerOf};
 use locklab_protocols::time::Time;
@@ -141,9 +141,9 @@ impl Sink for Online {
             }
         }
     }
-    fn look(&mut self, _: Time, protocol: &Erased, servers: Servers<'_, Erased>, _: ServerId) {
+    fn look(&mut self, _: Time, servers: &dyn ServerView, _: ServerId) {
         if self.looks {
-            self.seen.extend(self.watch.look(protocol, servers));
+            self.seen.extend(self.watch.look(servers));
         }
     }
     fn sent(&mut self, _: Time, _: NodeId, _: NodeId, _: &PacketOf<Erased>) {}

@@ -5,7 +5,7 @@ use super::LiveError;
 use super::cluster::{Cluster, Happened};
 use super::journal::{ControlMessage, DiskState};
 use super::replay::Outside;
-use locklab_protocols::contract::{Erased, HostEvent, OperatorAct};
+use locklab_protocols::contract::{HostEvent, OperatorAct};
 use locklab_protocols::time::Time;
 use locklab_sim::aim::{AimContext, NodeSet};
 use locklab_sim::fault::engine::{Engine, Host, ScheduledAction};
@@ -149,14 +149,9 @@ impl Host for Cluster {
 }
 
 impl Cluster {
-    fn aim_context(&self, subject: Option<usize>) -> AimContext<'_, Erased> {
-        AimContext {
-            protocol: &self.replay.setting().protocol,
-            clients: self.plan.clients,
-            servers: self.replay.servers(),
-            roles: &self.online.roles,
-            subject,
-        }
+    fn aim_context(&self, subject: Option<usize>) -> AimContext<'_> {
+        let servers = (&self.replay.setting().protocol, self.replay.servers());
+        AimContext::new(&servers, self.plan.clients, &self.online.roles, subject)
     }
 
     /// A fault is upon a node, which feels it from now on.

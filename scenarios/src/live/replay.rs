@@ -9,14 +9,14 @@ use super::journal::{Barrier, EffectStalls, JournalEntry, is_halt};
 use locklab_protocols::contract::{
     Clock, Effect, Erased, Event, HostEvent, Input, OperatorAct, TimerExpiry, Trigger,
 };
-use locklab_protocols::contract::{Protocol, Servers};
+use locklab_protocols::contract::{Protocol, ServerView, Servers};
 use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::system::{
     Buffers, PacketOf, System, SystemConfig, SystemEffect, SystemInput, TimerOf,
 };
 use locklab_protocols::time::Time;
 use locklab_sim::fault::{NodeFault, NodeFaults};
-use locklab_sim::owners::{OwnerTracker, is_pending};
+use locklab_sim::owners::OwnerTracker;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A receiver of everything that is seen.
@@ -24,13 +24,7 @@ pub(super) trait Sink {
     /// Something is seen at a node.
     fn seen(&mut self, at: Time, node: NodeId, event: Event);
     /// A server took a step.
-    fn look(
-        &mut self,
-        at: Time,
-        protocol: &Erased,
-        servers: Servers<'_, Erased>,
-        stepped: ServerId,
-    );
+    fn look(&mut self, at: Time, servers: &dyn ServerView, stepped: ServerId);
     /// A node sends a message.
     fn sent(&mut self, at: Time, from: NodeId, to: NodeId, body: &PacketOf<Erased>);
     /// A message is handed to a node.
@@ -197,7 +191,9 @@ impl Replay {
                     NodeId::Server(_) if died => self.sweep(at, slot, sink),
                     NodeId::Client(client) if died => {
                         let protocol = &self.setting.protocol;
-                        for event in self.owners.client_died(protocol, client) {
+                        for event in
+                            self.owners.client_died(&(protocol, self.system.servers()), client)
+                        {
                             self.see(at, slot, event, sink);
                         }
                     }
@@ -257,7 +253,7 @@ impl Replay {
         }
         self.system.step(node.id, input, &mut self.buffers, &mut node.pending);
         if let NodeId::Server(stepped) = node.id {
-            sink.look(at, &self.setting.protocol, self.system.servers(), stepped);
+            sink.look(at, &(&self.setting.protocol, self.system.servers()), stepped);
         }
         if waits.at_once { None } else { self.apply(slot, waits, false, sink) }
     }
@@ -322,7 +318,7 @@ impl Replay {
         };
         self.see(at, slot, event, sink);
         let (protocol, servers) = (&self.setting.protocol, self.system.servers());
-        for event in self.owners.hear(protocol, servers, lease, says(&self.nodes)) {
+        for event in self.owners.hear(&(protocol, servers), lease, says(&self.nodes)) {
             self.see(at, slot, event, sink);
         }
     }
@@ -345,7 +341,7 @@ impl Replay {
     fn sweep(&mut self, at: Time, slot: usize, sink: &mut impl Sink) {
         let SystemConfig { protocol, workload, .. } = &self.setting;
         let servers = self.system.servers();
-        for event in self.owners.look(protocol, servers, workload.locks, says(&self.nodes)) {
+        for event in self.owners.look(&(protocol, servers), workload.locks, says(&self.nodes)) {
             self.see(at, slot, event, sink);
         }
     }
@@ -353,7 +349,10 @@ impl Replay {
 
 /// Tells of an event if one of these nodes has yet to report it.
 fn says(nodes: &[Shown]) -> impl Fn(&Event) -> bool + '_ {
-    |event| nodes.iter().any(|node| is_pending(&node.pending, event))
+    |event| {
+        let mut pending = nodes.iter().flat_map(|node| &node.pending);
+        pending.any(|effect| matches!(effect, Effect::Notify(told) if told == event))
+    }
 }
 
 /// All of these faults are felt.

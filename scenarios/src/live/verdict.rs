@@ -6,7 +6,7 @@ use super::faults::is_emulated;
 use super::journal::JournalEntry;
 use super::replay::{Replay, Sink};
 use super::{LiveRun, Options};
-use locklab_protocols::contract::{Erased, Event, LockEvent, Servers};
+use locklab_protocols::contract::{Erased, Event, LockEvent, Protocol, ServerView};
 use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::spec::Verdict;
 use locklab_protocols::system::{Packet, PacketOf, TimerOf};
@@ -39,14 +39,8 @@ impl Sink for Judge {
         self.observer.observe(at, node, event);
     }
 
-    fn look(
-        &mut self,
-        at: Time,
-        protocol: &Erased,
-        servers: Servers<'_, Erased>,
-        stepped: ServerId,
-    ) {
-        self.observer.look(at, protocol, servers, stepped);
+    fn look(&mut self, at: Time, servers: &dyn ServerView, stepped: ServerId) {
+        self.observer.look(at, servers, stepped);
     }
 
     /// Nobody here knows when it will arrive: it counts as handed to the network.
@@ -94,7 +88,11 @@ pub(super) fn judge(played: Played, options: &Options) -> LiveRun {
     let Played { setting, plan, seed, halts, mut happened, end, faults, unplanned, notes, ended } =
         played;
     let mut judge = Judge {
-        observer: Observer::new(&setting.protocol, &plan, options.traces.then(Trace::kept)),
+        observer: Observer::new(
+            setting.protocol.semantics(),
+            &plan,
+            options.traces.then(Trace::kept),
+        ),
         faults,
         planned: plan.faults.len(),
         waiting: Vec::new(),

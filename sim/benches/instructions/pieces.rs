@@ -27,6 +27,7 @@ use locklab_sim::observer::Observer;
 use locklab_sim::outcome::TraceEvent;
 use locklab_sim::queue::Queue;
 use locklab_sim::{Plan, Recording, run};
+use std::hash::Hash;
 use std::hint::black_box;
 use std::sync::Arc;
 use std::time::Duration;
@@ -153,9 +154,9 @@ fn inputs(times: u64) -> u64 {
     };
     let body = Packet::Lock(RaftMessage::AppendEntries(heartbeat));
     let input: SystemInput<Raft> = Input::Message { from: NodeId::Server(ServerId(1)), body };
-    let mut observer = Observer::new(&Raft::default(), &plan(1), None);
+    let mut observer = Observer::new(Raft::default().semantics(), &plan(1), None);
     for number in 0..times {
-        observer.hash_input(Time(number), 1, black_box(&input));
+        black_box(&input).hash(observer.hash_of_step(Time(number), 1));
     }
     black_box(&observer);
     times

@@ -8,12 +8,12 @@ use crate::fault::{DiskLoss, NodeFault, PartitionShape, Targets};
 use crate::links::{LinkFault, LinkRule};
 use crate::outcome::TraceEvent;
 use crate::text::SignedDuration;
-use locklab_protocols::contract::{Clock, Event, HostEvent, Protocol, Trigger};
+use locklab_protocols::contract::{Clock, Event, HostEvent, Trigger};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::time::Time;
 use std::convert::Infallible;
 
-impl<P: Protocol> World<P> {
+impl World {
     /// The run begins.
     pub(super) fn begin_faults(&mut self) {
         engine::begin(self);
@@ -31,7 +31,7 @@ impl<P: Protocol> World<P> {
 
     /// A server took a step; faults strike that waited for what comes of it and nobody reports.
     pub(super) fn look_at_servers(&mut self) {
-        let seen = self.server_watch.look(&self.setting.protocol, self.system.servers());
+        let seen = self.server_watch.look(&*self.system);
         for (trigger, node) in seen {
             if let Some(slot) = self.slot(node) {
                 self.event_happened(trigger, slot);
@@ -46,7 +46,7 @@ impl<P: Protocol> World<P> {
         if up {
             self.clear_line(slot);
             let node = &mut self.nodes[slot];
-            node.die();
+            node.die(&mut *self.system);
             if disk == DiskLoss::Kept {
                 closed = self.system.closed_connections(id);
             }
@@ -55,12 +55,8 @@ impl<P: Protocol> World<P> {
         }
         match disk {
             DiskLoss::Kept => {}
-            DiskLoss::UnsyncedLost => {
-                self.system.lose_unsynced(id);
-            }
-            DiskLoss::Wiped => {
-                self.system.wipe(id);
-            }
+            DiskLoss::UnsyncedLost => self.system.lose_unsynced(id),
+            DiskLoss::Wiped => self.system.wipe(id),
         }
         if up {
             self.observe(slot, Event::Host(HostEvent::Crashed));
@@ -68,7 +64,7 @@ impl<P: Protocol> World<P> {
                 self.sweep(slot);
             }
             if let NodeId::Client(client) = id {
-                for event in self.owners.client_died(&self.setting.protocol, client) {
+                for event in self.owners.client_died(&*self.system, client) {
                     self.observe(slot, event);
                 }
             }
@@ -85,7 +81,7 @@ impl<P: Protocol> World<P> {
     }
 }
 
-impl<P: Protocol> Host for World<P> {
+impl Host for World {
     type Error = Infallible;
 
     fn engine(&self) -> &Engine {
@@ -140,6 +136,8 @@ impl<P: Protocol> Host for World<P> {
                 if let Some(to) = self.slot(to).filter(|to| heard_by.contains(*to)) {
                     self.dispatch(from, to, body, self.now);
                     closed += 1;
+                } else {
+                    self.system.discard_message(body);
                 }
             }
         }
@@ -168,7 +166,7 @@ impl<P: Protocol> Host for World<P> {
         node.faults.add(fault, what);
         match what {
             NodeFault::Paused => {
-                let withheld = node.pending.len() as u64;
+                let withheld = node.pending.effects.len() as u64;
                 if !stood {
                     self.observe(slot, Event::Host(HostEvent::Paused));
                 }
@@ -190,6 +188,8 @@ impl<P: Protocol> Host for World<P> {
                     if let Some(to) = self.slot(to) {
                         self.dispatch(slot, to, body, now);
                         self.faults.bite(fault);
+                    } else {
+                        self.system.discard_message(body);
                     }
                 }
             }

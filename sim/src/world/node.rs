@@ -5,9 +5,11 @@ use super::timers::Timers;
 use crate::chance::Chance;
 use crate::clock::Clocks;
 use crate::fault::NodeFaults;
-use locklab_protocols::contract::{Clock, Protocol};
+use locklab_protocols::contract::Clock;
 use locklab_protocols::id::NodeId;
-use locklab_protocols::system::{PacketOf, SystemEffect, TimerOf};
+use locklab_protocols::system::{
+    AnySystem, MessageHandle, PendingEffect, PendingEffects, TimerHandle,
+};
 use locklab_protocols::time::Time;
 use std::collections::VecDeque;
 
@@ -19,16 +21,16 @@ pub(super) enum Question {
 }
 
 /// Something that came while a node could not take it.
-pub(super) enum Withheld<P: Protocol> {
-    Timer(TimerOf<P>),
-    Message(WithheldMessage<P>),
+pub(super) enum Withheld {
+    Timer(TimerHandle),
+    Message(WithheldMessage),
 }
 
 /// A message that arrived while the node could not take it.
 #[derive(Debug)]
-pub(super) struct WithheldMessage<P: Protocol> {
+pub(super) struct WithheldMessage {
     pub(super) from: usize,
-    pub(super) body: PacketOf<P>,
+    pub(super) body: MessageHandle,
     pub(super) sent: Time,
     pub(super) arrived: Time,
 }
@@ -47,7 +49,7 @@ pub(super) enum Busy {
 }
 
 /// The state of one node that the world keeps beside the node's own.
-pub(super) struct NodeState<P: Protocol> {
+pub(super) struct NodeState {
     pub(super) id: NodeId,
     pub(super) up: bool,
     /// The faults that are upon it.
@@ -58,14 +60,14 @@ pub(super) struct NodeState<P: Protocol> {
     /// The sync for which its messages wait, with group commit.
     pub(super) last_sync: LastSync,
     pub(super) clocks: Clocks,
-    pub(super) timers: Timers<TimerOf<P>>,
+    pub(super) timers: Timers,
     /// Effects of its last step that have not been applied yet.
-    pub(super) pending: VecDeque<SystemEffect<P>>,
+    pub(super) pending: PendingEffects,
     pub(super) questions: VecDeque<Question>,
     /// Timers that fell due while it could not take them, in order.
-    pub(super) withheld_timers: VecDeque<(TimerOf<P>, u64)>,
+    pub(super) withheld_timers: VecDeque<(TimerHandle, u64)>,
     /// Messages that arrived while it could not take them, in order.
-    pub(super) withheld_messages: VecDeque<WithheldMessage<P>>,
+    pub(super) withheld_messages: VecDeque<WithheldMessage>,
     /// The number of withheld messages that still go before the next withheld timer, once that is
     /// decided.
     pub(super) messages_ahead: Option<u32>,
@@ -75,7 +77,7 @@ pub(super) struct NodeState<P: Protocol> {
     pub(super) order_chance: Chance,
 }
 
-impl<P: Protocol> NodeState<P> {
+impl NodeState {
     pub(super) fn new(id: NodeId, seed: u64) -> Self {
         Self {
             id,
@@ -85,8 +87,8 @@ impl<P: Protocol> NodeState<P> {
             syncing: false,
             last_sync: LastSync::default(),
             clocks: Clocks::default(),
-            timers: Timers::new(),
-            pending: VecDeque::new(),
+            timers: Timers::default(),
+            pending: PendingEffects::default(),
             questions: VecDeque::new(),
             withheld_timers: VecDeque::new(),
             withheld_messages: VecDeque::new(),
@@ -103,17 +105,35 @@ impl<P: Protocol> NodeState<P> {
         self.busy.is_some() || !self.faults.paused.is_empty()
     }
 
+    /// Lets the system forget the timers of this node that nothing here names any more.
+    #[cold]
+    pub(super) fn forget_timers(&mut self, slot: usize, system: &mut dyn AnySystem) {
+        let pending = self.pending.effects.iter().filter_map(|effect| match effect {
+            PendingEffect::Arm(timer, ..) | PendingEffect::Disarm(timer) => Some(*timer),
+            _ => None,
+        });
+        let is_used = self.timers.keep(pending.chain(self.withheld_timers.iter().map(|due| due.0)));
+        system.forget_timers(slot, &|timer| is_used.get(timer.index()) == Some(&true));
+    }
+
     /// Forgets everything that was in memory.
-    pub(super) fn die(&mut self) {
+    pub(super) fn die(&mut self, system: &mut dyn AnySystem) {
         self.up = false;
         self.faults.paused.clear();
         self.busy = None;
         self.syncing = false;
         self.timers.clear();
-        self.pending.clear();
+        self.pending.events.clear();
+        for effect in self.pending.effects.drain(..) {
+            if let PendingEffect::Send(_, body) = effect {
+                system.discard_message(body);
+            } else if let PendingEffect::Write(change) = effect {
+                system.discard_change(change);
+            }
+        }
         self.questions.clear();
         self.withheld_timers.clear();
-        self.withheld_messages.clear();
+        self.withheld_messages.drain(..).for_each(|message| system.discard_message(message.body));
         self.messages_ahead = None;
     }
 }

@@ -10,7 +10,7 @@ use crate::links::{LinkFault, LinkQuality};
 use crate::network::Delay;
 use crate::outcome::Fate;
 use crate::schedule::Schedule;
-use locklab_protocols::contract::{Protocol, Span};
+use locklab_protocols::contract::Span;
 use locklab_protocols::id::NodeId;
 use locklab_protocols::time::nanos;
 use std::time::Duration;
@@ -80,7 +80,7 @@ impl Script {
     }
 }
 
-impl<P: Protocol> World<P> {
+impl World {
     /// The fate of a message.
     pub(super) fn fate(&mut self, from: usize, to: usize) -> Fates {
         match &self.script {

@@ -4,48 +4,54 @@ use super::script::Fates;
 use super::{Next, World};
 use crate::aim::NodeSet;
 use crate::outcome::{Fate, TraceEvent};
-use locklab_protocols::contract::Protocol;
 use locklab_protocols::id::NodeId;
-use locklab_protocols::system::{Packet, PacketOf};
+use locklab_protocols::system::MessageHandle;
 use locklab_protocols::time::Time;
 
-impl<P: Protocol> World<P> {
+impl World {
     /// Hands a message to the network.
-    pub(super) fn send(&mut self, from: usize, to: NodeId, body: PacketOf<P>) {
-        if matches!(body, Packet::Lock(_)) {
-            self.observer.measures.messages += 1;
-        }
-        let Some(slot) = self.slot(to) else { return };
+    pub(super) fn send(&mut self, from: usize, to: NodeId, body: MessageHandle) {
+        self.observer.measures.messages += u64::from(body.is_of_lock());
+        let Some(slot) = self.slot(to) else { return self.system.discard_message(body) };
         let fate = match self.fate(from, slot) {
             Ok(_) if self.loses_renewal(from, slot, &body) => Err(Fate::Lost),
             fate => fate,
         };
-        let node = self.nodes[from].id;
         match fate {
             Ok((delay, copy)) => {
                 let leaves = self.now.max(self.nodes[from].last_sync.ends);
                 let at = leaves + delay;
-                let fate = Fate::Arrives(at);
-                self.trace(|| sent(node, to, &body, fate));
+                self.trace_sent(from, to, &body, Fate::Arrives(at));
                 if let Some(delay) = copy {
-                    self.dispatch(from, slot, body.clone(), leaves + delay);
+                    let copy = self.system.duplicate(&body);
+                    self.dispatch(from, slot, copy, leaves + delay);
                 }
                 self.dispatch(from, slot, body, at);
             }
-            Err(fate) => self.trace(|| sent(node, to, &body, fate)),
+            Err(fate) => {
+                self.trace_sent(from, to, &body, fate);
+                self.system.discard_message(body);
+            }
         }
     }
 
-    pub(super) fn dispatch(&mut self, from: usize, to: usize, body: PacketOf<P>, at: Time) {
+    #[inline]
+    fn trace_sent(&mut self, from: usize, to: NodeId, body: &MessageHandle, fate: Fate) {
+        self.observer.record(self.now, || {
+            let message = format!("{:?}", self.system.message(body));
+            TraceEvent::Sent { from: self.nodes[from].id, to, message, fate }
+        });
+    }
+
+    pub(super) fn dispatch(&mut self, from: usize, to: usize, body: MessageHandle, at: Time) {
         let sent = self.now;
         self.queue.push(at, Next::Arrival { from, to, body, sent, cut: false });
     }
 
     /// Tells if a message is a renewal, and a fault takes renewals away on its link.
-    fn loses_renewal(&mut self, from: usize, to: usize, body: &PacketOf<P>) -> bool {
+    fn loses_renewal(&mut self, from: usize, to: usize, body: &MessageHandle) -> bool {
         let mut losses = self.links.renewal_losses(from, to).peekable();
-        let Packet::Lock(message) = body else { return false };
-        if losses.peek().is_none() || !self.setting.protocol.is_renewal(message) {
+        if losses.peek().is_none() || !self.system.is_renewal(body) {
             return false;
         }
         losses.for_each(|fault| self.faults.bite(fault));
@@ -74,8 +80,4 @@ impl<P: Protocol> World<P> {
         }
         self.faults.bite_often(fault, hits);
     }
-}
-
-fn sent<M: std::fmt::Debug>(from: NodeId, to: NodeId, body: &M, fate: Fate) -> TraceEvent {
-    TraceEvent::Sent { from, to, message: format!("{body:?}"), fate }
 }

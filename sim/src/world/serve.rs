@@ -4,9 +4,8 @@ use super::World;
 use crate::load::{ServerLoad, Station};
 use crate::network::Delay;
 use crate::plan::Plan;
-use locklab_protocols::contract::{Input, Protocol};
 use locklab_protocols::id::NodeId;
-use locklab_protocols::system::SystemInput;
+use locklab_protocols::system::HostInput;
 use locklab_protocols::time::Time;
 use std::time::Duration;
 
@@ -19,12 +18,12 @@ pub(super) fn stations(plan: &Plan, ids: &[NodeId], seed: u64) -> Vec<Station> {
     servers.map(|id| Station::new(*id, seed)).collect()
 }
 
-impl<P: Protocol> World<P> {
+impl World {
     /// The time that an input takes a node: messages take servers some. Timers and answers take none.
-    pub(super) fn service(&mut self, slot: usize, input: &SystemInput<P>) -> Duration {
+    pub(super) fn service(&mut self, slot: usize, input: &HostInput) -> Duration {
         let Some(station) = self.stations.get_mut(slot) else { return Duration::ZERO };
         station.begins(self.now);
-        if !matches!(input, Input::Message { .. }) {
+        if !matches!(input, HostInput::Message(..)) {
             return Duration::ZERO;
         }
         station.takes();
@@ -63,7 +62,7 @@ impl<P: Protocol> World<P> {
             self.observer.measures.load.add_server(station.busy_by_second(end));
         }
         let stations = std::mem::take(&mut self.stations).into_iter().zip(&self.nodes);
-        let finish = |(station, node): (Station, &super::NodeState<P>)| {
+        let finish = |(station, node): (Station, &super::NodeState)| {
             station.finish(end, node.withheld_messages.iter().map(|message| message.arrived))
         };
         stations.map(finish).collect()

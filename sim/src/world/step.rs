@@ -4,34 +4,34 @@ use super::node::{Busy, NodeState, Question, Withheld, WithheldMessage};
 use super::timers::Armed;
 use super::{Next, World};
 use crate::outcome::TraceEvent;
-use crate::owners::{OwnerTracker, is_pending};
+use crate::owners::OwnerTracker;
 use crate::queue::Queue;
-use locklab_protocols::contract::{Clock, Effect, Event, HostEvent, Input, Protocol, TimerExpiry};
+use locklab_protocols::contract::{Clock, Event, HostEvent, TimerExpiry};
 use locklab_protocols::id::{Incarnation, NodeId};
-use locklab_protocols::system::{EffectSink, PacketOf, SystemEffect, SystemInput, TimerOf};
+use locklab_protocols::system::{HostInput, MessageHandle, PendingEffect, TimerHandle};
 use locklab_protocols::time::Time;
 use std::time::Duration;
 
-impl<P: Protocol> World<P> {
+impl World {
     /// Builds a node from its disk and starts it.
     pub(super) fn start(&mut self, slot: usize) {
         let id = self.nodes[slot].id;
-        let incarnation = self.system.start(id, &self.setting);
+        let incarnation = self.system.start(id);
         self.nodes[slot].up = true;
         self.observe(slot, Event::Host(HostEvent::Started(incarnation)));
         // Nobody owns anything before all servers have started.
         if self.is_server(slot) && incarnation > Incarnation(1) {
             self.sweep(slot);
         }
-        self.step(slot, Input::Started(incarnation));
+        self.step(slot, HostInput::Started(incarnation));
         self.go_on(slot);
     }
 
     /// A message arrives.
-    pub(super) fn arrive(&mut self, from: usize, to: usize, body: PacketOf<P>, sent: Time) {
+    pub(super) fn arrive(&mut self, from: usize, to: usize, body: MessageHandle, sent: Time) {
         let node = &mut self.nodes[to];
         if !node.up {
-            return;
+            return self.system.discard_message(body);
         }
         if node.held_up() {
             self.faults.bite_all(&node.faults.paused);
@@ -45,28 +45,28 @@ impl<P: Protocol> World<P> {
         self.go_on(to);
     }
 
-    #[inline]
-    fn deliver(&mut self, from: usize, to: usize, body: PacketOf<P>, sent: Time) {
+    #[inline(always)]
+    fn deliver(&mut self, from: usize, to: usize, body: MessageHandle, sent: Time) {
         let (from, to_id) = (self.nodes[from].id, self.nodes[to].id);
-        self.trace(|| TraceEvent::Delivered {
+        self.observer.record(self.now, || TraceEvent::Delivered {
             from,
             to: to_id,
-            message: format!("{body:?}"),
+            message: format!("{:?}", self.system.message(&body)),
             sent,
         });
-        self.step(to, Input::Message { from, body });
+        self.step(to, HostInput::Message(from, body));
     }
 
     /// A timer is due, if it is still armed so.
-    pub(super) fn due(&mut self, slot: usize, timer: TimerOf<P>, generation: u64) {
+    pub(super) fn due(&mut self, slot: usize, timer: TimerHandle, generation: u64) {
         let node = &mut self.nodes[slot];
-        let Some(armed) = node.timers.get_mut(&timer) else { return };
+        let Some(armed) = node.timers.get_mut(timer) else { return };
         if armed.queued.is_none_or(|(queued, _)| queued != generation) {
             return;
         }
         armed.queued = None;
         if armed.generation != generation {
-            Self::queue_timer(&mut self.queue, slot, timer, armed);
+            Self::queue_timer(&mut self.queue, slot, armed);
             return;
         }
         if node.held_up() {
@@ -78,12 +78,15 @@ impl<P: Protocol> World<P> {
         self.go_on(slot);
     }
 
-    fn fire(&mut self, slot: usize, timer: TimerOf<P>) {
+    fn fire(&mut self, slot: usize, timer: TimerHandle) {
         let node = &mut self.nodes[slot];
-        node.timers.remove(&timer);
+        node.timers.remove(timer);
         let id = node.id;
-        self.trace(|| TraceEvent::Fired { node: id, timer: format!("{timer:?}") });
-        self.step(slot, Input::Fired(timer));
+        self.observer.record(self.now, || TraceEvent::Fired {
+            node: id,
+            timer: format!("{:?}", self.system.timer(slot, timer)),
+        });
+        self.step(slot, HostInput::Fired(timer));
     }
 
     /// Ends the wait of a node, unless something else has ended it or the node has died.
@@ -98,19 +101,18 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    /// One step of a node that is up; its effects wait to be applied, but for those that are at once.
-    fn step(&mut self, slot: usize, input: SystemInput<P>) {
-        let node = &mut self.nodes[slot];
-        let id = node.id;
+    /// One step of a node that is up; its effects wait to be applied.
+    fn step(&mut self, slot: usize, input: HostInput) {
         self.steps += 1;
-        self.observer.hash_input(self.now, slot, &input);
         let service = self.service(slot, &input);
         let node = &mut self.nodes[slot];
-        let mut buffers = self.buffers.take().expect("one step is over before the next begins");
-        self.system.step_into(id, input, &mut buffers);
-        if let NodeId::Server(stepped) = id {
-            let servers = self.system.servers();
-            self.observer.look(self.now, &self.setting.protocol, servers, stepped);
+        let hash = self.observer.hash_of_step(self.now, slot);
+        self.system.step(node.id, slot, input, hash, &mut node.pending);
+        if node.timers.are_many_over() {
+            node.forget_timers(slot, &mut *self.system);
+        }
+        if let NodeId::Server(stepped) = node.id {
+            self.observer.look(self.now, &*self.system, stepped);
         }
         if let Some(longest) = node.faults.step_time() {
             for (fault, _) in &node.faults.slow {
@@ -120,11 +122,22 @@ impl<P: Protocol> World<P> {
         } else if !service.is_zero() {
             self.busy_for(slot, service, Busy::Service);
         }
-        let waits = self.nodes[slot].held_up();
-        buffers.hand_out(id, &mut Apply { world: self, slot, waits });
-        self.buffers = Some(buffers);
         if self.faults.waits_for_states() && self.is_server(slot) {
+            self.apply_unseen(slot);
             self.look_at_servers();
+        }
+    }
+
+    /// Applies the first effects of a step, as far as they are messages and timers, which nobody hears of before they are
+    /// due: no fault falls between the step and these.
+    #[cold]
+    fn apply_unseen(&mut self, slot: usize) {
+        use PendingEffect::{Arm, Disarm, Send};
+        let is_unseen = |effect: &mut _| matches!(effect, Send(..) | Arm(..) | Disarm(_));
+        while !self.nodes[slot].held_up()
+            && let Some(effect) = self.nodes[slot].pending.effects.pop_front_if(is_unseen)
+        {
+            self.apply(slot, effect);
         }
     }
 
@@ -143,7 +156,7 @@ impl<P: Protocol> World<P> {
             if !node.up || node.held_up() {
                 return;
             }
-            if let Some(effect) = node.pending.pop_front() {
+            if let Some(effect) = node.pending.effects.pop_front() {
                 self.apply(slot, effect);
                 continue;
             }
@@ -153,6 +166,10 @@ impl<P: Protocol> World<P> {
                 continue;
             }
             self.step_is_over(slot);
+            let node = &self.nodes[slot];
+            if node.withheld_timers.is_empty() && node.withheld_messages.is_empty() {
+                return;
+            }
             match self.next_withheld(slot) {
                 Some(Withheld::Timer(timer)) => self.fire(slot, timer),
                 Some(Withheld::Message(WithheldMessage { from, body, sent, arrived })) => {
@@ -166,10 +183,11 @@ impl<P: Protocol> World<P> {
 
     /// The next of what a node could not take when it came. Where both a timer and messages wait, it
     /// is decided once for each timer how many of the messages go before it.
-    fn next_withheld(&mut self, slot: usize) -> Option<Withheld<P>> {
+    #[inline(never)]
+    fn next_withheld(&mut self, slot: usize) -> Option<Withheld> {
         let node = &mut self.nodes[slot];
         while let Some((timer, generation)) = node.withheld_timers.front() {
-            if node.timers.get_mut(timer).is_some_and(|armed| armed.generation == *generation) {
+            if node.timers.get_mut(*timer).is_some_and(|armed| armed.generation == *generation) {
                 break;
             }
             node.withheld_timers.pop_front();
@@ -191,14 +209,14 @@ impl<P: Protocol> World<P> {
         self.nodes[slot].withheld_messages.pop_front().map(Withheld::Message)
     }
 
-    fn answer(&mut self, slot: usize, question: Question) -> SystemInput<P> {
+    fn answer(&mut self, slot: usize, question: Question) -> HostInput {
         let node = &mut self.nodes[slot];
         match question {
             Question::Clock(clock) => {
                 node.faults.feel_clock(clock, true, |fault| self.faults.bite(fault));
-                Input::Clock(clock, node.clocks.read(clock, self.now))
+                HostInput::Clock(clock, node.clocks.read(clock, self.now))
             }
-            Question::Draw(choices) => Input::Drawn(self.draw(slot, choices)),
+            Question::Draw(choices) => HostInput::Drawn(self.draw(slot, choices)),
         }
     }
 
@@ -210,32 +228,32 @@ impl<P: Protocol> World<P> {
         if let Some(station) = self.stations.get_mut(slot) {
             station.rests(self.now);
         }
-        if OwnerTracker::is_due(
-            self.plan.workload.locks,
-            self.setting.protocol.servers(),
-            self.steps,
-        ) {
+        let locks = self.plan.workload.locks;
+        if OwnerTracker::is_due(locks, self.servers, self.steps)
+            && !self.system.is_accounted_for(self.owners.account(), locks)
+        {
             self.sweep(slot);
         }
     }
 
-    fn apply(&mut self, slot: usize, effect: SystemEffect<P>) {
+    #[inline(always)]
+    fn apply(&mut self, slot: usize, effect: PendingEffect) {
         match effect {
-            Effect::Send { to, body } => self.send(slot, to, body),
-            Effect::Arm { timer, clock, when } => self.arm(slot, timer, clock, when),
-            Effect::Disarm(timer) => self.disarm(slot, &timer),
-            Effect::Write(_) | Effect::Sync => self.use_disk(slot, effect),
-            Effect::ReadClock(clock) => {
+            PendingEffect::Send(to, body) => self.send(slot, to, body),
+            PendingEffect::Arm(timer, clock, when) => self.arm(slot, timer, clock, when),
+            PendingEffect::Disarm(timer) => self.nodes[slot].timers.remove(timer),
+            PendingEffect::Write(_) | PendingEffect::Sync => self.use_disk(slot, effect),
+            PendingEffect::ReadClock(clock) => {
                 self.nodes[slot].questions.push_back(Question::Clock(clock));
             }
-            Effect::Draw(choices) => {
+            PendingEffect::Draw(choices) => {
                 self.nodes[slot].questions.push_back(Question::Draw(choices));
             }
-            Effect::Notify(event) => self.notify(slot, event),
+            PendingEffect::Notify => self.notify(slot),
         }
     }
 
-    fn arm(&mut self, slot: usize, timer: TimerOf<P>, clock: Clock, when: TimerExpiry) {
+    fn arm(&mut self, slot: usize, timer: TimerHandle, clock: Clock, when: TimerExpiry) {
         let deadline = match when {
             TimerExpiry::At(reading) => reading,
             TimerExpiry::After(span) => {
@@ -251,21 +269,17 @@ impl<P: Protocol> World<P> {
         let due = node.clocks.due(clock, deadline).map(|due| due.max(self.now));
         let due = due.map(|due| (due, self.queue.take_place()));
         let armed =
-            node.timers.arm(&timer, Armed { generation, clock, deadline, due, queued: None });
+            node.timers.arm(Armed { timer, generation, clock, deadline, due, queued: None });
         let comes_first = |(at, _)| armed.queued.is_some_and(|(_, entry)| entry <= at);
         if due.is_some_and(|due| !comes_first(due)) {
-            Self::queue_timer(&mut self.queue, slot, timer, armed);
+            Self::queue_timer(&mut self.queue, slot, armed);
         }
     }
 
-    fn disarm(&mut self, slot: usize, timer: &TimerOf<P>) {
-        self.nodes[slot].timers.remove(timer);
-    }
-
     /// Puts a timer into the queue, at the place that it has.
-    fn queue_timer(queue: &mut Queue<Next<P>>, slot: usize, timer: TimerOf<P>, armed: &mut Armed) {
+    fn queue_timer(queue: &mut Queue<Next>, slot: usize, armed: &mut Armed) {
         let Some((due, place)) = armed.due else { return };
-        let generation = armed.generation;
+        let Armed { timer, generation, .. } = *armed;
         armed.queued = Some((generation, due));
         queue.push_in_place(due, place, Next::Due { slot, timer, generation });
     }
@@ -274,20 +288,22 @@ impl<P: Protocol> World<P> {
     /// timers that concerned.
     pub(super) fn rearm(&mut self, slot: usize, clocks: &[Clock]) -> u64 {
         let node = &mut self.nodes[slot];
-        let timers = node.timers.by_clocks(clocks);
+        let timers = node.timers.running().filter(|armed| clocks.contains(&armed.clock));
+        let mut timers: Vec<TimerHandle> = timers.map(|armed| armed.timer).collect();
+        timers.sort_unstable_by(|a, b| self.system.compare_timers(slot, *a, *b));
         let changed = timers.len() as u64;
         for timer in timers {
-            let armed = node.timers.get_mut(&timer).expect("it runs");
+            let armed = node.timers.get_mut(timer).expect("it runs");
             self.generations += 1;
             armed.generation = self.generations;
             let due = node.clocks.due(armed.clock, armed.deadline);
             armed.due = due.map(|due| (due.max(self.now), self.queue.take_place()));
             armed.queued = None;
-            Self::queue_timer(&mut self.queue, slot, timer, armed);
+            Self::queue_timer(&mut self.queue, slot, armed);
         }
         // What was due before the change stays due: it is withheld, not lost.
         for (timer, generation) in &mut node.withheld_timers {
-            if let Some(armed) = node.timers.get_mut(timer) {
+            if let Some(armed) = node.timers.get_mut(*timer) {
                 *generation = armed.generation;
             }
         }
@@ -295,24 +311,27 @@ impl<P: Protocol> World<P> {
     }
 
     /// Writes or syncs, or waits for the disk to be able to.
-    fn use_disk(&mut self, slot: usize, effect: SystemEffect<P>) {
+    #[inline(never)]
+    fn use_disk(&mut self, slot: usize, effect: PendingEffect) {
         let node = &mut self.nodes[slot];
         if !node.faults.stalled.is_empty() {
             self.faults.bite_all(&node.faults.stalled);
-            node.pending.push_front(effect);
+            node.pending.effects.push_front(effect);
             node.busy = Some(Busy::StalledDisk);
             return;
         }
         let id = node.id;
         let in_group = self.plan.group_commit && matches!(id, NodeId::Server(_));
         match effect {
-            Effect::Write(change) => {
+            PendingEffect::Write(change) => {
                 self.system.write(id, change);
                 self.observer.disk_write(id);
             }
-            Effect::Sync if !in_group && !node.syncing && !self.plan.time_of_sync(id).is_zero() => {
+            PendingEffect::Sync
+                if !in_group && !node.syncing && !self.plan.time_of_sync(id).is_zero() =>
+            {
                 node.syncing = true;
-                node.pending.push_front(Effect::Sync);
+                node.pending.effects.push_front(PendingEffect::Sync);
                 self.busy_for(slot, self.plan.time_of_sync(id), Busy::Sync);
             }
             _ => {
@@ -329,7 +348,8 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    fn notify(&mut self, slot: usize, event: Event) {
+    fn notify(&mut self, slot: usize) {
+        let event = self.nodes[slot].pending.events.pop_front().expect("one for each report");
         let Event::Lease(lease) = event else {
             self.observe(slot, event);
             return;
@@ -337,63 +357,22 @@ impl<P: Protocol> World<P> {
         self.owners.tells(Some(lease));
         self.observe(slot, event);
         self.owners.tells(None);
-        let (protocol, servers) = (&self.setting.protocol, self.system.servers());
-        let is_pending = says(&self.nodes[..protocol.servers()]);
-        for event in self.owners.hear(protocol, servers, lease, is_pending) {
+        let is_pending = says(&self.nodes[..self.servers]);
+        for event in self.owners.hear(&*self.system, lease, is_pending) {
             self.observe(slot, event);
         }
     }
 
     /// Looks at the servers' account of all locks again.
     pub(super) fn sweep(&mut self, slot: usize) {
-        let (protocol, servers) = (&self.setting.protocol, self.system.servers());
-        let is_pending = says(&self.nodes[..protocol.servers()]);
-        for event in self.owners.look(protocol, servers, self.plan.workload.locks, is_pending) {
+        let is_pending = says(&self.nodes[..self.servers]);
+        for event in self.owners.look(&*self.system, self.plan.workload.locks, is_pending) {
             self.observe(slot, event);
         }
     }
 }
 
 /// Tells of an event if one of these servers has yet to report it.
-fn says<P: Protocol>(servers: &[NodeState<P>]) -> impl Fn(&Event) -> bool + '_ {
-    |event| servers.iter().any(|server| is_pending(&server.pending, event))
-}
-
-/// Applies the first effects of a step at once: messages and timers, which nobody hears of before they
-/// are due. From the first on that a fault can come upon, effects wait in the node's own queue.
-struct Apply<'a, P: Protocol> {
-    world: &'a mut World<P>,
-    slot: usize,
-    waits: bool,
-}
-
-impl<P: Protocol> EffectSink<P> for Apply<'_, P> {
-    fn take(&mut self, effect: SystemEffect<P>) {
-        self.waits = true;
-        self.world.nodes[self.slot].pending.push_back(effect);
-    }
-
-    fn send(&mut self, to: NodeId, body: PacketOf<P>) {
-        if self.waits {
-            self.take(Effect::Send { to, body });
-        } else {
-            self.world.send(self.slot, to, body);
-        }
-    }
-
-    fn arm(&mut self, timer: TimerOf<P>, clock: Clock, when: TimerExpiry) {
-        if self.waits {
-            self.take(Effect::Arm { timer, clock, when });
-        } else {
-            self.world.arm(self.slot, timer, clock, when);
-        }
-    }
-
-    fn disarm(&mut self, timer: TimerOf<P>) {
-        if self.waits {
-            self.take(Effect::Disarm(timer));
-        } else {
-            self.world.disarm(self.slot, &timer);
-        }
-    }
+fn says(servers: &[NodeState]) -> impl Fn(&Event) -> bool + '_ {
+    |event| servers.iter().any(|server| server.pending.events.contains(event))
 }

@@ -1,14 +1,12 @@
-//! The timers of a node that run.
-//!
-//! Nearly every step arms or stops one, so they are in a hash table. Its own order is never seen.
+//! The timers of a node that run, by their handles.
 
 use crate::queue::ArrivalOrder;
-use hashbrown::HashTable;
 use locklab_protocols::contract::{Clock, Reading};
-use locklab_protocols::stable_hash::StableHasher;
+use locklab_protocols::system::TimerHandle;
 use locklab_protocols::time::Time;
-use std::collections::BinaryHeap;
-use std::hash::Hash;
+
+/// The number of handles that a node may have given out before any is taken back.
+const FEW_HANDLES: usize = 64;
 
 /// A timer that runs.
 ///
@@ -17,7 +15,9 @@ use std::hash::Hash;
 /// entry comes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Armed {
-    /// Tells this arming from earlier and later ones of the same timer.
+    pub(super) timer: TimerHandle,
+    /// Tells this arming from all others in the run. So an entry in the queue does no harm when its handle has come to
+    /// stand for another timer.
     pub(super) generation: u64,
     pub(super) clock: Clock,
     pub(super) deadline: Reading,
@@ -28,50 +28,65 @@ pub(super) struct Armed {
     pub(super) queued: Option<(u64, Time)>,
 }
 
-/// The timers of a node that run, by their names.
-pub(super) struct Timers<T>(HashTable<(T, Armed)>);
+/// The timers of a node that run.
+#[derive(Default)]
+pub(super) struct Timers {
+    /// A place for each handle that the node has used.
+    armed: Vec<Option<Armed>>,
+    /// The handles that were in use when the others were last taken back.
+    in_use: usize,
+    /// The times since then that a timer was named which did not run: each may have been a new one.
+    named: usize,
+}
 
-impl<T: Clone + Hash + Ord> Timers<T> {
-    pub(super) fn new() -> Self {
-        Self(HashTable::new())
-    }
-
-    pub(super) fn get_mut(&mut self, timer: &T) -> Option<&mut Armed> {
-        let found = self.0.find_mut(StableHasher::hash_of(timer), |(known, _)| known == timer);
-        found.map(|(_, armed)| armed)
+impl Timers {
+    pub(super) fn get_mut(&mut self, timer: TimerHandle) -> Option<&mut Armed> {
+        self.armed.get_mut(timer.index())?.as_mut()
     }
 
     /// Arms a timer. One that ran already keeps its entry in the queue.
-    pub(super) fn arm(&mut self, timer: &T, armed: Armed) -> &mut Armed {
-        let hash = StableHasher::hash_of;
-        let entry =
-            self.0.entry(hash(timer), |(known, _)| known == timer, |(known, _)| hash(known));
-        let (_, known) = entry.or_insert_with(|| (timer.clone(), armed)).into_mut();
-        *known = Armed { queued: known.queued, ..armed };
-        known
+    pub(super) fn arm(&mut self, armed: Armed) -> &mut Armed {
+        let place = self.place(armed.timer);
+        let queued = place.as_ref().and_then(|known| known.queued);
+        place.insert(Armed { queued, ..armed })
     }
 
-    pub(super) fn remove(&mut self, timer: &T) {
-        if let Ok(entry) =
-            self.0.find_entry(StableHasher::hash_of(timer), |(known, _)| known == timer)
-        {
-            entry.remove();
+    pub(super) fn remove(&mut self, timer: TimerHandle) {
+        *self.place(timer) = None;
+    }
+
+    fn place(&mut self, timer: TimerHandle) -> &mut Option<Armed> {
+        if timer.index() >= self.armed.len() {
+            self.armed.resize((timer.index() + 1).next_multiple_of(8), None);
         }
+        let place = &mut self.armed[timer.index()];
+        self.named += usize::from(place.is_none());
+        place
     }
 
     pub(super) fn clear(&mut self) {
-        self.0.clear();
+        self.armed.fill(None);
     }
 
-    /// Returns those that run by one of these clocks, in order.
-    pub(super) fn by_clocks(&self, clocks: &[Clock]) -> Vec<T> {
-        // A heap, because `sort` is many times as much code, and this is compiled for each lock.
-        let mut timers = BinaryHeap::new();
-        for (timer, armed) in &self.0 {
-            if clocks.contains(&armed.clock) {
-                timers.push(timer.clone());
-            }
+    pub(super) fn running(&self) -> impl Iterator<Item = &Armed> {
+        self.armed.iter().flatten()
+    }
+
+    /// Returns true if so many timers have come and gone that their handles are worth taking back. A timer that has the
+    /// number of a request in it is a new one each time.
+    pub(super) fn are_many_over(&self) -> bool {
+        self.armed.len() > FEW_HANDLES && self.named > self.in_use.max(self.armed.len() / 2)
+    }
+
+    /// Returns, by their indices, which handles are in use: those of the timers that run, and these. The others are
+    /// taken back.
+    pub(super) fn keep(&mut self, others: impl Iterator<Item = TimerHandle>) -> Vec<bool> {
+        let mut is_used: Vec<bool> = self.armed.iter().map(Option::is_some).collect();
+        for timer in others {
+            is_used.resize(is_used.len().max(timer.index() + 1), false);
+            is_used[timer.index()] = true;
         }
-        timers.into_sorted_vec()
+        (self.in_use, self.named) = (is_used.iter().filter(|used| **used).count(), 0);
+        is_used
     }
 }

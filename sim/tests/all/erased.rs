@@ -5,7 +5,7 @@ use locklab_protocols::locks;
 use locklab_sim::fault::{
     Crash, DiskLoss, Fault, FaultDuration, FaultSpec, Loss, Pause, StrikeTime, Target, Targets,
 };
-use locklab_sim::{Plan, Recording, simulator, untyped_simulator};
+use locklab_sim::{Plan, Recording, Simulator};
 use std::time::Duration;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -49,13 +49,10 @@ fn an_erased_lock_runs_as_the_typed_one() {
     for lock in &shelf {
         let build = lock.build.expect("it has a family");
         let usual = build(lock, &Default::default(), None).expect("the usual settings are right");
-        assert!(
-            !(lock.fields)(&usual).is_empty() || lock.settings.is_empty(),
-            "its type is found again"
-        );
+        assert!(locks::system_builder(&usual).is_some(), "its type is found again");
         for seed in 1..=3 {
-            let typed = simulator(&usual).run(&plan, seed, Recording::Everything);
-            let outcome = untyped_simulator(&usual).run(&plan, seed, Recording::Everything);
+            let typed = Simulator::of_erased(&usual).run(&plan, seed, Recording::Everything);
+            let outcome = Simulator::new(usual.clone()).run(&plan, seed, Recording::Everything);
             assert!(typed == outcome, "{usual:?}, seed {seed}: {}", typed.hash);
         }
     }

@@ -1,6 +1,7 @@
 //! A lock that is none: one server that gives everybody a number, and forgets as it is told to.
 
 use locklab_protocols::prelude::*;
+use locklab_protocols::serde::{Deserialize, Serialize};
 
 /// The part of its last number that the server keeps.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -23,7 +24,8 @@ pub(crate) struct Counter {
 }
 
 /// The messages.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(crate = "locklab_protocols::serde")]
 pub(crate) enum Say {
     /// Give me a number.
     Ask(Owner),
@@ -32,7 +34,8 @@ pub(crate) enum Say {
 }
 
 /// The number on the disk.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+#[serde(crate = "locklab_protocols::serde")]
 pub(crate) struct Kept(u64);
 
 impl Disk for Kept {

@@ -207,7 +207,9 @@ impl<P: Protocol> World<P> {
         if let NodeId::Client(client) = node {
             let mut changes = Vec::new();
             let protocol = &self.setting.protocol;
-            self.account.peer_died(protocol, client, |event| changes.push(event));
+            self.account.peer_died(&(protocol, self.system.servers()), client, &mut |event| {
+                changes.push(event)
+            });
             changes.into_iter().for_each(|event| self.observe(node, event));
         }
         self.look_at_all(node);
@@ -228,7 +230,7 @@ impl<P: Protocol> World<P> {
             if let NodeId::Server(stepped) = node {
                 let servers = self.system.servers();
                 let protocol = &self.setting.protocol;
-                self.monitors.look(Time(self.now), protocol, servers, stepped);
+                self.monitors.look(Time(self.now), &(protocol, servers), stepped);
                 let leaders = protocol.in_role(Role::Leader, servers);
                 self.take_down(&(
                     leaders,
@@ -313,7 +315,7 @@ impl<P: Protocol> World<P> {
             let servers = self.system.servers();
             let ran_out = |lock, owner| self.run_out.contains(&(lock, owner));
             let hears = |event| changes.push(event);
-            self.account.hear(&self.setting.protocol, servers, lease, ran_out, hears);
+            self.account.hear(&(&self.setting.protocol, servers), lease, &ran_out, &mut { hears });
             changes.into_iter().for_each(|event| self.observe(node, event));
         }
     }
@@ -322,7 +324,8 @@ impl<P: Protocol> World<P> {
         let mut changes = Vec::new();
         let (servers, look) = (self.system.servers(), |event| changes.push(event));
         let ran_out = |lock, owner| self.run_out.contains(&(lock, owner));
-        self.account.look_at_all(&self.setting.protocol, servers, LOCKS, ran_out, look);
+        self.account
+            .look_at_all(&(&self.setting.protocol, servers), LOCKS, &ran_out, &mut { look });
         changes.into_iter().for_each(|event| self.observe(node, event));
     }
 

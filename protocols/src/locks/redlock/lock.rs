@@ -201,11 +201,11 @@ impl Protocol for Redlock {
                 None => Some((value, 1)),
             };
         }
-        let Some((candidate, _)) = left else {
+        let Some((candidate, ahead)) = left else {
             return Vec::new();
         };
-        let votes = values().filter(|value| *value == candidate).count();
-        let owner = (votes >= self.quorum()).then_some(candidate.owner);
+        let votes = || values().filter(|value| *value == candidate).count();
+        let owner = (ahead >= self.quorum() || votes() >= self.quorum()).then_some(candidate.owner);
         owner.into_iter().collect()
     }
 

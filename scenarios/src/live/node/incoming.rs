@@ -26,7 +26,7 @@ pub(super) fn mailbox(
         let message = frame::open(&payload).and_then(|envelope| envelope.decode(&protocol));
         let message = message.and_then(|envelope| {
             let (from, to) = (envelope.from, envelope.to);
-            let known = number_of(from) > 0 && slot_of(from, &protocol, clients).is_some();
+            let known = number_of(from) > 0 && slot_of(from, protocol.servers(), clients).is_some();
             if to == me && known {
                 Ok(envelope)
             } else {

@@ -4,7 +4,7 @@ use super::Host;
 use super::client::Next;
 use crate::real::RealError;
 use crate::real::clock::WallClock;
-use crate::real::lock::{RealLock, RealServer, SeenServers};
+use crate::real::lock::{RealServer, SeenServers};
 use locklab_protocols::contract::{HostEvent, Servers};
 use locklab_protocols::id::ServerId;
 use locklab_sim::aim::{AimContext, NodeSet};
@@ -21,18 +21,9 @@ impl Host<'_> {
         )
     }
 
-    pub(super) fn aim_context<'s>(
-        &'s self,
-        seen: &'s SeenServers,
-        subject: Option<usize>,
-    ) -> AimContext<'s, RealLock> {
-        AimContext {
-            protocol: &self.lock,
-            clients: self.clients.len(),
-            servers: Servers::of_states(seen),
-            roles: &self.roles,
-            subject,
-        }
+    pub(super) fn aim_context(&self, seen: &SeenServers, subject: Option<usize>) -> AimContext<'_> {
+        let servers = (&self.lock, Servers::of_states(seen));
+        AimContext::new(&servers, self.clients.len(), &self.roles, subject)
     }
 
     /// A fault touches these nodes: leases may end unseen from now on.

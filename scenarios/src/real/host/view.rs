@@ -49,7 +49,7 @@ impl View {
         let view = |fencing| {
             let mut machine = Machine::default();
             machine.start(|disk| Storage::new(fencing, disk));
-            let observer = Observer::new(lock, plan, traces.then(Trace::kept));
+            let observer = Observer::new(lock.semantics, plan, traces.then(Trace::kept));
             let (read, written, known) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
             Self { fencing, machine, observer, read, written, known, doubts: Vec::new() }
         };

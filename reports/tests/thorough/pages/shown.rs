@@ -6,7 +6,8 @@
 use super::made::{LOCKS, lock_pages, with_made_parts};
 use super::markdown::code_blocks;
 use super::{BOOK, Page, all};
-use crate::program::{command, comparison, stderr, stdout};
+use crate::comparison::comparison;
+use crate::program::{command, stderr, stdout};
 use locklab::scenarios::scenario::Scenario;
 use std::os::unix::process::CommandExt;
 use std::path::Path;

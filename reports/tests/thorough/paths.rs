@@ -9,7 +9,7 @@
 //! Left out is what the model does not have: disks that lie or are wiped, and operators. Leases end by the
 //! monotonic clock, for what a wall clock shows cannot be seen from outside.
 
-use locklab_models::{CrashPoint, LockModel, RouteCause, TraceStep, TraceValidator};
+use locklab_models::{CrashPoint, RouteCause, TraceStep, TraceValidator};
 use locklab_protocols::application::{Arrivals, LockDistribution};
 use locklab_protocols::contract::{
     Clock, Erased, Event, HostEvent, Observation, Protocol, Reading,
@@ -208,10 +208,9 @@ fn follow(
     trace: &[TraceEntry],
     looked: &mut Looked,
 ) -> Result<(), String> {
-    let model = LockModel::new(anything(protocol.clone(), plan));
-    let mut follower = TraceValidator::new(&model);
-    let mut started: BTreeSet<NodeId> =
-        System::new(&model.configuration().setting).nodes().collect();
+    let configuration = anything(protocol.clone(), plan);
+    let mut started: BTreeSet<NodeId> = System::new(&configuration.setting).nodes().collect();
+    let mut follower = TraceValidator::new(configuration);
     let (taken, last) = Reader::read(plan, trace);
     for (place, Taken { at, sight, lost }) in taken.into_iter().enumerate() {
         let wrong = |error: UsageError| format!("{} at {at}: {error}", protocol.name());
@@ -299,7 +298,8 @@ fn is_on_its_path(lock: &Description) {
         let protocol = built(lock, &scenario);
         if is_in_the_model(&scenario, protocol.servers()) {
             let plan = scenario.plan();
-            let outcome = sim::simulator(&protocol).run(&plan, number, Recording::Everything);
+            let outcome =
+                sim::Simulator::of_erased(&protocol).run(&plan, number, Recording::Everything);
             let followed = follow(&protocol, &plan, &outcome.trace, &mut looked);
             followed.unwrap_or_else(|error| panic!("scenario {number}: {error}"));
         }
@@ -332,7 +332,7 @@ fn a_run_that_was_tampered_with_is_no_path() {
     let settings = RedisSettings { expiry: Clock::Monotonic, ..RedisSettings::default() };
     let protocol = Erased::new(Ttl { settings, ..Ttl::default() });
     let plan = Scenario::new("calm").clients(2).heal_at(Duration::from_secs(2)).plan();
-    let trace = sim::simulator(&protocol).run(&plan, 1, Recording::Everything).trace;
+    let trace = sim::Simulator::of_erased(&protocol).run(&plan, 1, Recording::Everything).trace;
     let follow = |trace: &[TraceEntry]| follow(&protocol, &plan, trace, &mut Looked::default());
     assert_eq!(follow(&trace), Ok(()));
     let nth = |of: &dyn Fn(&TraceEvent) -> bool, nth: usize| {

@@ -3,7 +3,7 @@
 //!
 //! One lock stands for all: to search a typed one is to compile the whole search for it.
 
-use locklab_models::{Limits, WalkLimits, check, walk};
+use locklab_models::{Limits, ModelCheck, WalkLimits, check, walk};
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::locks::raft::models::{RaftSize, figure_8, raft};
 
@@ -15,7 +15,7 @@ fn an_erased_model_has_the_states_and_breaks_of_the_typed_one() {
     let limits = Limits { threads: 1, breadth: 10_000, states: 1 };
     let typed = check(&configuration, limits, |_| true);
     assert!(typed.unique > 1000, "{typed:?}");
-    assert_eq!(check(&configuration.erased(), limits, |_| true), typed);
+    assert_eq!(configuration.erased().check(limits, &mut |_| true), typed);
 }
 
 #[test]

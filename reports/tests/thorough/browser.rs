@@ -5,7 +5,8 @@
 //! Chromium runs it and prints the page that it came to. Where there is no Chromium the tests say
 //! so on standard error and pass: set `LOCKLAB_BROWSER` to the path of one to make sure.
 
-use crate::program::{command, comparison, locklab};
+use crate::comparison::comparison;
+use crate::program::{command, locklab};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};

@@ -97,7 +97,7 @@ fn the_border_of_the_timed_model_is_there_in_the_simulator() {
     let border = ttl_border();
     for (margin_percent, rate_percent, pause) in [(25, 0, 3), (15, 5, 1), (25, 10, 1)] {
         let configuration = border.config(margin_percent, rate_percent, pause).erased();
-        let report = timed::check(&configuration, 10_000_000, |_| true);
+        let report = timed::check(&configuration, 10_000_000, &mut |_| true);
         let broken = report.broken.expect("it breaks beyond the border");
         let setting = &configuration.untimed.setting;
         let steps: Vec<StoryStep> = broken.story.iter().map(|moment| moment.step.clone()).collect();

@@ -1,0 +1,6 @@
+//! The tests that take minutes: those that search every model of every lock, or compile a search of their own.
+//!
+//! `cargo test` leaves them out; `cargo thorough` runs them, and so does CI.
+
+mod erased;
+mod sizes;
