@@ -8,17 +8,18 @@ use std::{env, fs, io};
 fn main() -> io::Result<()> {
     // Not the whole folder: golden text and planted mistakes change often, and nothing here depends on them. A file that is
     // new beside a page is found when the list of locks changes; a test says so before.
-    let locks = folder_of_locks();
+    let locks = Path::new(folder_of_locks());
     println!("cargo:rerun-if-changed={}", locks.with_extension("rs").display());
     println!("cargo:rustc-env=LOCKLAB_LOCKS={}", locks.display());
     let mut table = String::from("&[\n");
     let mut crashes = String::new();
     let on_the_shelf = env::var_os("CARGO_FEATURE_SHELF").is_some();
-    for folder in sorted(&locks)?.into_iter().filter(|path| on_the_shelf && path.is_dir()) {
+    for folder in sorted(locks)?.into_iter().filter(|path| on_the_shelf && path.is_dir()) {
         let name = folder.file_name().expect("a folder has a name").to_string_lossy().into_owned();
         let tests = folder.join("crashes.rs");
         if tests.exists() {
             println!("cargo:rerun-if-changed={}", tests.display());
+            let tests = env::current_dir()?.join(tests);
             let _ = writeln!(crashes, "#[path = {tests:?}]\nmod {name};");
         }
         let mut files = Vec::new();
@@ -37,7 +38,7 @@ fn main() -> io::Result<()> {
                 .replace('\\', "/");
             let _ = writeln!(
                 table,
-                "        (\"{within}\", include_str!(concat!(env!(\"LOCKLAB_LOCKS\"), \"/{name}/{within}\"))),"
+                "        (\"{within}\", include_str!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/\", env!(\"LOCKLAB_LOCKS\"), \"/{name}/{within}\"))),"
             );
         }
         table.push_str("    ]),\n");
@@ -48,13 +49,10 @@ fn main() -> io::Result<()> {
     fs::write(out.join("folders.rs"), table)
 }
 
-/// Finds the folder of the locks, from this package or from the top of the workspace, which builds the unit tests.
-fn folder_of_locks() -> PathBuf {
-    let mut folder = PathBuf::from(env::var("CARGO_MANIFEST_DIR").expect("set by cargo"));
-    if folder.join("protocols").is_dir() {
-        folder.push("protocols");
-    }
-    folder.join("src").join("locks")
+/// The folder of the locks, from this package or from the top of the workspace, which builds the unit tests. It is
+/// relative, for cargo keeps it: a build folder that is copied to another tree must not lead back to this one.
+fn folder_of_locks() -> &'static str {
+    if Path::new("protocols").is_dir() { "protocols/src/locks" } else { "src/locks" }
 }
 
 /// All files of a folder that are read when Locklab runs; not its code, nor what

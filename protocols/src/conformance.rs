@@ -77,7 +77,7 @@ fn named<F: Family>(name: &str) -> Option<F::Protocol> {
 
 /// Returns the path of a file or folder in the folder of a family.
 fn in_folder(folder: &str, path: &str) -> PathBuf {
-    [env!("LOCKLAB_LOCKS"), folder, path].iter().collect()
+    [env!("CARGO_MANIFEST_DIR"), env!("LOCKLAB_LOCKS"), folder, path].iter().collect()
 }
 
 /// Compares the present text of a family with `golden/KIND.txt` in its folder, line by line, or

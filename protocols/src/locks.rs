@@ -187,7 +187,8 @@ mod tests {
     #[test]
     fn the_program_has_every_file_that_stands_beside_a_page() {
         for family in FAMILIES {
-            let folder = format!("{}/{family}", env!("LOCKLAB_LOCKS"));
+            let folder =
+                format!("{}/{}/{family}", env!("CARGO_MANIFEST_DIR"), env!("LOCKLAB_LOCKS"));
             let found = std::fs::read_dir(folder).expect("a readable folder");
             let names = found.map(|file| file.expect("a file").file_name());
             let names = names.map(|name| name.to_string_lossy().into_owned());
