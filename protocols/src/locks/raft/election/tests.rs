@@ -1,11 +1,12 @@
-//! Tests of one server out of three: late votes, and late requests to take over, count for nothing.
+//! Tests of one server out of three: late votes, and late requests to take over, count for nothing, and its own
+//! vote outlives it.
 
-use crate::contract::Input;
-use crate::id::ServerId;
-use crate::locks::raft::log::{Configuration, Term};
-use crate::locks::raft::message::RaftMessage;
+use crate::contract::{Disk, Effect, Effects, Input, Node};
+use crate::id::{Incarnation, NodeId, ServerId};
+use crate::locks::raft::log::{Configuration, Index, Term};
+use crate::locks::raft::message::{Election, RaftMessage, RequestVote, Vote};
 use crate::locks::raft::testing::{hears, server, step, vote};
-use crate::locks::raft::{RaftServer, RaftTimer, State};
+use crate::locks::raft::{RaftDisk, RaftServer, RaftSettings, RaftTimer, State};
 
 /// Asserts that the server ignores this message.
 #[track_caller]
@@ -67,4 +68,36 @@ fn only_a_voter_of_this_term_that_does_not_lead_takes_over() {
     assert!(leader.is_leader());
     ignores(&mut leader, &RaftMessage::TimeoutNow(Term(5)));
     ignores(&mut leader, &RaftMessage::TimeoutNow(Term(4)));
+}
+
+/// Figure 2 of the paper: `votedFor` is on stable storage before the server answers.
+#[test]
+fn a_vote_outlives_a_power_failure_right_after_the_answer() {
+    let request = RaftMessage::RequestVote(RequestVote {
+        term: Term(4),
+        last_log_index: Index(0),
+        last_log_term: Term(0),
+        kind: Election::Vote,
+    });
+    let mut fx = Effects::<RaftServer>::default();
+    let from = NodeId::Server(ServerId(2));
+    server(4).step(Input::Message { from, body: request.clone() }, &mut fx);
+    let mut written = RaftDisk { current_term: Term(4), ..RaftDisk::default() };
+    let mut durable = written.clone();
+    let answer = fx.drain().find_map(|effect| {
+        match effect {
+            Effect::Write(change) => written.apply(change),
+            Effect::Sync => durable = written.clone(),
+            Effect::Send { body, .. } => return Some(body),
+            _ => {}
+        }
+        None
+    });
+    assert_eq!(answer, Some(vote(4, false)));
+
+    let everybody = (0..3).map(ServerId::at).collect();
+    let mut back = RaftServer::new(ServerId(1), everybody, RaftSettings::default(), &durable);
+    step(&mut back, Input::Started(Incarnation(2)));
+    let refusal = RaftMessage::Vote(Vote { term: Term(4), granted: false, pre_vote: false });
+    assert_eq!(hears(&mut back, 3, request), [format!("to s3: {refusal}")], "it voted twice");
 }
