@@ -376,3 +376,29 @@ impl World {
 fn says(servers: &[NodeState]) -> impl Fn(&Event) -> bool + '_ {
     |event| servers.iter().any(|server| server.pending.events.contains(event))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::Plan;
+    use locklab_protocols::locks::ttl::Ttl;
+    use std::sync::Arc;
+
+    /// Each request of `ttl` has timers of its own, and the budget of memory does not count those that are over.
+    #[test]
+    fn handles_of_timers_that_are_over_are_used_again() {
+        let plan = Plan { heal_at: Duration::from_secs(3_600), ..Plan::default() };
+        let mut world = World::new(&Ttl::default(), Arc::new(plan), 1, None);
+        assert_eq!(world.begin(), None);
+        let mut largest = 0;
+        while world.steps < 10_000 {
+            let (at, next) = world.queue.pop().expect("clients go on");
+            if let Next::Due { timer, .. } = &next {
+                largest = largest.max(timer.index());
+            }
+            world.now = at;
+            world.happen(next);
+        }
+        assert!((32..200).contains(&largest), "the largest handle is {largest}");
+    }
+}
