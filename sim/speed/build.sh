@@ -80,7 +80,8 @@ sed --in-place 's/`ticket`/`another`/' protocols/src/locks/another/page.md
 sed --in-place 's/\.ticket\]/.another]/' protocols/src/locks/another/exceptions.toml
 sed --in-place 's|^    ticket in .*|&\n    another in "locks/another/lock.rs";|' protocols/src/locks.rs
 more="$(seconds run quick)"
-echo "quick: one lock more: $((more - again)) s more than an edit"
+# Once only: with a new module little of the last build can be used. It is not what the lock adds to each build.
+echo "quick: the first build and run with one lock more: $more s"
 more="$(seconds run "$profile")"
 echo "$profile: the edit and one lock more, build and run: $more s, $(($(text) - before)) kB more"
 

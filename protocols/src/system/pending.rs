@@ -1,7 +1,7 @@
 //! Inputs and effects with handles in place of values: what passes between a host and a [system](super::AnySystem).
 //!
 //! They are not [`Input`](crate::contract::Input) and [`Effect`](crate::contract::Effect) of handles, because these own
-//! lists: a step costs a tenth more if they have to be moved and dropped.
+//! lists: to move and drop them makes every step dearer.
 
 use super::handles::{ChangeHandle, MessageHandle, TimerHandle};
 use crate::contract::{Clock, Event, Reading, TimerExpiry};
