@@ -90,26 +90,12 @@ fn can_be(target: Target, when: &StrikeTime, part: NodeKind) -> bool {
 
 /// The part of the system at which an event is seen.
 fn seen_at(event: Trigger) -> NodeKind {
-    match event {
-        Trigger::Read | Trigger::Written | Trigger::Rejected => NodeKind::Storage,
-        Trigger::Leads
-        | Trigger::LeaseGranted
-        | Trigger::Renewed
-        | Trigger::Expired
-        | Trigger::Began
-        | Trigger::Prepared
-        | Trigger::Voted
-        | Trigger::Decided
-        | Trigger::InDoubt => NodeKind::Servers,
-        // The subject of a session's beginning or end is its client.
-        Trigger::Acquires
-        | Trigger::Granted
-        | Trigger::Refused
-        | Trigger::Lost
-        | Trigger::Released
-        | Trigger::Checked
-        | Trigger::SessionOpened
-        | Trigger::SessionEnded => NodeKind::Clients,
+    if matches!(event, Trigger::Read | Trigger::Written | Trigger::Rejected) {
+        NodeKind::Storage
+    } else if event.is_told_by_servers() {
+        NodeKind::Servers
+    } else {
+        NodeKind::Clients
     }
 }
 
