@@ -1,21 +1,32 @@
 #!/usr/bin/env bash
-# Measures what a build costs. For the README's command: the seconds of a fresh build, the machine code by family of
-# locks, and that of one lock more. For the profile `quick`: the seconds from an edit of one lock until it has run again,
-# and those for one lock more. With `--tests`, the seconds to build the tests and to run them, too.
+# Measures what a build costs: the seconds and the machine code of a fresh build of the README's command, and the seconds
+# from an edit of one lock until it has run again.
 #
-# It works on a copy of the source tree, and nothing of an earlier build is used; what cargo has
-# downloaded is. On two quiet cores it takes some minutes. The figures are those of this machine.
+#     sim/speed/build.sh [--tests] [--beside FAMILY,...]
 #
-#     sim/speed/build.sh [--tests] [PROFILE]     # in place of `release`
+#     --tests     also the seconds to build the tests from nothing, and to run them
+#     --beside    also a fresh build with only these families on the shelf, and from the difference what each further
+#                 lock costs: `--beside ttl,ttl_replicated,redlock,two_phase,raft`
+#
+# It works on a copy of the source tree, and nothing of an earlier build is used; what cargo has downloaded is. On two
+# quiet cores it takes seven minutes, and twenty with both options. The figures are those of this machine.
 set -euo pipefail
 
 tests=false
-if [[ ${1:-} == --tests ]]; then
-    tests=true
+beside=
+while (($#)); do
+    case $1 in
+        --tests) tests=true ;;
+        --beside) beside=${2:?names of folders in protocols/src/locks} && shift ;;
+        *) echo "usage: $0 [--tests] [--beside FAMILY,...]" >&2 && exit 2 ;;
+    esac
     shift
-fi
-profile="${1:-release}"
+done
+
 source="$(cd "$(dirname "$0")/../.." && pwd)"
+for family in ${beside//,/ }; do
+    [[ -d $source/protocols/src/locks/$family ]] || { echo "no folder protocols/src/locks/$family" >&2 && exit 2; }
+done
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 
@@ -23,76 +34,61 @@ mkdir "$work/source"
 (cd "$source" && git ls-files -z | tar --null --create --files-from -) |
     tar --extract --directory "$work/source"
 cd "$work/source"
-
-# Symbols with the types that a function was compiled for. The variable takes the place of the
-# flags in `.cargo/config.toml`.
-export RUSTFLAGS="--cfg madsim -C symbol-mangling-version=v0"
+unset RUSTFLAGS CARGO_INCREMENTAL
 export CARGO_TARGET_DIR="$work/target"
+program="$CARGO_TARGET_DIR/release/locklab"
 
-run() {
-    cargo run --locked --quiet --profile "$1" -- run gc-pause-past-lease --protocol raft --seed 1
-}
-
-# Runs the command, whose exit code 1 says that a guarantee broke, and prints the seconds that pass.
+# Runs the command, and prints the seconds that pass.
 seconds() {
-    local begin=$EPOCHREALTIME code=0
-    "$@" >"$work/output" 2>&1 || code=$?
+    local begin=$EPOCHREALTIME
+    "$@" >"$work/output" 2>&1 || { cat "$work/output" >&2 && exit 1; }
     local end=$EPOCHREALTIME
-    if ((code > 1)); then
-        cat "$work/output" >&2
-        exit "$code"
-    fi
     echo $(((${end/[.,]/} - ${begin/[.,]/}) / 1000000))
 }
 
-cargo fetch --locked --quiet
-fresh="$(seconds run "$profile")"
-echo "$profile: fresh build and first run: $fresh s"
-fresh="$(seconds run quick)"
-echo "quick: fresh build and first run: $fresh s"
+run() {
+    cargo run --locked --quiet --profile "$1" -- run calm --protocol raft --seed 1
+}
 
-edited=protocols/src/locks/raft/election.rs
-sed --in-place '0,/^    \(pub.* \)\?fn .*{$/s//&\n        std::hint::black_box(());/' "$edited"
-cmp --silent "$edited" "$source/$edited" && { echo "$edited is as before" >&2; exit 1; }
-again="$(seconds run quick)"
-echo "quick: edit of $edited, build and run: $again s"
-
-folder="$profile"
-[[ $folder == dev ]] && folder=debug
-program="$CARGO_TARGET_DIR/$folder/locklab"
-text() {
+kilobytes() {
     size "$program" | awk 'NR == 2 { print int($1 / 1000) }'
 }
-before="$(text)"
-echo "text of the program: $before kB"
-# A function counts for the first family in its name: its own, or the one that it was compiled for.
-families="$(find protocols/src/locks -mindepth 1 -maxdepth 1 -type d -printf '%f|')"
-nm --demangle --print-size --radix=d "$program" | awk -v families="${families%|}" '
-    $3 !~ /^[tTwW]$/ { next }
-    match($0, "locks::(" families ")::") { size[substr($0, RSTART + 7, RLENGTH - 9)] += $2 }
-    END { for (family in size) printf "  of it for %s: %d kB\n", family, size[family] / 1000 }' |
-    sort
 
-# One lock more: a copy of the smallest one under another name.
-cp -r protocols/src/locks/ticket protocols/src/locks/another
-sed --in-place 's/"ticket"/"another"/' protocols/src/locks/another/lock.rs
-sed --in-place 's/`ticket`/`another`/' protocols/src/locks/another/page.md
-sed --in-place 's/\.ticket\]/.another]/' protocols/src/locks/another/exceptions.toml
-sed --in-place 's|^    ticket in .*|&\n    another in "locks/another/lock.rs";|' protocols/src/locks.rs
-more="$(seconds run quick)"
-# Once only: with a new module little of the last build can be used. It is not what the lock adds to each build.
-echo "quick: the first build and run with one lock more: $more s"
-more="$(seconds run "$profile")"
-echo "$profile: the edit and one lock more, build and run: $more s, $(($(text) - before)) kB more"
+# The third line of a family's page names its locks.
+locks() {
+    sed --quiet 's|^    [a-z_]* in "\(.*\)/lock.rs";|protocols/src/\1/page.md|p' protocols/src/locks.rs |
+        xargs awk -F '`' 'FNR == 3 { locks += int(NF / 2) } END { print locks }'
+}
+
+cargo fetch --locked --quiet
+all_seconds="$(seconds run release)"
+all_locks="$(locks)"
+all_kilobytes="$(kilobytes)"
+echo "release, $all_locks locks: fresh build and first run: $all_seconds s, $all_kilobytes kB of machine code"
+
+took="$(seconds run quick)"
+echo "quick: fresh build and first run: $took s"
+edited=protocols/src/locks/raft/election.rs
+sed --in-place '0,/^    \(pub.* \)\?fn .*{$/s//&\n        std::hint::black_box(());/' "$edited"
+cmp --silent "$edited" "$source/$edited" && { echo "$edited is as before" >&2 && exit 1; }
+took="$(seconds run quick)"
+echo "quick: edit of $edited, build and run: $took s"
+cp "$source/$edited" "$edited"
 
 if $tests; then
-    unset RUSTFLAGS
-    cp "$source/protocols/src/locks.rs" protocols/src/locks.rs
-    rm -r protocols/src/locks/another
-    cp "$source/$edited" "$edited"
-    export CARGO_TARGET_DIR="$work/tests"
-    built="$(seconds cargo test --locked --no-run)"
-    echo "fresh build of the tests: $built s"
-    ran="$(seconds cargo test --locked)"
-    echo "the tests: $ran s"
+    rm -r "$CARGO_TARGET_DIR"
+    took="$(seconds cargo test --locked --no-run)"
+    echo "fresh build of the tests: $took s"
+    took="$(seconds cargo test --locked)"
+    echo "the tests: $took s"
+fi
+
+if [[ -n $beside ]]; then
+    rm -r "$CARGO_TARGET_DIR"
+    sed --in-place --regexp-extended "/^    [a-z_]+ in \"locks/{/^    (${beside//,/|}) in/!d}" protocols/src/locks.rs
+    took="$(seconds cargo build --locked --release)"
+    echo "release, $(locks) locks: fresh build: $took s, $(kilobytes) kB of machine code"
+    more=$((all_locks - $(locks)))
+    tenths=$(((all_seconds - took) * 10 / more))
+    echo "each of the other $more: $((tenths / 10)).${tenths: -1} s, $(((all_kilobytes - $(kilobytes)) / more)) kB"
 fi
