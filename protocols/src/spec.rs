@@ -60,6 +60,7 @@ mod token_order;
 mod verdict;
 
 pub use goal::{Goal, Goals};
-pub use monitors::{MonitorSettings, Monitors};
+pub use monitor::MonitorSettings;
+pub use monitors::Monitors;
 pub use no_double_run::JobCounts;
 pub use verdict::Verdict;

@@ -10,7 +10,6 @@
 //! comparison as cells of its own ([`join`](crate::report::Report::join)): the same
 //! guarantees, looked at in another way.
 
-mod cells;
 mod command;
 mod page;
 mod read;
@@ -208,6 +207,19 @@ impl CheckedConfiguration {
             missed: report.missed.iter().map(|goal| goal.name().to_owned()).collect(),
             landmarks: report.landmarks.iter().map(CheckedLandmark::of).collect(),
         }
+    }
+
+    /// The name of the configuration where scenarios are named.
+    pub fn scenario(&self) -> String {
+        format!("model: {}", self.about)
+    }
+
+    /// The states that the search was to come by and did not; empty if it looked.
+    pub fn unseen(&self) -> String {
+        let goals = self.missed.iter().map(|goal| format!("goal {goal}"));
+        let landmarks = self.landmarks.iter().filter(|landmark| !landmark.found);
+        let all: Vec<String> = goals.chain(landmarks.map(|one| one.name.clone())).collect();
+        all.join("; ")
     }
 
     /// Returns true if the search came by everything that it was to come by.

@@ -85,6 +85,8 @@ pub mod diagram;
 #[cfg(feature = "cli")]
 pub mod envelope;
 #[cfg(feature = "cli")]
+mod escaped;
+#[cfg(feature = "cli")]
 mod exit;
 #[cfg(feature = "cli")]
 pub mod explorer;
@@ -106,6 +108,8 @@ pub mod mutants;
 pub mod report;
 #[cfg(feature = "cli")]
 mod report_exit;
+#[cfg(feature = "cli")]
+mod sheet;
 #[cfg(feature = "cli")]
 pub mod staging;
 #[cfg(feature = "cli")]

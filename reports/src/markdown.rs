@@ -1,15 +1,13 @@
 //! A report for a comment on a pull request: what is wrong first, then what holds, in Markdown.
 
-mod escaped;
-
-pub(crate) use escaped::escaped;
+use crate::escaped::escaped;
 
 use crate::checks;
+use crate::escaped::write_command;
 use crate::html::lock_summary;
 use crate::report::{CellAssessment, Report, ReportCell, ReportVerdict};
 use crate::tables::{not_run, progress};
 use crate::visible::visible_record;
-use escaped::write_command;
 use locklab_protocols::contract::Guarantee;
 use std::fmt::Write;
 

@@ -17,7 +17,6 @@ pub mod live;
 mod measures;
 mod models;
 mod once;
-pub(crate) mod sheet;
 mod summary_table;
 
 use crate::terminal::{Terminal, TextStyle};

@@ -7,10 +7,8 @@
 //!
 //! A kind of fault is one file below `kinds/`: all that is to be known of it without a host stands
 //! there ([`FaultKind`]). What it [does](FaultAction) is said in the few terms that hosts know, and the
-//! [engine] decides when it happens, where, and until when. So the simulator and the live host
+//! [engine](crate::fault_engine) decides when it happens, where, and until when. So the simulator and the live host
 //! have one behaviour, and only carry it out.
-
-pub mod engine;
 
 mod does;
 mod extremes;
@@ -22,10 +20,10 @@ mod node_faults;
 mod sampler;
 mod strike_time;
 mod struck;
-mod target;
 mod tier;
 
-pub use does::{DiskLoss, FaultAction, LinkSelector, NodeFault, PartitionShape};
+pub use crate::target::{NAMES as TARGET_NAMES, Target, Targets};
+pub use does::{DiskLoss, FaultAction, LinkFault, LinkSelector, NodeFault, PartitionShape};
 pub use extremes::Extremes;
 pub use harm::BrokenAssumptions;
 pub use kind::{FaultGroup, FaultKind};
@@ -34,7 +32,6 @@ pub use lasting::FaultDuration;
 pub use node_faults::NodeFaults;
 pub use sampler::Sampler;
 pub use strike_time::StrikeTime;
-pub use target::{NAMES as TARGET_NAMES, Target, Targets};
 pub use tier::Tier;
 
 use serde::{Deserialize, Serialize};

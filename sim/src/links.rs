@@ -5,7 +5,7 @@
 
 use crate::aim::NodeSet;
 use crate::chance::Chance;
-use crate::fault::{Target, Targets};
+use crate::fault::{LinkFault, Target, Targets};
 use crate::network::{Delay, Network, Topology};
 use crate::outcome::Fate;
 use locklab_protocols::id::{NodeId, ServerId};
@@ -15,34 +15,6 @@ use std::time::Duration;
 /// The arrival of a message, and of a second copy of it, counted from when it was sent; or why it
 /// never comes.
 pub type Fates = Result<(Duration, Option<Duration>), Fate>;
-
-/// A treatment of the messages of a link, as a fault puts it there.
-#[derive(Clone, Copy, Debug)]
-pub enum LinkFault {
-    /// Nothing passes.
-    Cut,
-    /// So many of a hundred messages are lost.
-    Loss {
-        /// The share, in percent.
-        percent: u32,
-    },
-    /// So many of a hundred messages arrive twice.
-    Duplicate {
-        /// The share, in percent.
-        percent: u32,
-    },
-    /// Renewals are lost, and nothing else.
-    RenewalLoss,
-    /// Every message takes longer.
-    Delay(Delay),
-    /// So many of a hundred messages are held back.
-    Reorder {
-        /// The share, in percent.
-        percent: u32,
-        /// For how long at the most.
-        by: Duration,
-    },
-}
 
 /// A fault's policy on the links between two groups.
 #[derive(Debug)]

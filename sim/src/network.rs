@@ -6,7 +6,7 @@ mod topology;
 pub use delay::Delay;
 pub use topology::{KnownTopology, RoundTrips, Topology};
 
-use crate::fault::Targets;
+use crate::target::Targets;
 use serde::{Deserialize, Serialize};
 
 /// The behaviour of the links when no fault is on them.

@@ -20,7 +20,7 @@ mod timers;
 
 use crate::aim::{AimContext, slot_of};
 use crate::budget::{Budget, EarlyEnd, frame, memory_fed, spent_at_start};
-use crate::fault::engine::{Engine, ScheduledAction};
+use crate::fault_engine::{Engine, ScheduledAction};
 use crate::links::Links;
 use crate::load::Station;
 use crate::observer::Observer;

@@ -5,9 +5,7 @@
 //! live servers: [`Protocol::agreement`]. What two servers said at different times, one of them
 //! perhaps dead by now, must agree too; for that it is lent [`Facts`], which remember.
 
-use super::guarantee::About;
-use super::monitor::{FirstBreak, Monitor, Watches};
-use super::monitors::MonitorSettings;
+use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::verdict::Verdict;
 use crate::contract::{AgreementResult, Facts, Observation, ServerView};

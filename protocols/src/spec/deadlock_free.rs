@@ -17,9 +17,7 @@
 //! lock is granted another, and when the servers' account changes. The search for one starts only
 //! after some client has waited for a lock while it held another.
 
-use super::guarantee::About;
-use super::monitor::{FirstBreak, Monitor, Watches};
-use super::monitors::MonitorSettings;
+use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::{ClientRecord, RunState};
 use super::verdict::Verdict;
 use crate::contract::{

@@ -5,9 +5,7 @@
 //! by their tokens, across its restarts too; a storage that checks no tokens is judged by those
 //! that came with its writes.
 
-use super::guarantee::About;
-use super::monitor::{FirstBreak, Monitor, Watches};
-use super::monitors::MonitorSettings;
+use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;

@@ -7,9 +7,7 @@
 //! Any two clients exclude each other at a plain lock; at one with modes those whose modes do not go
 //! together; and at a semaphore all that come when no permit is left.
 
-use super::guarantee::About;
-use super::monitor::{FirstBreak, Monitor, Watches};
-use super::monitors::MonitorSettings;
+use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;

@@ -1,7 +1,7 @@
 //! The names and descriptions of the guarantees, as reports, scenarios and the command line use
 //! them.
 
-use super::monitor::Watches;
+use super::monitor::{About, Watches};
 use crate::contract::{Guarantee, with_guarantees};
 use std::fmt;
 
@@ -19,20 +19,6 @@ macro_rules! about {
 }
 
 with_guarantees!(about);
-
-/// The names and the description of a guarantee, declared next to its monitor.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct About {
-    pub(super) name: &'static str,
-    /// Its meaning, in one sentence.
-    pub(super) sentence: &'static str,
-    /// Its meaning for a lock that several may have at once: by their modes, or as permits.
-    pub(super) shared: &'static str,
-    /// The letter that stands for it in tables that have no room for more.
-    pub(super) letter: char,
-    /// The heading of its column, in lines of at most eight letters.
-    pub(super) heading: &'static str,
-}
 
 impl Guarantee {
     /// Returns the name, such as `grant-exclusion`.

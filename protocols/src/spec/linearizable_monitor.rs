@@ -17,10 +17,8 @@
 #[cfg(test)]
 mod tests;
 
-use super::guarantee::About;
 use super::linearizable::{self, Budget, HistoryVerdict, LockAction, OperationOutcome, Recorder};
-use super::monitor::{FirstBreak, Monitor, Watches};
-use super::monitors::MonitorSettings;
+use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;

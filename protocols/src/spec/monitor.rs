@@ -1,12 +1,35 @@
 //! The traits of monitors, and the type that keeps the first break.
 
-use super::guarantee::About;
-use super::monitors::MonitorSettings;
 use super::run_state::RunState;
 use super::verdict::Verdict;
-use crate::contract::{Observation, ServerView};
+use crate::contract::{Observation, Semantics, ServerView};
 use crate::id::ServerId;
 use crate::time::Time;
+use std::time::Duration;
+
+/// The settings of a run on which the verdicts of its monitors depend.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct MonitorSettings {
+    /// The sequential lock that the protocol implements.
+    pub semantics: Semantics,
+    /// The time within which a client must be granted its lock, counted from the heal, or from its
+    /// first acquire if that is later.
+    pub progress_bound: Duration,
+}
+
+/// The names and the description of a guarantee, declared next to its monitor.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct About {
+    pub(super) name: &'static str,
+    /// Its meaning, in one sentence.
+    pub(super) sentence: &'static str,
+    /// Its meaning for a lock that several may have at once: by their modes, or as permits.
+    pub(super) shared: &'static str,
+    /// The letter that stands for it in tables that have no room for more.
+    pub(super) letter: char,
+    /// The heading of its column, in lines of at most eight letters.
+    pub(super) heading: &'static str,
+}
 
 /// A monitor of one guarantee.
 ///

@@ -2,7 +2,7 @@
 
 use super::linearizable::Budget;
 use super::linearizable_monitor::Linearizable;
-use super::monitor::{Monitor, Watches};
+use super::monitor::{Monitor, MonitorSettings, Watches};
 use super::no_double_run::{JobCounts, NoDoubleRun};
 use super::run_state::RunState;
 use super::verdict::Verdict;
@@ -11,16 +11,6 @@ use crate::id::ServerId;
 use crate::time::Time;
 use std::collections::BTreeMap;
 use std::time::Duration;
-
-/// The settings of a run on which the verdicts of its monitors depend.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct MonitorSettings {
-    /// The sequential lock that the protocol implements.
-    pub semantics: Semantics,
-    /// The time within which a client must be granted its lock, counted from the heal, or from its
-    /// first acquire if that is later.
-    pub progress_bound: Duration,
-}
 
 /// Makes the monitors of the list of all guarantees.
 macro_rules! monitors {

@@ -8,9 +8,7 @@
 //! A job has the same number for all clients, whatever their clocks say. The newest jobs are remembered,
 //! [`REMEMBERED`] of them; what somebody does about an older one is not judged.
 
-use super::guarantee::About;
-use super::monitor::{FirstBreak, Monitor, Watches};
-use super::monitors::MonitorSettings;
+use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;

@@ -9,9 +9,7 @@
 //! same: its writer asks again and gets the answer, or gives up, and the next write builds on it.
 //! One write for each crash may come to light in this way.
 
-use super::guarantee::About;
-use super::monitor::{FirstBreak, Monitor, Watches};
-use super::monitors::MonitorSettings;
+use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;

@@ -5,9 +5,7 @@
 //! side. The rightful client is the only owner by the servers' account, was granted the lock since it is,
 //! and comes with the token of that grant.
 
-use super::guarantee::About;
-use super::monitor::{FirstBreak, Monitor, Watches};
-use super::monitors::MonitorSettings;
+use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::verdict::Verdict;
 use crate::contract::{Event, Observation, StorageEvent};

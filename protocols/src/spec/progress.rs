@@ -17,9 +17,7 @@
 mod reports;
 
 use self::reports::ServerReports;
-use super::guarantee::About;
-use super::monitor::{FirstBreak, Monitor, Watches};
-use super::monitors::MonitorSettings;
+use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::{Fate, RunState, Wait};
 use super::verdict::Verdict;
 use crate::contract::{Event, HostEvent, LockEvent, Observation, WorkEvent};

@@ -13,9 +13,7 @@
 //! A grant to a client that already holds the lock is one of a reentrant lock. Some locks increase
 //! the token then (Redisson), some keep it (Hazelcast); it must not shrink.
 
-use super::guarantee::About;
-use super::monitor::{FirstBreak, Monitor, Watches};
-use super::monitors::MonitorSettings;
+use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;

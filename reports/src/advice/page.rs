@@ -3,7 +3,7 @@
 use super::advised::{Advice, AdvisedLock, made_with};
 use super::dangers::{Danger, Needs};
 use super::ranking::{DangerOutcome, RankedLock};
-use crate::tables::sheet::{cell, sheet, text};
+use crate::sheet::{cell, sheet, text};
 use crate::terminal::{Terminal, TextStyle};
 use locklab_scenarios::sim::fault::Tier;
 use std::fmt::Write;

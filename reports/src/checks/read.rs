@@ -1,7 +1,7 @@
 //! A report of checks, read back: strictly, for what it says is taken for proved.
 
 use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee, ModelReport, SCHEMA};
-use crate::report::guarantee;
+use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Goal;
 use serde::Deserialize;
 use std::collections::BTreeSet;
@@ -87,7 +87,9 @@ impl CheckedConfiguration {
         };
         let mut seen = BTreeSet::new();
         for judged in &self.guarantees {
-            guarantee(&judged.guarantee).map_err(|why| why.to_string())?;
+            if Guarantee::named(&judged.guarantee).is_none() {
+                return Err(format!("it names an unknown guarantee: `{}`", judged.guarantee));
+            }
             if !seen.insert(&judged.guarantee) {
                 return wrong(&format!("it has {} twice", judged.guarantee));
             }
@@ -242,7 +244,7 @@ mod tests {
         );
         assert_eq!(
             changed(|it| "luck".clone_into(&mut it.guarantees[0].guarantee)),
-            "it names a guarantee that there is not: `luck`"
+            "it names an unknown guarantee: `luck`"
         );
         let twice = sample::report([sample::check("ttl"), sample::wrong("ttl")]).to_json();
         let name = "the check of ttl with 1 server, 2 clients, a storage of a test";

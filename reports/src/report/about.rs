@@ -1,7 +1,6 @@
 //! The settings of a comparison.
 
 use crate::ReplayCommands;
-use crate::advice::Tier;
 use locklab_protocols::contract::{Assumption, Fencing, Guarantee, Promise};
 use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::text::UsageError;
@@ -9,6 +8,7 @@ use locklab_protocols::time::nanos;
 use locklab_scenarios::promise;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::sim::fault::Tier;
 use locklab_scenarios::sim::fault::{Fault, FaultDuration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -231,7 +231,7 @@ impl ReportCell {
 /// The guarantee with this name.
 pub(crate) fn guarantee(name: &str) -> Result<Guarantee, ReportError> {
     Guarantee::named(name)
-        .ok_or_else(|| ReportError(format!("it names a guarantee that there is not: `{name}`")))
+        .ok_or_else(|| ReportError(format!("it names an unknown guarantee: `{name}`")))
 }
 
 impl ReportVerdict {

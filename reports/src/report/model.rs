@@ -7,6 +7,7 @@
 //! says makes the report contradict itself.
 
 use locklab_protocols::text::UsageError;
+mod cells;
 #[cfg(test)]
 mod tests;
 

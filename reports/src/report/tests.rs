@@ -285,7 +285,7 @@ fn what_contradicts_itself_is_refused() {
     let said = changed(|report| report.measures[0].by_run.seed[1] = 1);
     assert!(said.contains("columns of its runs differ in length"), "{said}");
     let said = changed(|report| "luck".clone_into(&mut report.cells[0].guarantee));
-    assert_eq!(said, "it names a guarantee that there is not: `luck`");
+    assert_eq!(said, "it names an unknown guarantee: `luck`");
     let said = changed(|report| report.measures[0].by_run.grants[0] = u64::MAX);
     assert!(said.contains("its numbers are not"), "{said}");
 }

@@ -1,8 +1,8 @@
 //! Which lock may I use? The answers, and what came of each danger.
 
-use super::sheet::{cell, sheet, text};
 use crate::advice::{Answers, DangerOutcome, MetDanger, Tier};
 use crate::report::Report;
+use crate::sheet::{cell, sheet, text};
 use crate::terminal::{Terminal, TextStyle};
 use locklab_scenarios::story::span;
 use std::fmt::Write;

@@ -1,8 +1,8 @@
 //! The breaks by scenario.
 
-use super::sheet::{cell, sheet, text};
 use super::summary_table::{SummaryTable, is_idle};
 use crate::report::{ReportCell, ReportVerdict};
+use crate::sheet::{cell, sheet, text};
 use crate::terminal::{Terminal, TextStyle};
 
 /// The width that a column needs beside its text.

@@ -1,8 +1,8 @@
 //! Each protocol with each guarantee, at a glance.
 
-use super::sheet::{cell, sheet, text};
 use super::summary_table::SummaryTable;
 use crate::report::{ReportCell, ReportVerdict};
+use crate::sheet::{cell, sheet, text};
 use crate::terminal::{Terminal, TextStyle};
 use locklab_protocols::contract::Guarantee;
 

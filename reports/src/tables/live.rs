@@ -1,8 +1,8 @@
 //! The results of live runs, beside those of the simulator.
 
-use super::sheet::{cell, sheet, text};
-use crate::markdown::escaped;
+use crate::escaped::escaped;
 use crate::report::ReportMeasures;
+use crate::sheet::{cell, sheet, text};
 use crate::terminal::{Terminal, TextStyle};
 use comfy_table::CellAlignment;
 use locklab_scenarios::judge::Estimate;

@@ -1,8 +1,8 @@
 //! The costs of locking.
 
-use super::sheet::{cell, sheet, text};
 use super::summary_table::SummaryTable;
 use crate::report::ReportMeasures;
+use crate::sheet::{cell, sheet, text};
 use crate::terminal::{Terminal, TextStyle};
 use comfy_table::CellAlignment;
 use locklab_scenarios::story::span;

@@ -2,9 +2,9 @@
 
 use super::comparison::cut_short;
 use super::harms::harms;
-use super::sheet::{cell, sheet, text};
 use super::summary_table::{complaint, reason};
 use crate::report::{CellAssessment, Report, ReportCell, ReportVerdict, RunReason};
+use crate::sheet::{cell, sheet, text};
 use crate::terminal::{Terminal, TextStyle, many, percent};
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Verdict;

@@ -20,7 +20,7 @@ use locklab_protocols::system::{PacketOf, System, SystemConfig, TimerOf};
 use locklab_protocols::time::Time;
 use locklab_sim::Plan;
 use locklab_sim::fault::FaultDuration;
-use locklab_sim::fault::engine::{self, Engine, ScheduledAction};
+use locklab_sim::fault_engine::{self, Engine, ScheduledAction};
 use locklab_sim::observer::Roles;
 use locklab_sim::sessions::ServerTracker;
 use std::collections::{BTreeMap, BTreeSet};
@@ -260,7 +260,7 @@ impl Cluster {
             let now = self.epoch.time();
             while let Some(entry) = self.agenda.first_entry().filter(|entry| entry.key().0 <= now) {
                 let due = entry.remove();
-                engine::come_due(self, due)?;
+                fault_engine::come_due(self, due)?;
                 if due == ScheduledAction::Heal {
                     self.online.healed = true;
                     self.end_unplanned();
@@ -334,7 +334,7 @@ impl Cluster {
                 self.ports[slot].1 = address;
             }
         }
-        engine::begin(self);
+        fault_engine::begin(self);
         let servers = self.replay.setting().protocol.servers();
         let storage = self.managed.len() - 1;
         for slot in (0..servers).chain([storage]).chain(servers..storage) {

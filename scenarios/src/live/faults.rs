@@ -8,8 +8,8 @@ use super::replay::Outside;
 use locklab_protocols::contract::{HostEvent, OperatorAct};
 use locklab_protocols::time::Time;
 use locklab_sim::aim::{AimContext, NodeSet};
-use locklab_sim::fault::engine::{Engine, Host, ScheduledAction};
 use locklab_sim::fault::{DiskLoss, FaultAction, FaultSpec, NodeFault, PartitionShape, Targets};
+use locklab_sim::fault_engine::{Engine, Host, ScheduledAction};
 use locklab_sim::links::LinkRule;
 use locklab_sim::text::SignedDuration;
 

@@ -11,7 +11,7 @@ use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::spec::Verdict;
 use locklab_protocols::system::{Packet, PacketOf, TimerOf};
 use locklab_protocols::time::Time;
-use locklab_sim::fault::engine::Engine;
+use locklab_sim::fault_engine::Engine;
 use locklab_sim::observer::Observer;
 use locklab_sim::outcome::{Bites, Fate, TraceEvent};
 use locklab_sim::trace::Trace;

@@ -35,8 +35,8 @@ use locklab_protocols::spec::Verdict;
 use locklab_protocols::time::Time;
 use locklab_sim::Plan;
 use locklab_sim::chance::Chance;
-use locklab_sim::fault::engine::{self, Engine, ScheduledAction};
 use locklab_sim::fault::{Fault, FaultDuration, NodeFaults};
+use locklab_sim::fault_engine::{self, Engine, ScheduledAction};
 use locklab_sim::links::Links;
 use locklab_sim::observer::Roles;
 use locklab_sim::outcome::RunOutcome;
@@ -220,7 +220,7 @@ impl Host<'_> {
 
     /// Plays the run; returns true if somebody stopped it.
     fn run(&mut self) -> Result<bool, RealError> {
-        engine::begin(self);
+        fault_engine::begin(self);
         for slot in 0..self.servers.all.len() {
             let life = Incarnation(self.servers.all[slot].life);
             self.see(slot, HostEvent::Started(life))?;
@@ -247,7 +247,7 @@ impl Host<'_> {
             if let Some(entry) = self.agenda.first_entry().filter(|entry| entry.key().0 <= now) {
                 self.late = self.late.max(now.since(entry.key().0));
                 let due = entry.remove();
-                engine::come_due(self, due)?;
+                fault_engine::come_due(self, due)?;
                 self.healed |= due == ScheduledAction::Heal;
                 continue;
             }
@@ -347,7 +347,7 @@ impl Host<'_> {
     fn triggers(&mut self, slot: usize, event: &Event) -> Result<(), RealError> {
         match event.trigger() {
             Some(trigger) if self.engine.waits_for_events() => {
-                engine::happened(self, trigger, slot)
+                fault_engine::happened(self, trigger, slot)
             }
             _ => Ok(()),
         }

@@ -4,8 +4,8 @@
 //! there to stop a node, to crash it, to set its clock. A match over them is exhaustive everywhere,
 //! so a new action asks every host for its answer.
 
-use super::target::Targets;
-use crate::links::LinkFault;
+use crate::network::Delay;
+use crate::target::Targets;
 use crate::text::SignedDuration;
 use locklab_protocols::contract::OperatorAct;
 use serde::{Deserialize, Serialize};
@@ -107,4 +107,32 @@ impl NodeFault {
             | Self::Operated(_) => None,
         }
     }
+}
+
+/// A treatment of the messages of a link, as a fault puts it there.
+#[derive(Clone, Copy, Debug)]
+pub enum LinkFault {
+    /// Nothing passes.
+    Cut,
+    /// So many of a hundred messages are lost.
+    Loss {
+        /// The share, in percent.
+        percent: u32,
+    },
+    /// So many of a hundred messages arrive twice.
+    Duplicate {
+        /// The share, in percent.
+        percent: u32,
+    },
+    /// Renewals are lost, and nothing else.
+    RenewalLoss,
+    /// Every message takes longer.
+    Delay(Delay),
+    /// So many of a hundred messages are held back.
+    Reorder {
+        /// The share, in percent.
+        percent: u32,
+        /// For how long at the most.
+        by: Duration,
+    },
 }

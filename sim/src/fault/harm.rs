@@ -3,7 +3,7 @@
 use super::does::{DiskLoss, FaultAction, NodeFault};
 use super::kinds::{Cut, FaultSpec};
 use super::lasting::FaultDuration;
-use crate::links::LinkFault;
+use crate::fault::LinkFault;
 use locklab_protocols::contract::OperatorAct;
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! Draws what faults are made of: targets, ends of links, times.
 
-use super::target::{Target, Targets};
 use crate::chance::Chance;
+use crate::target::{Target, Targets};
 use crate::text::SignedDuration;
 use locklab_protocols::id::{ClientId, ServerId};
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! The time at which a fault strikes: a moment, or an event.
 
-use super::target::Targets;
 use crate::bounds::NTH;
 use crate::names;
+use crate::target::Targets;
 use crate::text::{duration, optional_duration, parse_duration};
 use locklab_protocols::contract::Trigger;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};

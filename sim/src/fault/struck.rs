@@ -2,8 +2,8 @@
 
 use super::does::{FaultAction, LinkSelector};
 use super::kinds::{Cut, FaultSpec, ResetEnds};
-use super::target::Targets;
 use crate::aim::NodeSet;
+use crate::target::Targets;
 
 impl FaultSpec {
     /// The nodes that it strikes, if it is a fault of nodes and not of links.

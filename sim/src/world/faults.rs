@@ -3,9 +3,10 @@
 use super::node::Busy;
 use super::{Next, World};
 use crate::aim::NodeSet;
-use crate::fault::engine::{self, Engine, Host, ScheduledAction};
+use crate::fault::LinkFault;
 use crate::fault::{DiskLoss, NodeFault, PartitionShape, Targets};
-use crate::links::{LinkFault, LinkRule};
+use crate::fault_engine::{self, Engine, Host, ScheduledAction};
+use crate::links::LinkRule;
 use crate::outcome::TraceEvent;
 use crate::text::SignedDuration;
 use locklab_protocols::contract::{Clock, Event, HostEvent, Trigger};
@@ -16,17 +17,17 @@ use std::convert::Infallible;
 impl World {
     /// The run begins.
     pub(super) fn begin_faults(&mut self) {
-        engine::begin(self);
+        fault_engine::begin(self);
     }
 
     /// The time of something that has to do with faults has come.
     pub(super) fn fault_is_due(&mut self, due: ScheduledAction) {
-        let Ok(()) = engine::come_due(self, due);
+        let Ok(()) = fault_engine::come_due(self, due);
     }
 
     /// An event happened; faults that have waited for it strike.
     pub(super) fn event_happened(&mut self, trigger: Trigger, slot: usize) {
-        let Ok(()) = engine::happened(self, trigger, slot);
+        let Ok(()) = fault_engine::happened(self, trigger, slot);
     }
 
     /// A server took a step; faults strike that waited for what comes of it and nobody reports.

@@ -5,8 +5,9 @@
 
 use super::World;
 use crate::after_pause::AfterPause;
+use crate::fault::LinkFault;
 pub(super) use crate::links::Fates;
-use crate::links::{LinkFault, LinkQuality};
+use crate::links::LinkQuality;
 use crate::network::Delay;
 use crate::outcome::Fate;
 use crate::schedule::Schedule;

@@ -3,7 +3,7 @@
 use super::{Cluster, Happened, Heard, PATIENCE};
 use crate::live::LiveError;
 use crate::live::journal::{ControlMessage, JournalEntry};
-use locklab_sim::fault::engine;
+use locklab_sim::fault_engine;
 
 impl Cluster {
     pub(super) fn read(&self, slot: usize, said: &[u8]) -> Result<JournalEntry, LiveError> {
@@ -56,7 +56,7 @@ impl Cluster {
             }
             JournalEntry::Halted => {
                 if let Some(trigger) = self.managed[slot].halt.take() {
-                    engine::happened(self, trigger, slot)?;
+                    fault_engine::happened(self, trigger, slot)?;
                 }
                 self.say(slot, &ControlMessage::Go);
                 return Ok(());
@@ -78,7 +78,7 @@ impl Cluster {
         // No node halts for what none of them reports: it strikes as soon as the host knows.
         for (trigger, node) in std::mem::take(&mut self.online.seen) {
             if let Some(slot) = self.managed.iter().position(|managed| managed.id == node) {
-                engine::happened(self, trigger, slot)?;
+                fault_engine::happened(self, trigger, slot)?;
             }
         }
         Ok(())

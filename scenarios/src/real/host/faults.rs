@@ -9,13 +9,13 @@ use crate::real::RealError;
 use locklab_protocols::contract::HostEvent;
 use locklab_protocols::time::Time;
 use locklab_sim::aim::NodeSet;
-use locklab_sim::fault::engine::{self, Engine, ScheduledAction};
 use locklab_sim::fault::{Cut, FaultSpec, NodeFault, PartitionShape, Targets};
+use locklab_sim::fault_engine::{self, Engine, ScheduledAction};
 use locklab_sim::links::LinkRule;
 use locklab_sim::outcome::TraceEvent;
 use locklab_sim::text::SignedDuration;
 
-impl engine::Host for Host<'_> {
+impl fault_engine::Host for Host<'_> {
     type Error = RealError;
 
     fn engine(&self) -> &Engine {

@@ -7,7 +7,8 @@ use crate::real::RealError;
 use locklab_protocols::contract::{Event, Input, StorageEvent, WorkEvent};
 use locklab_protocols::id::{LockId, NodeId, Version};
 use locklab_protocols::storage::{Request, StorageMessage, StorageReply};
-use locklab_sim::links::{LinkFault, LinkRule};
+use locklab_sim::fault::LinkFault;
+use locklab_sim::links::LinkRule;
 use locklab_sim::outcome::{Fate, TraceEvent};
 
 /// A message on its way.

@@ -1,10 +1,10 @@
 //! Links between two groups are cut, both ways or one way, with what is in flight on them.
 
+use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{
     FaultAction, FaultDuration, LinkSelector, Sampler, StrikeTime, Target, Targets, Tier,
 };
-use crate::links::LinkFault;
 use locklab_protocols::contract::Trigger;
 use serde::{Deserialize, Serialize};
 

@@ -1,8 +1,8 @@
 //! Messages take longer.
 
+use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
-use crate::links::LinkFault;
 use crate::network::Delay;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;

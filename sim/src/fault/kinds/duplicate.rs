@@ -1,9 +1,9 @@
 //! Messages arrive twice.
 
 use crate::bounds::DUPLICATE;
+use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
-use crate::links::LinkFault;
 use locklab_protocols::text::UsageError;
 use serde::{Deserialize, Serialize};
 

@@ -1,9 +1,9 @@
 //! Messages are lost.
 
 use crate::bounds::LOSS;
+use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
-use crate::links::LinkFault;
 use locklab_protocols::text::UsageError;
 use serde::{Deserialize, Serialize};
 

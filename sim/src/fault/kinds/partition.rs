@@ -1,10 +1,10 @@
 //! The network falls into parts.
 
+use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{
     FaultAction, FaultDuration, LinkSelector, PartitionShape, Sampler, Target, Targets, Tier,
 };
-use crate::links::LinkFault;
 use locklab_protocols::id::{ClientId, ServerId};
 use locklab_protocols::text::UsageError;
 use serde::{Deserialize, Serialize};

@@ -1,8 +1,8 @@
 //! Renewals are lost, and no other message.
 
+use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
-use crate::links::LinkFault;
 use serde::{Deserialize, Serialize};
 
 /// Renewals of leases and sessions are lost, and no other message: so a process looks to its servers whose renewal

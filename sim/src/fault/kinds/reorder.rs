@@ -1,9 +1,9 @@
 //! Some messages take longer, so that later ones overtake them.
 
 use crate::bounds::REORDER;
+use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
-use crate::links::LinkFault;
 use crate::text::duration;
 use locklab_protocols::text::UsageError;
 use serde::{Deserialize, Serialize};

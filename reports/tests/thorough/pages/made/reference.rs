@@ -53,7 +53,7 @@ fn words(file: &str, item: &str, head: &str) -> String {
 
 /// The targets of faults, with the names that files have for them.
 fn targets() -> String {
-    let targets = members("sim/src/fault/target.rs", "Target");
+    let targets = members("sim/src/target.rs", "Target");
     assert_eq!(targets.len(), TARGET_NAMES.len());
     let rows = TARGET_NAMES.iter().zip(targets).map(|(name, target)| {
         assert!(name.starts_with(&target.name), "{name} is not {}", target.name);

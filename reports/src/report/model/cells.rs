@@ -6,26 +6,13 @@
 //! states within the bounds none or some way leads to a break, and how many do says nothing of how
 //! often it happens.
 
-use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee};
+use crate::checks::{CheckVerdict, CheckedConfiguration, CheckedGuarantee};
 use crate::report::{CellAssessment, CellSource, ReportCell, ReportVerdict, ShareRange};
 
 impl CheckedConfiguration {
-    /// The name of the configuration where scenarios are named.
-    pub fn scenario(&self) -> String {
-        format!("model: {}", self.about)
-    }
-
     /// One cell for each guarantee; `replay` is the command that does the check again.
     pub(crate) fn cells(&self, replay: Option<&str>) -> Vec<ReportCell> {
         self.guarantees.iter().map(|judged| self.cell(judged, replay)).collect()
-    }
-
-    /// The states that the search was to come by and did not; empty if it looked.
-    pub fn unseen(&self) -> String {
-        let goals = self.missed.iter().map(|goal| format!("goal {goal}"));
-        let landmarks = self.landmarks.iter().filter(|landmark| !landmark.found);
-        let all: Vec<String> = goals.chain(landmarks.map(|one| one.name.clone())).collect();
-        all.join("; ")
     }
 
     fn cell(&self, judged: &CheckedGuarantee, replay: Option<&str>) -> ReportCell {

@@ -51,7 +51,7 @@ fn refers(before: &str, sign: char) -> bool {
 }
 
 /// A command as a block of code in a list, which nothing in it ends.
-pub(super) fn write_command(page: &mut String, command: &str) {
+pub(crate) fn write_command(page: &mut String, command: &str) {
     let longest = command.split(|sign| sign != '`').map(str::len).max().unwrap_or(0);
     let fence = "`".repeat(longest.max(2) + 1);
     let _ = writeln!(page, "  {fence}sh\n  {command}\n  {fence}");
