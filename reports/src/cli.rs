@@ -72,7 +72,7 @@ Exit codes:
   2    bad usage or input, or an output that cannot be written
   3    something is unknown or was never put to the test, and nothing is worse
   130  stopped by Ctrl-C, `kill` or the end of the terminal
-  141  nobody read the results to their end, and nothing is worse";
+  141  the output pipe was closed early, and nothing is worse";
 
 const FIRST_STEPS: &str = "\
 Locklab puts distributed locks through the faults that break them, deterministically, and says
@@ -173,7 +173,7 @@ enum Command {
         /// The folder
         folder: std::path::PathBuf,
     },
-    /// Say what a lock is, who behaves so, and when to use it
+    /// Describe a lock, the products that behave like it, and when to use it
     #[cfg(unix)]
     #[command(after_help = examples::ABOUT)]
     About(about::About),

@@ -3,7 +3,7 @@
 //! A laboratory is worth what it catches. So mistakes are planted in the reference locks, one at a
 //! time, and each must be caught by the catalogue, by the search or by the model checker, while the
 //! code without any passes the same. Mistakes that break nothing (*benign* ones) are planted too, and
-//! must not be caught, so that a check which cries at everything has no good score.
+//! must not be caught, so that a check which reports everything has no good score.
 //!
 //! A mistake is a patch ([`patch`]), and the reference code knows nothing of it. Building each by
 //! itself would take hours, so a patch guards its change by a switch, `crate::planted::is("T5")`,

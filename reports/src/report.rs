@@ -304,7 +304,7 @@ impl Report {
             schema: Option<String>,
         }
         let broken = |error: serde_json::Error| {
-            let why = if error.is_eof() { "it is cut short" } else { "it is no report of Locklab" };
+            let why = if error.is_eof() { "it is cut short" } else { "it is not in the format of Locklab" };
             ReportError(format!("{why}: {error}"))
         };
         let label: Label = serde_json::from_str(text).map_err(broken)?;

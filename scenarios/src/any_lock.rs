@@ -3,10 +3,10 @@
 //! Every [`Protocol`] is one, so a lock of your own joins the suite by being written. This trait
 //! leaves out the node types of a protocol, so that locks of different kinds fit in one list.
 
-mod patient;
+mod rechecked;
 mod simulated;
 
-pub(crate) use patient::Patient;
+pub(crate) use rechecked::RecheckedLock;
 pub(crate) use simulated::SimulatedLock;
 
 use crate::scenario::Scenario;

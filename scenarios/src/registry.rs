@@ -1,6 +1,6 @@
 //! The registry: the locks that there are, and how each is built for a scenario.
 
-use crate::any_lock::{AnyLock, Patient, SimulatedLock};
+use crate::any_lock::{AnyLock, RecheckedLock, SimulatedLock};
 use crate::scenario::{KnownLocks, LockSettings, RunBudget, Scenario};
 use locklab_protocols::contract::{Erased, Portable, Protocol};
 use locklab_protocols::family::{Description, Family, describe};
@@ -172,7 +172,7 @@ impl Registry {
             for entry in &mut self.entries {
                 let build = Arc::clone(&entry.build);
                 entry.build =
-                    Arc::new(move |scenario| Box::new(Patient::new(build(scenario), times)));
+                    Arc::new(move |scenario| Box::new(RecheckedLock::new(build(scenario), times)));
             }
         }
         self

@@ -97,7 +97,7 @@ impl<P: Portable> ErasedBorder for TimedBorder<P> {
     fn on_servers(&mut self, servers: usize) -> Result<(), String> {
         if !self.chooses_servers && self.axes.servers != servers {
             let name = self.protocol();
-            return Err(format!("`{name}` does not come with --servers {servers}"));
+            return Err(format!("`{name}` has no model with {servers} servers"));
         }
         self.axes.servers = servers;
         Ok(())

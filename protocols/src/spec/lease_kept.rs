@@ -68,14 +68,14 @@ struct Leases {
     /// The longest lease that was granted.
     longest: Duration,
     /// The last lease that each server gave to each owner. Those of former owners go with the next grant.
-    given: Vec<Given>,
+    given: Vec<GrantedLease>,
     /// Owners that dropped out of the account while a server was down.
     missing: Vec<Missing>,
 }
 
 /// A lease that a server granted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-struct Given {
+struct GrantedLease {
     by: NodeId,
     to: Owner,
     /// Its end by true time; `None` for a lock without end.
@@ -125,7 +125,7 @@ impl Leases {
 
     /// Records that a server granted or renewed a lease. Readers share a lock, and each has a lease of its own;
     /// `owns` tells who still owns the lock.
-    fn gives(&mut self, given: Given, owns: impl Fn(Owner) -> bool) {
+    fn gives(&mut self, given: GrantedLease, owns: impl Fn(Owner) -> bool) {
         self.given.retain(|known| known.by != given.by || known.to != given.to && owns(known.to));
         self.given.push(given);
         self.given.sort_unstable();
@@ -133,7 +133,7 @@ impl Leases {
 
     /// Returns the lease that ended when the owner left the account: that of the server where the
     /// account changed, or else the one that ends first.
-    fn ended(&self, at: NodeId, owner: Owner) -> Option<&Given> {
+    fn ended(&self, at: NodeId, owner: Owner) -> Option<&GrantedLease> {
         let leases = || self.given.iter().filter(|given| given.to == owner);
         let here = leases().find(|given| given.by == at);
         here.or_else(|| leases().min_by_key(|given| given.until.unwrap_or(Time(u64::MAX))))
@@ -253,7 +253,7 @@ impl LeaseKept {
             let until = lease.map(|lease| began + left(lease));
             let again = matches!(event, LeaseEvent::Granted { lease: Some(_), .. })
                 && run.holder(owner.client, lock).is_some();
-            let given = Given { by: server, to: owner, until, again };
+            let given = GrantedLease { by: server, to: owner, until, again };
             leases.gives(given, |owner| run.owns(owner, lock));
         }
         // An old request that came late made it the owner once more, and its own release ends that. The lease

@@ -80,7 +80,7 @@ pub use semantics::{LockSemantics, UnknownSemantics};
 use crate::id::LockId;
 use depth_first::{BudgetExceeded, DepthFirst};
 use direct::Swept;
-use explain::{Cause, Culprit, Facts};
+use explain::{Cause, FailingOperation, Facts};
 use history::Layout;
 use search::{Search, Stop};
 
@@ -320,7 +320,7 @@ fn answer(
             true => facts.returned(process, action, outcome, event.at),
         }
     }
-    let culprit = Culprit {
+    let culprit = FailingOperation {
         process: last.process,
         lock: last.lock,
         called: last.called,

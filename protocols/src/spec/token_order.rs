@@ -46,7 +46,7 @@ enum Grants {
 
 /// A token with the client that was granted it, and the time of the grant.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-struct Handed {
+struct GrantedToken {
     token: Token,
     to: ClientId,
     at: Time,
@@ -56,15 +56,15 @@ struct Handed {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 struct Tokens {
     /// The largest token that was granted.
-    newest: Option<Handed>,
+    newest: Option<GrantedToken>,
     /// The floor of each outstanding acquire: the largest token when it began.
-    floors: BTreeMap<ClientId, Option<Handed>>,
+    floors: BTreeMap<ClientId, Option<GrantedToken>>,
     /// The tokens above the lowest floor.
     handed: BTreeMap<Token, (ClientId, Time)>,
 }
 
 impl Tokens {
-    fn hand(&mut self, handed: Handed) {
+    fn hand(&mut self, handed: GrantedToken) {
         if self.newest.is_none_or(|newest| newest.token < handed.token) {
             self.newest = Some(handed);
         }
@@ -72,7 +72,7 @@ impl Tokens {
     }
 
     /// Ends an acquire and returns its floor.
-    fn end(&mut self, client: ClientId) -> Option<Handed> {
+    fn end(&mut self, client: ClientId) -> Option<GrantedToken> {
         self.floors.remove(&client)?
     }
 
@@ -94,8 +94,8 @@ impl Tokens {
 }
 
 impl TokenOrder {
-    fn granted(&mut self, handed: Handed, lock: LockId, held: Option<Token>) {
-        let Handed { token, to, at } = handed;
+    fn granted(&mut self, handed: GrantedToken, lock: LockId, held: Option<Token>) {
+        let GrantedToken { token, to, at } = handed;
         let tokens = self.locks.at(lock.index());
         let floor = tokens.end(to);
         if let Some(held) = held {
@@ -174,7 +174,7 @@ impl Monitor for TokenOrder {
                 let to = client;
                 // Who goes on from reading to writing had none before.
                 let held = run.holder(client, lock).and_then(|holder| holder.token);
-                self.granted(Handed { token, to, at }, lock, held);
+                self.granted(GrantedToken { token, to, at }, lock, held);
             }
             Event::Lock(LockEvent::Granted { lock, .. }) => {
                 self.grants = self.grants.max(Grants::Bare);

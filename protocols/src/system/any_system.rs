@@ -145,14 +145,14 @@ fn keep<M>(messages: &mut Slab<Packet<M>>, message: Packet<M>) -> MessageHandle 
 }
 
 /// Keeps the values in the effects of one node, and passes the effects on with handles.
-struct Keeper<'a, P: Protocol> {
+struct HandleSink<'a, P: Protocol> {
     messages: &'a mut Slab<PacketOf<P>>,
     changes: &'a mut Slab<ChangeOf<P>>,
     timers: &'a mut TimerTable<TimerOf<P>>,
     pending: &'a mut PendingEffects,
 }
 
-impl<P: Protocol> EffectSink<P> for Keeper<'_, P> {
+impl<P: Protocol> EffectSink<P> for HandleSink<'_, P> {
     fn take<M, T, C>(
         &mut self,
         effects: &mut EffectList<M, T, C>,
@@ -223,7 +223,7 @@ impl<P: Protocol> AnySystem for TypedSystem<P> {
             node,
             input,
             buffers,
-            &mut Keeper::<P> { messages, changes, timers, pending },
+            &mut HandleSink::<P> { messages, changes, timers, pending },
         );
     }
 

@@ -10,7 +10,7 @@ use super::output::{self, Output};
 use crate::checks::{CheckedConfiguration, ModelReport, page};
 use crate::exit::Exit;
 use crate::terminal::{Terminal, is_watched};
-use clap::{Args, value_parser};
+use clap::{ArgGroup, Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget};
 use locklab_models::{Limits, MOST_NODES, ModelCheck, SearchProgress, model_checks};
 use locklab_protocols::model::ModelSize;
@@ -24,10 +24,14 @@ use std::time::Duration;
 
 /// Checks every interleaving of a small system.
 #[derive(Args, Debug)]
+#[command(group = ArgGroup::new("walking").args(["walk", "walks"]).multiple(true))]
 pub(super) struct Check {
     /// The locks [default: all that have a model]
     #[arg(value_name = "PROTOCOL")]
     protocols: Vec<String>,
+    /// The same as an argument PROTOCOL; may be given several times
+    #[arg(long, value_name = "PROTOCOL")]
+    protocol: Vec<String>,
     #[command(flatten)]
     size: SizeArguments,
     /// Give up a configuration after so many million states; what is left is unknown then
@@ -39,11 +43,11 @@ pub(super) struct Check {
     /// Walk at random beyond the bounds, for so long in each configuration, e.g. 30s
     #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with = "out")]
     walk: Option<Duration>,
-    /// Make so many walks in each configuration, and look at no clock
+    /// Make N walks in each configuration, with no time limit
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..), conflicts_with = "out")]
     walks: Option<u64>,
     /// Draw the walks from this seed
-    #[arg(long, value_name = "K", default_value_t = 1)]
+    #[arg(long, value_name = "K", default_value_t = 1, requires = "walking")]
     seed: u64,
     /// Write what breaks into this folder, for `locklab replay`
     #[arg(long, value_name = "DIR")]
@@ -104,7 +108,7 @@ pub(super) fn chosen(
     let sized = models(size);
     if let Some(name) = names.iter().find(|name| !sized.contains(name)) {
         let servers = size.servers.unwrap_or_default();
-        return Err(CliError::Asked(format!("`{name}` does not come with --servers {servers}")));
+        return Err(CliError::Asked(format!("`{name}` has no model with {servers} servers")));
     }
     let mut chosen = model_checks(&program::locks().descriptions(), size);
     chosen.retain(|one| names.is_empty() || names.contains(&one.protocol()));
@@ -122,11 +126,16 @@ fn models(size: ModelSize) -> Vec<&'static str> {
 }
 
 impl Check {
+    /// The locks that were asked for, in either way.
+    fn locks(&self) -> Vec<String> {
+        [&self.protocols[..], &self.protocol].concat()
+    }
+
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         if self.timed {
             return self.run_timed(terminal);
         }
-        let checks = chosen(&self.protocols, self.size.size()?)?;
+        let checks = chosen(&self.locks(), self.size.size()?)?;
         if self.walk.is_some() || self.walks.is_some() {
             return self.run_walks(&checks);
         }

@@ -34,8 +34,8 @@ pub(super) struct Compare {
     /// The first of these seeds
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u64).range(..=1 << 62))]
     first_seed: u64,
-    /// Run one part of so many, such as `3/8`: a share of the seeds. `locklab merge` makes a whole
-    /// of the reports of all parts, to the byte. A part is not judged
+    /// Run shard I of N, such as `3/8`: a share of the seeds. `locklab merge` combines the shards
+    /// into the same report as a single run. A shard is not judged
     #[arg(long, value_name = "I/N", requires = "json")]
     shard: Option<Shard>,
     /// Write the report for programs to this file
@@ -46,7 +46,7 @@ pub(super) struct Compare {
     /// The format of the output
     #[arg(long, value_enum, default_value = "table")]
     format: Format,
-    /// Where the check of a history cannot decide, make it again with so many times the usual steps
+    /// If the check of a history is inconclusive, retry it with TIMES the usual number of steps
     #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
     budget: u32,
     #[command(flatten)]

@@ -38,7 +38,7 @@ pub(super) struct Envelope {
     /// The locks [default: all]
     #[arg(value_name = "PROTOCOL")]
     protocols: Vec<String>,
-    /// A lock, as other commands take it
+    /// The same as an argument PROTOCOL; may be given several times
     #[arg(long, value_name = "PROTOCOL")]
     protocol: Vec<String>,
     /// A guarantee that must not break; may be given several times [default: mutual-exclusion,

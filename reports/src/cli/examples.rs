@@ -9,10 +9,10 @@ Examples:
   locklab compare --json report.json --html report.html
       the record for programs, and a page for people
 
-A lock does not meet a scenario that is not for it, and the end of the page says so. What was asked for
-by name and meets nobody makes the exit code 3, and 2 if nothing is left to run. After Ctrl-C what was
-made so far is shown and written, and marked as partial: `report` shows it, `merge` and `gate` refuse
-it.";
+A lock is skipped in scenarios that are not for it, and the end of the output says so. If something that
+you named is skipped entirely, the exit code is 3, or 2 if nothing is left to run. After Ctrl-C the runs
+made so far are shown and written, and marked as partial: `report` shows them, `merge` and `gate` refuse
+them.";
 
 pub(super) const CHOOSE: &str = "\
 Examples:
@@ -122,7 +122,7 @@ Examples:
   locklab mutants --list
       what there is
 
-What makes it red: a fault that nothing catches, a benign change that something cries at, an open fault
+What makes it red: a fault that nothing catches, a benign change that is taken for a bug, an open fault
 that something does catch, and the tree as it is, if it does not pass the same.";
 
 pub(super) const MERGE: &str = "\

@@ -54,8 +54,12 @@ impl Serve {
     pub(super) fn run(&self) -> Result<Exit, CliError> {
         let lock = self.service.lock()?;
         if self.server == 0 || self.server as usize > lock.servers() {
-            let (protocol, servers) = (&self.service.protocol, lock.servers());
-            let message = format!("`{protocol}` has the servers 1 to {servers} here");
+            let protocol = &self.service.protocol;
+            let message = match lock.servers() {
+                0 => format!("`{protocol}` has no servers"),
+                1 => format!("`{protocol}` has one server here, so `--server` must be 1"),
+                servers => format!("`--server` must be between 1 and {servers} for `{protocol}` here"),
+            };
             return Err(CliError::Asked(message));
         }
         let base = BasePort(self.service.port);

@@ -35,7 +35,7 @@ pub(super) struct Judge {
     /// owner-aware-mutex]
     #[arg(long = "as", value_name = "KIND")]
     kind: Option<LockSemantics>,
-    /// Search for an order that explains it for so many times the usual steps
+    /// Search TIMES the usual number of steps for an order that explains the history
     #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=1000))]
     budget: u64,
     /// Write the shortest part of it that does not fit to this file

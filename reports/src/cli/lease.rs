@@ -32,7 +32,7 @@ pub(super) struct Lease {
     /// The leases
     #[arg(long, value_name = "TIME", value_delimiter = ',', value_parser = parse_duration, default_value = "2s,5s,10s,20s,30s,60s")]
     leases: Vec<Duration>,
-    /// The longest pause that you have to reckon with: which of the leases bears it?
+    /// The longest pause that you expect; shows which of the leases tolerate it
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pause: Option<Duration>,
     /// Number of seeds that each amount is run with

@@ -20,7 +20,7 @@ use serde::Serialize;
 #[derive(Args, Debug)]
 pub(super) struct List {
     /// The list to print
-    what: What,
+    what: ListKind,
     /// Of settings: the lock whose settings to list, instead of those of all
     lock: Option<String>,
     /// As JSON
@@ -29,7 +29,7 @@ pub(super) struct List {
 }
 
 #[derive(Clone, Copy, ValueEnum, Debug)]
-enum What {
+enum ListKind {
     /// The locks on the shelf
     #[value(aliases = ["protocol", "locks", "lock"])]
     Protocols,
@@ -59,7 +59,7 @@ struct Listed {
 impl List {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let listed = match (self.what, &self.lock) {
-            (What::Settings, lock) => settings(lock.as_deref())?,
+            (ListKind::Settings, lock) => settings(lock.as_deref())?,
             (what, None) => what.listed(),
             (_, Some(lock)) => {
                 let wrong = format!("`{lock}`: only settings are listed for one lock");
@@ -89,7 +89,7 @@ impl List {
     }
 }
 
-impl What {
+impl ListKind {
     fn listed(self) -> Vec<Listed> {
         let listed = |name: &str, about: &str| Listed { name: name.into(), about: about.into() };
         match self {
@@ -183,5 +183,5 @@ fn of_key(key: &str, locks: &[&Description]) -> Vec<Listed> {
 
 fn described(setting: &Setting, default: &str, rest: &str) -> Listed {
     let Setting { key, about, values, .. } = setting;
-    Listed { name: key.clone(), about: format!("{about} Takes {values}; usually {default}.{rest}") }
+    Listed { name: key.clone(), about: format!("{about} Takes {values}; default: {default}.{rest}") }
 }

@@ -53,7 +53,7 @@ pub(super) struct Live {
     /// Write a page with the story and a picture of the run to this file
     #[arg(long, value_name = "FILE", conflicts_with_all = ["all", "bench", "soak"])]
     html: Option<PathBuf>,
-    /// Hold the catalogue against the simulator: what it predicts, and what happens
+    /// Run the catalogue live, and compare the results with the simulator's predictions
     #[arg(long, conflicts_with_all = ["bench", "json", "servers", "clients", "lasts"])]
     all: bool,
     /// Write what --all finds to this file too, as a table in Markdown
@@ -69,7 +69,7 @@ pub(super) struct Live {
     #[arg(long)]
     udp: bool,
     /// Number of runs of --all that go on at the same time
-    #[arg(long, value_name = "N", default_value_t = 8, value_parser = value_parser!(u16).range(1..=64))]
+    #[arg(long, value_name = "N", default_value_t = 8, requires = "all", value_parser = value_parser!(u16).range(1..=64))]
     jobs: u16,
     /// No notes, and no story: verdicts only
     #[arg(long, short)]

@@ -138,7 +138,7 @@ pub(super) fn fits_envelopes(
 }
 
 fn no_lease() -> CliError {
-    CliError::Asked("`--lease` says how long a lease lasts, and no lock has one here".to_owned())
+    CliError::Asked("`--lease` has no effect: none of these locks has a lease here".to_owned())
 }
 
 /// Numbers that no scenario can have: what is wrong with them stands in no file.

@@ -51,7 +51,7 @@ pub(super) struct Real {
     #[arg(long, value_name = "RECIPE")]
     server: Option<String>,
     /// A scenario of the catalogue or the path of a scenario file; may be given several times
-    /// [default: those that befall locks in use]
+    /// [default: those that are common in production]
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
     /// The time until all faults end, instead of what the scenario says at this pace
@@ -72,7 +72,7 @@ pub(super) struct Real {
     /// List adapters and servers, and what is installed of them
     #[arg(long, conflicts_with_all = ["adapter", "server", "all"])]
     list: bool,
-    /// Hold the simulator's model of these servers against the real ones, in drawn runs
+    /// Compare the simulator's model of these servers with the real ones, in random runs
     #[arg(long, value_name = "SERVERS", value_parser = against_model::products(), conflicts_with_all = ["adapter", "server", "all", "list"])]
     against_model: Option<ServerProduct>,
     /// Number of drawn runs of --against-model

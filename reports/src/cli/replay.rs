@@ -58,7 +58,7 @@ impl Replay {
         let hash = format!("{:016x}", outcome.hash);
         if hash != known {
             page +=
-                &format!("the run is not the one of old: its hash is {hash}, and was {known}\n");
+                &format!("this run differs from the recorded one: its hash is {hash}, not {known}\n");
         }
         output::print(&page);
         Ok(exit)

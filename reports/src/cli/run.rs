@@ -41,7 +41,7 @@ pub(super) struct Run {
     /// The lock
     #[arg(value_name = "LOCK", required_unless_present = "protocol", conflicts_with = "protocol")]
     lock: Option<String>,
-    /// The lock, too: the other commands name it so
+    /// The same as the argument LOCK
     #[arg(long, value_name = "LOCK")]
     protocol: Option<String>,
     /// The seed
@@ -54,7 +54,7 @@ pub(super) struct Run {
     /// Tell the first run that breaks this guarantee
     #[arg(long, value_name = "GUARANTEE", requires = "seeds", value_parser = guarantees())]
     guarantee: Option<String>,
-    /// Where the check of a history cannot decide, make it again with so many times the usual steps
+    /// If the check of a history is inconclusive, retry it with TIMES the usual number of steps
     #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
     budget: u32,
     #[command(flatten)]

@@ -66,7 +66,7 @@ pub(super) struct Search {
     /// Write a page for people to this file: one HTML file that needs no network
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// Where the check of a history cannot decide, make it again with so many times the usual steps
+    /// If the check of a history is inconclusive, retry it with TIMES the usual number of steps
     #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
     budget: u32,
     #[command(flatten)]

@@ -235,8 +235,8 @@ fn what_is_no_report_is_said_to_be_none() {
     let text = compared(1, 1).1.to_json();
     assert!(why(&text[..text.len() / 2]).starts_with("it is cut short: "));
     assert!(why("").starts_with("it is cut short: "));
-    assert!(why("hello").starts_with("it is no report of Locklab: "));
-    assert!(why("[]").starts_with("it is no report of Locklab: "));
+    assert!(why("hello").starts_with("it is not in the format of Locklab: "));
+    assert!(why("[]").starts_with("it is not in the format of Locklab: "));
     assert_eq!(why("{}"), "it has no schema; a report begins with `locklab/report/2`");
     assert_eq!(
         why(r#"{"schema": "locklab/report/1"}"#),

@@ -152,7 +152,7 @@ fn bad_input_gets_one_clear_message() {
     let broken = path(&folder, "broken.toml");
     std::fs::write(&broken, "name = \"x\"\nclintes = 3\n").expect("written");
     let missing = path(&folder, "missing.toml");
-    let no_lease = "error: `--lease` says how long a lease lasts, and no lock has one here\n";
+    let no_lease = "error: `--lease` has no effect: none of these locks has a lease here\n";
     let cases: [(&[&str], String); 12] = [
         (&["run", "calm", "--protocol", "postgres", "--lease", "3s"], no_lease.to_owned()),
         (&["envelope", "postgres", "--over", "pause", "--lease", "3s"], no_lease.to_owned()),
@@ -537,12 +537,12 @@ fn a_check_of_what_has_no_model_says_so() {
     let crowd = ["check", "--servers", "5", "--clients", "3"];
     let timed = ["check", "ttl", "--timed", "--servers", "5"];
     let cases: [(&[&str], &str); 8] = [
-        (&timed, "error: `ttl` does not come with --servers 5\n"),
+        (&timed, "error: `ttl` has no model with 5 servers\n"),
         (&crowd, "error: 5 servers, 3 clients and the storage are 9 nodes; a model has room for 8"),
         (&["check", "tttl"], "error: unknown protocol `tttl`; did you mean `ttl`?\n"),
         (&["check", "ttl-watchdog"], "error: `ttl-watchdog` has no model; there are: ttl, "),
         (&["check", "redisson"], "error: `ttl-watchdog-silent` has no model; there are: ttl, "),
-        (&["check", "ttl", "--servers", "3"], "error: `ttl` does not come with --servers 3\n"),
+        (&["check", "ttl", "--servers", "3"], "error: `ttl` has no model with 3 servers\n"),
         (&["check", "--clients", "1"], "error: invalid value '1' for '--clients <N>'"),
         (&["explore", "ttl", "--configuration", "9"], "error: `ttl` has 5 configurations, not 9\n"),
     ];

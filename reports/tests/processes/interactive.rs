@@ -74,7 +74,7 @@ pub(crate) fn what_cannot_be_gets_one_clear_message() {
     refused(&[&again[..], &[&data]].concat(), "a server that runs already uses it");
     refused(&[&again[..], &[&other]].concat(), "cannot open its port: ");
     refused(&["client", "ttl", "--port", &port], "cannot take the port of this client: ");
-    refused(&["serve", "ttl", "--server", "2", "--data", &other], "has the servers 1 to 1 here");
+    refused(&["serve", "ttl", "--server", "2", "--data", &other], "`--server` must be 1");
     // Who says another lock is not understood, and the server says why.
     let mut stranger = ByHand::start(&["client", "raft", "--port", &port, "--client", "2"]);
     stranger.type_line("acquire 1");

@@ -44,7 +44,7 @@ const AFTER_HEAL: Duration = Duration::from_secs(3);
 
 /// Something that happened in a run, to be put in the order of true time.
 #[derive(Debug)]
-pub(super) enum Happened {
+pub(super) enum ClusterEvent {
     /// An entry of the journal of a node.
     Entry(usize, Vec<u8>),
     /// Something happened to a node from outside.
@@ -62,7 +62,7 @@ pub(super) struct Played {
     pub(super) seed: u64,
     pub(super) halts: BTreeSet<Trigger>,
     /// The things that happened, and when; entries of one node are in order.
-    pub(super) happened: Vec<(Time, Happened)>,
+    pub(super) happened: Vec<(Time, ClusterEvent)>,
     pub(super) end: Time,
     pub(super) faults: Engine,
     /// The faults that the plan does not have.
@@ -100,7 +100,7 @@ pub(super) struct Cluster {
     ports: Vec<(NodeId, SocketAddr)>,
     pub(super) replay: Replay,
     pub(super) online: Online,
-    pub(super) happened: Vec<(Time, Happened)>,
+    pub(super) happened: Vec<(Time, ClusterEvent)>,
     /// The things that are due, by the moment at which they are and the order in which they came
     /// up.
     pub(super) agenda: BTreeMap<(Time, u64), ScheduledAction>,
@@ -376,7 +376,7 @@ impl Cluster {
     pub(super) fn record(&mut self, slot: usize, what: Outside) {
         let at = self.epoch.time();
         self.replay.outside(at, slot, &what, &mut self.online);
-        self.happened.push((at, Happened::Outside(slot, what)));
+        self.happened.push((at, ClusterEvent::Outside(slot, what)));
     }
 
     /// The notes for persons about the run.

@@ -2,7 +2,7 @@
 //! the layer between a node and its clocks and disk.
 
 use super::LiveError;
-use super::cluster::{Cluster, Happened};
+use super::cluster::{Cluster, ClusterEvent};
 use super::journal::{ControlMessage, DiskState};
 use super::replay::Outside;
 use locklab_protocols::contract::{HostEvent, OperatorAct};
@@ -48,11 +48,11 @@ impl Host for Cluster {
     fn begins(&mut self, fault: usize, touched: &NodeSet) {
         let nodes = touched.slots().map(|slot| self.managed[slot].id).collect();
         let what = self.plan.faults[fault].kind.to_string();
-        self.happened.push((self.epoch.time(), Happened::FaultBegins(fault, nodes, what)));
+        self.happened.push((self.epoch.time(), ClusterEvent::FaultBegins(fault, nodes, what)));
     }
 
     fn ends(&mut self, fault: usize) {
-        self.happened.push((self.epoch.time(), Happened::FaultEnds(fault)));
+        self.happened.push((self.epoch.time(), ClusterEvent::FaultEnds(fault)));
     }
 
     fn report(&mut self, slot: usize, event: HostEvent) {

@@ -6,11 +6,11 @@
 //! timers and waiting messages in the order that its scenario asks for, which is any if it says
 //! nothing.
 
-mod at_hand;
+mod ready_inputs;
 mod effects;
 mod incoming;
 
-use at_hand::AtHand;
+use ready_inputs::ReadyInputs;
 use incoming::mailbox;
 
 use super::clocks::{Epoch, NodeClocks};
@@ -156,7 +156,7 @@ struct LiveNode {
     control: mpsc::UnboundedReceiver<ControlMessage>,
     inbox: Inbox<IncomingMessage>,
     outgoing: Outgoing<NodeId>,
-    at_hand: AtHand,
+    ready_inputs: ReadyInputs,
     tell: Option<Tell>,
     timers: BTreeMap<TimerOf<Erased>, Armed>,
     armed: u64,
@@ -245,7 +245,7 @@ impl LiveNode {
             control,
             inbox,
             outgoing: Outgoing::new(config.transport),
-            at_hand: AtHand::new(order, Chance::new(config.seed, &("order", id, config.life))),
+            ready_inputs: ReadyInputs::new(order, Chance::new(config.seed, &("order", id, config.life))),
             tell,
             timers: BTreeMap::new(),
             armed: 0,
@@ -298,7 +298,7 @@ impl LiveNode {
                 Some(control) => self.obey(control)?,
                 None => return Err(NodeError::Io("hear the host", io::ErrorKind::BrokenPipe.into())),
             },
-            message = self.inbox.recv() => self.at_hand.message = message,
+            message = self.inbox.recv() => self.ready_inputs.message = message,
             () = sleep => {}
         }
         Ok(())

@@ -1,7 +1,7 @@
 //! Judges a live run when it is over: its journals, in the order of true time, through the same
 //! observer as a simulated one.
 
-use super::cluster::{Ended, Happened, Played, UNPLANNED, Unplanned};
+use super::cluster::{Ended, ClusterEvent, Played, UNPLANNED, Unplanned};
 use super::faults::is_emulated;
 use super::journal::JournalEntry;
 use super::replay::{Replay, Sink};
@@ -103,19 +103,19 @@ pub(super) fn judge(played: Played, options: &Options) -> LiveRun {
     happened.sort_by_key(|(at, _)| *at);
     for (at, what) in happened.into_iter().take_while(|(at, _)| *at <= end) {
         match what {
-            Happened::Entry(slot, said) => {
+            ClusterEvent::Entry(slot, said) => {
                 if let Ok(entry) = postcard::from_bytes::<JournalEntry>(&said) {
                     // What cannot be read was cut off in the middle: its node died.
                     let _halt = replay.entry(slot, entry, &mut judge);
                 }
             }
-            Happened::Outside(slot, what) => replay.outside(at, slot, &what, &mut judge),
-            Happened::FaultBegins(fault, nodes, what) => {
+            ClusterEvent::Outside(slot, what) => replay.outside(at, slot, &what, &mut judge),
+            ClusterEvent::FaultBegins(fault, nodes, what) => {
                 let kind = plan.faults.get(fault).map_or(UNPLANNED, |fault| fault.kind.name());
                 judge.waiting.push((kind, at));
                 judge.observer.record(at, || TraceEvent::FaultBegins { fault, nodes, what });
             }
-            Happened::FaultEnds(fault) => {
+            ClusterEvent::FaultEnds(fault) => {
                 judge.observer.record(at, || TraceEvent::FaultEnds { fault });
             }
         }

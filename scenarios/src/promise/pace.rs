@@ -87,7 +87,7 @@ pub(super) fn keeps_up(repeat: Duration, scenario: &Scenario) -> Result<(), Stri
     }
     let [asked, repeat] = [asked, repeat].map(humantime::format_duration);
     Err(format!(
-        "a server needs {asked} for a question of each client, who ask again after {repeat}"
+        "a server needs {asked} for one request of each client, and clients ask again after {repeat}"
     ))
 }
 

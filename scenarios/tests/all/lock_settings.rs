@@ -20,7 +20,7 @@ fn a_setting_that_a_lock_does_not_have_is_an_error() {
         ("[lock.redlock]\nservers = 65", "some.toml:3: `servers` is 65, but takes a whole number"),
         (
             "servers = 3",
-            "some.toml:2: the number of `servers` of `ttl` is not to be chosen; locks that can choose: redlock",
+            "some.toml:2: `ttl` has a fixed number of servers; locks that accept `servers`: redlock",
         ),
         (
             "servers = 65\nprotocols = [\"redlock\"]",
@@ -28,7 +28,7 @@ fn a_setting_that_a_lock_does_not_have_is_an_error() {
         ),
         (
             "protocols = [\"redlock\"]\n[lock.ttl]\nlease = \"1s\"",
-            "some.toml:3: `ttl` does not meet this scenario",
+            "some.toml:3: this scenario is not for `ttl`",
         ),
     ];
     for (rest, expected) in complaints {

@@ -342,7 +342,7 @@ fn durations_are_durations() {
         ),
         (
             "settle = \"soon\"",
-            "some.toml:2: `soon` is no duration (expected number at 0); \
+            "some.toml:2: `soon` is not a duration (expected number at 0); \
              write one such as `250ms`, `15s` or `1m 30s`",
         ),
         (

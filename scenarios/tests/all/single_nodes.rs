@@ -47,7 +47,7 @@ fn what_is_wrong_with_one_node_is_said_with_its_place() {
         ("[server.0.lock]\nlease = \"1s\"", "some.toml:2: `0` is no number of a server"),
         ("[client.1]\nlocks = 3", "some.toml:3: unknown key `locks`"),
         ("[client.1]\nreads = 101", "some.toml:3: `reads` is 101"),
-        ("[client.1.lock]\nlease = \"soon\"", "some.toml:3: `lease` `soon` is no duration"),
+        ("[client.1.lock]\nlease = \"soon\"", "some.toml:3: `lease` `soon` is not a duration"),
         ("[client.1.lock]\nleese = \"1s\"", "some.toml:3: unknown key `leese`"),
         (
             "[client.1.lock.ttl]\npersist = \"never\"",

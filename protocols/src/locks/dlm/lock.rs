@@ -60,7 +60,7 @@ pub struct Dlm {
     /// True if a master resolves a conversion deadlock, by converting one of the locks to null mode
     /// (`CONVDEADLK`); otherwise nobody looks for one.
     pub convdeadlk: bool,
-    /// True if who cannot have a lock at once is refused, and does not wait (`NOQUEUE`).
+    /// True if a request that cannot be granted at once is refused, not queued (`NOQUEUE`).
     pub noqueue: bool,
     /// The time for which a node waits for a lock before it refuses it to its application; zero for ever.
     #[serde(with = "duration")]

@@ -137,7 +137,7 @@ impl RaftSettings {
 
     /// Adds what a promise assumes if a session has to last for it, which its rates of clocks show. A session is at an end
     /// when the leader's clock is set, when an operator ends it, or when renewals stand behind all that clients ask.
-    /// Who loses a lock asks for it again, so there is progress all the same; and in a history of clients it looks as
+    /// A client that loses a lock asks again, so there is progress all the same; and in a history of clients it looks as
     /// if nobody had given the lock back.
     fn assume_that_sessions_last(&self, promise: &mut Promise) {
         let rates = |one: &Assumption| matches!(one, Assumption::ClockRateWithinPercent(_));

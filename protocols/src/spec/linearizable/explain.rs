@@ -30,7 +30,7 @@ pub(super) enum Cause {
 
 /// The operation whose return breaks the history.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Culprit {
+pub(super) struct FailingOperation {
     pub(super) process: Owner,
     pub(super) lock: LockId,
     pub(super) called: u64,
@@ -41,14 +41,14 @@ pub(super) struct Culprit {
 /// The past of one lock, as far as an explanation may need it: bounded, and updated event by event.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct Facts {
-    trails: BTreeMap<Owner, Trail>,
+    trails: BTreeMap<Owner, ProcessHistory>,
     /// The largest token, the process that was granted it, and the time of the grant.
     newest: Option<(Token, Owner, u64)>,
 }
 
 /// The past of one process.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-struct Trail {
+struct ProcessHistory {
     /// The time at which the first grant of its last hold returned.
     granted: Option<u64>,
     /// The number of grants of that hold, less its releases.
@@ -88,7 +88,7 @@ impl Facts {
         match action {
             LockAction::Acquire | LockAction::AcquireIn(_) if trail.depth > 0 => trail.depth += 1,
             LockAction::Acquire | LockAction::AcquireIn(_) => {
-                *trail = Trail { granted: Some(at), depth: 1, ..Trail::default() };
+                *trail = ProcessHistory { granted: Some(at), depth: 1, ..ProcessHistory::default() };
             }
             LockAction::Release => {
                 trail.depth = trail.depth.saturating_sub(1);
@@ -105,8 +105,8 @@ impl Facts {
 
     /// Returns the reason why this return does not fit; must be called before the return is
     /// recorded.
-    pub(super) fn reason(&self, culprit: &Culprit, cause: Cause) -> String {
-        let Culprit { process, lock, called, .. } = *culprit;
+    pub(super) fn reason(&self, culprit: &FailingOperation, cause: Cause) -> String {
+        let FailingOperation { process, lock, called, .. } = *culprit;
         let at = Time(culprit.returned);
         match cause {
             Cause::Held { by } => {
@@ -168,14 +168,14 @@ impl Facts {
     /// Describes the hold of a process, with its evidence if there is any.
     fn hold_of(&self, by: Owner) -> String {
         match self.trails.get(&by) {
-            Some(Trail { granted: Some(at), release_called: None, lease_ended: None, .. }) => {
+            Some(ProcessHistory { granted: Some(at), release_called: None, lease_ended: None, .. }) => {
                 format!(
                     "{by}, which acquired it at {}, had not called release and its lease had not \
                      ended",
                     Time(*at),
                 )
             }
-            Some(Trail { granted: Some(at), depth: 1.., lease_ended: None, .. }) => format!(
+            Some(ProcessHistory { granted: Some(at), depth: 1.., lease_ended: None, .. }) => format!(
                 "{by}, which acquired it at {}, had not released it as often as it had acquired \
                  it and its lease had not ended",
                 Time(*at),
@@ -190,19 +190,19 @@ impl Facts {
     /// Describes why a process did not hold the lock, as far as it is known.
     fn not_holding(&self, process: Owner) -> String {
         match self.trails.get(&process) {
-            Some(Trail { lease_ended: Some(at), .. }) => {
+            Some(ProcessHistory { lease_ended: Some(at), .. }) => {
                 format!("its lease had ended at {}", Time(*at))
             }
-            Some(Trail { released: Some(at), depth: 0, .. }) => {
+            Some(ProcessHistory { released: Some(at), depth: 0, .. }) => {
                 format!("it had already released it at {}", Time(*at))
             }
-            Some(Trail { granted: None, .. }) | None => "it had never been granted it".to_owned(),
+            Some(ProcessHistory { granted: None, .. }) | None => "it had never been granted it".to_owned(),
             Some(_) => "it did not hold it".to_owned(),
         }
     }
 
-    fn token_reason(&self, culprit: &Culprit) -> String {
-        let Culprit { process, lock, .. } = *culprit;
+    fn token_reason(&self, culprit: &FailingOperation) -> String {
+        let FailingOperation { process, lock, .. } = *culprit;
         let at = Time(culprit.returned);
         let token = match culprit.outcome {
             OperationOutcome::Ok(Some(token)) => format!("token {token}"),

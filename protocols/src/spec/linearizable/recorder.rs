@@ -1,6 +1,6 @@
 //! The check of a run while it goes on.
 
-use super::explain::{Culprit, Facts};
+use super::explain::{FailingOperation, Facts};
 use super::history::{LockAction, OperationOutcome};
 use super::mutex::MutexSemantics;
 use super::search::{Search, Stop};
@@ -290,7 +290,7 @@ impl Recorder {
                 self.unjudged.get_or_insert(reason);
             }
             Err(Stop::Broken(cause)) => {
-                let culprit = Culprit {
+                let culprit = FailingOperation {
                     process: due.process,
                     lock: due.lock,
                     called: due.open.called,

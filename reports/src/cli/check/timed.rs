@@ -39,9 +39,9 @@ fn chosen(names: &[String]) -> Result<Vec<Box<dyn ErasedBorder>>, CliError> {
 impl Check {
     /// Draws the borders.
     pub(super) fn run_timed(&self, terminal: &Terminal) -> Result<Exit, CliError> {
-        let mut searches = chosen(&self.protocols)?;
+        let mut searches = chosen(&self.locks())?;
         if let Some(servers) = self.size.servers {
-            if self.protocols.is_empty() {
+            if self.locks().is_empty() {
                 searches.retain_mut(|search| search.on_servers(servers.into()).is_ok());
             }
             let mut taken = searches.iter_mut().map(|search| search.on_servers(servers.into()));

@@ -1,6 +1,6 @@
 //! The words of the nodes of a run, and what the host makes of them.
 
-use super::{Cluster, Happened, Heard, PATIENCE};
+use super::{Cluster, ClusterEvent, Heard, PATIENCE};
 use crate::live::LiveError;
 use crate::live::journal::{ControlMessage, JournalEntry};
 use locklab_sim::fault_engine;
@@ -72,7 +72,7 @@ impl Cluster {
             }
             JournalEntry::Step { at, .. } => *at,
         };
-        self.happened.push((at, Happened::Entry(slot, said)));
+        self.happened.push((at, ClusterEvent::Entry(slot, said)));
         let halt = self.replay.entry(slot, entry, &mut self.online);
         self.managed[slot].halt = halt.map_err(|error| self.not_understood(slot, &error))?;
         // No node halts for what none of them reports: it strikes as soon as the host knows.
@@ -108,7 +108,7 @@ impl Cluster {
                         ) => at,
                         _ => continue,
                     };
-                    self.happened.push((at, Happened::Entry(slot, said)));
+                    self.happened.push((at, ClusterEvent::Entry(slot, said)));
                 }
             }
         }

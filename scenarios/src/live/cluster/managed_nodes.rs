@@ -1,7 +1,7 @@
 //! The nodes of a run as processes: how they are started, killed, robbed of their disks, and
 //! started again.
 
-use super::{Cluster, Happened};
+use super::{Cluster, ClusterEvent};
 use crate::live::LiveError;
 use crate::live::clocks::NodeClocks;
 use crate::live::journal::{ControlMessage, DiskState, NodeConfig};
@@ -146,7 +146,7 @@ impl Cluster {
         process.kill();
         managed.dies();
         let at = self.epoch.time();
-        self.happened.push((at, Happened::Outside(slot, Outside::Event(HostEvent::Crashed))));
+        self.happened.push((at, ClusterEvent::Outside(slot, Outside::Event(HostEvent::Crashed))));
         Ok(true)
     }
 

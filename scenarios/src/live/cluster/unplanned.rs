@@ -6,7 +6,7 @@
 //! still, until somebody lets it go on or all faults end. What the lock promises is held against the
 //! scenario with these faults in it.
 
-use super::{Cluster, Happened};
+use super::{Cluster, ClusterEvent};
 use crate::live::LiveError;
 use crate::live::control::End;
 use crate::live::process::Process;
@@ -77,7 +77,7 @@ impl Cluster {
         if self.replay.is_up(slot) {
             self.take_down(slot, true, &how);
             let crashed = Outside::Event(HostEvent::Crashed);
-            self.happened.push((self.epoch.time(), Happened::Outside(slot, crashed)));
+            self.happened.push((self.epoch.time(), ClusterEvent::Outside(slot, crashed)));
         }
         self.note_unplanned(slot, how);
         let managed = &mut self.managed[slot];
@@ -137,7 +137,7 @@ impl Cluster {
             |one: &Unplanned| one.node == node && one.killed == killed && one.until.is_none();
         if let Some(unplanned) = self.unplanned.iter().rposition(open) {
             self.unplanned[unplanned].until = Some(at);
-            self.happened.push((at, Happened::FaultEnds(self.plan.faults.len() + unplanned)));
+            self.happened.push((at, ClusterEvent::FaultEnds(self.plan.faults.len() + unplanned)));
         }
     }
 
@@ -153,7 +153,7 @@ impl Cluster {
         let fault = self.plan.faults.len() + self.unplanned.len();
         self.unplanned.push(Unplanned { node, killed, since, until: None });
         let what = format!("{node} {how}, and not by this run");
-        self.happened.push((since, Happened::FaultBegins(fault, vec![node], what)));
+        self.happened.push((since, ClusterEvent::FaultBegins(fault, vec![node], what)));
         fault
     }
 

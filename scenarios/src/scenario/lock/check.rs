@@ -159,7 +159,7 @@ fn named<'l>(
         listed.is_empty() || listed.iter().any(|name| name.as_ref() == lock.name)
     };
     if !named.iter().any(meets) {
-        let wrong = FormError::new(name.span(), format!("`{text}` does not meet this scenario"));
+        let wrong = FormError::new(name.span(), format!("this scenario is not for `{text}`"));
         return Err(wrong.help("`protocols` lists the only locks that it is for"));
     }
     Ok(named)
@@ -212,7 +212,7 @@ fn number_of_servers(
     let choose = locks.all.iter().filter(|lock| lock.chooses_servers).map(|lock| lock.name);
     let choose: Vec<&str> = choose.collect();
     let text = format!(
-        "the number of `servers` of `{}` is not to be chosen; locks that can choose: {}",
+        "`{}` has a fixed number of servers; locks that accept `servers`: {}",
         lock.name,
         choose.join(", ")
     );

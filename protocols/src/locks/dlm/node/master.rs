@@ -1,6 +1,6 @@
 //! A node as the master of its resources, and what follows when a node comes back.
 //!
-//! Who comes back has forgotten what it had, and what others have of it. So it begins a *view*: all nodes
+//! A node that comes back has forgotten what it had, and what others have of it. So it begins a *view*: all nodes
 //! leave the one before, in which they hear nothing any more, and report to each master the locks that
 //! they have. A master grants nothing before it has heard all of them.
 //!

@@ -12,13 +12,13 @@ use std::ops::ControlFlow;
 
 /// A lock whose histories are checked again where a check could not decide.
 #[derive(Debug)]
-pub(crate) struct Patient {
+pub(crate) struct RecheckedLock {
     lock: Box<dyn AnyLock>,
     /// So many times the usual steps.
     times: u32,
 }
 
-impl Patient {
+impl RecheckedLock {
     pub(crate) fn new(lock: Box<dyn AnyLock>, times: u32) -> Self {
         Self { lock, times }
     }
@@ -67,7 +67,7 @@ impl Patient {
     }
 }
 
-impl AnyLock for Patient {
+impl AnyLock for RecheckedLock {
     fn name(&self) -> &str {
         self.lock.name()
     }

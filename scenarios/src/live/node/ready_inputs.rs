@@ -1,4 +1,4 @@
-//! The next of what is at hand: a due timer or a message that has come.
+//! The next input of a node: a due timer, or a message that has come.
 
 use super::{Armed, IncomingMessage, LiveNode};
 use crate::live::clocks::Moment;
@@ -16,8 +16,8 @@ const STOOD_STILL: Duration = Duration::from_millis(20);
 /// The time in which what came at the port meanwhile is taken in.
 const CATCHES_UP: Duration = Duration::from_millis(3);
 
-/// A message at hand, and the order of messages and timers.
-pub(super) struct AtHand {
+/// The inputs that a node could take now, and the order in which it does.
+pub(super) struct ReadyInputs {
     /// A message that has come.
     pub(super) message: Option<IncomingMessage>,
     order: AfterPause,
@@ -28,7 +28,7 @@ pub(super) struct AtHand {
     caught_up: Time,
 }
 
-impl AtHand {
+impl ReadyInputs {
     pub(super) fn new(order: AfterPause, chance: Chance) -> Self {
         Self { message: None, order, chance, ahead: None, caught_up: Time::ZERO }
     }
@@ -58,24 +58,24 @@ impl LiveNode {
             }
             due => due,
         };
-        if self.at_hand.message.is_none() {
-            self.at_hand.message = self.inbox.try_recv();
+        if self.ready_inputs.message.is_none() {
+            self.ready_inputs.message = self.inbox.try_recv();
         }
         if let Some((timer, _)) = due
-            && !self.at_hand.message_goes_first(self.inbox.len())
+            && !self.ready_inputs.message_goes_first(self.inbox.len())
         {
             self.timers.remove(&timer);
             return Some((Input::Fired(timer), None));
         }
-        let Envelope { from, sent, body, .. } = self.at_hand.message.take()?;
+        let Envelope { from, sent, body, .. } = self.ready_inputs.message.take()?;
         Some((Input::Message { from, body }, Some(sent)))
     }
 
     /// After a stop, takes in what waits at the port, or every timer would go before it.
     async fn catch_up(&mut self) {
-        if self.epoch.time().since(self.at_hand.caught_up) >= STOOD_STILL {
+        if self.epoch.time().since(self.ready_inputs.caught_up) >= STOOD_STILL {
             tokio::time::sleep(CATCHES_UP).await;
-            self.at_hand.caught_up = self.epoch.time();
+            self.ready_inputs.caught_up = self.epoch.time();
         }
     }
 
