@@ -178,6 +178,11 @@ pub type BuildLock =
     fn(&Description, &Map<String, Value>, Option<usize>) -> Result<Erased, (String, String)>;
 
 impl Description {
+    /// Returns true if the lock has a setting with this key.
+    pub fn has(&self, key: &str) -> bool {
+        self.settings.iter().any(|setting| setting.key == key)
+    }
+
     /// Checks that the lock can be built with these settings, on so many servers if that is chosen.
     ///
     /// # Errors

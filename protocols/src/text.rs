@@ -97,7 +97,9 @@ pub fn parse_duration(text: &str) -> Result<Duration, UsageError> {
     }
     let parsed = humantime::parse_duration(text.trim());
     let duration = parsed.map_err(|error| {
-        format!("`{text}` is not a duration ({error}); write one such as `250ms`, `15s` or `1m 30s`")
+        format!(
+            "`{text}` is not a duration ({error}); write one such as `250ms`, `15s` or `1m 30s`"
+        )
     })?;
     // A run counts nanoseconds in 64 bits; a hundred years leave room to add.
     if duration > Duration::from_secs(100 * 365 * 24 * 3600) {

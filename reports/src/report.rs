@@ -31,8 +31,6 @@ pub use measures::{
 };
 pub use model::JoinResult;
 
-pub(crate) use cell::guarantee;
-
 use crate::ReplayCommands;
 use crate::checks::CheckedConfiguration;
 use locklab_scenarios::suite::Comparison;
@@ -304,7 +302,11 @@ impl Report {
             schema: Option<String>,
         }
         let broken = |error: serde_json::Error| {
-            let why = if error.is_eof() { "it is cut short" } else { "it is not in the format of Locklab" };
+            let why = if error.is_eof() {
+                "it is cut short"
+            } else {
+                "it is not in the format of Locklab"
+            };
             ReportError(format!("{why}: {error}"))
         };
         let label: Label = serde_json::from_str(text).map_err(broken)?;

@@ -19,6 +19,7 @@ mod models;
 mod once;
 mod summary_table;
 
+use crate::sheet;
 use crate::terminal::{Terminal, TextStyle};
 
 pub use comparison::{comparison, in_short};

@@ -90,7 +90,8 @@
 //! `[lock]` is for all locks, `[lock.ttl-family]` for the family `ttl`, `[lock.ttl]` for the one lock
 //! of that name, and what is said of fewer locks goes before; `locklab list settings` shows what each
 //! has. A setting that a lock does not have is an error, but for `lease`, `drift_percent` and
-//! `acquire_timeout` of several locks; an unset key leaves a lock its own default. A goal of
+//! `acquire_timeout` of several locks; `[lock.where-possible]` is for each lock that can be set so. An unset key
+//! leaves a lock its own default. A goal of
 //! `[sometimes]` is asked of every protocol that can reach it (a lock without tokens never sees a
 //! stale one refused), one of `[sometimes.ttl]` of that protocol alone.
 
@@ -114,7 +115,7 @@ pub use budget::RunBudget;
 pub use build::{after, at, crash, granted, pause};
 pub use error::ScenarioError;
 pub use exceptions::{Exceptions, add_exceptions};
-pub use lock::{COMMON, KnownLocks, LockSettings, SettingsTable};
+pub use lock::{COMMON, KnownLocks, LockSettings, SettingsTable, place_of_setting};
 pub use nodes::{ClientSettings, ServerSettings};
 pub use own_numbers::OwnNumbers;
 

@@ -1,55 +1,11 @@
 //! Aiming: the nodes that targets stand for at the moment of a strike.
 
+pub use crate::node_set::NodeSet;
+
 use crate::fault::{PartitionShape, Target, Targets};
 use crate::observer::Roles;
 use locklab_protocols::contract::{Role, ServerView};
 use locklab_protocols::id::{ClientId, NodeId, ServerId};
-
-/// A set of nodes, by their positions.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct NodeSet(Vec<bool>);
-
-impl NodeSet {
-    /// The nodes at whose positions `members` says so.
-    pub fn new(members: impl Iterator<Item = bool>) -> Self {
-        Self(members.collect())
-    }
-
-    /// Says whether a node is in it.
-    pub fn contains(&self, slot: usize) -> bool {
-        self.0[slot]
-    }
-
-    /// The positions of its members.
-    pub fn slots(&self) -> impl Iterator<Item = usize> + '_ {
-        self.0.iter().enumerate().filter(|(_, member)| **member).map(|(slot, _)| slot)
-    }
-
-    /// Says whether no node is in it.
-    pub fn is_empty(&self) -> bool {
-        !self.0.contains(&true)
-    }
-
-    /// Adds the members of another set.
-    pub fn add_all(&mut self, other: &Self) {
-        self.0.resize(self.0.len().max(other.0.len()), false);
-        other.slots().for_each(|slot| self.add(slot));
-    }
-
-    fn add(&mut self, slot: usize) {
-        self.0[slot] = true;
-    }
-
-    /// Adds the servers that are among the chosen, or those that are not; nobody if nobody was
-    /// chosen.
-    fn add_servers(&mut self, chosen: &[bool], among: bool) {
-        if chosen.contains(&true) {
-            for (member, chosen) in self.0.iter_mut().zip(chosen) {
-                *member |= *chosen == among;
-            }
-        }
-    }
-}
 
 /// The position of a node among all of them: servers, clients, storage.
 pub fn slot_of(node: NodeId, servers: usize, clients: usize) -> Option<usize> {
@@ -92,7 +48,7 @@ impl<'a> AimContext<'a> {
 
     /// The nodes that the targets stand for now.
     pub fn aim(&self, targets: &Targets) -> NodeSet {
-        let mut set = NodeSet(vec![false; self.nodes()]);
+        let mut set = NodeSet::new(std::iter::repeat_n(false, self.nodes()));
         for target in &targets.0 {
             self.aim_at(*target, &mut set);
         }

@@ -8,12 +8,12 @@
 //! functions of this module take the host, whose engine is a part of it, and leave the engine
 //! ready for the next one before they ask the host for anything.
 
-use crate::aim::NodeSet;
 use crate::chance::Chance;
 use crate::fault::LinkFault;
 use crate::fault::{Fault, FaultAction, FaultDuration, LinkSelector, NodeFault};
 use crate::fault::{PartitionShape, Target, Targets};
 use crate::links::LinkRule;
+use crate::node_set::NodeSet;
 use crate::outcome::{Bites, TruncatedFault};
 use crate::plan::Plan;
 use crate::text::SignedDuration;

@@ -32,6 +32,7 @@ pub mod load;
 pub mod measures;
 pub mod names;
 pub mod network;
+mod node_set;
 pub mod observer;
 pub mod outcome;
 pub mod owners;

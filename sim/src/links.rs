@@ -3,10 +3,10 @@
 //! The policy is a chain of rules: those that faults have put on links are asked first for a cut,
 //! then for a loss, then for doubling and delay; the links' own quality comes last.
 
-use crate::aim::NodeSet;
 use crate::chance::Chance;
 use crate::fault::{LinkFault, Target, Targets};
 use crate::network::{Delay, Network, Topology};
+use crate::node_set::NodeSet;
 use crate::outcome::Fate;
 use locklab_protocols::id::{NodeId, ServerId};
 use std::collections::BTreeMap;

@@ -80,7 +80,7 @@ pub use semantics::{LockSemantics, UnknownSemantics};
 use crate::id::LockId;
 use depth_first::{BudgetExceeded, DepthFirst};
 use direct::Swept;
-use explain::{Cause, FailingOperation, Facts};
+use explain::{Cause, Facts, FailingOperation};
 use history::Layout;
 use search::{Search, Stop};
 

@@ -10,7 +10,6 @@ use crate::contract::{Guarantee, Observation, Semantics, ServerView, with_guaran
 use crate::id::ServerId;
 use crate::time::Time;
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 /// Makes the monitors of the list of all guarantees.
 macro_rules! monitors {

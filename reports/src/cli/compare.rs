@@ -64,9 +64,6 @@ impl Compare {
             .with_budget(self.budget)
             .within(self.run_budget.budget());
         let (scenarios, mut calls) = named::scenarios(&self.scenarios, &registry)?;
-        for scenario in &scenarios {
-            named::warn_of_lacked_settings(scenario, &registry, &calls);
-        }
         let scenarios = self.numbers.put_into(scenarios, &registry, &mut calls)?;
         self.run_budget.add_to(&mut calls);
         let chosen = named::those_that_meet(

@@ -58,7 +58,9 @@ impl Serve {
             let message = match lock.servers() {
                 0 => format!("`{protocol}` has no servers"),
                 1 => format!("`{protocol}` has one server here, so `--server` must be 1"),
-                servers => format!("`--server` must be between 1 and {servers} for `{protocol}` here"),
+                servers => {
+                    format!("`--server` must be between 1 and {servers} for `{protocol}` here")
+                }
             };
             return Err(CliError::Asked(message));
         }

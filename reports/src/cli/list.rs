@@ -183,5 +183,8 @@ fn of_key(key: &str, locks: &[&Description]) -> Vec<Listed> {
 
 fn described(setting: &Setting, default: &str, rest: &str) -> Listed {
     let Setting { key, about, values, .. } = setting;
-    Listed { name: key.clone(), about: format!("{about} Takes {values}; default: {default}.{rest}") }
+    Listed {
+        name: key.clone(),
+        about: format!("{about} Takes {values}; default: {default}.{rest}"),
+    }
 }

@@ -113,8 +113,11 @@ impl Live {
             let servers = shelf.build(protocol, &plain).map_err(CliError::asked)?.servers();
             self.set(soak(servers, self.lasts.unwrap_or(Duration::from_secs(600)), options.seed))
         } else {
-            let scenario = named::scenario(self.called(), &shelf, &mut calls)?;
-            named::warn_of_lacked_settings(&scenario, &shelf, &calls);
+            let mut scenario = named::scenario(self.called(), &shelf, &mut calls)?;
+            // The option goes before what a scenario says of one lock, too.
+            for lock in shelf.entries().iter().filter(|_| self.servers.is_some()) {
+                scenario.lock.unset_everywhere(lock.description().servers_key);
+            }
             self.set(scenario)
         };
         let scenario = named::checked(scenario, &shelf)?;

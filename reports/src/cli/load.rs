@@ -93,7 +93,6 @@ impl Load {
             Some(name) => named::scenario(name, &registry, &mut calls)?,
             None => usual_scenario(),
         };
-        named::warn_of_lacked_settings(&scenario, &registry, &calls);
         if scenario.workload.sections.is_some()
             || scenario.client.values().any(|own| own.sections.is_some())
         {

@@ -10,7 +10,7 @@ use locklab_scenarios::catalogue;
 use locklab_scenarios::envelope::ScalableFault;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
-use locklab_scenarios::scenario::{KnownLocks, RunBudget, Scenario};
+use locklab_scenarios::scenario::{KnownLocks, RunBudget, Scenario, place_of_setting};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -59,24 +59,27 @@ pub(super) fn scenarios(
 /// Warns of each setting that a scenario file has for all locks, and that some of these run without. It is no error,
 /// or a run of a comparison could not be played again with its lock alone. But the verdict is then about another system
 /// than the file describes, so this is said even where no notes are wanted.
-pub(super) fn warn_of_lacked_settings(
-    scenario: &Scenario,
-    registry: &Registry,
-    calls: &ReplayCommands,
+pub(super) fn warn_of_lacked_settings<'a>(
+    (file, scenario): (&Path, &Scenario),
+    locks: impl IntoIterator<Item = &'a RegisteredLock>,
 ) {
-    let Some(file) = calls.path(&scenario.name) else { return };
-    let mut lacking: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for lock in registry.entries() {
+    let mut lacking: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for lock in locks {
         for key in scenario.settings_lacked_by(lock.description()) {
-            lacking.entry(key).or_default().push(format!("`{}`", lock.name()));
+            lacking.entry(key).or_default().push(lock.name());
         }
     }
     for (key, locks) in lacking {
-        let has = if locks.len() == 1 { "has" } else { "have" };
+        let others = program::locks().entries().iter().filter(|lock| !locks.contains(&lock.name()));
+        let have = others.filter(|lock| lock.description().has(key));
         output::tell(&format!(
-            "warning: {file}: `{key}` does nothing for {}, which {has} no such setting; set it in \
-             `[lock.NAME]` of a lock that has it, or name the locks that the scenario is for with `protocols`",
-            locks.join(", ")
+            "warning: {}: `{key}` has no effect on `{}`; locks that have it: {}
+\
+             help: set it in `[lock.NAME]` of a lock that has it or in `[lock.where-possible]`, or name the locks \
+             that the scenario is for with `protocols`",
+            place_of_setting(file, key),
+            locks.join("`, `"),
+            have.map(RegisteredLock::name).collect::<Vec<_>>().join(", ")
         ));
     }
 }
@@ -162,8 +165,21 @@ fn readers(registry: &Registry) -> KnownLocks<'_> {
 }
 
 /// A scenario of the catalogue or of an envelope by its name, or of a file by its path, which is
-/// read for these locks.
+/// read for these locks: it is said if some of them run without one of its settings.
 pub(super) fn scenario(
+    name: &str,
+    registry: &Registry,
+    calls: &mut ReplayCommands,
+) -> Result<Scenario, CliError> {
+    let found = scenario_for_other_locks(name, registry, calls)?;
+    if calls.path(&found.name) == Some(name) {
+        warn_of_lacked_settings((Path::new(name), &found), registry.entries());
+    }
+    Ok(found)
+}
+
+/// As [`scenario`], for a caller that runs none of these locks.
+pub(super) fn scenario_for_other_locks(
     name: &str,
     registry: &Registry,
     calls: &mut ReplayCommands,

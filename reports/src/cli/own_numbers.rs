@@ -1,7 +1,7 @@
 //! Options that put somebody's own numbers in place of those of scenarios.
 
 use super::error::CliError;
-use super::named;
+use super::{named, output};
 use crate::ReplayCommands;
 use crate::advice::find_danger;
 use clap::{Args, value_parser};
@@ -11,6 +11,7 @@ use locklab_scenarios::scenario::{OwnNumbers, Scenario};
 use locklab_scenarios::sim::fault::FaultSpec;
 use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::story::span;
+use std::sync::Once;
 use std::time::Duration;
 
 const HEADING: &str = "Your own numbers, in place of those of the scenarios";
@@ -107,15 +108,21 @@ impl OwnNumberOptions {
     }
 }
 
-/// Checks that some of these locks can have the numbers.
+/// Checks that some of these locks can have the numbers, and warns of those that cannot.
 pub(super) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<(), CliError> {
-    let has_lease = |lock: &RegisteredLock| {
-        lock.description().settings.iter().any(|setting| setting.key == "lease")
-    };
-    match numbers.lease {
-        Some(_) if !registry.entries().iter().any(has_lease) => Err(no_lease()),
-        _ => Ok(()),
+    // A command may try several leases.
+    static WARNED: Once = Once::new();
+    let lacking = registry.entries().iter().filter(|lock| !lock.description().has("lease"));
+    let lacking: Vec<&str> = lacking.map(RegisteredLock::name).collect();
+    if numbers.lease.is_none() || lacking.is_empty() {
+        return Ok(());
     }
+    if lacking.len() == registry.entries().len() {
+        return Err(no_lease());
+    }
+    let warning = format!("warning: the lease has no effect on `{}`", lacking.join("`, `"));
+    WARNED.call_once(|| output::tell(&warning));
+    Ok(())
 }
 
 /// Checks that each number has a part in the envelope over some of these faults, and that the locks can have them.

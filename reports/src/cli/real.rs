@@ -17,10 +17,10 @@ use locklab_scenarios::program;
 use locklab_scenarios::real::against_model::ServerProduct;
 use locklab_scenarios::real::series::{MadeRun, RealTask, run_all};
 use locklab_scenarios::real::{self as host, Adapter, RealOptions, Recipe, Site, scaled};
-use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::scenario::{Scenario, place_of_setting};
 use locklab_scenarios::sim::text::parse_duration;
 use serde_json::Value;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -114,6 +114,9 @@ impl Real {
         let options = RealOptions { traces: true, options, stop };
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let outputs = self.outputs.open()?;
+        for name in &self.scenarios {
+            self.check_settings(name)?;
+        }
         let (tasks, left_out) = self.tasks(&site)?;
         left_out.iter().for_each(|one| note(self.quiet, one));
         if tasks.is_empty() {
@@ -228,8 +231,39 @@ impl Real {
     fn scenario(&self, name: &str) -> Result<Scenario, CliError> {
         match host::scenario(name) {
             Ok(found) => Ok(found),
-            Err(_) => named::scenario(name, program::locks(), &mut ReplayCommands::default()),
+            Err(_) => named::scenario_for_other_locks(
+                name,
+                program::locks(),
+                &mut ReplayCommands::default(),
+            ),
         }
+    }
+
+    /// Refuses a file that sets up every lock in a way that real ones cannot be. What a scenario says of certain simulated
+    /// locks, and what one of the catalogue says of all, is left out with a warning.
+    fn check_settings(&self, name: &str) -> Result<(), CliError> {
+        let mut calls = ReplayCommands::default();
+        let scenario = host::scenario(name)
+            .or_else(|_| named::scenario_for_other_locks(name, program::locks(), &mut calls))?;
+        let is_file = calls.path(&scenario.name).is_some();
+        let place =
+            |key| if is_file { place_of_setting(Path::new(name), key) } else { name.to_owned() };
+        let for_all = scenario.lock.keys_for_all().filter(|key| *key != "lease");
+        for key in scenario.servers.map(|_| "servers").into_iter().chain(for_all) {
+            let why = format!("{}: `{key}` has no effect on a real lock", place(key));
+            if is_file {
+                let help = "leave it out: `--server` chooses the servers, and `--option` sets up an adapter";
+                return Err(CliError::Asked(format!("{why}\nhelp: {help}")));
+            }
+            output::tell(&format!("warning: {why}"));
+        }
+        for (table, key) in scenario.lock.keys_for_some() {
+            let place = place(key);
+            output::tell(&format!(
+                "warning: {place}: `{key}` of `[lock.{table}]` has no effect on a real lock"
+            ));
+        }
+        Ok(())
     }
 
     fn at_its_pace(&self, scenario: &Scenario, adapter: &Adapter) -> Result<Scenario, CliError> {

@@ -1,6 +1,7 @@
 //! `locklab replay`: plays a failure again and says whether it still breaks.
 
 use super::error::CliError;
+use super::named;
 use super::output;
 use super::run_budget::BudgetOptions;
 use super::stop::end_on_ctrl_c;
@@ -35,6 +36,8 @@ impl Replay {
         let artifact = Artifact::load(&self.folder, &known).map_err(CliError::asked)?;
         let finding = &artifact.finding;
         let entry = shelf.entry(&finding.protocol).map_err(CliError::asked)?;
+        let file = self.folder.join("scenario.toml");
+        named::warn_of_lacked_settings((&file, &artifact.scenario), [entry]);
         let run = artifact.recorded(entry);
         let mut page = String::new();
         if !self.quiet {
@@ -57,8 +60,9 @@ impl Replay {
         let known = visible(&finding.hash);
         let hash = format!("{:016x}", outcome.hash);
         if hash != known {
-            page +=
-                &format!("this run differs from the recorded one: its hash is {hash}, not {known}\n");
+            page += &format!(
+                "this run differs from the recorded one: its hash is {hash}, not {known}\n"
+            );
         }
         output::print(&page);
         Ok(exit)

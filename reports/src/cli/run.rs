@@ -140,7 +140,6 @@ impl Run {
         let registry = program::locks().only(&[self.protocol()]).map_err(CliError::asked)?;
         let registry = registry.with_budget(self.budget).within(self.run_budget.budget());
         let scenario = named::scenario(&self.scenario, &registry, &mut calls)?;
-        named::warn_of_lacked_settings(&scenario, &registry, &calls);
         let scenario = self.numbers.put_into(vec![scenario], &registry, &mut calls)?.remove(0);
         self.run_budget.add_to(&mut calls);
         let lock = registry.build(self.protocol(), &scenario).map_err(CliError::asked)?;

@@ -1,6 +1,7 @@
 //! `locklab shrink`: makes a failure small.
 
 use super::error::CliError;
+use super::named;
 use super::on_ctrl_c;
 use super::output;
 use super::run_budget::BudgetOptions;
@@ -41,6 +42,8 @@ impl Shrink {
         let stop = Arc::new(AtomicBool::new(false));
         on_ctrl_c(&stop)?;
         let entry = shelf.entry(&artifact.finding.protocol).map_err(CliError::asked)?;
+        let file = self.folder.join("scenario.toml");
+        named::warn_of_lacked_settings((&file, &artifact.scenario), [entry]);
         let bar = ProgressBar::with_draw_target(Some(self.runs), ProgressDrawTarget::hidden());
         if !self.quiet && is_watched() {
             bar.set_draw_target(ProgressDrawTarget::stderr());

@@ -229,7 +229,7 @@ impl ReportCell {
 }
 
 /// The guarantee with this name.
-pub(crate) fn guarantee(name: &str) -> Result<Guarantee, ReportError> {
+pub(super) fn guarantee(name: &str) -> Result<Guarantee, ReportError> {
     Guarantee::named(name)
         .ok_or_else(|| ReportError(format!("it names an unknown guarantee: `{name}`")))
 }

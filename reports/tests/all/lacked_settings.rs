@@ -1,22 +1,59 @@
-//! A setting that a scenario file has for all locks, run with a lock that has no such setting.
+//! Settings that some lock at hand runs without: no command drops one in silence.
 
 use crate::program::{locklab, stderr};
+use tempfile::TempDir;
+
+/// Writes a scenario whose fourth line is the first of `rest`, and returns its path.
+fn scenario(folder: &TempDir, rest: &str) -> String {
+    let file = folder.path().join("mine.toml").display().to_string();
+    let text = format!("name = \"mine\"\nabout = \"lease = 4s\"\n\n{rest}");
+    std::fs::write(&file, text).expect("written");
+    file
+}
+
+/// Runs a command that ends with this code, and returns what it tells though no notes are wanted.
+fn told(code: i32, arguments: &[&str]) -> String {
+    let output = locklab(&[arguments, &["--quiet"]].concat());
+    assert_eq!(output.status.code(), Some(code), "{arguments:?}: {}", stderr(&output));
+    stderr(&output)
+}
+
+const BOTH: [&str; 6] = ["--protocol", "ttl", "--protocol", "ticket", "--seeds", "1"];
 
 #[test]
 fn a_lock_does_not_run_without_a_setting_in_silence() {
     let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("mine.toml").display().to_string();
-    std::fs::write(&file, "name = \"mine\"\n[lock]\nlease = \"4s\"\n").expect("written");
-    let told = |arguments: &[&str]| {
-        let output = locklab(&[arguments, &["--quiet"]].concat());
-        assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-        stderr(&output)
-    };
-    let warning =
-        format!("warning: {file}: `lease` does nothing for `ticket`, which has no such setting; ");
-    assert!(told(&["run", &file, "ticket"]).contains(&warning));
-    let compare = ["compare", "--scenario", &file, "--seeds", "1"];
-    let locks = ["--protocol", "ttl", "--protocol", "ticket"];
-    assert!(told(&[&compare[..], &locks].concat()).contains(&warning));
-    assert!(!told(&["run", &file, "ttl"]).contains("warning"));
+    let file = scenario(&folder, "[lock]\nlease = \"4s\"\n");
+    let path = |name| folder.path().join(name).display().to_string();
+    let (report, baseline) = (path("report.json"), path("baseline.json"));
+    let warning = format!(
+        "warning: {file}:5: `lease` has no effect on `ticket`; locks that have it: ttl-naive, "
+    );
+    assert!(told(0, &["run", &file, "ticket"]).contains(&warning));
+    assert!(!told(0, &["run", &file, "ttl"]).contains("warning"));
+    let compare = [&["compare", "--scenario", &file, "--json", &report], &BOTH[..]].concat();
+    assert_eq!(told(0, &compare).matches(&warning).count(), 1);
+    told(0, &["gate", "--baseline", &baseline, "--json", &report, "--update"]);
+    assert!(told(0, &["gate", "--baseline", &baseline]).contains(&warning));
+}
+
+#[test]
+fn a_lock_does_not_run_without_your_lease_in_silence() {
+    let compare = [&["compare", "--scenario", "calm", "--lease", "3s"], &BOTH[..]].concat();
+    assert_eq!(told(0, &compare), "warning: the lease has no effect on `ticket`\n");
+}
+
+#[cfg(unix)]
+#[test]
+fn a_real_lock_is_not_run_with_settings_that_it_cannot_have() {
+    let folder = tempfile::tempdir().expect("a folder");
+    for (rest, line, key) in [
+        ("servers = 5", 5, "servers"),
+        ("[lock]\nlease = \"4s\"\nstale_reads = true", 7, "stale_reads"),
+    ] {
+        let file = scenario(&folder, &format!("protocols = [\"etcd\"]\n{rest}"));
+        let error = format!("error: {file}:{line}: `{key}` has no effect on a real lock\n");
+        let told = told(2, &["real", "etcd", "--scenario", &file]);
+        assert!(told.starts_with(&error), "{told}");
+    }
 }

@@ -394,15 +394,19 @@ fn nonsense(protocol: &Erased, chance: &mut Chance, (short, long): (u32, u64)) -
 }
 
 pub(crate) fn a_server_bears_messages_that_make_no_sense() {
-    for lock in ["ttl", "ttl-replicated", "two-phase", "raft", "ticket"] {
+    let shelf = Registry::shelf();
+    for lock in shelf.names() {
+        let protocol = shelf.erased(lock, &Scenario::new("by hand")).expect("known");
+        let servers = protocol.servers();
+        if servers == 0 {
+            continue;
+        }
         let folder = tempfile::tempdir().expect("a folder");
         let base = free_base();
         let (port, data) = (base.to_string(), folder.path().display().to_string());
         let mut server = ByHand::start(&["serve", lock, "--port", &port, "--data", &data]);
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, base + 1));
         wait_until("it listens", || TcpStream::connect(address).is_ok());
-        let protocol = Registry::shelf().erased(lock, &Scenario::new("by hand")).expect("known");
-        let servers = protocol.servers();
         let run = StableHasher::hash_of(&("by hand", lock, servers));
         let mut chance = Chance::new(1, &lock);
         let mut stream = TcpStream::connect(address).expect("it listens");

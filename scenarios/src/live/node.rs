@@ -6,12 +6,12 @@
 //! timers and waiting messages in the order that its scenario asks for, which is any if it says
 //! nothing.
 
-mod ready_inputs;
 mod effects;
 mod incoming;
+mod ready_inputs;
 
-use ready_inputs::ReadyInputs;
 use incoming::mailbox;
+use ready_inputs::ReadyInputs;
 
 use super::clocks::{Epoch, NodeClocks};
 use super::codec::{disk_of_records, encode_disk, encode_input, record_of_disk};
@@ -245,7 +245,10 @@ impl LiveNode {
             control,
             inbox,
             outgoing: Outgoing::new(config.transport),
-            ready_inputs: ReadyInputs::new(order, Chance::new(config.seed, &("order", id, config.life))),
+            ready_inputs: ReadyInputs::new(
+                order,
+                Chance::new(config.seed, &("order", id, config.life)),
+            ),
             tell,
             timers: BTreeMap::new(),
             armed: 0,

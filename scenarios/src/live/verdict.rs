@@ -1,7 +1,7 @@
 //! Judges a live run when it is over: its journals, in the order of true time, through the same
 //! observer as a simulated one.
 
-use super::cluster::{Ended, ClusterEvent, Played, UNPLANNED, Unplanned};
+use super::cluster::{ClusterEvent, Ended, Played, UNPLANNED, Unplanned};
 use super::faults::is_emulated;
 use super::journal::JournalEntry;
 use super::replay::{Replay, Sink};

@@ -5,7 +5,7 @@ use super::budget::RunBudget;
 use super::error::FormError;
 use super::form::{Form, Sometimes};
 use super::known_names::{goal, protocol};
-use super::lock::{self, KnownLocks, LockFormValue, family_of};
+use super::lock::{self, KnownLocks, LockFormValue, WHERE_POSSIBLE, family_of, takes};
 use super::nodes::Others;
 use super::placed::{Lasts, Named, placed, within};
 use super::{Exceptions, Scenario};
@@ -94,6 +94,13 @@ fn pass_over_others(form: &mut Form, locks: &KnownLocks<'_>) {
     form.sometimes
         .retain(|name, said| matches!(said.as_ref(), Sometimes::Goal(_)) || is_known(name));
     form.lock.retain(|name, said| {
+        if let (WHERE_POSSIBLE, LockFormValue::Of(table)) = (name.as_ref().as_str(), said.get_mut())
+        {
+            table.retain(|key, value| {
+                locks.all().any(|lock| takes(lock, key.as_ref(), value.as_ref()))
+            });
+            return !table.is_empty();
+        }
         let is_family = locks.all().any(|lock| family_of(lock) == *name.as_ref());
         matches!(said.as_ref(), LockFormValue::Setting(_)) || is_family || is_known(name)
     });

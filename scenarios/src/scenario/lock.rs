@@ -5,12 +5,14 @@
 //! before. A key means what the lock's own type says of it (see
 //! [`Setting`](locklab_protocols::family::Setting)); a key that a lock does not have is an error,
 //! except for the few that are common to nearly all of them ([`COMMON`]), where they are set for
-//! several locks. [`Scenario::settings_lacked_by`] names these.
+//! several locks. [`Scenario::settings_lacked_by`] names these. What `[lock.where-possible]` says is for each
+//! lock that can be set so, whichever these are.
 
 mod check;
 mod lacked;
 
 pub(super) use check::{check, check_of_node};
+pub use lacked::place_of_setting;
 
 use super::Scenario;
 use super::budget::RunBudget;
@@ -33,6 +35,10 @@ pub const COMMON: [&str; 3] = ["lease", "drift_percent", "acquire_timeout"];
 /// The suffix of the name of a family, where its locks are meant and not the one of that name.
 const FAMILY: &str = "-family";
 
+/// The name of the table whose settings are for each lock that has them and takes their values. It goes before `[lock]`,
+/// and after the tables of families and locks.
+pub(super) const WHERE_POSSIBLE: &str = "where-possible";
+
 /// Settings by their keys.
 pub type SettingsTable = Map<String, Value>;
 
@@ -53,9 +59,27 @@ impl LockSettings {
 
     /// Sets a value for every lock, whatever is said of single ones.
     pub(super) fn set_everywhere(&mut self, key: &str, value: impl Into<Value>) {
+        self.unset_everywhere(key);
+        self.set(key, value);
+    }
+
+    /// Takes a setting back, of whichever locks it was said.
+    pub fn unset_everywhere(&mut self, key: &str) {
+        self.all.retain(|known, _| known != key);
         self.of.values_mut().for_each(|table| table.retain(|known, _| known != key));
         self.of.retain(|_, table| !table.is_empty());
-        self.set(key, value);
+    }
+
+    /// The keys that are set for every lock.
+    pub fn keys_for_all(&self) -> impl Iterator<Item = &str> {
+        self.all.keys().map(String::as_str)
+    }
+
+    /// The keys that are set for some locks, each with the name of its table.
+    pub fn keys_for_some(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.of
+            .iter()
+            .flat_map(|(name, table)| table.keys().map(|key| (name.as_str(), key.as_str())))
     }
 
     /// These settings, but for what the others say, of however many locks.
@@ -102,9 +126,13 @@ impl LockSettings {
         let family = self.of.get(&family_of(lock)).into_iter().flatten();
         let own = self.of.get(lock.name).into_iter().flatten();
         let mut table: SettingsTable = self.all.clone();
-        table.retain(|key, _| has(lock, key));
+        table.retain(|key, _| lock.has(key));
+        let possible = self.of.get(WHERE_POSSIBLE).into_iter().flatten();
+        let possible = possible.filter(|(key, value)| takes(lock, key, value));
+        without_voided(&mut table, possible.clone(), lock);
+        table.extend(possible.map(|(key, value)| (key.clone(), value.clone())));
         without_voided(&mut table, family.clone(), lock);
-        table.extend(family.filter(|(key, _)| has(lock, key)).map(|(k, v)| (k.clone(), v.clone())));
+        table.extend(family.filter(|(key, _)| lock.has(key)).map(|(k, v)| (k.clone(), v.clone())));
         without_voided(&mut table, own.clone(), lock);
         table.extend(own.map(|(key, value)| (key.clone(), value.clone())));
         table
@@ -139,9 +167,9 @@ impl LockSettings {
     }
 }
 
-/// Whether a lock has this setting.
-fn has(lock: &Description, key: &str) -> bool {
-    lock.settings.iter().any(|setting| setting.key == key)
+/// Whether a lock has this setting, and it can have this value.
+pub(super) fn takes(lock: &Description, key: &str, value: &Value) -> bool {
+    lock.settings.iter().any(|setting| setting.key == key && setting.values.check(value).is_ok())
 }
 
 /// The name that stands for the locks of a lock's family.
@@ -243,7 +271,7 @@ impl<'a> KnownLocks<'a> {
             lock.voids.iter().any(|(flag, voided)| voided.contains(&key) && is_set(flag))
         };
         let mut meant = self.all.iter().filter(is_meant);
-        meant.clone().any(|lock| has(lock, key)) && !meant.any(is_void)
+        meant.clone().any(|lock| lock.has(key)) && !meant.any(is_void)
     }
 
     /// Returns true if a scenario may speak of other locks as well.
@@ -294,7 +322,7 @@ impl<'a> KnownLocks<'a> {
 
     /// The names of those that have a setting.
     fn with_setting(&self, key: &str) -> Vec<&str> {
-        self.all.iter().filter(|lock| has(lock, key)).map(|lock| lock.name).collect()
+        self.all.iter().filter(|lock| lock.has(key)).map(|lock| lock.name).collect()
     }
 }
 

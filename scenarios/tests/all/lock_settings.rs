@@ -157,4 +157,34 @@ fn a_common_setting_that_a_lock_runs_without_is_known() {
     assert_eq!(lacked("[lock.ttl-family]\ndrift_percent = 5", "ttl-naive"), "drift_percent");
     let of_one_node = "protocols = [\"ttl\", \"ticket\"]\n[client.1.lock]\nlease = \"4s\"";
     assert_eq!(lacked(of_one_node, "ticket"), "lease");
+    let voided = "[lock]\nlease = \"4s\"\n[lock.two-phase]\nwithout_lease = true";
+    assert_eq!(lacked(voided, "two-phase"), "lease");
+    assert_eq!(lacked("[lock.where-possible]\nlease = \"4s\"", "ticket"), "");
+}
+
+#[test]
+fn a_value_is_checked_though_no_lock_at_hand_has_its_key() {
+    let shelf = KnownLocks::shelf().for_these(&["ticket"]);
+    for table in ["lock", "lock.where-possible"] {
+        let text = format!("name = \"some\"\n[{table}]\nlease = \"banana\"");
+        let wrong = Scenario::from_toml_for("some.toml", &text, &shelf).expect_err("no duration");
+        assert!(wrong.to_string().starts_with("some.toml:3: `lease` `banana` is not"), "{wrong}");
+    }
+}
+
+#[test]
+fn what_is_set_where_possible_reaches_each_lock_that_takes_it() {
+    let text = "name = \"some\"\n[lock.where-possible]\npersist = \"never\"\nservers = 2\n\
+                [lock.ttl]\npersist = \"always\"";
+    let scenario = Scenario::from_toml("some.toml", text).expect("it is well formed");
+    let shelf = KnownLocks::shelf();
+    let value = |lock, key| scenario.lock.of(shelf.get(lock).expect("known")).get(key).cloned();
+    assert_eq!(value("redlock", "persist"), Some("never".into()));
+    assert_eq!(value("ttl", "persist"), Some("always".into()));
+    assert_eq!(value("raft", "persist"), None, "it has no such setting");
+    assert_eq!(value("sharded", "servers"), Some(2.into()));
+    assert_eq!(value("raft", "servers"), None, "it takes no such number");
+    assert_eq!(scenario.clone().checked(&shelf).expect("it can be read back"), scenario);
+    let typo = complaint_on_the_shelf("[lock.where-possible]\npersits = \"never\"");
+    assert_eq!(typo, "some.toml:3: unknown key `persits`; did you mean `persist`?");
 }

@@ -93,7 +93,7 @@ pub enum PartitionShape {
 impl NodeFault {
     /// By how much the wall clock is off while it lasts, beside what it counts wrong. A strobe sets
     /// it wrong and right in turn; `displaced` says that it is wrong at the moment.
-    pub(super) fn clock_is_off_by(self, displaced: bool) -> Option<SignedDuration> {
+    pub(crate) fn clock_is_off_by(self, displaced: bool) -> Option<SignedDuration> {
         match self {
             Self::ClockSet(by) => Some(by),
             Self::ClockStrobes { by, .. } => displaced.then_some(by),

@@ -58,7 +58,7 @@ impl StrikeTime {
     }
 
     /// The number of the event among those of its kind; 0 if it waits for none.
-    pub(super) fn nth(&self) -> u32 {
+    pub(crate) fn nth(&self) -> u32 {
         match self.earliest() {
             Self::Event { nth, .. } => *nth,
             Self::At(_) | Self::WhenPossible(_) | Self::Recurring { .. } => 0,

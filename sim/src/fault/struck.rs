@@ -2,7 +2,7 @@
 
 use super::does::{FaultAction, LinkSelector};
 use super::kinds::{Cut, FaultSpec, ResetEnds};
-use crate::aim::NodeSet;
+use crate::node_set::NodeSet;
 use crate::target::Targets;
 
 impl FaultSpec {
@@ -30,7 +30,7 @@ impl FaultSpec {
     }
 
     /// The connections that it closes, of those that its links stand for: whose they are, and who hears of it.
-    pub(super) fn resets(&self, pairs: &[(NodeSet, NodeSet)]) -> Vec<(NodeSet, NodeSet)> {
+    pub(crate) fn resets(&self, pairs: &[(NodeSet, NodeSet)]) -> Vec<(NodeSet, NodeSet)> {
         let Self::Cut(Cut { reset: Some(ends), .. }) = self else { return Vec::new() };
         let Some((from, to)) = pairs.first().cloned() else { return Vec::new() };
         match ends {

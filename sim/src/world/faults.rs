@@ -2,11 +2,11 @@
 
 use super::node::Busy;
 use super::{Next, World};
-use crate::aim::NodeSet;
 use crate::fault::LinkFault;
 use crate::fault::{DiskLoss, NodeFault, PartitionShape, Targets};
 use crate::fault_engine::{self, Engine, Host, ScheduledAction};
 use crate::links::LinkRule;
+use crate::node_set::NodeSet;
 use crate::outcome::TraceEvent;
 use crate::text::SignedDuration;
 use locklab_protocols::contract::{Clock, Event, HostEvent, Trigger};

@@ -2,7 +2,7 @@
 
 use super::script::Fates;
 use super::{Next, World};
-use crate::aim::NodeSet;
+use crate::node_set::NodeSet;
 use crate::outcome::{Fate, TraceEvent};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::system::MessageHandle;

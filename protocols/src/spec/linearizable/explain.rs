@@ -88,7 +88,8 @@ impl Facts {
         match action {
             LockAction::Acquire | LockAction::AcquireIn(_) if trail.depth > 0 => trail.depth += 1,
             LockAction::Acquire | LockAction::AcquireIn(_) => {
-                *trail = ProcessHistory { granted: Some(at), depth: 1, ..ProcessHistory::default() };
+                *trail =
+                    ProcessHistory { granted: Some(at), depth: 1, ..ProcessHistory::default() };
             }
             LockAction::Release => {
                 trail.depth = trail.depth.saturating_sub(1);
@@ -168,18 +169,25 @@ impl Facts {
     /// Describes the hold of a process, with its evidence if there is any.
     fn hold_of(&self, by: Owner) -> String {
         match self.trails.get(&by) {
-            Some(ProcessHistory { granted: Some(at), release_called: None, lease_ended: None, .. }) => {
+            Some(ProcessHistory {
+                granted: Some(at),
+                release_called: None,
+                lease_ended: None,
+                ..
+            }) => {
                 format!(
                     "{by}, which acquired it at {}, had not called release and its lease had not \
                      ended",
                     Time(*at),
                 )
             }
-            Some(ProcessHistory { granted: Some(at), depth: 1.., lease_ended: None, .. }) => format!(
-                "{by}, which acquired it at {}, had not released it as often as it had acquired \
+            Some(ProcessHistory { granted: Some(at), depth: 1.., lease_ended: None, .. }) => {
+                format!(
+                    "{by}, which acquired it at {}, had not released it as often as it had acquired \
                  it and its lease had not ended",
-                Time(*at),
-            ),
+                    Time(*at),
+                )
+            }
             _ => format!(
                 "in every order of what happened so far it was held at that moment, for instance \
                  by {by}"
@@ -196,7 +204,9 @@ impl Facts {
             Some(ProcessHistory { released: Some(at), depth: 0, .. }) => {
                 format!("it had already released it at {}", Time(*at))
             }
-            Some(ProcessHistory { granted: None, .. }) | None => "it had never been granted it".to_owned(),
+            Some(ProcessHistory { granted: None, .. }) | None => {
+                "it had never been granted it".to_owned()
+            }
             Some(_) => "it did not hold it".to_owned(),
         }
     }

@@ -1,6 +1,6 @@
 //! The check of a run while it goes on.
 
-use super::explain::{FailingOperation, Facts};
+use super::explain::{Facts, FailingOperation};
 use super::history::{LockAction, OperationOutcome};
 use super::mutex::MutexSemantics;
 use super::search::{Search, Stop};

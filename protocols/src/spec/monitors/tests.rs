@@ -6,6 +6,7 @@ use crate::contract::{Completion, Event, HostEvent};
 use crate::id::{ClientId, LockId, ServerId};
 use proptest::prelude::*;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::time::Duration;
 
 fn monitors() -> Monitors {
     Monitors::new(MonitorSettings {

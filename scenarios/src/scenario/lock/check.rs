@@ -1,6 +1,7 @@
 //! The settings of locks in a file, held against what the locks have: none is dropped in silence.
 
-use super::{COMMON, KnownLocks, LockForm, LockFormValue, LockSettings, family_of, has};
+use super::{COMMON, KnownLocks, LockForm, LockFormValue, LockSettings, WHERE_POSSIBLE};
+use super::{family_of, takes};
 use crate::scenario::error::FormError;
 use locklab_protocols::contract::Side;
 use locklab_protocols::family::Description;
@@ -49,7 +50,9 @@ pub(in crate::scenario) fn check_of_node(
 /// Each setting of a single node is one that nodes of its kind read.
 fn read_by(side: Side, readers: &[&Description], places: &Places) -> Result<(), FormError> {
     for ((table, key), place) in places {
-        let is_meant = |lock: &&&Description| ["", lock.name, &family_of(lock)].contains(&&**table);
+        let is_meant = |lock: &&&Description| {
+            ["", WHERE_POSSIBLE, lock.name, &family_of(lock)].contains(&&**table)
+        };
         let is_of_others = |lock: &&&Description| {
             let setting = lock.settings.iter().find(|setting| setting.key == *key);
             setting.and_then(|setting| setting.read_by).is_some_and(|nodes| nodes != side)
@@ -82,24 +85,27 @@ fn read(
                 // One of several locks may do without; a setting that is for nobody is a mistake. So
                 // it is whichever of them the file is read for: a run of a comparison can be played
                 // again with its lock alone. `Scenario::settings_lacked_by` says what it does without.
-                let some_have = locks.listed(listed).any(|lock| has(lock, key.as_ref()));
+                let some_have = locks.listed(listed).any(|lock| lock.has(key.as_ref()));
+                let placed = Spanned::new(place, value.clone());
                 for lock in &readers {
-                    let value = Spanned::new(place.clone(), value.clone());
-                    one(&key, &value, lock, some_have, locks)?;
+                    one(&key, &placed, lock, some_have, locks)?;
                 }
+                some_lock_takes(&key, &placed, locks)?;
                 places.insert((String::new(), key.as_ref().clone()), key.span());
                 settings.all.insert(key.into_inner(), value);
             }
             LockFormValue::Of(table) => {
-                let named = named(&key, listed, locks)?;
+                let is_optional = key.as_ref() == WHERE_POSSIBLE;
+                let named = if is_optional { Vec::new() } else { named(&key, listed, locks)? };
                 for (setting, value) in &table {
                     let place = (key.as_ref().clone(), setting.as_ref().clone());
                     places.insert(place, setting.span());
                     known(setting, &named, locks)?;
-                    let some_have = named.iter().any(|lock| has(lock, setting.as_ref()));
+                    let some_have = named.iter().any(|lock| lock.has(setting.as_ref()));
                     for lock in &named {
                         one(setting, value, lock, some_have, locks)?;
                     }
+                    some_lock_takes(setting, value, locks)?;
                 }
                 let table = table.into_iter();
                 let table = table.map(|(key, value)| (key.into_inner(), value.into_inner()));
@@ -121,7 +127,7 @@ fn known(
     locks: &KnownLocks<'_>,
 ) -> Result<(), FormError> {
     let name = key.as_ref().as_str();
-    if COMMON.contains(&name) || locks.all().any(|lock| has(lock, name)) {
+    if COMMON.contains(&name) || locks.all().any(|lock| lock.has(name)) {
         return Ok(());
     }
     let meant = if meant.is_empty() { locks.all().collect() } else { meant.to_vec() };
@@ -138,6 +144,19 @@ fn known(
     Err(FormError::new(key.span(), text).help(help))
 }
 
+/// Checks a value that none of the locks at hand may have looked at: of those that have its key, some lock takes it.
+fn some_lock_takes(
+    key: &Spanned<String>,
+    value: &Spanned<Value>,
+    locks: &KnownLocks<'_>,
+) -> Result<(), FormError> {
+    if locks.all().any(|lock| takes(lock, key.as_ref(), value.as_ref())) {
+        return Ok(());
+    }
+    let first = locks.all().find(|lock| lock.has(key.as_ref()));
+    first.map_or(Ok(()), |lock| one(key, value, lock, false, locks))
+}
+
 /// The locks of which a table speaks: the one of that name, or those of a family.
 fn named<'l>(
     name: &Spanned<String>,
@@ -151,7 +170,7 @@ fn named<'l>(
     };
     if named.is_empty() {
         let names = locks.all.iter().flat_map(|lock| [lock.name.to_owned(), family_of(lock)]);
-        let known: BTreeSet<String> = names.collect();
+        let known: BTreeSet<String> = names.chain([WHERE_POSSIBLE.to_owned()]).collect();
         let known = known.iter().map(String::as_str);
         return Err(FormError::new(name.span(), names::unknown("protocol", text, known)));
     }
@@ -248,7 +267,8 @@ fn go_together(
     for lock in readers {
         let number = servers.map(|servers| *servers.as_ref());
         if let Err((key, why)) = lock.check(&settings.of(lock), number) {
-            let tables = [lock.name.to_owned(), family_of(lock), String::new()];
+            let tables =
+                [lock.name.to_owned(), family_of(lock), WHERE_POSSIBLE.to_owned(), String::new()];
             let said = tables.into_iter().find_map(|table| places.get(&(table, key.clone())));
             let place = match (said, servers) {
                 (Some(said), _) => said.clone(),

@@ -1,23 +1,52 @@
-//! The common settings that a scenario sets for several locks, and that one of them does not have.
+//! The common settings that a scenario sets for several locks, and that one of them runs without.
 
-use super::{LockSettings, family_of, has};
+use super::{LockSettings, family_of};
+use crate::input::read_input;
 use crate::scenario::Scenario;
 use locklab_protocols::family::Description;
 use std::collections::BTreeSet;
 use std::iter::once;
+use std::path::Path;
+use toml::de::DeTable;
 
 impl Scenario {
-    /// Returns the keys of the settings that are meant for this lock among others, and that it runs
-    /// without because it has no such setting. None, if the scenario is not for it.
+    /// Returns the keys of the settings that are meant for this lock among others, and that it runs without: it has no
+    /// such setting, or another one leaves it without a meaning. None, if the scenario is not for it.
     pub fn settings_lacked_by(&self, lock: &Description) -> BTreeSet<&str> {
         if !self.lists(lock.name) {
             return BTreeSet::new();
         }
         let of_nodes = self.locks_of_nodes().map(|(_, settings)| settings);
-        let tables = once(&self.lock)
-            .chain(of_nodes)
-            .flat_map(|LockSettings { all, of }| once(all).chain(of.get(&family_of(lock))));
-        let keys = tables.flat_map(|table| table.keys().map(String::as_str));
-        keys.filter(|key| !has(lock, key)).collect()
+        let mut lacked = BTreeSet::new();
+        for settings @ LockSettings { all, of } in once(&self.lock).chain(of_nodes) {
+            let used = self.lock.with(settings).of(lock);
+            let keys = once(all).chain(of.get(&family_of(lock))).flat_map(|table| table.keys());
+            lacked.extend(keys.filter(|key| !used.contains_key(*key)).map(String::as_str));
+        }
+        lacked
     }
+}
+
+/// Returns the name of a scenario file with the first line in which it sets this key of a lock: `FILE:LINE`. The name
+/// alone if the file cannot be read a second time, as a pipe cannot.
+pub fn place_of_setting(file: &Path, key: &str) -> String {
+    let text = file.is_file().then(|| read_input(file).ok()).flatten().unwrap_or_default();
+    let text = String::from_utf8_lossy(&text);
+    let offset =
+        DeTable::parse(&text).ok().and_then(|table| offset_of(key, table.get_ref(), false));
+    match offset {
+        Some(offset) => format!("{}:{}", file.display(), text[..offset].matches('\n').count() + 1),
+        None => file.display().to_string(),
+    }
+}
+
+/// Returns the offset of the first such key in or below a table `lock`; `servers` may stand above them, too.
+fn offset_of(key: &str, table: &DeTable<'_>, of_a_lock: bool) -> Option<usize> {
+    let offsets = table.iter().filter_map(|(name, value)| match value.get_ref().as_table() {
+        Some(inner) => offset_of(key, inner, of_a_lock || name.get_ref() == "lock"),
+        None => {
+            (name.get_ref() == key && (of_a_lock || key == "servers")).then(|| name.span().start)
+        }
+    });
+    offsets.min()
 }
