@@ -60,7 +60,7 @@ impl Chance {
     }
 
     /// A duration from `least` to `most`, both included.
-    #[inline]
+    #[inline(always)]
     pub fn duration(&mut self, least: Duration, most: Duration) -> Duration {
         let (least, most) = (nanos(least), nanos(most));
         if least >= most {

@@ -107,7 +107,7 @@ impl Links {
     }
 
     /// The behaviour of a link by itself.
-    #[inline]
+    #[inline(always)]
     pub fn quality(&self, from: usize, to: usize) -> LinkQuality {
         let fits = |(senders, receivers, _): &&(NodeSet, NodeSet, LinkQuality)| {
             senders.contains(from) && receivers.contains(to)
@@ -134,7 +134,7 @@ impl Links {
 
     /// Decides what becomes of a message that is sent now. `chance` is the sender's; `bite` hears of every
     /// fault that the message feels.
-    #[inline]
+    #[inline(always)]
     pub fn fate(
         &mut self,
         from: usize,

@@ -46,6 +46,7 @@ impl<T> Default for Queue<T> {
 
 impl<T> Queue<T> {
     /// Puts something in.
+    #[inline(always)]
     pub fn push(&mut self, at: Time, what: T) {
         let place = self.take_place();
         self.push_in_place(at, place, what);
@@ -59,19 +60,19 @@ impl<T> Queue<T> {
     }
 
     /// Puts something in at a place that was taken before.
+    #[inline(always)]
     pub fn push_in_place(&mut self, at: Time, place: ArrivalOrder, what: T) {
-        let slot = match self.free.pop() {
-            Some(slot) => {
-                self.slots[slot as usize] = Some(what);
-                slot
-            }
-            None => {
-                let slot = u32::try_from(self.slots.len()).expect("fewer than 2^32 events wait");
-                self.slots.push(Some(what));
-                slot
-            }
-        };
-        self.order.push(Reverse((at, place.0, slot)));
+        let slot = self.free.pop().unwrap_or_else(|| self.new_slot());
+        self.slots[slot as usize] = Some(what);
+        self.order.push(at, place.0, slot);
+    }
+
+    #[cold]
+    fn new_slot(&mut self) -> u32 {
+        let slot = u32::try_from(self.slots.len()).expect("fewer than 2^32 events wait");
+        self.slots.push(None);
+        self.order.links.push((Time::ZERO, 0, END));
+        slot
     }
 
     /// Takes out what happens next, and when.
@@ -131,8 +132,8 @@ impl Wheel {
         }
     }
 
-    fn push(&mut self, key: Key) {
-        let Reverse((at, place, slot)) = key;
+    fn push(&mut self, at: Time, place: u64, slot: u32) {
+        let key = Reverse((at, place, slot));
         let bucket = at.0 >> WIDTH_POWER;
         if bucket <= self.bucket {
             self.at_hand.push(key);
@@ -140,11 +141,8 @@ impl Wheel {
             let position = (bucket % BUCKETS) as usize;
             self.filled[position / 64] |= 1 << (position % 64);
             self.filled_words |= 1 << (position / 64);
-            let link = (at, place, std::mem::replace(&mut self.heads[position], slot));
-            match self.links.get_mut(slot as usize) {
-                Some(known) => *known = link,
-                None => self.links.resize(slot as usize + 1, link),
-            }
+            let next = std::mem::replace(&mut self.heads[position], slot);
+            self.links[slot as usize] = (at, place, next);
         } else {
             self.later.push(key);
         }
@@ -172,11 +170,11 @@ impl Wheel {
             Some(bucket) => bucket,
             None => self.later.peek()?.0.0.0 >> WIDTH_POWER,
         };
-        while let Some(&key @ Reverse((at, ..))) = self.later.peek()
+        while let Some(&Reverse((at, place, slot))) = self.later.peek()
             && at.0 >> WIDTH_POWER < self.bucket + BUCKETS
         {
             self.later.pop();
-            self.push(key);
+            self.push(at, place, slot);
         }
         let position = (self.bucket % BUCKETS) as usize;
         self.filled[position / 64] &= !(1 << (position % 64));

@@ -175,9 +175,18 @@ impl Delay {
     /// Draws a delay, in whole nanoseconds.
     ///
     /// The logarithm and the exponential come from `libm`, so that platforms agree to the bit.
-    #[inline]
-    pub fn sample(self, chance: &mut Chance) -> Duration {
-        match self {
+    #[inline(always)]
+    pub fn sample(&self, chance: &mut Chance) -> Duration {
+        match *self {
+            Self::Uniform(least, most) => chance.duration(least, most),
+            _ => self.sample_any(chance),
+        }
+    }
+
+    /// Does the same out of line, so that the usual case stays small.
+    #[inline(never)]
+    fn sample_any(&self, chance: &mut Chance) -> Duration {
+        match *self {
             Self::Constant(exactly) => exactly,
             Self::Uniform(least, most) => chance.duration(least, most),
             Self::Exponential { mean, most } => {

@@ -83,11 +83,17 @@ impl Script {
 
 impl World {
     /// The fate of a message.
+    #[inline(always)]
     pub(super) fn fate(&mut self, from: usize, to: usize) -> Fates {
+        if self.script.is_none() { self.drawn_fate(from, to) } else { self.scripted_fate(from, to) }
+    }
+
+    /// The fate of a message in a run that plays a schedule, or writes one down.
+    #[inline(never)]
+    fn scripted_fate(&mut self, from: usize, to: usize) -> Fates {
         match &self.script {
-            None => self.drawn_fate(from, to),
             Some(script) if script.plays() => self.played_fate(from, to),
-            Some(_) => {
+            _ => {
                 let fates = self.drawn_fate(from, to);
                 if let Some(script) = &mut self.script {
                     let key = script.message(from, to);

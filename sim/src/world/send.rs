@@ -43,6 +43,7 @@ impl World {
         });
     }
 
+    #[inline(always)]
     pub(super) fn dispatch(&mut self, from: usize, to: usize, body: MessageHandle, at: Time) {
         let sent = self.now;
         self.queue.push(at, Next::Arrival { from, to, body, sent, cut: false });
@@ -59,6 +60,7 @@ impl World {
     }
 
     /// The time that the message takes, and that of a second copy of it; or why it never arrives.
+    #[inline(always)]
     pub(super) fn drawn_fate(&mut self, from: usize, to: usize) -> Fates {
         let faults = &mut self.faults;
         let chance = &mut self.nodes[from].network_chance;

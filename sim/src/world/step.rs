@@ -102,6 +102,7 @@ impl World {
     }
 
     /// One step of a node that is up; its effects wait to be applied.
+    #[inline(always)]
     fn step(&mut self, slot: usize, input: HostInput) {
         self.steps += 1;
         let service = self.service(slot, &input);
