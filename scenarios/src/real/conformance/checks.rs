@@ -73,13 +73,19 @@ fn grants(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
     }
 }
 
+/// One client tries to overtake another so many times: on a busy machine the other may not have asked yet when it is stopped.
+const OVERTAKES: u32 = 4;
+
 fn tokens(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
     for _ in 0..2 {
         let mut adapter = env.holder()?;
         adapter.releases()?;
     }
     if env.abilities.tokens {
-        overtake(env)?;
+        let (mut waiter, mut holder) = (env.adapter()?, env.adapter()?);
+        for _ in 0..OVERTAKES {
+            overtake(env, &mut waiter, &mut holder)?;
+        }
     }
     let all = &env.tokens;
     if !env.abilities.tokens {
@@ -100,15 +106,18 @@ fn tokens(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
 
 /// Lets a client have the lock before one that asked earlier, where there is no line. A token that was drawn with the request,
 /// and not with the grant, is too small then.
-fn overtake(env: &mut TestEnvironment<'_>) -> Result<(), Outcome> {
-    let mut waiter = env.adapter()?;
-    let mut holder = env.holder()?;
+fn overtake(
+    env: &mut TestEnvironment<'_>,
+    waiter: &mut AdapterUnderTest,
+    holder: &mut AdapterUnderTest,
+) -> Result<(), Outcome> {
+    env.acquire(holder, env.lease * 4, true)?;
     let wait_ms = u64::try_from(env.lease.as_millis()).unwrap_or(u64::MAX) * 3;
     waiter.begin(AdapterOperation::Acquire { lock: waiter.lock.clone(), wait_ms });
     std::thread::sleep(env.lease / 10);
     waiter.process.control.stop();
     holder.releases()?;
-    if let (AdapterResult::Granted { .. }, _) = env.acquire(&mut holder, env.lease / 10, false)? {
+    if let (AdapterResult::Granted { .. }, _) = env.acquire(holder, env.lease / 10, false)? {
         holder.releases()?;
     }
     waiter.process.control.go_on();
