@@ -129,7 +129,8 @@ fn parts_that_do_not_fit_are_refused_with_the_reason() {
 #[test]
 fn a_part_without_a_file_and_a_part_that_is_none_are_bad_input() {
     let folder = folder();
-    for (shard, message) in [("0/3", "`0/3` is no part"), ("4/3", "`4/3`"), ("1", "`1` is no part")]
+    for (shard, message) in
+        [("0/3", "`0/3` is not a shard"), ("4/3", "`4/3`"), ("1", "`1` is not a shard")]
     {
         let output = locklab_in(folder.path(), &compare("6", "x.json", &["--shard", shard]));
         let said = String::from_utf8_lossy(&output.stderr).into_owned();

@@ -279,7 +279,7 @@ fn a_server_has_time_for_what_clients_repeat() {
     kept(Assumption::TimeFor(pace), &served_in(166));
     let late = held_against(Assumption::TimeFor(pace), &served_in(167));
     let why = late.expect_err("501 ms are more than half a second");
-    assert!(why.contains("a server needs 501ms for a question of each client"), "{why}");
+    assert!(why.contains("a server needs 501ms for one request of each client"), "{why}");
 }
 
 /// Messages take 10 ms, and a turn 300 ms and ten messages.

@@ -185,6 +185,6 @@ fn what_is_set_where_possible_reaches_each_lock_that_takes_it() {
     assert_eq!(value("sharded", "servers"), Some(2.into()));
     assert_eq!(value("raft", "servers"), None, "it takes no such number");
     assert_eq!(scenario.clone().checked(&shelf).expect("it can be read back"), scenario);
-    let typo = complaint_on_the_shelf("[lock.where-possible]\npersits = \"never\"");
-    assert_eq!(typo, "some.toml:3: unknown key `persits`; did you mean `persist`?");
+    let typo = complaint_on_the_shelf("[lock.where-possible]\npersistt = \"never\"");
+    assert_eq!(typo, "some.toml:3: unknown key `persistt`; did you mean `persist`?");
 }
