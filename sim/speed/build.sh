@@ -6,7 +6,8 @@
 #
 #     --tests     also the seconds to build the tests from nothing, and to run them
 #     --beside    also a fresh build with only these families on the shelf, and from the difference what each further
-#                 lock costs: `--beside ttl,ttl_replicated,redlock,two_phase,raft`
+#                 lock costs: `--beside ttl,ttl_replicated,redlock,two_phase,raft,database_session`. The program cannot
+#                 do without those that `real --against-model` holds against real servers.
 #
 # It works on a copy of the source tree, and nothing of an earlier build is used; what cargo has downloaded is. On two
 # quiet cores it takes seven minutes, and twenty with both options. The figures are those of this machine.
@@ -86,7 +87,7 @@ fi
 if [[ -n $beside ]]; then
     rm -r "$CARGO_TARGET_DIR"
     sed --in-place --regexp-extended "/^    [a-z_]+ in \"locks/{/^    (${beside//,/|}) in/!d}" protocols/src/locks.rs
-    took="$(seconds cargo build --locked --release)"
+    took="$(seconds cargo build --locked --quiet --release)"
     echo "release, $(locks) locks: fresh build: $took s, $(kilobytes) kB of machine code"
     more=$((all_locks - $(locks)))
     tenths=$(((all_seconds - took) * 10 / more))
