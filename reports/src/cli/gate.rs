@@ -162,7 +162,7 @@ impl Gate {
             let name = known.path.as_deref().unwrap_or(&known.name);
             match named::scenario(name, &registry, &mut calls) {
                 Ok(scenario) => scenarios.push(scenario),
-                Err(why) => note(self.quiet, &format!("{}: {why}", known.name)),
+                Err(why) => output::tell(&format!("{}: {why}", known.name)),
             }
         }
         Ok((registry, scenarios, calls))

@@ -229,17 +229,16 @@ impl Live {
         options: &Options,
         terminal: &Terminal,
     ) -> Result<Exit, CliError> {
-        let shelf = program::locks();
+        let locks = named::protocols(self.protocol.as_slice())?;
         let mut calls = ReplayCommands::default();
         let scenarios = match &self.scenario {
             None => catalogue::all(),
-            Some(one) => vec![named::scenario(one, shelf, &mut calls)?],
+            Some(one) => vec![named::scenario(one, &locks, &mut calls)?],
         };
-        if let Some(protocol) = &self.protocol {
-            shelf.entry(protocol).map_err(CliError::asked)?;
-        }
         let markdown = self.markdown.as_deref().map(Output::at).transpose()?;
-        let pairs: Vec<Pair> = pairs(&scenarios, self.protocol.as_deref());
+        // By its own name, whichever was typed.
+        let protocol = self.protocol.as_ref().and(locks.names().first().copied());
+        let pairs: Vec<Pair> = pairs(&scenarios, protocol);
         let options = Options { traces: false, ..options.clone() };
         let total = pairs.len();
         let told = |done: usize, pair: &Pair| {

@@ -71,13 +71,20 @@ pub(super) fn warn_of_lacked_settings<'a>(
     }
     for (key, locks) in lacking {
         let others = program::locks().entries().iter().filter(|lock| !locks.contains(&lock.name()));
+        let is_meant = |table: &str| {
+            let is_of = |family: &str| {
+                let mut lacking = locks.iter().filter_map(|lock| program::locks().entry(lock).ok());
+                lacking.any(|lock| lock.description().family == family)
+            };
+            table == "lock" || table.strip_suffix("-family").is_some_and(is_of)
+        };
         let have = others.filter(|lock| lock.description().has(key));
         output::tell(&format!(
             "warning: {}: `{key}` has no effect on `{}`; locks that have it: {}
 \
              help: set it in `[lock.NAME]` of a lock that has it or in `[lock.where-possible]`, or name the locks \
              that the scenario is for with `protocols`",
-            place_of_setting(file, key),
+            place_of_setting(file, key, &is_meant),
             locks.join("`, `"),
             have.map(RegisteredLock::name).collect::<Vec<_>>().join(", ")
         ));
@@ -171,15 +178,23 @@ pub(super) fn scenario(
     registry: &Registry,
     calls: &mut ReplayCommands,
 ) -> Result<Scenario, CliError> {
-    let found = scenario_for_other_locks(name, registry, calls)?;
+    let found = find_scenario(name, registry, calls)?;
     if calls.path(&found.name) == Some(name) {
         warn_of_lacked_settings((Path::new(name), &found), registry.entries());
     }
     Ok(found)
 }
 
-/// As [`scenario`], for a caller that runs none of these locks.
-pub(super) fn scenario_for_other_locks(
+/// As [`scenario`], for a caller that runs none of the simulated locks.
+#[cfg(unix)]
+pub(super) fn scenario_for_real_locks(
+    name: &str,
+    calls: &mut ReplayCommands,
+) -> Result<Scenario, CliError> {
+    find_scenario(name, &Registry::empty(), calls)
+}
+
+fn find_scenario(
     name: &str,
     registry: &Registry,
     calls: &mut ReplayCommands,

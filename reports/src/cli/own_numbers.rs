@@ -99,12 +99,30 @@ impl OwnNumberOptions {
                 Some(_) => numbers.put_into_worst_case(scenario),
                 None => numbers.put_into(scenario),
             };
+            if numbers.lease.is_some() && calls.path(&changed.name).is_some() {
+                warn_of_locks_without_lease(&call, &changed, registry);
+            }
             changed.name += SUFFIX;
             changed.about = format!("{} With {}.", changed.about, in_words(&numbers));
             calls.by_path(&changed.name, &call);
             named::checked(changed, registry).map_err(|wrong| unfit(&numbers, &wrong))
         });
         changed.collect()
+    }
+}
+
+/// Warns of the locks that could have a lease, and that a scenario file sets up without one.
+fn warn_of_locks_without_lease(file: &str, scenario: &Scenario, registry: &Registry) {
+    for lock in registry.entries().iter().map(RegisteredLock::description) {
+        if lock.has("lease")
+            && scenario.lists(lock.name)
+            && !scenario.lock.of(lock).contains_key("lease")
+        {
+            output::tell(&format!(
+                "warning: {file}: the lease has no effect on `{}` here",
+                lock.name
+            ));
+        }
     }
 }
 

@@ -114,9 +114,6 @@ impl Real {
         let options = RealOptions { traces: true, options, stop };
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let outputs = self.outputs.open()?;
-        for name in &self.scenarios {
-            self.check_settings(name)?;
-        }
         let (tasks, left_out) = self.tasks(&site)?;
         left_out.iter().for_each(|one| note(self.quiet, one));
         if tasks.is_empty() {
@@ -153,6 +150,8 @@ impl Real {
     fn tasks(&self, site: &Site) -> Result<(Vec<RealTask>, Vec<String>), CliError> {
         let mut left_out = Vec::new();
         let mut tasks = Vec::new();
+        let asked = self.scenarios.iter().map(|name| Self::asked_for(name));
+        let asked = asked.collect::<Result<Vec<_>, _>>()?;
         let adapters = match &self.adapter {
             Some(name) => vec![host::adapter(name).map_err(CliError::asked)?],
             None => host::adapters(),
@@ -163,7 +162,7 @@ impl Real {
                 continue;
             }
             let adapter = Arc::new(adapter);
-            for (recipe, scenarios) in self.servers(&adapter)? {
+            for (recipe, scenarios) in self.servers(&adapter, &asked)? {
                 if let Some(why) = recipe.why_not() {
                     left_out.push(format!(
                         "left out: {} on {} ({why})",
@@ -197,8 +196,12 @@ impl Real {
         Ok((tasks, left_out))
     }
 
-    /// The servers of an adapter, each with its scenarios.
-    fn servers(&self, adapter: &Adapter) -> Result<Vec<(Recipe, Vec<Scenario>)>, CliError> {
+    /// The servers of an adapter, each with its scenarios: those that were `asked` for, or else the usual ones.
+    fn servers(
+        &self,
+        adapter: &Adapter,
+        asked: &[Scenario],
+    ) -> Result<Vec<(Recipe, Vec<Scenario>)>, CliError> {
         let usual = adapter.about.servers.iter().map(String::as_str);
         let names: Vec<&str> = match &self.server {
             Some(name) => vec![name],
@@ -209,20 +212,15 @@ impl Real {
         for (position, name) in names.into_iter().enumerate() {
             let recipe = host::recipe(name).map_err(CliError::asked)?;
             let usual: &[&str] = if position == 0 { &USUAL } else { &ELSEWHERE };
-            let wanted: Vec<&str> = match self.scenarios.is_empty() {
-                true => usual.to_vec(),
-                false => self.scenarios.iter().map(String::as_str).collect(),
-            };
             let is_known_to = |name: &&str| match *name {
-                _ if !self.scenarios.is_empty() => true,
                 "leader-gone" => recipe.fails_over(),
                 "leader-gone-unreplicated" => recipe.fails_over() && recipe.has_links(),
                 "operator-flush" => recipe.can_be_flushed(),
                 _ => true,
             };
-            let scenarios = wanted.into_iter().filter(is_known_to);
-            let scenarios = scenarios.map(|name| self.scenario(name));
-            let scenarios = scenarios.collect::<Result<_, _>>()?;
+            let usual = usual.iter().copied().filter(is_known_to).map(|name| self.scenario(name));
+            let scenarios =
+                if asked.is_empty() { usual.collect::<Result<_, _>>()? } else { asked.to_vec() };
             all.push((recipe, scenarios));
         }
         Ok(all)
@@ -231,26 +229,25 @@ impl Real {
     fn scenario(&self, name: &str) -> Result<Scenario, CliError> {
         match host::scenario(name) {
             Ok(found) => Ok(found),
-            Err(_) => named::scenario_for_other_locks(
-                name,
-                program::locks(),
-                &mut ReplayCommands::default(),
-            ),
+            Err(_) => named::scenario_for_real_locks(name, &mut ReplayCommands::default()),
         }
     }
 
-    /// Refuses a file that sets up every lock in a way that real ones cannot be. What a scenario says of certain simulated
+    /// Reads a scenario that was named. Refuses a file that sets up every lock in a way that real ones cannot be. What a scenario says of certain simulated
     /// locks, and what one of the catalogue says of all, is left out with a warning.
-    fn check_settings(&self, name: &str) -> Result<(), CliError> {
+    fn asked_for(name: &str) -> Result<Scenario, CliError> {
         let mut calls = ReplayCommands::default();
-        let scenario = host::scenario(name)
-            .or_else(|_| named::scenario_for_other_locks(name, program::locks(), &mut calls))?;
+        let scenario =
+            host::scenario(name).or_else(|_| named::scenario_for_real_locks(name, &mut calls))?;
         let is_file = calls.path(&scenario.name).is_some();
-        let place =
-            |key| if is_file { place_of_setting(Path::new(name), key) } else { name.to_owned() };
+        let place = |key, tables: &[&str]| match is_file {
+            true => place_of_setting(Path::new(name), key, &|table| tables.contains(&table)),
+            false => name.to_owned(),
+        };
         let for_all = scenario.lock.keys_for_all().filter(|key| *key != "lease");
         for key in scenario.servers.map(|_| "servers").into_iter().chain(for_all) {
-            let why = format!("{}: `{key}` has no effect on a real lock", place(key));
+            let why =
+                format!("{}: `{key}` has no effect on a real lock", place(key, &["", "lock"]));
             if is_file {
                 let help = "leave it out: `--server` chooses the servers, and `--option` sets up an adapter";
                 return Err(CliError::Asked(format!("{why}\nhelp: {help}")));
@@ -258,12 +255,12 @@ impl Real {
             output::tell(&format!("warning: {why}"));
         }
         for (table, key) in scenario.lock.keys_for_some() {
-            let place = place(key);
+            let place = place(key, &[table]);
             output::tell(&format!(
                 "warning: {place}: `{key}` of `[lock.{table}]` has no effect on a real lock"
             ));
         }
-        Ok(())
+        Ok(scenario)
     }
 
     fn at_its_pace(&self, scenario: &Scenario, adapter: &Adapter) -> Result<Scenario, CliError> {

@@ -259,7 +259,7 @@ impl<'a> KnownLocks<'a> {
         Self { among_others: true, ..self }
     }
 
-    /// Returns true if a scenario can have this setting for all of its locks: some of them has it, and none is said to
+    /// Returns true if a scenario can have this setting for all of its locks: some of them has it, and is not said to
     /// be without it.
     pub(super) fn can_set(&self, key: &str, scenario: &Scenario) -> bool {
         let is_meant = |lock: &&Description| {
@@ -270,8 +270,7 @@ impl<'a> KnownLocks<'a> {
             let is_set = |flag: &str| table.get(flag) == Some(&Value::Bool(true));
             lock.voids.iter().any(|(flag, voided)| voided.contains(&key) && is_set(flag))
         };
-        let mut meant = self.all.iter().filter(is_meant);
-        meant.clone().any(|lock| lock.has(key)) && !meant.any(is_void)
+        self.all.iter().filter(is_meant).any(|lock| lock.has(key) && !is_void(lock))
     }
 
     /// Returns true if a scenario may speak of other locks as well.

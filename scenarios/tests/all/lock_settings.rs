@@ -157,6 +157,8 @@ fn a_common_setting_that_a_lock_runs_without_is_known() {
     assert_eq!(lacked("[lock.ttl-family]\ndrift_percent = 5", "ttl-naive"), "drift_percent");
     let of_one_node = "protocols = [\"ttl\", \"ticket\"]\n[client.1.lock]\nlease = \"4s\"";
     assert_eq!(lacked(of_one_node, "ticket"), "lease");
+    let loses = "[lock.ttl]\nlease = \"4s\"\n[client.1.lock.ttl-family]\nlease = \"30s\"";
+    assert_eq!((lacked(loses, "ttl").as_str(), lacked(loses, "ttl-naive").as_str()), ("lease", ""));
     let voided = "[lock]\nlease = \"4s\"\n[lock.two-phase]\nwithout_lease = true";
     assert_eq!(lacked(voided, "two-phase"), "lease");
     assert_eq!(lacked("[lock.where-possible]\nlease = \"4s\"", "ticket"), "");
