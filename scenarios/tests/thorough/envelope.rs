@@ -4,7 +4,7 @@ use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::envelope::{
     GuaranteeCount, Measure, Probe, ProbeVerdict, ScalableFault, ToleranceSearch, border,
 };
-use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::registry::Registry;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
@@ -50,12 +50,7 @@ fn without_a_fault_every_lock_serves_everybody() {
     let stop = AtomicBool::new(false);
     let mut stuck = Vec::new();
     for over in [ScalableFault::Pause, ScalableFault::Partition] {
-        // A lock that never promises progress may deadlock by itself.
-        let promises_progress = |entry: &&RegisteredLock| {
-            let promises = entry.build(&over.scenario(0)).promises();
-            promises.iter().any(|promise| promise.guarantee == Guarantee::Progress)
-        };
-        for entry in shelf.entries().iter().filter(promises_progress) {
+        for entry in shelf.entries() {
             let probe =
                 Probe::of(entry, &over.scenario(0), 1..21, &stop).expect("nobody stopped it");
             if probe
@@ -67,5 +62,7 @@ fn without_a_fault_every_lock_serves_everybody() {
             }
         }
     }
+    // It promises no progress where clients take two locks.
+    stuck.retain(|(_, lock)| lock != "two-phase-bare");
     assert_eq!(stuck, []);
 }
