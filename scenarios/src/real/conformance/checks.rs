@@ -84,7 +84,9 @@ fn tokens(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
     if env.abilities.tokens {
         let (mut waiter, mut holder) = (env.adapter()?, env.adapter()?);
         for _ in 0..OVERTAKES {
-            overtake(env, &mut waiter, &mut holder)?;
+            if !overtake(env, &mut waiter, &mut holder)? {
+                break;
+            }
         }
     }
     let all = &env.tokens;
@@ -105,12 +107,12 @@ fn tokens(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
 }
 
 /// Lets a client have the lock before one that asked earlier, where there is no line. A token that was drawn with the request,
-/// and not with the grant, is too small then.
+/// and not with the grant, is too small then. Returns false if the waiter did not get the lock: its request may still be open.
 fn overtake(
     env: &mut TestEnvironment<'_>,
     waiter: &mut AdapterUnderTest,
     holder: &mut AdapterUnderTest,
-) -> Result<(), Outcome> {
+) -> Result<bool, Outcome> {
     env.acquire(holder, env.lease * 4, true)?;
     let wait_ms = u64::try_from(env.lease.as_millis()).unwrap_or(u64::MAX) * 3;
     waiter.begin(AdapterOperation::Acquire { lock: waiter.lock.clone(), wait_ms });
@@ -124,8 +126,9 @@ fn overtake(
     if let Some((AdapterResult::Granted { token, .. }, _)) = waiter.answer(env.lease * 4)? {
         env.tokens.push(token);
         waiter.releases()?;
+        return Ok(true);
     }
-    Ok(())
+    Ok(false)
 }
 
 fn refuses(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
