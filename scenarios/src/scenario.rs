@@ -115,7 +115,7 @@ pub use budget::RunBudget;
 pub use build::{after, at, crash, granted, pause};
 pub use error::ScenarioError;
 pub use exceptions::{Exceptions, add_exceptions};
-pub use lock::{COMMON, KnownLocks, LockSettings, SettingsTable, place_of_setting};
+pub use lock::{COMMON, KnownLocks, LockSettings, SettingsTable, family_of, place_of_setting};
 pub use nodes::{ClientSettings, ServerSettings};
 pub use own_numbers::OwnNumbers;
 

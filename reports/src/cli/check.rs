@@ -9,7 +9,7 @@ use super::note;
 use super::output::{self, Output};
 use crate::checks::{CheckedConfiguration, ModelReport, page};
 use crate::exit::Exit;
-use crate::terminal::{Terminal, is_watched};
+use crate::terminal::{Terminal, is_watched, many};
 use clap::{ArgGroup, Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget};
 use locklab_models::{Limits, MOST_NODES, ModelCheck, SearchProgress, model_checks};
@@ -108,7 +108,10 @@ pub(super) fn chosen(
     let sized = models(size);
     if let Some(name) = names.iter().find(|name| !sized.contains(name)) {
         let servers = size.servers.unwrap_or_default();
-        return Err(CliError::Asked(format!("`{name}` has no model with {servers} servers")));
+        return Err(CliError::Asked(format!(
+            "`{name}` has no model with {}",
+            many(servers, "server")
+        )));
     }
     let mut chosen = model_checks(&program::locks().descriptions(), size);
     chosen.retain(|one| names.is_empty() || names.contains(&one.protocol()));

@@ -5,12 +5,13 @@ use super::output;
 use crate::ReplayCommands;
 use crate::advice::{find_danger, usual_dangers};
 use crate::terminal::many;
+use locklab_protocols::family::Description;
 use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::envelope::ScalableFault;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
-use locklab_scenarios::scenario::{KnownLocks, RunBudget, Scenario, place_of_setting};
+use locklab_scenarios::scenario::{KnownLocks, RunBudget, Scenario, family_of, place_of_setting};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -63,30 +64,25 @@ pub(super) fn warn_of_lacked_settings<'a>(
     (file, scenario): (&Path, &Scenario),
     locks: impl IntoIterator<Item = &'a RegisteredLock>,
 ) {
-    let mut lacking: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for lock in locks {
-        for key in scenario.settings_lacked_by(lock.description()) {
-            lacking.entry(key).or_default().push(lock.name());
+    let mut lacking: BTreeMap<&str, Vec<&Description>> = BTreeMap::new();
+    for lock in locks.into_iter().map(RegisteredLock::description) {
+        for key in scenario.settings_lacked_by(lock) {
+            lacking.entry(key).or_default().push(lock);
         }
     }
     for (key, locks) in lacking {
-        let others = program::locks().entries().iter().filter(|lock| !locks.contains(&lock.name()));
-        let is_meant = |table: &str| {
-            let is_of = |family: &str| {
-                let mut lacking = locks.iter().filter_map(|lock| program::locks().entry(lock).ok());
-                lacking.any(|lock| lock.description().family == family)
-            };
-            table == "lock" || table.strip_suffix("-family").is_some_and(is_of)
-        };
-        let have = others.filter(|lock| lock.description().has(key));
+        let is_meant =
+            |table: &str| table == "lock" || locks.iter().any(|lock| table == family_of(lock));
+        let names: Vec<&str> = locks.iter().map(|lock| lock.name).collect();
+        let all = program::locks().entries().iter().map(RegisteredLock::description);
+        let have = all.filter(|lock| lock.has(key) && !names.contains(&lock.name));
         output::tell(&format!(
-            "warning: {}: `{key}` has no effect on `{}`; locks that have it: {}
-\
+            "warning: {}: `{key}` has no effect on `{}`; locks that have it: {}\n\
              help: set it in `[lock.NAME]` of a lock that has it or in `[lock.where-possible]`, or name the locks \
              that the scenario is for with `protocols`",
             place_of_setting(file, key, &is_meant),
-            locks.join("`, `"),
-            have.map(RegisteredLock::name).collect::<Vec<_>>().join(", ")
+            names.join("`, `"),
+            have.map(|lock| lock.name).collect::<Vec<_>>().join(", ")
         ));
     }
 }

@@ -11,7 +11,6 @@ use locklab_scenarios::scenario::{OwnNumbers, Scenario};
 use locklab_scenarios::sim::fault::FaultSpec;
 use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::story::span;
-use std::sync::Once;
 use std::time::Duration;
 
 const HEADING: &str = "Your own numbers, in place of those of the scenarios";
@@ -128,8 +127,6 @@ fn warn_of_locks_without_lease(file: &str, scenario: &Scenario, registry: &Regis
 
 /// Checks that some of these locks can have the numbers, and warns of those that cannot.
 pub(super) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<(), CliError> {
-    // A command may try several leases.
-    static WARNED: Once = Once::new();
     let lacking = registry.entries().iter().filter(|lock| !lock.description().has("lease"));
     let lacking: Vec<&str> = lacking.map(RegisteredLock::name).collect();
     if numbers.lease.is_none() || lacking.is_empty() {
@@ -138,8 +135,7 @@ pub(super) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<()
     if lacking.len() == registry.entries().len() {
         return Err(no_lease());
     }
-    let warning = format!("warning: the lease has no effect on `{}`", lacking.join("`, `"));
-    WARNED.call_once(|| output::tell(&warning));
+    output::tell(&format!("warning: the lease has no effect on `{}`", lacking.join("`, `")));
     Ok(())
 }
 

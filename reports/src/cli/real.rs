@@ -233,8 +233,8 @@ impl Real {
         }
     }
 
-    /// Reads a scenario that was named. Refuses a file that sets up every lock in a way that real ones cannot be. What a scenario says of certain simulated
-    /// locks, and what one of the catalogue says of all, is left out with a warning.
+    /// Reads a scenario that was named. Real locks have only a lease, so a file with other settings for all locks is
+    /// refused. Settings of certain simulated locks, and those of a scenario of the catalogue, get a warning.
     fn asked_for(name: &str) -> Result<Scenario, CliError> {
         let mut calls = ReplayCommands::default();
         let scenario =

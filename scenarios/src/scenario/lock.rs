@@ -173,7 +173,7 @@ pub(super) fn takes(lock: &Description, key: &str, value: &Value) -> bool {
 }
 
 /// The name that stands for the locks of a lock's family.
-pub(super) fn family_of(lock: &Description) -> String {
+pub fn family_of(lock: &Description) -> String {
     format!("{}{FAMILY}", lock.family)
 }
 
