@@ -4,8 +4,8 @@ use crate::action::SystemAction;
 use crate::state::SystemState;
 use crate::state_space::StateSpace;
 use crate::timing::Timing;
-use locklab_protocols::contract::{Guarantee, Protocol};
-use locklab_protocols::spec::Goal;
+use locklab_core::contract::{Guarantee, Protocol};
+use locklab_core::spec::Goal;
 use stateright::{Model, Property};
 
 /// stateright takes plain functions: there is one for each guarantee and each goal.

@@ -1,27 +1,27 @@
 //! Moves that a bound forbade, counted.
 
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::model::Bounds;
+use locklab_core::contract::Guarantee;
+use locklab_core::model::Bounds;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// A bound by name.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Bound {
-    /// [`Bounds::acquires`](locklab_protocols::model::Bounds::acquires).
+    /// [`Bounds::acquires`](locklab_core::model::Bounds::acquires).
     Acquires,
-    /// [`Bounds::retries`](locklab_protocols::model::Bounds::retries).
+    /// [`Bounds::retries`](locklab_core::model::Bounds::retries).
     Retries,
-    /// [`Bounds::failures`](locklab_protocols::model::Bounds::failures).
+    /// [`Bounds::failures`](locklab_core::model::Bounds::failures).
     Failures,
-    /// [`Bounds::expiries`](locklab_protocols::model::Bounds::expiries).
+    /// [`Bounds::expiries`](locklab_core::model::Bounds::expiries).
     Expiries,
-    /// [`Bounds::server_timers`](locklab_protocols::model::Bounds::server_timers).
+    /// [`Bounds::server_timers`](locklab_core::model::Bounds::server_timers).
     ServerTimers,
-    /// [`Bounds::link_room`](locklab_protocols::model::Bounds::link_room).
+    /// [`Bounds::link_room`](locklab_core::model::Bounds::link_room).
     LinkRoom,
-    /// [`Bounds::in_flight`](locklab_protocols::model::Bounds::in_flight).
+    /// [`Bounds::in_flight`](locklab_core::model::Bounds::in_flight).
     InFlight,
-    /// [`ModelConfig::constraint`](locklab_protocols::model::ModelConfig::constraint).
+    /// [`ModelConfig::constraint`](locklab_core::model::ModelConfig::constraint).
     Constraint,
 }
 

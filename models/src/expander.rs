@@ -15,10 +15,10 @@ use crate::observer::{GoalSet, ObserverState};
 use crate::state::MOST_NODES;
 use crate::symmetry::Symmetry;
 use crate::timing::{AllowedMoves, Timing};
-use locklab_protocols::contract::{Event, Protocol};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::model::ModelConfig;
-use locklab_protocols::system::TimerOf;
+use locklab_core::contract::{Event, Protocol};
+use locklab_core::id::NodeId;
+use locklab_core::model::ModelConfig;
+use locklab_core::system::TimerOf;
 use observations::ObservationKey;
 
 /// A step of one node, in numbers.

@@ -11,11 +11,11 @@ use crate::search::shortest;
 use crate::state::{MessageSlot, SystemState};
 use crate::state_space::LockModel;
 use crate::story::{StoryStep, short, words};
-use locklab_protocols::contract::{Erased, Guarantee, Protocol, Role};
-use locklab_protocols::id::{NodeId, ServerId};
-use locklab_protocols::model::ModelConfig;
-use locklab_protocols::spec::Verdict;
-use locklab_protocols::system::System;
+use locklab_core::contract::{Erased, Guarantee, Protocol, Role};
+use locklab_core::id::{NodeId, ServerId};
+use locklab_core::model::ModelConfig;
+use locklab_core::spec::Verdict;
+use locklab_core::system::System;
 
 /// The columns of a line, at most, where there is a choice.
 const WIDTH: usize = 90;

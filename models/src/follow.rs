@@ -14,10 +14,10 @@ use crate::node::StepEnd;
 use crate::route::{CrashPoint, RouteCause};
 use crate::state::{InFlightMessage, MessageSlot, SystemState};
 use crate::state_space::LockModel;
-use locklab_protocols::contract::{Erased, Event};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::model::{MOST_IN_FLIGHT, ModelConfig};
-use locklab_protocols::text::UsageError;
+use locklab_core::contract::{Erased, Event};
+use locklab_core::id::NodeId;
+use locklab_core::model::{MOST_IN_FLIGHT, ModelConfig};
+use locklab_core::text::UsageError;
 
 /// A step of a trace, as a host saw it.
 #[derive(Clone, PartialEq, Eq, Debug)]

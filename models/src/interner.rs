@@ -9,7 +9,7 @@
 //! never leave an interner, and are read without a lock.
 
 use hashbrown::HashTable;
-use locklab_protocols::stable_hash::StableHasher;
+use locklab_core::stable_hash::StableHasher;
 use std::hash::Hash;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};

@@ -1,13 +1,13 @@
 //! The model checker: every interleaving of a lock, within bounds.
 //!
 //! The simulator samples runs; this exhausts them. The nodes are the same, stepped by the same
-//! [`System`](locklab_protocols::system::System), and judged by the same monitors. What the
+//! [`System`](locklab_core::system::System), and judged by the same monitors. What the
 //! simulator draws at random is here each possible choice in turn: which message arrives next,
 //! which timer fires, where a process dies.
 //!
 //! ```
 //! use locklab_models::{CheckOutcome, Limits, ModelCheck};
-//! use locklab_protocols::contract::{Fencing, Guarantee};
+//! use locklab_core::contract::{Fencing, Guarantee};
 //! use locklab_protocols::locks::ttl::models::ttl;
 //!
 //! let limits = Limits { threads: 1, breadth: 100_000, states: 1_000_000 };
@@ -46,11 +46,11 @@
 //! is who of nodes that are alike one is gone on from, where a configuration says which these are
 //! (see `symmetry`). Independent moves are tried in every order.
 //!
-//! [`Bounds`]: locklab_protocols::model::Bounds
-//! [`StateConstraint`]: locklab_protocols::model::StateConstraint
-//! [`ModelConfig`]: locklab_protocols::model::ModelConfig
-//! [`Landmark`]: locklab_protocols::model::Landmark
-//! [`Prelude`]: locklab_protocols::model::Prelude
+//! [`Bounds`]: locklab_core::model::Bounds
+//! [`StateConstraint`]: locklab_core::model::StateConstraint
+//! [`ModelConfig`]: locklab_core::model::ModelConfig
+//! [`Landmark`]: locklab_core::model::Landmark
+//! [`Prelude`]: locklab_core::model::Prelude
 //!
 //! # What is not looked at, and why that is sound
 //!

@@ -9,10 +9,10 @@ use crate::check::{CheckReport, Limits, check};
 use crate::explore::Explorer;
 use crate::search::SearchProgress;
 use crate::walk::{WalkLimits, WalkReport, beyond, walk};
-use locklab_protocols::application::Workload;
-use locklab_protocols::contract::{Erased, Fencing, Guarantee, Protocol};
-use locklab_protocols::family::{Description, of_families};
-use locklab_protocols::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
+use locklab_core::application::Workload;
+use locklab_core::contract::{Erased, Fencing, Guarantee, Protocol};
+use locklab_core::family::{Description, of_families};
+use locklab_core::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
 use std::fmt::Debug;
 
 /// A configuration with its protocol's type forgotten.

@@ -6,15 +6,13 @@ pub(crate) use execution::Execution;
 
 use crate::cuts::Bound;
 use crate::timing::{TimerContext, Timing};
-use locklab_protocols::application::AppTimer;
-use locklab_protocols::contract::{
+use locklab_core::application::AppTimer;
+use locklab_core::contract::{
     Completion, Effect, Event, HostEvent, Input, LeaseEvent, LockEvent, Protocol, WorkEvent,
 };
-use locklab_protocols::id::NodeId;
-use locklab_protocols::model::ModelConfig;
-use locklab_protocols::system::{
-    NodeMachine, PacketOf, System, SystemEffect, SystemTimer, TimerOf,
-};
+use locklab_core::id::NodeId;
+use locklab_core::model::ModelConfig;
+use locklab_core::system::{NodeMachine, PacketOf, System, SystemEffect, SystemTimer, TimerOf};
 use std::collections::BTreeSet;
 
 /// The state of a node with what a host keeps for it.

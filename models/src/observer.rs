@@ -1,11 +1,11 @@
 //! The observer of a run: its monitors, the servers' account, and the goals.
 
-use locklab_protocols::account::Account;
-use locklab_protocols::contract::{Event, Guarantee, HostEvent, LeaseEvent, Observation, Protocol};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::spec::{Goal, Goals, MonitorSettings, Monitors, Verdict};
-use locklab_protocols::system::System;
-use locklab_protocols::time::Time;
+use locklab_core::account::Account;
+use locklab_core::contract::{Event, Guarantee, HostEvent, LeaseEvent, Observation, Protocol};
+use locklab_core::id::NodeId;
+use locklab_core::spec::{Goal, Goals, MonitorSettings, Monitors, Verdict};
+use locklab_core::system::System;
+use locklab_core::time::Time;
 use std::time::Duration;
 
 /// Everything that happens happens at this time. Monitors tell times in their reasons and count

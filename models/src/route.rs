@@ -9,9 +9,9 @@ use crate::action::{StepCause, SystemAction};
 use crate::node::{Execution, NodeInput, StepEnd, Stepper};
 use crate::state_space::StateSpace;
 use crate::timing::Timing;
-use locklab_protocols::contract::{Clock, Effect, Input, Protocol, TimerExpiry};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::system::{NodeMachine, SystemEffect};
+use locklab_core::contract::{Clock, Effect, Input, Protocol, TimerExpiry};
+use locklab_core::id::NodeId;
+use locklab_core::system::{NodeMachine, SystemEffect};
 
 /// One step on a route.
 #[derive(Clone, PartialEq, Eq, Debug)]

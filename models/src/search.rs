@@ -12,9 +12,9 @@ use crate::state::SystemState;
 use crate::state_space::{StateSpace, Successor};
 use crate::timing::Timing;
 use hashbrown::HashTable;
-use locklab_protocols::contract::{Guarantee, Protocol};
-use locklab_protocols::spec::Goal;
-use locklab_protocols::stable_hash::StableHasher;
+use locklab_core::contract::{Guarantee, Protocol};
+use locklab_core::spec::Goal;
+use locklab_core::stable_hash::StableHasher;
 use std::collections::VecDeque;
 
 /// The number of new states between two reports.

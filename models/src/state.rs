@@ -1,6 +1,6 @@
 //! A state: numbers of parts, messages on their way, and what was used up of the bounds.
 
-use locklab_protocols::model::MOST_IN_FLIGHT;
+use locklab_core::model::MOST_IN_FLIGHT;
 use std::fmt::Debug;
 use std::hash::Hash;
 
@@ -129,7 +129,7 @@ impl<S: MessageSlot> SystemState<S> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_protocols::stable_hash::StableHasher;
+    use locklab_core::stable_hash::StableHasher;
 
     const EMPTY: SystemState = SystemState {
         nodes: [0; MOST_NODES],

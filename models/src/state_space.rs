@@ -12,11 +12,11 @@ use crate::observer::{GoalSet, ObserverState};
 use crate::state::{MOST_NODES, MessageSlot, SystemState};
 use crate::symmetry::Symmetry;
 use crate::timing::{Timing, Untimed};
-use locklab_protocols::contract::{Guarantee, Protocol};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::model::{Bounds, ModelConfig};
-use locklab_protocols::spec::{Goal, Verdict};
-use locklab_protocols::system::System;
+use locklab_core::contract::{Guarantee, Protocol};
+use locklab_core::id::NodeId;
+use locklab_core::model::{Bounds, ModelConfig};
+use locklab_core::spec::{Goal, Verdict};
+use locklab_core::system::System;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 /// A system in which anything may happen that the bounds allow, without time or with it.

@@ -3,8 +3,8 @@
 //! There is no lock: a client has a token whenever it wants one, any of a few that are its own.
 //! Whatever the storage guarantees here, it guarantees behind every lock whose tokens are unique.
 
-use locklab_protocols::contract::NoServer;
-use locklab_protocols::prelude::*;
+use locklab_core::contract::NoServer;
+use locklab_core::prelude::*;
 
 /// No lock at all.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

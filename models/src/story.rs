@@ -5,9 +5,9 @@ use crate::node::{NetworkMessage, StepEnd};
 use crate::state::{InFlightMessage, SystemState};
 use crate::state_space::StateSpace;
 use crate::timing::Timing;
-use locklab_protocols::contract::{Guarantee, Observation, Protocol};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::spec::Verdict;
+use locklab_core::contract::{Guarantee, Observation, Protocol};
+use locklab_core::id::NodeId;
+use locklab_core::spec::Verdict;
 use std::fmt;
 
 /// One step of a story.

@@ -22,7 +22,7 @@
 
 use crate::interner::NumberMap;
 use crate::state::{InFlightMessage, MOST_NODES, MessageSlot, SystemState};
-use locklab_protocols::id::NodeId;
+use locklab_core::id::NodeId;
 use std::sync::OnceLock;
 
 /// The place that each node goes to, by position.
@@ -230,7 +230,7 @@ impl Symmetry {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_protocols::id::{ClientId, ServerId};
+    use locklab_core::id::{ClientId, ServerId};
 
     fn two_and_two() -> Symmetry {
         let servers = [1, 2].map(|id| NodeId::Server(ServerId(id)));

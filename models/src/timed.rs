@@ -7,11 +7,11 @@
 //! excludes: it exhausts mutual exclusion while clocks and pauses are within what the settings of a
 //! lock cover, and breaks it one tick outside. [`border`] draws that border.
 //!
-//! The nodes are the same, stepped by the same [`System`](locklab_protocols::system::System).
+//! The nodes are the same, stepped by the same [`System`](locklab_core::system::System).
 //!
 //! # Time
 //!
-//! A *tick* is the unit in which bounds are given ([`TimeBounds`](locklab_protocols::model::TimeBounds)); time moves on by half a tick, so that
+//! A *tick* is the unit in which bounds are given ([`TimeBounds`](locklab_core::model::TimeBounds)); time moves on by half a tick, so that
 //! what happens within a tick has an order. Moves take no time; between two half ticks any number
 //! of them happens, in any order. (A run in continuous time whose bounds are whole numbers can be
 //! moved onto whole numbers without changing the order of what happens: Henzinger, Manna and
@@ -41,7 +41,7 @@
 //! before that is the same as to have nothing to do. Servers stand still for as long as they like.
 //! A message takes up to a bound, or as long as it likes; a message that takes for ever is lost.
 //!
-//! Which timers are measured is part of a [`TimedConfig`](locklab_protocols::model::TimedConfig). The others fire at any moment or
+//! Which timers are measured is part of a [`TimedConfig`](locklab_core::model::TimedConfig). The others fire at any moment or
 //! never, as in the untimed model, so that what is exhausted is exhausted for all of their settings:
 //! how long an application works, how soon it asks again.
 

@@ -1,9 +1,9 @@
 //! Time in a model: a node's clock, and a choice of models without time and with it.
 
 use crate::state::{InFlightMessage, MessageSlot, NEVER};
-use locklab_protocols::contract::{Protocol, TimerExpiry};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::system::TimerOf;
+use locklab_core::contract::{Protocol, TimerExpiry};
+use locklab_core::id::NodeId;
+use locklab_core::system::TimerOf;
 use std::fmt::Debug;
 use std::hash::Hash;
 

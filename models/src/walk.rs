@@ -11,11 +11,11 @@ use crate::check::without_times;
 use crate::cuts::Bound;
 use crate::state_space::LockModel;
 use crate::story::{StoryStep, tell};
-use locklab_protocols::contract::{Guarantee, Protocol};
-use locklab_protocols::model::Bounds;
-use locklab_protocols::model::ModelConfig;
-use locklab_protocols::spec::{Goal, Verdict};
-use locklab_protocols::stable_hash::StableHasher;
+use locklab_core::contract::{Guarantee, Protocol};
+use locklab_core::model::Bounds;
+use locklab_core::model::ModelConfig;
+use locklab_core::spec::{Goal, Verdict};
+use locklab_core::stable_hash::StableHasher;
 
 /// After so many walks the parts that they met are forgotten, so that memory does not grow.
 const FORGET_EVERY: u64 = 1 << 12;
@@ -81,7 +81,7 @@ pub fn beyond<P: Protocol>(configuration: &ModelConfig<P>) -> ModelConfig<P> {
         power_failures: if bounds.power_failures > 0 { wider(bounds.power_failures, 3) } else { 0 },
         ..*bounds
     };
-    beyond.setting.workload = std::sync::Arc::new(locklab_protocols::application::Workload {
+    beyond.setting.workload = std::sync::Arc::new(locklab_core::application::Workload {
         sections: Some(beyond.bounds.acquires.into()),
         ..(*beyond.setting.workload).clone()
     });

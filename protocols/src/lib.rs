@@ -1,15 +1,13 @@
-//! Locks as pure state machines: the contract, the specification, and the reference locks.
+//! Locks as pure state machines: the contract, the specification and the built-in locks.
 //!
-//! Everything here is pure: no I/O, no clock, no random numbers, no async. Start with
-//! [`contract`], whose module page holds a complete lock of some forty lines; [`spec`] says what
-//! a lock may guarantee; [`system`] puts servers, clients, [applications](application) and the
-//! [storage] together into one transition, which the simulator and the model checker both drive.
+//! This crate re-exports `locklab-core` and lists the built-in [`locks`]. Start with [`contract`],
+//! which has a complete lock in about forty lines.
 //!
 //! ```
 //! use locklab_protocols::locks::ticket::TicketLock;
 //! use locklab_protocols::prelude::*;
 //!
-//! // What a lock promises, and on which assumptions.
+//! // Each promise names a guarantee and the assumptions under which it holds.
 //! for promise in TicketLock::default().promises() {
 //!     if promise.guarantee == Guarantee::MutualExclusion {
 //!         assert_eq!(promise.assumes, [Assumption::DisksKeepSyncedWrites]);
@@ -17,30 +15,11 @@
 //! }
 //! ```
 
-// Tests that stand both inside and outside of the crate call it by the same name.
-#[cfg(test)]
-extern crate self as locklab_protocols;
-
-pub mod account;
-pub mod application;
-#[cfg(test)]
-mod conformance;
-pub mod contract;
-pub mod family;
-pub mod id;
 pub mod locks;
-#[cfg(feature = "shelf")]
-mod margin;
-pub mod model;
-pub mod prelude;
-#[cfg(feature = "shelf")]
-pub mod redis;
-pub mod spec;
-pub mod stable_hash;
-pub mod storage;
-pub mod system;
-pub mod text;
-pub mod time;
 
-/// The traits that the types of a lock derive, for those who depend on nothing else.
-pub use {schemars, serde};
+pub use locklab_core::{
+    account, application, contract, family, id, model, prelude, schemars, serde, spec, stable_hash,
+    storage, system, text, time,
+};
+#[cfg(feature = "shelf")]
+pub use locklab_locks_redis::common as redis;

@@ -17,10 +17,10 @@ fi
 
 source=target/book-source
 rm -rf "$source" target/book
-cp -r reports/book "$source"
+cp -r docs "$source"
 # The tests hold that such links go by the top of the tree: as many steps up as the page is deep.
 while IFS= read -r page; do
-    up=$(dirname "reports/book/${page#"$source"/}" | sed 's/[^/]*/../g')
+    up=$(dirname "docs/${page#"$source"/}" | sed 's/[^/]*/../g')
     sed -i "s|](${up//./\\.}/|]($repository/|g" "$page"
-done < <(find "$source/src" -name '*.md')
+done < <(find "$source" -name '*.md')
 mdbook build "$source" --dest-dir "$top/target/book"

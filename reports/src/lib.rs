@@ -58,63 +58,13 @@ pub use locklab_scenarios::{catalogue, trace};
 pub use locklab_models as models;
 
 #[cfg(feature = "cli")]
-pub use cli::main_with;
+pub use locklab_cli::{self as cli, main_with};
+#[cfg(feature = "cli")]
+pub use locklab_formats::{
+    ReplayCommands, advice, borders, checks, diagram, envelope, explorer, gate, html, junit, load,
+    markdown, merge, report, staging, summary, tables, terminal,
+};
+#[cfg(feature = "cli")]
+pub use locklab_mutation_testing as mutants;
 
 mod macros;
-
-#[cfg(feature = "cli")]
-mod replay_commands;
-#[cfg(feature = "cli")]
-mod visible;
-
-#[cfg(feature = "cli")]
-pub use replay_commands::ReplayCommands;
-
-#[cfg(feature = "cli")]
-pub mod advice;
-#[cfg(feature = "cli")]
-pub mod borders;
-#[cfg(all(test, feature = "cli"))]
-mod checked_schema;
-#[cfg(feature = "cli")]
-pub mod checks;
-#[cfg(feature = "cli")]
-pub mod cli;
-#[cfg(feature = "cli")]
-pub mod diagram;
-#[cfg(feature = "cli")]
-pub mod envelope;
-#[cfg(feature = "cli")]
-mod escaped;
-#[cfg(feature = "cli")]
-mod exit;
-#[cfg(feature = "cli")]
-pub mod explorer;
-#[cfg(feature = "cli")]
-pub mod gate;
-#[cfg(feature = "cli")]
-pub mod html;
-#[cfg(feature = "cli")]
-pub mod junit;
-#[cfg(feature = "cli")]
-pub mod load;
-#[cfg(feature = "cli")]
-pub mod markdown;
-#[cfg(feature = "cli")]
-pub mod merge;
-#[cfg(feature = "cli")]
-pub mod mutants;
-#[cfg(feature = "cli")]
-pub mod report;
-#[cfg(feature = "cli")]
-mod report_exit;
-#[cfg(feature = "cli")]
-mod sheet;
-#[cfg(feature = "cli")]
-pub mod staging;
-#[cfg(feature = "cli")]
-pub mod summary;
-#[cfg(feature = "cli")]
-pub mod tables;
-#[cfg(feature = "cli")]
-pub mod terminal;

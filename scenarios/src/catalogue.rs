@@ -151,7 +151,7 @@ fn for_those_it_fits(mut scenario: Scenario) -> Scenario {
 pub fn exceptions() -> Vec<(String, &'static str)> {
     let text = |family: &&'static str| {
         let text = locks::file(family, EXCEPTIONS)?;
-        Some((format!("protocols/src/locks/{family}/{EXCEPTIONS}"), text))
+        Some((format!("{}/{EXCEPTIONS}", locks::directory(family)?), text))
     };
     locks::FAMILIES.iter().filter_map(text).collect()
 }
@@ -189,7 +189,7 @@ pub fn files() -> Vec<CatalogueFile> {
             let name = within.strip_prefix("scenarios/")?.strip_suffix(".toml")?;
             Some(CatalogueFile {
                 name,
-                path: format!("protocols/src/locks/{family}/{within}"),
+                path: format!("{}/{within}", locks::directory(family)?),
                 text,
             })
         })
@@ -220,8 +220,8 @@ mod tests {
         for (scenario, file) in all().iter().zip(files()) {
             let of = |lock: &String| shelf.get(lock).expect("it is known").family.replace('-', "_");
             let families: BTreeSet<String> = scenario.protocols.iter().map(of).collect();
-            let folder = file.path.strip_prefix("protocols/src/locks/");
-            let folder = folder.and_then(|path| path.split('/').next());
+            let folder = file.path.strip_prefix("protocols/locks/");
+            let folder = folder.and_then(|path| path.split('/').nth(1));
             let expected = (families.len() == 1).then(|| families.first().expect("one").as_str());
             assert_eq!(folder, expected, "{}", file.path);
         }

@@ -61,15 +61,13 @@ pub mod catalogue;
 pub mod envelope;
 pub mod fault_tests;
 pub mod history;
+#[cfg(all(unix, feature = "live"))]
+pub mod hosts;
 pub mod input;
 pub mod judge;
-#[cfg(all(unix, feature = "live"))]
-pub mod live;
 pub mod load;
 pub mod program;
 pub mod promise;
-#[cfg(all(unix, feature = "live"))]
-pub mod real;
 pub mod recorded_run;
 pub mod registry;
 pub mod scenario;
@@ -80,7 +78,10 @@ pub mod story;
 pub mod suite;
 pub mod trace;
 
-/// The crate that draws [plans](search::plans), and makes small what fails.
+#[cfg(all(unix, feature = "live"))]
+pub use hosts::{lock_processes as live, real_libraries as real};
+
+/// The version of proptest that [`search::plans`] is a strategy of.
 pub use proptest;
 
 /// The simulator that plays the runs, for those who look into outcomes.

@@ -92,7 +92,10 @@ impl Registry {
 
     /// All the locks on the shelf.
     pub fn shelf() -> Self {
-        Self::empty().with_described(locks::descriptions(), Simulator::of_erased)
+        Self::empty().with_described(locks::descriptions(), |lock| {
+            locks::system_builder(lock)
+                .map_or_else(|| Simulator::of_erased(lock), Simulator::of_builder)
+        })
     }
 
     /// Adds the locks of this family: with settings, models and whatever else it says of them. A lock

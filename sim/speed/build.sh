@@ -69,7 +69,7 @@ echo "release, $all_locks locks: fresh build and first run: $all_seconds s, $all
 
 took="$(seconds run quick)"
 echo "quick: fresh build and first run: $took s"
-edited=protocols/src/locks/raft/election.rs
+edited=protocols/locks/consensus/raft/election.rs
 sed --in-place '0,/^    \(pub.* \)\?fn .*{$/s//&\n        std::hint::black_box(());/' "$edited"
 cmp --silent "$edited" "$source/$edited" && { echo "$edited is as before" >&2 && exit 1; }
 took="$(seconds run quick)"

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 /// pause, for a slow step or for its disk.
 ///
 /// Timers keep the order in which they fell due, and messages that in which they came. How the two
-/// are mixed is what the second duty of a [host](locklab_protocols::contract) leaves open.
+/// are mixed is what the second duty of a [host](locklab_core::contract) leaves open.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]

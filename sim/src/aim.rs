@@ -4,8 +4,8 @@ pub use crate::node_set::NodeSet;
 
 use crate::fault::{PartitionShape, Target, Targets};
 use crate::observer::Roles;
-use locklab_protocols::contract::{Role, ServerView};
-use locklab_protocols::id::{ClientId, NodeId, ServerId};
+use locklab_core::contract::{Role, ServerView};
+use locklab_core::id::{ClientId, NodeId, ServerId};
 
 /// The position of a node among all of them: servers, clients, storage.
 pub fn slot_of(node: NodeId, servers: usize, clients: usize) -> Option<usize> {

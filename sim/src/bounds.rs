@@ -1,7 +1,7 @@
 //! The bounds of the numbers in a scenario file: stated once, for those who check them and for those
 //! who show them.
 
-use locklab_protocols::text::UsageError;
+use locklab_core::text::UsageError;
 
 /// A number in a scenario file, and its bounds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -8,7 +8,7 @@
 //! same event on every machine.
 
 use crate::plan::Plan;
-use locklab_protocols::time::Time;
+use locklab_core::time::Time;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 

@@ -7,8 +7,8 @@
 //! have thousands of streams; how numbers are made of it is written here, so that no release of
 //! another crate can change a run.
 
-use locklab_protocols::stable_hash::StableHasher;
-use locklab_protocols::time::nanos;
+use locklab_core::stable_hash::StableHasher;
+use locklab_core::time::nanos;
 use rand_xoshiro::Xoshiro256PlusPlus;
 use rand_xoshiro::rand_core::{Rng, SeedableRng};
 use std::hash::Hash;

@@ -5,8 +5,8 @@
 //! whole percents and readings whole nanoseconds, so nothing is ever rounded differently.
 
 use crate::text::SignedDuration;
-use locklab_protocols::contract::{Clock, Reading};
-use locklab_protocols::time::{Time, nanos};
+use locklab_core::contract::{Clock, Reading};
+use locklab_core::time::{Time, nanos};
 use serde::{Deserialize, Serialize};
 
 /// The reading of a wall clock when a run begins. Only that it leaves room to jump back matters.

@@ -2,7 +2,7 @@
 //! follow on each other.
 
 use crate::outcome::{Coverage, Situation};
-use locklab_protocols::contract::Trigger;
+use locklab_core::contract::Trigger;
 use std::collections::BTreeSet;
 
 const EVENTS: usize = Trigger::REPORTED.len();

@@ -43,7 +43,7 @@ mod run;
 mod runtime;
 pub mod schedule;
 pub mod sessions;
-pub use locklab_protocols::text;
+pub use locklab_core::text;
 mod stop;
 mod target;
 pub mod trace;

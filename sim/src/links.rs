@@ -8,7 +8,7 @@ use crate::fault::{LinkFault, Target, Targets};
 use crate::network::{Delay, Network, Topology};
 use crate::node_set::NodeSet;
 use crate::outcome::Fate;
-use locklab_protocols::id::{NodeId, ServerId};
+use locklab_core::id::{NodeId, ServerId};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

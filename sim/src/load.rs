@@ -11,8 +11,8 @@ mod over_time;
 pub use over_time::{LoadOverTime, SecondLoad};
 
 use crate::chance::Chance;
-use locklab_protocols::id::NodeId;
-use locklab_protocols::time::Time;
+use locklab_core::id::NodeId;
+use locklab_core::time::Time;
 use std::time::Duration;
 
 /// The load of one server in a run in which servers need time.
@@ -120,7 +120,7 @@ impl Station {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_protocols::id::ServerId;
+    use locklab_core::id::ServerId;
 
     fn station() -> Station {
         Station::new(ServerId(1).into(), 1)

@@ -9,8 +9,8 @@ pub use crate::resolution::{rounded, second_of};
 use crate::load::{LoadOverTime, ServerLoad};
 use crate::resolution::LAST_SECOND;
 use crate::updates::Updates;
-use locklab_protocols::spec::JobCounts;
-use locklab_protocols::time::{Time, nanos};
+use locklab_core::spec::JobCounts;
+use locklab_core::time::{Time, nanos};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

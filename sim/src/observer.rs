@@ -8,14 +8,14 @@ use crate::outcome::{Bites, RunOutcome, Situation, TraceEntry, TraceEvent, never
 use crate::plan::Plan;
 use crate::trace::Trace;
 use crate::updates::UpdateCounter;
-use locklab_protocols::application::Arrivals;
-use locklab_protocols::contract::{
+use locklab_core::application::Arrivals;
+use locklab_core::contract::{
     Event, HostEvent, LockEvent, Observation, Role, Semantics, ServerView, StorageEvent, WorkEvent,
 };
-use locklab_protocols::id::{ClientId, LockId, NodeId, ServerId};
-use locklab_protocols::spec::{Goals, MonitorSettings, Monitors, Verdict};
-use locklab_protocols::stable_hash::StableHasher;
-use locklab_protocols::time::Time;
+use locklab_core::id::{ClientId, LockId, NodeId, ServerId};
+use locklab_core::spec::{Goals, MonitorSettings, Monitors, Verdict};
+use locklab_core::stable_hash::StableHasher;
+use locklab_core::time::Time;
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{Hash, Hasher};
 use std::time::Duration;

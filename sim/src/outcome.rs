@@ -2,10 +2,10 @@
 
 use crate::fault::FaultSpec;
 use crate::measures::Measures;
-use locklab_protocols::contract::{Guarantee, Observation, Trigger};
-use locklab_protocols::id::{NodeId, ServerId};
-use locklab_protocols::spec::{Goal, Verdict};
-use locklab_protocols::time::Time;
+use locklab_core::contract::{Guarantee, Observation, Trigger};
+use locklab_core::id::{NodeId, ServerId};
+use locklab_core::spec::{Goal, Verdict};
+use locklab_core::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! The servers' account of their locks, as a host follows it while the servers take their steps.
 
-use locklab_protocols::account::Account;
-use locklab_protocols::contract::{Event, LeaseEvent, ServerView};
-use locklab_protocols::id::{ClientId, LockId, Owner};
+use locklab_core::account::Account;
+use locklab_core::contract::{Event, LeaseEvent, ServerView};
+use locklab_core::id::{ClientId, LockId, Owner};
 
 /// Up to so many locks the account of all of them is looked at after every step of a server;
 /// with more, of those that the step reports, and of all at every [`LOOKS_EVERY`]-th step.

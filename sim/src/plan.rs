@@ -3,9 +3,9 @@
 use crate::after_pause::AfterPause;
 use crate::fault::Fault;
 use crate::network::{Delay, Network};
-use locklab_protocols::application::Workload;
-use locklab_protocols::contract::Fencing;
-use locklab_protocols::id::NodeId;
+use locklab_core::application::Workload;
+use locklab_core::contract::Fencing;
+use locklab_core::id::NodeId;
 use std::sync::Arc;
 use std::time::Duration;
 

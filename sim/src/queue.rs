@@ -7,7 +7,7 @@
 //! is moved twice and not at every comparison. A bucket is a list that is linked through the slab:
 //! the wheel allocates nothing, and stays in the processor's cache.
 
-use locklab_protocols::time::Time;
+use locklab_core::time::Time;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::num::NonZeroU64;

@@ -1,6 +1,6 @@
 //! The resolution in which a run is counted: moments by their seconds, durations by rounded lengths.
 
-use locklab_protocols::time::Time;
+use locklab_core::time::Time;
 
 pub(crate) const SECOND: u64 = 1_000_000_000;
 

@@ -10,9 +10,8 @@ use crate::runtime;
 use crate::schedule::Schedule;
 use crate::trace::Trace;
 use crate::world::World;
-use locklab_protocols::contract::{Erased, Protocol};
-use locklab_protocols::locks;
-use locklab_protocols::system::SystemBuilder;
+use locklab_core::contract::{Erased, Protocol};
+use locklab_core::system::SystemBuilder;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -77,13 +76,17 @@ impl Simulator {
         Self(Arc::new(protocol))
     }
 
-    /// Takes a lock without its types, and finds them again if it is on the shelf and all its nodes have the same
-    /// settings. The runs are the same either way, and faster with the types.
-    pub fn of_erased(lock: &Erased) -> Self {
-        locks::system_builder(lock).map_or_else(|| Self::new(lock.clone()), Self)
+    /// Takes a lock that another crate has compiled, such as a built-in one.
+    pub fn of_builder(lock: Arc<dyn SystemBuilder>) -> Self {
+        Self(lock)
     }
 
-    /// As [`of_erased`](Self::of_erased), and finds the types of a `P` that is not on the shelf, too.
+    /// Takes a type-erased lock. Its runs equal those of the concrete type, but are slower.
+    pub fn of_erased(lock: &Erased) -> Self {
+        Self::new(lock.clone())
+    }
+
+    /// Like [`of_erased`](Self::of_erased), but recovers the concrete type if it is `P`.
     pub fn of_erased_as<P: Protocol>(lock: &Erased) -> Self {
         lock.typed::<P>().cloned().map_or_else(|| Self::of_erased(lock), Self::new)
     }

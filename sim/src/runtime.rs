@@ -11,7 +11,7 @@ pub(crate) use plain::{Follower, enter};
 
 #[cfg(madsim)]
 mod madsim_runtime {
-    use locklab_protocols::time::Time;
+    use locklab_core::time::Time;
 
     /// The nanoseconds by which the runtime's clock is behind ours, at the most: to set it takes as long as
     /// a tenth of an event, and only a mistake looks at it.
@@ -48,7 +48,7 @@ mod madsim_runtime {
 
 #[cfg(not(madsim))]
 mod plain {
-    use locklab_protocols::time::Time;
+    use locklab_core::time::Time;
 
     /// Follows the clock of a run: there is nothing to move along.
     pub(crate) struct Follower;

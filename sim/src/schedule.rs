@@ -16,7 +16,7 @@
 //! often that is nothing.
 
 use crate::text::duration;
-use locklab_protocols::id::NodeId;
+use locklab_core::id::NodeId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -3,8 +3,8 @@
 //! Such an event would be one more in the stream of every run, and change its hash. So a host looks at the states of
 //! the servers after each of their steps, and only while a fault waits for something of the kind.
 
-use locklab_protocols::contract::{Role, ServerView, Trigger};
-use locklab_protocols::id::{ClientId, NodeId, ServerId};
+use locklab_core::contract::{Role, ServerView, Trigger};
+use locklab_core::id::{ClientId, NodeId, ServerId};
 use std::collections::BTreeSet;
 
 /// The leaders and sessions that were there at the last look.

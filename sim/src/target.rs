@@ -1,7 +1,7 @@
 //! Targets: nodes by number, or by the role that they have when a fault strikes.
 
 use crate::names;
-use locklab_protocols::id::{ClientId, NodeId, ServerId};
+use locklab_core::id::{ClientId, NodeId, ServerId};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 use std::str::FromStr;

@@ -3,7 +3,7 @@
 //! A write builds on the version that its writer had read. What others wrote since is not in the new value: it
 //! is lost, whether it was one write or several that built on each other.
 
-use locklab_protocols::id::{LockId, Version};
+use locklab_core::id::{LockId, Version};
 use std::collections::BTreeMap;
 
 /// The writes that the storage applied.

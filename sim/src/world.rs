@@ -33,13 +33,11 @@ use crate::schedule::Schedule;
 use crate::sessions::ServerTracker;
 use crate::stop::runs_are_stopped;
 use crate::trace::Trace;
-use locklab_protocols::contract::Event;
-use locklab_protocols::id::{ClientId, NodeId, ServerId};
-use locklab_protocols::spec::Verdict;
-use locklab_protocols::system::{
-    AnySystem, MessageHandle, PendingEffect, SystemBuilder, TimerHandle,
-};
-use locklab_protocols::time::{Time, nanos};
+use locklab_core::contract::Event;
+use locklab_core::id::{ClientId, NodeId, ServerId};
+use locklab_core::spec::Verdict;
+use locklab_core::system::{AnySystem, MessageHandle, PendingEffect, SystemBuilder, TimerHandle};
+use locklab_core::time::{Time, nanos};
 use node::NodeState;
 use script::Script;
 use std::sync::Arc;

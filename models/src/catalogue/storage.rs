@@ -1,9 +1,9 @@
 //! The storage alone.
 
 use crate::storage_only::StorageOnlyProtocol;
-use locklab_protocols::contract::{Fencing, Guarantee};
-use locklab_protocols::model::{Bounds, ModelConfig, ModelSize};
-use locklab_protocols::spec::Goal;
+use locklab_core::contract::{Fencing, Guarantee};
+use locklab_core::model::{Bounds, ModelConfig, ModelSize};
+use locklab_core::spec::Goal;
 
 /// The configurations of the bare storage that are checked in this size.
 pub fn storage_configs(size: ModelSize) -> Vec<ModelConfig<StorageOnlyProtocol>> {

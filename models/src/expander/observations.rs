@@ -5,9 +5,9 @@ use crate::node::StepEnd;
 use crate::observer::{GoalSet, ObservedStep, ObserverState};
 use crate::state::{MOST_NODES, SystemState};
 use crate::timing::Timing;
-use locklab_protocols::contract::{Observation, Protocol};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::system::System;
+use locklab_core::contract::{Observation, Protocol};
+use locklab_core::id::NodeId;
+use locklab_core::system::System;
 
 /// Everything that an observation depends on: the observer before it and the transition, and the
 /// other servers, if there are others.

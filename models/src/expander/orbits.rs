@@ -7,7 +7,7 @@ use crate::observer::GoalSet;
 use crate::state::{InFlightMessage, MOST_NODES, MessageSlot, SystemState};
 use crate::symmetry::Symmetry;
 use crate::timing::Timing;
-use locklab_protocols::contract::Protocol;
+use locklab_core::contract::Protocol;
 
 impl<P: Protocol, T: Timing<P>> Expander<P, T> {
     /// Records the images of the state in which a search begins. The first of these is that state; each

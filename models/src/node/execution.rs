@@ -2,9 +2,9 @@
 
 use super::Stepper;
 use crate::timing::Timing;
-use locklab_protocols::contract::{Effect, Input, Protocol, TimerExpiry};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::system::{Buffers, NodeMachine, SystemEffect, SystemInput, TimerOf};
+use locklab_core::contract::{Effect, Input, Protocol, TimerExpiry};
+use locklab_core::id::NodeId;
+use locklab_core::system::{Buffers, NodeMachine, SystemEffect, SystemInput, TimerOf};
 
 /// A step with the answers that it got.
 #[derive(Clone, Debug)]

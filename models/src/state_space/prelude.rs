@@ -6,9 +6,9 @@ use crate::observer::ObserverState;
 use crate::state::{InFlightMessage, MessageSlot, SystemState, Used};
 use crate::symmetry::Permutation;
 use crate::timing::Timing;
-use locklab_protocols::contract::Protocol;
-use locklab_protocols::id::NodeId;
-use locklab_protocols::model::{ModelConfig, PreludeStep};
+use locklab_core::contract::Protocol;
+use locklab_core::id::NodeId;
+use locklab_core::model::{ModelConfig, PreludeStep};
 
 impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
     /// All nodes started, servers first, as in the simulator. A node cannot die before it has

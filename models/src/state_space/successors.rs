@@ -8,9 +8,9 @@ use crate::node::StepEnd;
 use crate::observer::GoalSet;
 use crate::state::{InFlightMessage, MessageSlot, NEVER, SystemState, sooner};
 use crate::timing::Timing;
-use locklab_protocols::contract::Protocol;
-use locklab_protocols::id::NodeId;
-use locklab_protocols::model::Bounds;
+use locklab_core::contract::Protocol;
+use locklab_core::id::NodeId;
+use locklab_core::model::Bounds;
 use std::sync::atomic::Ordering;
 
 /// Counts what has a bound. What has none is not counted, or states would differ by it.

@@ -1,15 +1,15 @@
 //! The border between what a lock excludes and what it does not: drift, pauses, and the margin.
 //!
 //! One search for each combination. What the settings of a lock cover at a rate is their own word
-//! ([`TimedBorder::slack`](locklab_protocols::model::TimedBorder::slack)); the search knows nothing of it, so the two must agree from two sides:
+//! ([`TimedBorder::slack`](locklab_core::model::TimedBorder::slack)); the search knows nothing of it, so the two must agree from two sides:
 //! every combination that is covered must be exhausted, and every pause that is longer by a tick
 //! must break the lock.
 
 use super::check::{TimedReport, check};
 use crate::search::SearchProgress;
-use locklab_protocols::contract::Protocol;
-use locklab_protocols::family::{Description, of_families};
-use locklab_protocols::model::{BorderAxes, Bounds, ErasedBorder, TICK};
+use locklab_core::contract::Protocol;
+use locklab_core::family::{Description, of_families};
+use locklab_core::model::{BorderAxes, Bounds, ErasedBorder, TICK};
 use std::time::Duration;
 
 /// A side of the border.

@@ -6,9 +6,9 @@ use crate::check::without_times;
 use crate::cuts::Bound;
 use crate::route::{RouteStep, route};
 use crate::search::{SearchProgress, shortest_while};
-use locklab_protocols::contract::{Erased, Guarantee};
-use locklab_protocols::model::TimedConfig;
-use locklab_protocols::spec::{Goal, Verdict};
+use locklab_core::contract::{Erased, Guarantee};
+use locklab_core::model::TimedConfig;
+use locklab_core::spec::{Goal, Verdict};
 
 /// A guarantee that breaks, and how.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,8 +2,8 @@
 
 use super::clock::{ALWAYS, Timed};
 use crate::state_space::StateSpace;
-use locklab_protocols::contract::Protocol;
-use locklab_protocols::model::{Bounds, ModelConfig, TimeBounds, TimedConfig};
+use locklab_core::contract::Protocol;
+use locklab_core::model::{Bounds, ModelConfig, TimeBounds, TimedConfig};
 
 /// A system in which time passes.
 pub type TimedModel<P> = StateSpace<P, Timed<P>>;

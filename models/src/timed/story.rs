@@ -3,7 +3,7 @@
 use super::model::TimedModel;
 use crate::action::SystemAction;
 use crate::story::{StoryStep, tell_with_time};
-use locklab_protocols::contract::Protocol;
+use locklab_core::contract::Protocol;
 use std::time::Duration;
 
 /// One step of a story, and its time.

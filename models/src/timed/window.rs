@@ -1,9 +1,9 @@
 //! Windows: durations by clocks that are off, in half ticks of true time.
 
 use crate::state::{NEVER, NEVER_YET, sooner};
-use locklab_protocols::contract::Span;
-use locklab_protocols::model::TimeBounds;
-use locklab_protocols::time::nanos;
+use locklab_core::contract::Span;
+use locklab_core::model::TimeBounds;
+use locklab_core::time::nanos;
 
 /// The time in which something happens: how soon it may, and how soon it must, in half ticks from
 /// now on.

@@ -7,5 +7,7 @@
 
 mod host;
 
-// The file `crashes.rs` in the folder of each family of locks that has one.
-include!(concat!(env!("OUT_DIR"), "/crashes.rs"));
+#[path = "../../locks/consensus/raft/crashes.rs"]
+mod raft;
+#[path = "../../locks/classic/two_phase/crashes.rs"]
+mod two_phase;

@@ -6,11 +6,9 @@ mod action;
 mod cli;
 mod fuzz;
 mod gate;
-mod glossary;
 mod joined;
 mod lacked_settings;
 mod mutants;
-mod names;
 #[cfg(unix)]
 mod outputs;
 mod program;

@@ -35,19 +35,22 @@ fn a_patch_that_no_longer_applies_is_bad_input() {
     let folder = tree.path().join("scenarios/mutants");
     fs::create_dir_all(folder.join("probes")).expect("a folder");
     let name = "T20-loss-is-not-told.patch";
-    let from = Path::new(TREE).join("protocols/src/locks/ttl/mutants").join(name);
+    let from = Path::new(TREE).join("protocols/locks/redis/ttl/mutants").join(name);
     fs::copy(from, folder.join(name)).expect("a copy");
-    fs::create_dir_all(tree.path().join("protocols/src/locks")).expect("a folder");
-    let source = tree.path().join("protocols/src/redis");
+    fs::create_dir_all(tree.path().join("protocols/core/src")).expect("a folder");
+    let source = tree.path().join("protocols/locks/redis/common");
     fs::create_dir_all(&source).expect("a folder");
     fs::write(source.join("claims.rs"), "//! Written anew.\n").expect("a file");
-    fs::write(tree.path().join("protocols/src/lib.rs"), "").expect("a file");
+    fs::write(tree.path().join("protocols/core/src/lib.rs"), "").expect("a file");
     let manifest = "[workspace]\nmembers = [\"protocols\"]\n";
     fs::write(tree.path().join("Cargo.toml"), manifest).expect("a file");
     let output = locklab(&["mutants", "--tree", &tree.path().display().to_string()]);
     assert_eq!(output.status.code(), Some(2));
     let text = stderr(&output);
-    assert!(text.contains("T20 does not apply to `protocols/src/redis/claims.rs`"), "{text}");
+    assert!(
+        text.contains("T20 does not apply to `protocols/locks/redis/common/claims.rs`"),
+        "{text}"
+    );
 }
 
 #[test]

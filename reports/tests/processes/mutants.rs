@@ -27,16 +27,17 @@ impl FakeTree {
     fn new() -> Self {
         let tree = Self(tempfile::tempdir().expect("a folder"), Cell::new(0));
         let copied = [
-            "protocols/src/redis/claims.rs",
-            "protocols/src/redis/keys.rs",
-            "protocols/src/locks/ttl/mutants/T1-release-without-owner.patch",
-            "protocols/src/locks/ttl/mutants/T20-loss-is-not-told.patch",
+            "protocols/locks/redis/lib.rs",
+            "protocols/locks/redis/common/claims.rs",
+            "protocols/locks/redis/common/keys.rs",
+            "protocols/locks/redis/ttl/mutants/T1-release-without-owner.patch",
+            "protocols/locks/redis/ttl/mutants/T20-loss-is-not-told.patch",
         ];
         for name in copied {
             let text = fs::read_to_string(Path::new(TREE).join(name)).expect("it is there");
             tree.write(name, &text);
         }
-        tree.write("protocols/src/lib.rs", "//! Nobody builds this.\n");
+        tree.write("protocols/core/src/lib.rs", "//! Nobody builds this.\n");
         tree.write("scenarios/mutants/bugs.toml", "");
         tree.write("reports/Cargo.toml", "[[bin]]\nname = \"locklab\"\n");
         let members = "[workspace]\nmembers = [\"protocols\", \"reports\", \"scenarios\"]\n";
@@ -135,7 +136,7 @@ pub(crate) fn what_was_tried_is_kept_and_only_the_rest_is_tried_again() {
 
     // Ended itself in the middle of the last trial, it keeps the others.
     for (signal, code) in [("-INT", Some(130)), ("-KILL", None)] {
-        tree.write("protocols/src/lib.rs", &format!("//! Another tree, {signal}.\n"));
+        tree.write("protocols/core/src/lib.rs", &format!("//! Another tree, {signal}.\n"));
         tree.write("waits", "");
         let place = tree.0.path().display();
         tree.write("does", &format!("while [ -e {place}/waits ]; do sleep 0.1; done"));
@@ -166,7 +167,7 @@ pub(crate) fn what_was_tried_is_kept_and_only_the_rest_is_tried_again() {
     tree.write("broken", "");
     let output = tree.run("");
     assert_eq!(output.status.code(), Some(0), "nothing is to be built: {output:?}");
-    tree.write("protocols/src/lib.rs", "//! A tree that does not build.\n");
+    tree.write("protocols/core/src/lib.rs", "//! A tree that does not build.\n");
     let output = tree.run("");
     assert_eq!(output.status.code(), Some(2), "{output:?}");
     assert!(String::from_utf8_lossy(&output.stderr).contains("does not build"), "{output:?}");

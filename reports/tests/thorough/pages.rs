@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 const TREE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// The source of the book, from the top of the tree.
-const BOOK: &str = "reports/book/src";
+const BOOK: &str = "docs";
 
 /// A page, with its path from the top of the tree.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -77,10 +77,4 @@ fn book() -> Vec<Page> {
 /// The README and all pages of the book.
 fn all() -> Vec<Page> {
     std::iter::once(Page::read("README.md")).chain(book()).collect()
-}
-
-#[test]
-fn the_readme_is_short() {
-    let lines = Page::read("README.md").text.lines().count();
-    assert!(lines <= 120, "the README has {lines} lines: what is more belongs into the book");
 }

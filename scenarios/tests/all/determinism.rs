@@ -20,8 +20,8 @@ use std::sync::LazyLock;
 const SCENARIOS: [&str; 5] =
     ["calm", "gc-pause-past-lease", "loss", "server-power-failure-unsynced", "clock-strobe"];
 
-/// The folders of the locks.
-const LOCKS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../protocols/src/locks");
+/// The root of the repository.
+const TREE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// Tells a copy of this program to print its hashes and nothing else.
 const PRINT: &str = "LOCKLAB_PRINT_HASHES";
@@ -133,7 +133,8 @@ fn of_family(folder: &str, lines: &str) -> String {
 fn the_hashes_are_those_written_down() {
     let lines = lines();
     for folder in FAMILIES {
-        let path = Path::new(LOCKS).join(folder).join("golden/hashes.txt");
+        let directory = locklab_protocols::locks::directory(folder).expect("a built-in family");
+        let path = Path::new(TREE).join(directory).join("golden/hashes.txt");
         let now = of_family(folder, &lines);
         if std::env::var_os("LOCKLAB_REWRITE").is_some() {
             std::fs::write(&path, &now).expect("the file can be written");

@@ -7,7 +7,7 @@
 use crate::network::Delay;
 use crate::target::Targets;
 use crate::text::SignedDuration;
-use locklab_protocols::contract::OperatorAct;
+use locklab_core::contract::OperatorAct;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

@@ -4,7 +4,7 @@ use super::does::{DiskLoss, FaultAction, NodeFault};
 use super::kinds::{Cut, FaultSpec};
 use super::lasting::FaultDuration;
 use crate::fault::LinkFault;
-use locklab_protocols::contract::OperatorAct;
+use locklab_core::contract::OperatorAct;
 use std::time::Duration;
 
 /// The assumptions of promises about the world that a fault breaks; none by default.

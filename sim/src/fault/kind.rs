@@ -6,7 +6,7 @@ use super::lasting::FaultDuration;
 use super::sampler::Sampler;
 use super::strike_time::StrikeTime;
 use super::tier::Tier;
-use locklab_protocols::text::UsageError;
+use locklab_core::text::UsageError;
 
 /// One kind of fault: a value that stands in scenario files beside `when`, and what is to be known
 /// of it.

@@ -1,7 +1,7 @@
 //! The faults that are upon one node, and which of them it feels at what it does.
 
 use super::does::NodeFault;
-use locklab_protocols::contract::Clock;
+use locklab_core::contract::Clock;
 use std::time::Duration;
 
 /// The faults that are upon one node, by their positions in the plan, so that each can end by

@@ -3,7 +3,7 @@
 use crate::chance::Chance;
 use crate::target::{Target, Targets};
 use crate::text::SignedDuration;
-use locklab_protocols::id::{ClientId, ServerId};
+use locklab_core::id::{ClientId, ServerId};
 use std::time::Duration;
 
 /// Draws what faults are made of, one value after the other.

@@ -4,7 +4,7 @@ use crate::bounds::NTH;
 use crate::names;
 use crate::target::Targets;
 use crate::text::{duration, optional_duration, parse_duration};
-use locklab_protocols::contract::Trigger;
+use locklab_core::contract::Trigger;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! How often a danger is met.
 
-use locklab_protocols::schemars::JsonSchema;
+use locklab_core::schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// How often a danger is met.
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-#[schemars(crate = "locklab_protocols::schemars")]
+#[schemars(crate = "locklab_core::schemars")]
 pub enum Tier {
     /// Nothing goes wrong.
     Calm,

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::fault::{ClockStrobe, Crash, Cut, DiskLoss, FaultSpec, Loss, Pause, StrikeTime, Target};
-use locklab_protocols::id::{ClientId, ServerId};
+use locklab_core::id::{ClientId, ServerId};
 use std::convert::Infallible;
 
 const SECOND: Duration = Duration::from_secs(1);

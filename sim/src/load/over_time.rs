@@ -1,7 +1,7 @@
 //! The load of a run, second by second: a mean over all of it hides a line that grows, and one that was relieved.
 
 use crate::resolution::{rounded, second_of};
-use locklab_protocols::time::{Time, nanos};
+use locklab_core::time::{Time, nanos};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -3,7 +3,7 @@
 use crate::bounds::SIGMA;
 use crate::chance::Chance;
 use crate::text::{duration, parse_duration};
-use locklab_protocols::time::nanos;
+use locklab_core::time::nanos;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 use std::time::Duration;

@@ -10,7 +10,7 @@
 use super::Delay;
 use crate::names;
 use crate::text::duration;
-use locklab_protocols::id::NodeId;
+use locklab_core::id::NodeId;
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -313,7 +313,7 @@ impl From<Topology> for Form {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_protocols::id::{ClientId, ServerId};
+    use locklab_core::id::{ClientId, ServerId};
 
     fn read(text: &str) -> Result<Topology, String> {
         toml::from_str(text).map_err(|error| error.message().to_owned())

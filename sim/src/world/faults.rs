@@ -9,9 +9,9 @@ use crate::links::LinkRule;
 use crate::node_set::NodeSet;
 use crate::outcome::TraceEvent;
 use crate::text::SignedDuration;
-use locklab_protocols::contract::{Clock, Event, HostEvent, Trigger};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::time::Time;
+use locklab_core::contract::{Clock, Event, HostEvent, Trigger};
+use locklab_core::id::NodeId;
+use locklab_core::time::Time;
 use std::convert::Infallible;
 
 impl World {

@@ -4,7 +4,7 @@
 //! that wait is simulated: the data count as durable at once, as a disk is free to make them. So group commit changes how
 //! long things take, and a power failure between a write and its sync is met without it.
 
-use locklab_protocols::time::Time;
+use locklab_core::time::Time;
 use std::time::Duration;
 
 /// The last sync that a server has asked for.

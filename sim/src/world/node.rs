@@ -5,12 +5,10 @@ use super::timers::Timers;
 use crate::chance::Chance;
 use crate::clock::Clocks;
 use crate::fault::NodeFaults;
-use locklab_protocols::contract::Clock;
-use locklab_protocols::id::NodeId;
-use locklab_protocols::system::{
-    AnySystem, MessageHandle, PendingEffect, PendingEffects, TimerHandle,
-};
-use locklab_protocols::time::Time;
+use locklab_core::contract::Clock;
+use locklab_core::id::NodeId;
+use locklab_core::system::{AnySystem, MessageHandle, PendingEffect, PendingEffects, TimerHandle};
+use locklab_core::time::Time;
 use std::collections::VecDeque;
 
 /// A question that a step asked.

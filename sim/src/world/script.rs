@@ -11,9 +11,9 @@ use crate::links::LinkQuality;
 use crate::network::Delay;
 use crate::outcome::Fate;
 use crate::schedule::Schedule;
-use locklab_protocols::contract::Span;
-use locklab_protocols::id::NodeId;
-use locklab_protocols::time::nanos;
+use locklab_core::contract::Span;
+use locklab_core::id::NodeId;
+use locklab_core::time::nanos;
 use std::time::Duration;
 
 /// A schedule that is being written or read.

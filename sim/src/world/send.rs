@@ -4,9 +4,9 @@ use super::script::Fates;
 use super::{Next, World};
 use crate::node_set::NodeSet;
 use crate::outcome::{Fate, TraceEvent};
-use locklab_protocols::id::NodeId;
-use locklab_protocols::system::MessageHandle;
-use locklab_protocols::time::Time;
+use locklab_core::id::NodeId;
+use locklab_core::system::MessageHandle;
+use locklab_core::time::Time;
 
 impl World {
     /// Hands a message to the network.

@@ -4,9 +4,9 @@ use super::World;
 use crate::load::{ServerLoad, Station};
 use crate::network::Delay;
 use crate::plan::Plan;
-use locklab_protocols::id::NodeId;
-use locklab_protocols::system::HostInput;
-use locklab_protocols::time::Time;
+use locklab_core::id::NodeId;
+use locklab_core::system::HostInput;
+use locklab_core::time::Time;
 use std::time::Duration;
 
 /// The servers among these nodes, if messages take them any time.

@@ -6,10 +6,10 @@ use super::{Next, World};
 use crate::outcome::TraceEvent;
 use crate::owners::OwnerTracker;
 use crate::queue::Queue;
-use locklab_protocols::contract::{Clock, Event, HostEvent, TimerExpiry};
-use locklab_protocols::id::{Incarnation, NodeId};
-use locklab_protocols::system::{HostInput, MessageHandle, PendingEffect, TimerHandle};
-use locklab_protocols::time::Time;
+use locklab_core::contract::{Clock, Event, HostEvent, TimerExpiry};
+use locklab_core::id::{Incarnation, NodeId};
+use locklab_core::system::{HostInput, MessageHandle, PendingEffect, TimerHandle};
+use locklab_core::time::Time;
 use std::time::Duration;
 
 impl World {

@@ -1,9 +1,9 @@
 //! The timers of a node that run, by their handles.
 
 use crate::queue::ArrivalOrder;
-use locklab_protocols::contract::{Clock, Reading};
-use locklab_protocols::system::TimerHandle;
-use locklab_protocols::time::Time;
+use locklab_core::contract::{Clock, Reading};
+use locklab_core::system::TimerHandle;
+use locklab_core::time::Time;
 
 /// The number of handles that a node may have given out before any is taken back.
 const FEW_HANDLES: usize = 64;

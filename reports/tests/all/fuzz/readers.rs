@@ -197,7 +197,7 @@ fn envelope_state(input: &[u8]) -> Result<(), String> {
 fn mutant(input: &[u8]) -> Result<(), String> {
     let mutant = Mutant::parse(text(input)?)?;
     let mut text_of = |file: &str| {
-        let is_lock = file.starts_with("protocols/src/") && !file.contains("..");
+        let is_lock = file.starts_with("protocols/") && !file.contains("..");
         let text = is_lock.then(|| fs::read_to_string(Path::new(TREE).join(file)).ok()).flatten();
         text.ok_or_else(|| format!("there is no `{file}`"))
     };

@@ -95,11 +95,9 @@ fn envelope_state() -> String {
 }
 
 fn patches() -> Vec<Vec<u8>> {
-    let families = entries("protocols/src/locks").into_iter().filter(|path| path.is_dir());
-    let folders = families.filter_map(|family| {
-        let folder = family.join("mutants");
-        folder.is_dir().then(|| folder.strip_prefix(TREE).expect("below").display().to_string())
-    });
+    let families = locklab::locks::FAMILIES.iter().copied().filter_map(locklab::locks::directory);
+    let folders = families.map(|family| format!("{family}/mutants"));
+    let folders = folders.filter(|folder| std::path::Path::new(TREE).join(folder).is_dir());
     folders.flat_map(|folder| files(&folder, "patch")).collect()
 }
 

@@ -90,12 +90,14 @@ fn the_check_sees_what_is_wrong() {
     let page = |path: &str| Page { path: path.to_owned(), text: "# Here\n".to_owned() };
     let readme = page("README.md");
     assert_eq!(wrong(&readme, "https://mutants.rs"), None);
-    assert_eq!(wrong(&readme, "GLOSSARY.md#locks"), None);
-    assert!(wrong(&readme, "GLOSSARY.md#keys").is_some_and(|wrong| wrong.ends_with("heading")));
+    assert_eq!(wrong(&readme, "docs/glossary.md#locks"), None);
+    assert!(
+        wrong(&readme, "docs/glossary.md#keys").is_some_and(|wrong| wrong.ends_with("heading"))
+    );
     assert!(wrong(&readme, "nowhere.md").is_some_and(|wrong| wrong.contains("there is no")));
     assert!(wrong(&readme, "../README.md").is_some());
-    let deep = page("reports/book/src/how-to/ci.md");
-    assert_eq!(wrong(&deep, "../../../../GLOSSARY.md"), None);
+    let deep = page("docs/how-to/ci.md");
+    assert_eq!(wrong(&deep, "../../LICENSE"), None);
     assert!(wrong(&deep, "../../../ci/gate.yml").is_some_and(|wrong| wrong.contains("leaves")));
     assert!(wrong(&deep, "../SUMMARY.md").is_some_and(|wrong| wrong.contains("no page")));
     assert_eq!(named("`sim/a.rs` and `a/b`, `sim/*/x`"), ["sim/a.rs"]);

@@ -9,7 +9,7 @@ use std::path::Path;
 
 const BEGIN: &str = "<!-- made: ";
 /// Where the pages of locks are.
-pub(super) const LOCKS: &str = "reports/book/src/locks/";
+pub(super) const LOCKS: &str = "docs/locks/";
 
 const END: &str = "<!-- end -->\n";
 
@@ -49,13 +49,14 @@ fn code(text: &str) -> String {
     format!("`{text}`")
 }
 
-/// The folders of the locks that come with Locklab.
+/// The directory of a built-in family.
+fn lock_directory(family: &str) -> std::path::PathBuf {
+    Path::new(TREE).join(locklab::locks::directory(family).expect("a built-in family"))
+}
+
+/// The names of the built-in families, sorted.
 fn lock_folders() -> Vec<String> {
-    let folders = std::fs::read_dir(Path::new(TREE).join("protocols/src/locks"));
-    let folders = folders.expect("it is a folder").map(|entry| entry.expect("it can be read"));
-    let pages = folders.filter(|entry| entry.path().join("page.md").exists());
-    let mut names: Vec<String> =
-        pages.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
+    let mut names: Vec<String> = locklab::locks::FAMILIES.iter().map(|&name| name.into()).collect();
     names.sort_unstable();
     names
 }

@@ -153,12 +153,12 @@ macro_rules! real {
 
 real! {
     the_readme_is_real: "README.md",
-    the_introduction_is_real: "reports/book/src/introduction.md",
-    the_comparison_is_real: "reports/book/src/comparison.md",
-    the_tutorial_is_real: "reports/book/src/tutorial.md",
-    guides_are_real: "reports/book/src/how-to/",
-    explanations_are_real: "reports/book/src/explanation/",
-    the_reference_is_real: "reports/book/src/reference/",
+    the_introduction_is_real: "docs/introduction.md",
+    the_comparison_is_real: "docs/comparison.md",
+    the_tutorial_is_real: "docs/tutorial.md",
+    guides_are_real: "docs/how-to/",
+    explanations_are_real: "docs/explanation/",
+    the_reference_is_real: "docs/reference/",
 }
 
 #[test]

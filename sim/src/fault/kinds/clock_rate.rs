@@ -3,7 +3,7 @@
 use crate::bounds::CLOCK_RATE;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
-use locklab_protocols::text::UsageError;
+use locklab_core::text::UsageError;
 use serde::{Deserialize, Serialize};
 
 /// Clocks run fast or slow. The error that has gathered stays after the heal.

@@ -3,7 +3,7 @@
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
 use crate::text::{SignedDuration, duration};
-use locklab_protocols::text::UsageError;
+use locklab_core::text::UsageError;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

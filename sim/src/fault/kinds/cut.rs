@@ -5,7 +5,7 @@ use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{
     FaultAction, FaultDuration, LinkSelector, Sampler, StrikeTime, Target, Targets, Tier,
 };
-use locklab_protocols::contract::Trigger;
+use locklab_core::contract::Trigger;
 use serde::{Deserialize, Serialize};
 
 /// Links between two groups are cut, both ways or one way, with what is in flight on them.

@@ -4,7 +4,7 @@ use crate::bounds::DUPLICATE;
 use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
-use locklab_protocols::text::UsageError;
+use locklab_core::text::UsageError;
 use serde::{Deserialize, Serialize};
 
 /// Messages arrive twice.

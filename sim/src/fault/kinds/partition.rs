@@ -5,8 +5,8 @@ use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{
     FaultAction, FaultDuration, LinkSelector, PartitionShape, Sampler, Target, Targets, Tier,
 };
-use locklab_protocols::id::{ClientId, ServerId};
-use locklab_protocols::text::UsageError;
+use locklab_core::id::{ClientId, ServerId};
+use locklab_core::text::UsageError;
 use serde::{Deserialize, Serialize};
 
 /// The network falls into parts. Exactly one of `sides` and `shape` is given.

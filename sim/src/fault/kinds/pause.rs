@@ -4,7 +4,7 @@ use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{
     FaultAction, FaultDuration, NodeFault, Sampler, StrikeTime, Target, Targets, Tier,
 };
-use locklab_protocols::contract::Trigger;
+use locklab_core::contract::Trigger;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

@@ -5,7 +5,7 @@ use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
 use crate::text::duration;
-use locklab_protocols::text::UsageError;
+use locklab_core::text::UsageError;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

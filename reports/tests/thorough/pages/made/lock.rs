@@ -18,7 +18,7 @@ struct Listed {
 
 /// The page of the family in a folder.
 pub(super) fn page(folder: &str) -> String {
-    let folder = Path::new(TREE).join("protocols/src/locks").join(folder);
+    let folder = super::lock_directory(folder);
     let text = std::fs::read_to_string(folder.join("page.md")).expect("it has a page");
     // Few have more to show. What the commands print is filled in with that of all pages.
     let more = std::fs::read_to_string(folder.join("runs.md")).unwrap_or_default();

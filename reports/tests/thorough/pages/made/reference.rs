@@ -10,7 +10,7 @@ use locklab::spec::Goal;
 use std::path::{Path, PathBuf};
 
 const SCENARIO: &str = "scenarios/src/scenario.rs";
-const WORKLOAD: &str = "protocols/src/application/workload.rs";
+const WORKLOAD: &str = "protocols/core/src/application/workload.rs";
 const NETWORK: &str = "sim/src/network.rs";
 
 /// A part of the reference by its name.
@@ -27,7 +27,7 @@ pub(super) fn part(name: &str) -> String {
         "delays" => words("sim/src/network/delay.rs", "Delay", "delay"),
         "faults" => faults(),
         "targets" => targets(),
-        "events" => words("protocols/src/contract/event.rs", "Trigger", "event"),
+        "events" => words("protocols/core/src/contract/event.rs", "Trigger", "event"),
         "guarantees" => guarantees(),
         "goals" => {
             let rows = Goal::ALL.iter().map(|goal| [code(goal.name()), goal.about().to_owned()]);
@@ -117,8 +117,8 @@ fn takes(path: &str, member: &Member) -> String {
         "Vec<Targets>" => "a list of targets".to_owned(),
         "BTreeSet<String>" => "a list of names".to_owned(),
         "LockDistribution" | "LockOrder" => words(WORKLOAD, &member.of),
-        "Option<Purpose>" => words("protocols/src/application/purpose.rs", "Purpose"),
-        "Fencing" => words("protocols/src/contract/fencing.rs", "Fencing"),
+        "Option<Purpose>" => words("protocols/core/src/application/purpose.rs", "Purpose"),
+        "Fencing" => words("protocols/core/src/contract/fencing.rs", "Fencing"),
         "AfterPause" => words("sim/src/after_pause.rs", "AfterPause"),
         "DiskLoss" => words("sim/src/fault/does.rs", "DiskLoss"),
         "Option<ResetEnds>" => words("sim/src/fault/kinds/cut.rs", "ResetEnds"),
@@ -179,7 +179,7 @@ fn example(scenario: &str, kind: &str) -> Option<String> {
 fn scenario_files() -> Vec<String> {
     let tree = Path::new(TREE);
     let locks = super::lock_folders().into_iter();
-    let locks = locks.map(|lock| tree.join("protocols/src/locks").join(lock).join("scenarios"));
+    let locks = locks.map(|lock| super::lock_directory(&lock).join("scenarios"));
     let folders = std::iter::once(tree.join("scenarios/catalogue")).chain(locks);
     let mut texts = Vec::new();
     for folder in folders {
@@ -201,7 +201,7 @@ fn guarantees() -> String {
 }
 
 fn exit_codes() -> String {
-    let rows = members("reports/src/exit.rs", "Exit").into_iter().map(|exit| {
+    let rows = members("reports/formats/src/exit.rs", "Exit").into_iter().map(|exit| {
         let (number, meaning) = exit.about.split_once(": ").expect("the number stands first");
         (number.parse::<u8>().expect("a number"), sentence(meaning.trim_end_matches('.')))
     });
@@ -211,7 +211,7 @@ fn exit_codes() -> String {
 }
 
 fn line_protocol() -> String {
-    let file = "scenarios/src/real/line_protocol.rs";
+    let file = "scenarios/src/hosts/real_libraries/line_protocol.rs";
     let mut text = story(file).replace("\n# ", "\n## ") + "\n\n";
     for (heading, item) in [
         ("Requests", "AdapterOperation"),

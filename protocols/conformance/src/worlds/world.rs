@@ -1,0 +1,369 @@
+//! A small host: messages are delayed, some are lost or duplicated, and nodes pause, crash and
+//! restart.
+
+use locklab_core::account::Account;
+use locklab_core::application::{LockDistribution, LockOrder, Workload};
+use locklab_core::contract::{
+    Clock, Effect, Event, Fencing, HostEvent, Input, LeaseEvent, Observation, Protocol, Reading,
+    Role, Span, TimerExpiry,
+};
+use locklab_core::id::{LockId, NodeId, Owner};
+use locklab_core::spec::{MonitorSettings, Monitors};
+use locklab_core::stable_hash::StableHasher;
+use locklab_core::system::{
+    Buffers, PacketOf, System, SystemConfig, SystemEffect, SystemInput, TimerOf,
+};
+use locklab_core::time::{Time, nanos};
+use std::collections::{BTreeMap, VecDeque};
+use std::hash::Hash;
+use std::sync::Arc;
+use std::time::Duration;
+
+const MILLI: u64 = 1_000_000;
+const LOCKS: u32 = 3;
+const CLIENTS: usize = 3;
+
+/// The time at which all faults end.
+const HEAL: u64 = 14_000 * MILLI;
+/// The time at which a run ends.
+const END: u64 = 24_000 * MILLI;
+
+/// The number of observations after which the memory of the monitors is hashed again.
+const MONITORS_EVERY: u64 = 50;
+
+enum Next<P: Protocol> {
+    Message { from: NodeId, to: NodeId, body: PacketOf<P> },
+    Fires { node: NodeId, timer: TimerOf<P>, armed: u64 },
+    Restart(NodeId),
+    Resume(NodeId),
+}
+
+pub(super) struct World<P: Protocol> {
+    setting: SystemConfig<P>,
+    system: System<P>,
+    monitors: Monitors,
+    account: Account,
+    queue: BTreeMap<(u64, u64), Next<P>>,
+    armed: BTreeMap<(NodeId, TimerOf<P>), u64>,
+    /// The leases that the current step of a node reports to have run out. They count even if the
+    /// node dies before the report has left it.
+    run_out: Vec<(LockId, Owner)>,
+    /// The paused nodes, with the times at which they go on.
+    paused: BTreeMap<NodeId, u64>,
+    now: u64,
+    seed: u64,
+    /// The number of random draws and queued events so far.
+    count: u64,
+    hash: u64,
+    seen: u64,
+}
+
+/// Returns the workload and the fence of a seed: one lock at a time, several that are taken more
+/// than once, each application in an order of its own, or several as a set.
+fn work(seed: u64) -> (Workload, Fencing) {
+    let usual = Workload { locks: LOCKS, ..Workload::default() };
+    let seconds = |from: u64, to: u64| (Duration::from_secs(from)..=Duration::from_secs(to)).into();
+    match seed % 3 {
+        1 => (usual, Fencing::ReadsAndWrites),
+        2 => {
+            let (locks_at_once, order) = (2, LockOrder::Own);
+            (Workload { locks_at_once, order, depth: 2, ..usual }, Fencing::Writes)
+        }
+        _ => {
+            let (locks_at_once, order, hold) = (2, LockOrder::Set, seconds(0, 4));
+            let choice = LockDistribution::Zipf;
+            (Workload { locks_at_once, order, hold, choice, ..usual }, Fencing::None)
+        }
+    }
+}
+
+/// Returns the lease that this effect reports to have run out.
+fn run_out<M, T, C>(effect: &Effect<M, T, C>) -> Option<(LockId, Owner)> {
+    match effect {
+        Effect::Notify(Event::Lease(LeaseEvent::Expired { lock, owner })) => Some((*lock, *owner)),
+        _ => None,
+    }
+}
+
+impl<P: Protocol> World<P> {
+    /// Plays a run and returns its line of the golden file.
+    pub(super) fn play(protocol: &P, seed: u64) -> String {
+        let (workload, fencing) = work(seed);
+        let workload = Arc::new(workload);
+        let protocol = protocol.clone();
+        let semantics = protocol.semantics();
+        let settings = MonitorSettings { semantics, progress_bound: Duration::from_secs(8) };
+        let setting = SystemConfig { protocol, clients: CLIENTS, workload, fencing };
+        let mut world = Self {
+            system: System::new(&setting),
+            setting,
+            monitors: Monitors::new(settings),
+            account: Account::default(),
+            queue: BTreeMap::new(),
+            armed: BTreeMap::new(),
+            run_out: Vec::new(),
+            paused: BTreeMap::new(),
+            now: 0,
+            seed,
+            count: 0,
+            hash: 0,
+            seen: 0,
+        };
+        for node in world.system.nodes().collect::<Vec<NodeId>>() {
+            world.start(node);
+        }
+        while let Some(((at, _), next)) = world.queue.pop_first()
+            && at <= END
+        {
+            if world.now < HEAL && at >= HEAL {
+                world.observe(NodeId::Storage, HostEvent::Healed.into());
+            }
+            world.now = at;
+            world.happen(next);
+        }
+        world.line()
+    }
+
+    /// Draws a number below `choices`: a hash of the seed and of the number of draws so far.
+    fn chance(&mut self, choices: u64) -> u64 {
+        self.count += 1;
+        StableHasher::hash_of(&(self.seed, self.count)) % choices
+    }
+
+    fn later(&mut self, at: u64, next: Next<P>) {
+        self.count += 1;
+        self.queue.insert((at, self.count), next);
+    }
+
+    fn happen(&mut self, next: Next<P>) {
+        if let Next::Message { to: node, .. } | Next::Fires { node, .. } = &next
+            && let Some(until) = self.paused.get(node).copied()
+        {
+            // Its mailbox and its timers go on; it handles them once it resumes.
+            return self.later(until, next);
+        }
+        match next {
+            Next::Message { from, to, body } => {
+                if self.now < HEAL {
+                    match self.chance(500) {
+                        0 => self.crash(to),
+                        1..3 => return self.pause(to, Next::Message { from, to, body }),
+                        _ => {}
+                    }
+                }
+                self.step(to, Input::Message { from, body });
+            }
+            Next::Fires { node, timer, armed } => {
+                let key = (node, timer);
+                if self.armed.get(&key) == Some(&armed) {
+                    self.armed.remove(&key);
+                    self.step(node, Input::Fired(key.1));
+                } else if self.now < HEAL && self.chance(8) == 0 {
+                    // Nodes must tolerate a timer that they have stopped or armed anew.
+                    self.step(node, Input::Fired(key.1));
+                }
+            }
+            Next::Restart(node) => self.start(node),
+            Next::Resume(node) => {
+                if self.paused.remove(&node).is_some() {
+                    self.observe(node, HostEvent::Resumed.into());
+                    self.observe(node, HostEvent::Relieved.into());
+                }
+            }
+        }
+    }
+
+    /// Pauses a node for up to five seconds, before it handles `before`.
+    fn pause(&mut self, node: NodeId, before: Next<P>) {
+        if self.system.is_up(node) && node != NodeId::Storage {
+            let until = self.now + (1 + self.chance(5_000)) * MILLI;
+            self.observe(node, HostEvent::Afflicted.into());
+            self.observe(node, HostEvent::Paused.into());
+            self.later(until, Next::Resume(node));
+            self.paused.insert(node, until);
+        }
+        self.later(self.now, before);
+    }
+
+    fn start(&mut self, node: NodeId) {
+        let life = self.system.start(node, &self.setting);
+        self.observe(node, HostEvent::Started(life).into());
+        self.step(node, Input::Started(life));
+    }
+
+    /// Crashes a process; half of the time it loses its unsynced writes.
+    fn crash(&mut self, node: NodeId) {
+        if !self.system.is_up(node) || node == NodeId::Storage {
+            return;
+        }
+        let closed = self.system.closed_connections(node);
+        self.system.crash(node);
+        if self.paused.remove(&node).is_some() {
+            self.observe(node, HostEvent::Relieved.into());
+        }
+        self.armed.retain(|(of, _), _| *of != node);
+        let power_fails = self.chance(2) == 0;
+        let lost = if power_fails { self.system.lose_unsynced(node) } else { 0 };
+        self.take_down(&(node, lost));
+        self.observe(node, HostEvent::Crashed.into());
+        if let NodeId::Client(client) = node {
+            let mut changes = Vec::new();
+            let protocol = &self.setting.protocol;
+            self.account.peer_died(&(protocol, self.system.servers()), client, &mut |event| {
+                changes.push(event)
+            });
+            changes.into_iter().for_each(|event| self.observe(node, event));
+        }
+        self.look_at_all(node);
+        self.run_out.clear();
+        if !power_fails {
+            closed.into_iter().for_each(|(to, body)| self.send(node, to, body));
+        }
+        let back = self.now + (50 + self.chance(2_000)) * MILLI;
+        self.later(back, Next::Restart(node));
+    }
+
+    fn step(&mut self, node: NodeId, input: SystemInput<P>) {
+        let mut buffers = Buffers::default();
+        let mut inputs = VecDeque::from([input]);
+        while let Some(input) = inputs.pop_front() {
+            let mut effects: Vec<SystemEffect<P>> = Vec::new();
+            self.system.step(node, input, &mut buffers, &mut effects);
+            if let NodeId::Server(stepped) = node {
+                let servers = self.system.servers();
+                let protocol = &self.setting.protocol;
+                self.monitors.look(Time(self.now), &(protocol, servers), stepped);
+                let leaders = protocol.in_role(Role::Leader, servers);
+                self.take_down(&(
+                    leaders,
+                    self.setting.protocol.has_account(self.system.servers()),
+                ));
+            }
+            self.run_out = effects.iter().filter_map(run_out).collect();
+            for effect in effects {
+                if self.now < HEAL && node != NodeId::Storage && self.chance(4_000) == 0 {
+                    // The remaining effects are lost with it.
+                    return self.crash(node);
+                }
+                inputs.extend(self.apply(node, effect));
+            }
+            self.look_at_all(node);
+            self.run_out.clear();
+        }
+    }
+
+    /// Applies an effect; if it asks for something, returns the input with the answer.
+    fn apply(&mut self, node: NodeId, effect: SystemEffect<P>) -> Option<SystemInput<P>> {
+        match effect {
+            Effect::Send { to, body } => self.send(node, to, body),
+            Effect::Arm { timer, clock, when } => {
+                let due = match when {
+                    TimerExpiry::After(Span { shortest, longest }) => {
+                        let span = nanos(longest) - nanos(shortest);
+                        self.now + nanos(shortest) + self.chance(span + 1)
+                    }
+                    TimerExpiry::At(Reading(reading)) => {
+                        let Reading(shown) = self.reading(node, clock);
+                        self.now + reading.saturating_sub(shown)
+                    }
+                };
+                let armed = self.count;
+                self.take_down(&(node, due, format!("{timer:?}")));
+                self.later(due, Next::Fires { node, timer: timer.clone(), armed });
+                self.armed.insert((node, timer), armed);
+            }
+            Effect::Disarm(timer) => {
+                self.armed.remove(&(node, timer));
+            }
+            Effect::Write(change) => self.system.write(node, change),
+            Effect::Sync => self.system.sync(node),
+            Effect::ReadClock(clock) => {
+                return Some(Input::Clock(clock, self.reading(node, clock)));
+            }
+            Effect::Draw(choices) => {
+                let drawn = u32::try_from(self.chance(u64::from(choices))).expect("it is below");
+                return Some(Input::Drawn(drawn));
+            }
+            Effect::Notify(event) => self.notify(node, event),
+        }
+        None
+    }
+
+    /// Returns the reading of a clock of a node; each clock has an offset of its own.
+    fn reading(&self, node: NodeId, clock: Clock) -> Reading {
+        let from = StableHasher::hash_of(&(self.seed, node, clock)) % (1_000 * MILLI);
+        Reading(self.now + from)
+    }
+
+    fn send(&mut self, from: NodeId, to: NodeId, body: PacketOf<P>) {
+        self.take_down(&(from, to, format!("{body:?}")));
+        let fate = if self.now < HEAL { self.chance(50) } else { 50 };
+        let copies = match fate {
+            0 => 0,
+            1 => 2,
+            _ => 1,
+        };
+        for _ in 0..copies {
+            let at = self.now + (1 + self.chance(9)) * MILLI;
+            self.later(at, Next::Message { from, to, body: body.clone() });
+        }
+    }
+
+    fn notify(&mut self, node: NodeId, event: Event) {
+        let lease = if let Event::Lease(lease) = &event { Some(*lease) } else { None };
+        self.observe(node, event);
+        if let Some(lease) = lease {
+            let mut changes = Vec::new();
+            let servers = self.system.servers();
+            let ran_out = |lock, owner| self.run_out.contains(&(lock, owner));
+            let hears = |event| changes.push(event);
+            self.account.hear(&(&self.setting.protocol, servers), lease, &ran_out, &mut { hears });
+            changes.into_iter().for_each(|event| self.observe(node, event));
+        }
+    }
+
+    fn look_at_all(&mut self, node: NodeId) {
+        let mut changes = Vec::new();
+        let (servers, look) = (self.system.servers(), |event| changes.push(event));
+        let ran_out = |lock, owner| self.run_out.contains(&(lock, owner));
+        self.account
+            .look_at_all(&(&self.setting.protocol, servers), LOCKS, &ran_out, &mut { look });
+        changes.into_iter().for_each(|event| self.observe(node, event));
+    }
+
+    fn observe(&mut self, node: NodeId, event: Event) {
+        let seen = Observation { node, event };
+        self.take_down(&seen);
+        self.monitors.observe(Time(self.now), &seen);
+        self.seen += 1;
+        if self.seen.is_multiple_of(MONITORS_EVERY) {
+            self.take_down_monitors();
+        }
+    }
+
+    /// Hashes the memory of the monitors, which is part of the states of a model.
+    fn take_down_monitors(&mut self) {
+        let remembered = StableHasher::hash_of(&self.monitors);
+        self.take_down(&remembered);
+    }
+
+    fn take_down(&mut self, what: &impl Hash) {
+        self.hash = StableHasher::hash_of(&(self.hash, self.now, what));
+    }
+
+    fn line(mut self) -> String {
+        let nodes: Vec<NodeId> = self.system.nodes().collect();
+        for node in nodes {
+            let disk = StableHasher::hash_of(&self.system.disk(node));
+            self.take_down(&disk);
+        }
+        self.take_down(&format!("{:?}", self.system));
+        self.take_down_monitors();
+        let verdicts = self.monitors.verdicts(Time(END));
+        self.take_down(&format!("{verdicts:?}"));
+        let broken = verdicts.iter().filter(|(_, verdict)| verdict.is_broken());
+        let broken: Vec<&str> = broken.map(|(guarantee, _)| guarantee.name()).collect();
+        let Self { seed, seen, hash, .. } = self;
+        format!("{} {seed} {seen} {hash:016x} {}\n", self.setting.protocol.name(), broken.join(","))
+    }
+}

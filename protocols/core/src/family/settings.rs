@@ -1,0 +1,252 @@
+//! Settings: the values of a lock that a scenario may set, read off its own type.
+//!
+//! A lock is a value, and its settings are fields of that value. Their meaning, unit and bounds
+//! stand at the fields: documentation and serde's attributes give names and meaning, schemars'
+//! attributes the bounds, and the usual lock the defaults. A field that cannot be set is left out
+//! of the schema with `#[schemars(skip)]`. From this come the tables `[lock.NAME]` of scenario
+//! files, the errors about wrong ones, and `list settings`.
+
+#[cfg(test)]
+mod tests;
+
+use crate::contract::Side;
+use crate::text::UsageError;
+use crate::text::parse_duration;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
+use std::fmt;
+
+/// A type that can be configured: its fields can be serialized, read back and described.
+///
+/// There is nothing to implement: deriving serde's and schemars' traits is enough. Durations are
+/// written as text and say so: `#[serde(with = "text::duration")]` together with
+/// `#[schemars(with = "String", extend("least" = "1ms", "most" = "1h"))]`.
+pub trait Configurable: Serialize + DeserializeOwned + JsonSchema {}
+
+impl<T: Serialize + DeserializeOwned + JsonSchema> Configurable for T {}
+
+/// One setting of a lock.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct Setting {
+    /// The key in a scenario file.
+    pub key: String,
+    /// The meaning, in a sentence or two.
+    pub about: String,
+    /// The values that it takes.
+    pub values: Values,
+    /// The value of the usual lock, as text; `none` where there is none.
+    pub default: String,
+    /// The only nodes that read it, if not all do: `#[schemars(extend("read_by" = "servers"))]`, or `"clients"`.
+    #[serde(skip)]
+    pub read_by: Option<Side>,
+}
+
+/// The values that a setting takes.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Values {
+    /// A duration, written as text: `250ms`, `15s`, `1m 30s`.
+    Duration {
+        /// The shortest.
+        least: String,
+        /// The longest.
+        most: String,
+    },
+    /// A whole number.
+    Number {
+        /// The smallest.
+        least: u64,
+        /// The largest.
+        most: u64,
+    },
+    /// `true` or `false`.
+    Flag,
+    /// One of these words.
+    Word(Vec<String>),
+}
+
+impl fmt::Display for Values {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Duration { least, most } => write!(f, "a duration from {least} to {most}"),
+            Self::Number { least, most } => write!(f, "a whole number from {least} to {most}"),
+            Self::Flag => f.write_str("true or false"),
+            Self::Word(words) => {
+                let quoted: Vec<String> = words.iter().map(|word| format!("\"{word}\"")).collect();
+                f.write_str(&quoted.join(" or "))
+            }
+        }
+    }
+}
+
+impl Values {
+    /// Checks that a value is one of these.
+    ///
+    /// # Errors
+    ///
+    /// Returns what is wrong with it, for a sentence that begins with the key.
+    pub fn check(&self, value: &Value) -> Result<(), UsageError> {
+        let wrong = || Err(format!("is {value}, but takes {self}").into());
+        match (self, value) {
+            (Self::Duration { least, most }, Value::String(text)) => {
+                let bound = |text: &str| parse_duration(text).expect("bounds are durations");
+                let found = parse_duration(text)?;
+                if found < bound(least) || found > bound(most) { wrong() } else { Ok(()) }
+            }
+            (Self::Number { least, most }, Value::Number(number)) => match number.as_u64() {
+                Some(number) if (*least..=*most).contains(&number) => Ok(()),
+                _ => wrong(),
+            },
+            (Self::Flag, Value::Bool(_)) => Ok(()),
+            (Self::Word(words), Value::String(text)) if words.contains(text) => Ok(()),
+            _ => wrong(),
+        }
+    }
+}
+
+/// The description of a setting whose field has no documentation.
+pub const UNDOCUMENTED: &str = "(write a comment with `///` above the field)";
+
+fn without_bounds<T>(key: &str) -> String {
+    let lock = std::any::type_name::<T>();
+    format!(
+        "`{key}` of {lock} has no bounds: a number takes `#[schemars(range(min = 1, max = 9))]`, a \
+         duration `#[schemars(with = \"String\", extend(\"least\" = \"1ms\", \"most\" = \"1h\"))]`, and \
+         what cannot be set `#[schemars(skip)]`"
+    )
+}
+
+/// Returns the settings of a lock, in the order of their keys.
+///
+/// # Panics
+///
+/// If a field in the schema of the type cannot be a setting: if it is no duration, number, flag or
+/// word, or has no bounds.
+pub fn settings<T: Configurable>(usual: &T) -> Vec<Setting> {
+    settings_in(&schemars::schema_for!(T).to_value(), &fields(usual), without_bounds::<T>)
+}
+
+/// Returns the settings that a schema describes; `without_bounds` words the complaint about a key that has none.
+fn settings_in(
+    schema: &Value,
+    defaults: &Map<String, Value>,
+    without_bounds: fn(&str) -> String,
+) -> Vec<Setting> {
+    let Some(Value::Object(properties)) = schema.get("properties") else {
+        return Vec::new();
+    };
+    let setting = |(key, property): (&String, &Value)| {
+        let about = property.get("description").and_then(Value::as_str);
+        Setting {
+            key: key.clone(),
+            about: about.unwrap_or(UNDOCUMENTED).replace('\n', " "),
+            values: values(resolved(schema, property))
+                .unwrap_or_else(|| panic!("{}", without_bounds(key))),
+            default: shown(defaults.get(key)),
+            read_by: property.get("read_by").map(|nodes| match nodes.as_str() {
+                Some("servers") => Side::Server,
+                Some("clients") => Side::Client,
+                _ => panic!("`read_by` of `{key}` is {nodes}; write \"servers\" or \"clients\""),
+            }),
+        }
+    };
+    properties.iter().map(setting).collect()
+}
+
+/// Returns the usual lock with these values.
+///
+/// # Errors
+///
+/// Returns the key of a value that the lock cannot have, and what is wrong with it.
+pub fn configured<T: Configurable>(
+    usual: &T,
+    values: &Map<String, Value>,
+) -> Result<T, (String, String)> {
+    configured_with(usual, &settings(usual), values)
+}
+
+/// As [`configured`], for a caller that knows the settings.
+pub(super) fn configured_with<T: Configurable>(
+    usual: &T,
+    known: &[Setting],
+    values: &Map<String, Value>,
+) -> Result<T, (String, String)> {
+    let all = overwritten(fields(usual), known, values)?;
+    serde_json::from_value(all).map_err(|error| (String::new(), error.to_string()))
+}
+
+/// Returns the fields of a lock with these values in them, each held against its setting.
+fn overwritten(
+    mut all: Map<String, Value>,
+    known: &[Setting],
+    values: &Map<String, Value>,
+) -> Result<Value, (String, String)> {
+    for (key, value) in values {
+        let Some(setting) = known.iter().find(|setting| setting.key == *key) else {
+            return Err((key.clone(), "is no setting of this lock".to_owned()));
+        };
+        setting.values.check(value).map_err(|why| (key.clone(), why.into()))?;
+        all.insert(key.clone(), value.clone());
+    }
+    Ok(Value::Object(all))
+}
+
+/// Returns all fields of a value, settable or not.
+pub(super) fn fields<T: Serialize>(value: &T) -> Map<String, Value> {
+    match serde_json::to_value(value) {
+        Ok(Value::Object(fields)) => fields,
+        other => panic!("a lock with settings is written as a table, not as {other:?}"),
+    }
+}
+
+fn shown(value: Option<&Value>) -> String {
+    match value {
+        None | Some(Value::Null) => "none".to_owned(),
+        Some(Value::String(text)) => text.clone(),
+        Some(other) => other.to_string(),
+    }
+}
+
+/// Returns the values that a property of a schema takes.
+fn values(property: &Value) -> Option<Values> {
+    if let (Some(least), Some(most)) = (property.get("least"), property.get("most")) {
+        let text = |value: &Value| value.as_str().map(str::to_owned);
+        return Some(Values::Duration { least: text(least)?, most: text(most)? });
+    }
+    if let (Some(least), Some(most)) = (property.get("minimum"), property.get("maximum")) {
+        return Some(Values::Number { least: least.as_u64()?, most: most.as_u64()? });
+    }
+    if property.get("type").and_then(Value::as_str) == Some("boolean") {
+        return Some(Values::Flag);
+    }
+    words(property).map(Values::Word)
+}
+
+/// Returns the words of an enumeration.
+fn words(property: &Value) -> Option<Vec<String>> {
+    let text = |value: &Value| value.as_str().map(str::to_owned);
+    if let Some(Value::Array(all)) = property.get("enum") {
+        return all.iter().map(text).collect();
+    }
+    let Some(Value::Array(all)) = property.get("oneOf") else { return None };
+    let mut words = Vec::new();
+    for one in all {
+        match (one.get("const"), one.get("enum")) {
+            (Some(word), _) => words.push(text(word)?),
+            (None, Some(Value::Array(several))) => {
+                words.extend(several.iter().filter_map(text));
+            }
+            _ => return None,
+        }
+    }
+    Some(words)
+}
+
+/// Returns a schema, or the one that it refers to.
+fn resolved<'a>(schema: &'a Value, property: &'a Value) -> &'a Value {
+    let reference = property.get("$ref").and_then(Value::as_str);
+    let found = reference.and_then(|reference| schema.pointer(reference.strip_prefix('#')?));
+    found.unwrap_or(property)
+}

@@ -1,0 +1,28 @@
+//! The contract that a lock implements, and the checkers of its guarantees.
+//!
+//! This crate contains no lock, and everything in it is pure: no I/O, clock, randomness or async.
+//! Start with [`contract`], which has a complete lock in about forty lines. [`spec`] defines the
+//! guarantees and their monitors. [`system`] combines servers, clients, [applications](application)
+//! and the [storage] into one transition function, which the simulator and the model checker share.
+
+// Test files that are shared with the integration tests refer to this crate by name.
+#[cfg(test)]
+extern crate self as locklab_core;
+
+pub mod account;
+pub mod application;
+pub mod contract;
+pub mod family;
+pub mod id;
+pub mod margin;
+pub mod model;
+pub mod prelude;
+pub mod spec;
+pub mod stable_hash;
+pub mod storage;
+pub mod system;
+pub mod text;
+pub mod time;
+
+/// The derive macros that the types of a lock need.
+pub use {schemars, serde};

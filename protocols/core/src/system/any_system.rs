@@ -1,0 +1,343 @@
+//! A system behind a trait object: all that is compiled for each lock so that it can be simulated.
+//!
+//! A host has no use for the types of messages and timers: it holds them for a while, and hands them back. So they stay
+//! here, and the host holds [handles](super::MessageHandle). Nothing is allocated for one, and a step is one call through a
+//! table. The simulator is compiled once, and is as fast as one that knows the types.
+
+use super::handles::{ChangeHandle, MessageHandle, Slab, TimerHandle, TimerTable};
+use super::pending::{HostInput, PendingEffect, PendingEffects};
+use super::sink::EffectSink;
+use super::{Buffers, ChangeOf, Packet, PacketOf, System, SystemConfig, TimerOf};
+use crate::account::Account;
+use crate::application::Workload;
+use crate::contract::{
+    AgreementResult, Effect, EffectList, Facts, Fencing, Input, Mode, OperatorAct, Protocol, Role,
+    Semantics, ServerView,
+};
+use crate::id::{ClientId, Incarnation, LockId, NodeId, Owner, ServerId};
+use crate::stable_hash::StableHasher;
+use std::fmt::Debug;
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+
+/// A [`System`] of some protocol, with the messages, timers and writes that its nodes have handed out.
+///
+/// A node is named by its id and, where it has timers, by its `slot`: its position in [`System::nodes`].
+pub trait AnySystem: ServerView {
+    /// See [`System::start`].
+    fn start(&mut self, node: NodeId) -> Incarnation;
+
+    /// Feeds an input to `hash`, hands it to a node, and appends the effects to `pending`; see [`System::step`].
+    fn step(
+        &mut self,
+        node: NodeId,
+        slot: usize,
+        input: HostInput,
+        hash: &mut StableHasher,
+        pending: &mut PendingEffects,
+    );
+
+    /// See [`Account::is_up_to_date`], which is asked after nearly every step of a server: here it needs one call.
+    fn is_accounted_for(&self, account: &Account, locks: u32) -> bool;
+
+    /// See [`System::write`].
+    fn write(&mut self, node: NodeId, change: ChangeHandle);
+
+    /// See [`System::sync`].
+    fn sync(&mut self, node: NodeId);
+
+    /// See [`System::crash`].
+    fn crash(&mut self, node: NodeId);
+
+    /// See [`System::lose_unsynced`].
+    fn lose_unsynced(&mut self, node: NodeId);
+
+    /// See [`System::wipe`].
+    fn wipe(&mut self, node: NodeId);
+
+    /// See [`System::closed_connections`].
+    fn closed_connections(&mut self, node: NodeId) -> Vec<(NodeId, MessageHandle)>;
+
+    /// See [`System::operated`].
+    fn operated(&mut self, node: NodeId, act: OperatorAct) -> Vec<(NodeId, MessageHandle)>;
+
+    /// Returns a message, to be shown.
+    fn message(&self, message: &MessageHandle) -> &dyn Debug;
+
+    /// See [`Protocol::is_renewal`].
+    fn is_renewal(&self, message: &MessageHandle) -> bool;
+
+    /// Returns a second copy of a message.
+    fn duplicate(&mut self, message: &MessageHandle) -> MessageHandle;
+
+    /// Drops a message that will never be delivered.
+    fn discard_message(&mut self, message: MessageHandle);
+
+    /// Drops a write that will never be made.
+    fn discard_change(&mut self, change: ChangeHandle);
+
+    /// Returns a timer, to be shown.
+    fn timer(&self, slot: usize, timer: TimerHandle) -> &dyn Debug;
+
+    /// Compares two timers of a node by their values.
+    fn compare_timers(&self, slot: usize, a: TimerHandle, b: TimerHandle) -> std::cmp::Ordering;
+
+    /// Drops the timers of a node that are not in use any more. Their handles may come to stand for others.
+    fn forget_timers(&mut self, slot: usize, is_used: &dyn Fn(TimerHandle) -> bool);
+
+    /// Feeds a message to a hasher.
+    fn hash_message(&self, message: &MessageHandle, hasher: &mut dyn Hasher);
+
+    /// Feeds the states and disks of all nodes to a hasher.
+    fn hash_nodes(&self, hasher: &mut dyn Hasher);
+
+    /// Returns the number of messages and writes that it keeps.
+    fn kept(&self) -> usize;
+}
+
+/// A protocol, as far as it builds systems. Generic code is compiled in the crate that names its types, and with that
+/// crate's optimisation: see [`CompiledFamily`](crate::family::CompiledFamily).
+pub trait SystemBuilder: Send + Sync {
+    /// Builds a system with all nodes down; see [`SystemConfig`].
+    fn build(
+        &self,
+        clients: usize,
+        workload: Arc<Workload>,
+        fencing: Fencing,
+    ) -> Box<dyn AnySystem>;
+}
+
+impl<P: Protocol> SystemBuilder for P {
+    fn build(
+        &self,
+        clients: usize,
+        workload: Arc<Workload>,
+        fencing: Fencing,
+    ) -> Box<dyn AnySystem> {
+        let config = SystemConfig { protocol: self.clone(), clients, workload, fencing };
+        let mut timers = Vec::new();
+        timers.resize_with(self.servers() + clients + 1, TimerTable::new);
+        Box::new(TypedSystem {
+            system: System::new(&config),
+            config,
+            buffers: Buffers::default(),
+            messages: Slab::new(),
+            changes: Slab::new(),
+            timers,
+        })
+    }
+}
+
+/// A system with the values that handles stand for.
+struct TypedSystem<P: Protocol> {
+    config: SystemConfig<P>,
+    system: System<P>,
+    buffers: Buffers<P>,
+    messages: Slab<PacketOf<P>>,
+    changes: Slab<ChangeOf<P>>,
+    /// By slots.
+    timers: Vec<TimerTable<TimerOf<P>>>,
+}
+
+#[inline]
+fn keep<M>(messages: &mut Slab<Packet<M>>, message: Packet<M>) -> MessageHandle {
+    MessageHandle { of_lock: matches!(message, Packet::Lock(_)), index: messages.insert(message) }
+}
+
+/// Keeps the values in the effects of one node, and passes the effects on with handles.
+struct HandleSink<'a, P: Protocol> {
+    messages: &'a mut Slab<PacketOf<P>>,
+    changes: &'a mut Slab<ChangeOf<P>>,
+    timers: &'a mut TimerTable<TimerOf<P>>,
+    pending: &'a mut PendingEffects,
+}
+
+impl<P: Protocol> EffectSink<P> for HandleSink<'_, P> {
+    fn take<M, T, C>(
+        &mut self,
+        effects: &mut EffectList<M, T, C>,
+        packet: impl Fn(M) -> PacketOf<P>,
+        timer: impl Fn(T) -> TimerOf<P>,
+        change: impl Fn(C) -> ChangeOf<P>,
+    ) {
+        for effect in effects.drain() {
+            self.pending.effects.push_back(match effect {
+                Effect::Send { to, body } => {
+                    PendingEffect::Send(to, keep(self.messages, packet(body)))
+                }
+                Effect::Arm { timer: own, clock, when } => {
+                    PendingEffect::Arm(self.timers.handle(timer(own)), clock, when)
+                }
+                Effect::Disarm(own) => PendingEffect::Disarm(self.timers.handle(timer(own))),
+                Effect::Write(own) => {
+                    PendingEffect::Write(ChangeHandle(self.changes.insert(change(own))))
+                }
+                Effect::Sync => PendingEffect::Sync,
+                Effect::ReadClock(clock) => PendingEffect::ReadClock(clock),
+                Effect::Draw(choices) => PendingEffect::Draw(choices),
+                Effect::Notify(event) => {
+                    self.pending.events.push_back(event);
+                    PendingEffect::Notify
+                }
+            });
+        }
+    }
+}
+
+impl<P: Protocol> TypedSystem<P> {
+    fn keep_all(&mut self, sent: Vec<(NodeId, PacketOf<P>)>) -> Vec<(NodeId, MessageHandle)> {
+        let mut handles = Vec::new();
+        for (to, body) in sent {
+            handles.push((to, keep(&mut self.messages, body)));
+        }
+        handles
+    }
+}
+
+impl<P: Protocol> AnySystem for TypedSystem<P> {
+    fn start(&mut self, node: NodeId) -> Incarnation {
+        self.system.start(node, &self.config)
+    }
+
+    fn step(
+        &mut self,
+        node: NodeId,
+        slot: usize,
+        input: HostInput,
+        hash: &mut StableHasher,
+        pending: &mut PendingEffects,
+    ) {
+        let Self { system, buffers, messages, changes, timers, .. } = self;
+        let timers = &mut timers[slot];
+        let input = match input {
+            HostInput::Started(incarnation) => Input::Started(incarnation),
+            HostInput::Message(from, body) => {
+                Input::Message { from, body: messages.remove(body.index) }
+            }
+            HostInput::Fired(timer) => Input::Fired(timers.get(timer).clone()),
+            HostInput::Clock(clock, reading) => Input::Clock(clock, reading),
+            HostInput::Drawn(drawn) => Input::Drawn(drawn),
+        };
+        input.hash(hash);
+        system.step_into(
+            node,
+            input,
+            buffers,
+            &mut HandleSink::<P> { messages, changes, timers, pending },
+        );
+    }
+
+    fn is_accounted_for(&self, account: &Account, locks: u32) -> bool {
+        account.is_up_to_date(self, locks)
+    }
+
+    fn write(&mut self, node: NodeId, change: ChangeHandle) {
+        self.system.write(node, self.changes.remove(change.0));
+    }
+
+    fn sync(&mut self, node: NodeId) {
+        self.system.sync(node);
+    }
+
+    fn crash(&mut self, node: NodeId) {
+        self.system.crash(node);
+    }
+
+    fn lose_unsynced(&mut self, node: NodeId) {
+        self.system.lose_unsynced(node);
+    }
+
+    fn wipe(&mut self, node: NodeId) {
+        self.system.wipe(node);
+    }
+
+    fn closed_connections(&mut self, node: NodeId) -> Vec<(NodeId, MessageHandle)> {
+        self.keep_all(self.system.closed_connections(node))
+    }
+
+    fn operated(&mut self, node: NodeId, act: OperatorAct) -> Vec<(NodeId, MessageHandle)> {
+        self.keep_all(self.system.operated(node, act))
+    }
+
+    fn message(&self, message: &MessageHandle) -> &dyn Debug {
+        self.messages.get(message.index)
+    }
+
+    fn is_renewal(&self, message: &MessageHandle) -> bool {
+        match self.messages.get(message.index) {
+            Packet::Lock(message) => self.config.protocol.is_renewal(message),
+            Packet::Storage(_) => false,
+        }
+    }
+
+    fn duplicate(&mut self, message: &MessageHandle) -> MessageHandle {
+        let copy = self.messages.get(message.index).clone();
+        keep(&mut self.messages, copy)
+    }
+
+    fn discard_message(&mut self, message: MessageHandle) {
+        self.messages.remove(message.index);
+    }
+
+    fn discard_change(&mut self, change: ChangeHandle) {
+        self.changes.remove(change.0);
+    }
+
+    fn timer(&self, slot: usize, timer: TimerHandle) -> &dyn Debug {
+        self.timers[slot].get(timer)
+    }
+
+    fn compare_timers(&self, slot: usize, a: TimerHandle, b: TimerHandle) -> std::cmp::Ordering {
+        self.timers[slot].get(a).cmp(self.timers[slot].get(b))
+    }
+
+    fn forget_timers(&mut self, slot: usize, is_used: &dyn Fn(TimerHandle) -> bool) {
+        self.timers[slot].retain(is_used);
+    }
+
+    fn hash_message(&self, message: &MessageHandle, mut hasher: &mut dyn Hasher) {
+        self.messages.get(message.index).hash(&mut hasher);
+    }
+
+    fn hash_nodes(&self, mut hasher: &mut dyn Hasher) {
+        self.system.hash(&mut hasher);
+    }
+
+    fn kept(&self) -> usize {
+        self.messages.count() + self.changes.count()
+    }
+}
+
+impl<P: Protocol> ServerView for TypedSystem<P> {
+    fn servers(&self) -> usize {
+        self.config.protocol.servers()
+    }
+
+    fn semantics(&self) -> Semantics {
+        self.config.protocol.semantics()
+    }
+
+    fn has_account(&self) -> bool {
+        self.config.protocol.has_account(self.system.servers())
+    }
+
+    fn owners(&self, lock: LockId) -> Vec<Owner> {
+        self.config.protocol.owners(self.system.servers(), lock)
+    }
+
+    fn mode(&self, lock: LockId, owner: Owner) -> Mode {
+        self.config.protocol.mode(self.system.servers(), lock, owner)
+    }
+
+    fn agreement(&self, stepped: ServerId, facts: &mut Facts) -> AgreementResult {
+        self.config.protocol.agreement(self.system.servers(), stepped, facts)
+    }
+
+    fn in_role(&self, role: Role) -> Vec<ServerId> {
+        self.config.protocol.in_role(role, self.system.servers())
+    }
+
+    fn sessions(&self) -> Vec<(ClientId, u64)> {
+        self.config.protocol.sessions(self.system.servers())
+    }
+}

@@ -1,0 +1,14 @@
+//! Tests of private functions. Those that need a lock are in `protocols/tests/all/system.rs`.
+
+use super::*;
+use crate::contract::scripted::ScriptedServers;
+use crate::contract::{Clock, Reading};
+
+#[test]
+fn a_server_and_a_client_hear_what_they_asked_their_host() {
+    assert_eq!(for_server::<ScriptedServers>(Input::Drawn(3)), Some(Input::Drawn(3)));
+    assert_eq!(for_client::<ScriptedServers>(Input::Drawn(3)), Some(Input::Drawn(3)));
+    let shown = || Input::Clock(Clock::Wall, Reading(3));
+    assert_eq!(for_server::<ScriptedServers>(shown()), Some(Input::Clock(Clock::Wall, Reading(3))));
+    assert_eq!(for_client::<ScriptedServers>(shown()), Some(Input::Clock(Clock::Wall, Reading(3))));
+}

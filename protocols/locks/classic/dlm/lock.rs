@@ -1,0 +1,389 @@
+//! The distributed lock manager of VMS and of Linux: nodes that are clients and servers at once.
+//!
+//! Each resource has a *master* among the nodes, which grants locks on it in six modes: the one that its name stands for, or
+//! with a [`directory`](Dlm::directory) the one that asked first. A node that gives a
+//! lock back to nobody keeps it: it is there at once when its application wants it again, and converted to a
+//! weaker mode as soon as the master says that it is in somebody's way (a *blocking notification*). That is
+//! how file systems use lock managers (GFS2's glocks). The rules of order stand in `resource.rs`, those of
+//! conversions in `modes.rs`, and those of nodes in `node.rs`: deadlocks, and what follows when a node dies or
+//! comes back.
+//!
+//! # What it promises
+//!
+//! Everything, whatever messages, pauses and crashes do, for nothing here goes by a clock: the locks of a
+//! node that is down stay its own until it is back. While it is down, nobody else gets them, and nobody gets a
+//! lock whose master it is.
+//!
+//! With [`dead_after`](Dlm::dead_after) the others go on without a node that is dead. Whether it is dead they
+//! tell by its silence, and that it has stopped by a clock. So a node that stands still for too long, and then
+//! goes on, breaks what it was trusted with; its old token protects the data.
+//!
+//! The value block of a resource counts its writers, and that is their fencing token. Readers have none.
+//!
+//! An application may convert a lock that it uses, from reading to writing. Of two that would wait for each other one is
+//! refused, and keeps what it has.
+
+#[cfg(test)]
+mod conformance;
+mod models;
+mod modes;
+mod node;
+mod resource;
+
+pub use node::{DlmClaim, DlmNode, DlmTimer, LastView};
+pub use resource::{DlmResource, NodeLock};
+
+use locklab_core::contract::{NoServer, Pace};
+use locklab_core::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_core::model::{ModelConfig, ModelSize};
+use locklab_core::prelude::*;
+use locklab_core::text::duration;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The lock manager with the flags that its nodes ask with.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
+)]
+pub struct Dlm {
+    /// True if applications ask in all six modes where some sections only read; otherwise they read in PR
+    /// and write in EX.
+    pub all_modes: bool,
+    /// True if a node that gives a lock up keeps it in null mode and converts from there, as GFS2 does;
+    /// otherwise it unlocks, and asks anew.
+    pub keep_null: bool,
+    /// True if the node that first asks for a resource becomes its master, and a directory remembers that; otherwise the
+    /// master follows from the name (`nodir`).
+    pub directory: bool,
+    /// True if a conversion to more stands in line behind others, though it could be granted (`QUECVT`).
+    pub quecvt: bool,
+    /// True if a master resolves a conversion deadlock, by converting one of the locks to null mode
+    /// (`CONVDEADLK`); otherwise nobody looks for one.
+    pub convdeadlk: bool,
+    /// True if a request that cannot be granted at once is refused, not queued (`NOQUEUE`).
+    pub noqueue: bool,
+    /// The time for which a node waits for a lock before it refuses it to its application; zero for ever.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    pub timeout: Duration,
+    /// The time for which a node waits before it looks for a deadlock (`DEADLOCK_WAIT` of VMS), at least 100ms; zero
+    /// if it never does.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    pub deadlock_wait: Duration,
+    /// The time after which the others go on without a node that does not answer, and after which a node stops
+    /// that most others do not answer, at least 100ms; zero if all wait until it is back.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    pub dead_after: Duration,
+    /// The time that the others give such a node to stop, before they recover its locks (Pacemaker's
+    /// `stonith-watchdog-timeout`).
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    pub fence_delay: Duration,
+}
+
+impl Default for Dlm {
+    fn default() -> Self {
+        Self {
+            all_modes: true,
+            keep_null: true,
+            directory: false,
+            quecvt: true,
+            convdeadlk: true,
+            noqueue: false,
+            timeout: Duration::ZERO,
+            deadlock_wait: Duration::from_secs(1),
+            dead_after: Duration::ZERO,
+            fence_delay: Duration::from_secs(10),
+        }
+    }
+}
+
+/// A time in which no node restarts or is left out. The newer one has the larger number, or else the larger
+/// founder.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct DlmView {
+    /// Its number.
+    pub number: u64,
+    /// The node that began it; nobody began the first one.
+    pub founder: Option<Owner>,
+    /// The nodes that are not in it.
+    pub absent: BTreeSet<ClientId>,
+}
+
+/// A message between nodes. It is heard in its own view only.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct DlmMessage {
+    /// The view of the sender.
+    pub view: DlmView,
+    /// The content.
+    pub body: DlmBody,
+}
+
+/// The content of a message.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum DlmBody {
+    /// To the master: the sender asks for a lock.
+    Request(LockId, DlmRequest),
+    /// To the node that has this name in its part of the directory: who is the master?
+    Lookup(LockId),
+    /// From that node: this one is the master.
+    Master(LockId, ClientId),
+    /// From the master: the request of this number is granted.
+    Granted {
+        /// The lock.
+        lock: LockId,
+        /// The number of the request.
+        number: u64,
+        /// The value block, if it comes with this grant.
+        value: Option<u64>,
+    },
+    /// From the master: the request of this number would have to wait, and may not.
+    Refused {
+        /// The lock.
+        lock: LockId,
+        /// The number of the request.
+        number: u64,
+    },
+    /// From the master: the lock that was granted for this number is in somebody's way.
+    Blocking {
+        /// The lock.
+        lock: LockId,
+        /// The number of the request.
+        number: u64,
+        /// The mode that somebody wants.
+        mode: Mode,
+    },
+    /// The locks that the sender has at the receiver, in a new view.
+    Report {
+        /// The life of the sender.
+        life: Incarnation,
+        /// Its locks on resources of the receiver.
+        locks: Vec<ReportedLock>,
+        /// True if the sender lacks the report of the receiver.
+        asks: bool,
+    },
+    /// To the master of the lock that the last of these waits for: who is in its way?
+    Search(Vec<DlmWait>),
+    /// From that master to a node that is in its way.
+    InTheWay(Vec<DlmWait>),
+    /// To a node that is to end a deadlock: it gives up this request.
+    Victim(DlmWait),
+    /// The sender is alive, and asks if the receiver is.
+    Beat(u64),
+    /// The answer to the beat of this number.
+    Alive(u64),
+}
+
+/// A request that is not granted yet.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct DlmWait {
+    /// The node that waits.
+    pub node: ClientId,
+    /// The lock that it waits for.
+    pub lock: LockId,
+    /// The number of its request.
+    pub number: u64,
+}
+
+/// A request for a lock.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct DlmRequest {
+    /// Its number, larger than that of all earlier ones of its node.
+    pub number: u64,
+    /// The mode to which the lock is to be converted; `None` for an unlock.
+    pub mode: Option<Mode>,
+    /// The value block of the node.
+    pub value: u64,
+    /// True if its application relies on the mode that it has until it is granted the other one.
+    pub in_use: bool,
+}
+
+/// A lock that a node has or waits for, as it tells a new master.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct ReportedLock {
+    /// The lock.
+    pub lock: LockId,
+    /// The number of its newest request.
+    pub number: u64,
+    /// The mode that it is granted.
+    pub granted: Option<Mode>,
+    /// The mode that it waits for.
+    pub wants: Option<Mode>,
+    /// The value block, as the node last saw it.
+    pub value: u64,
+}
+
+/// The shortest time after which nodes look for the dead, or for deadlocks: they would do little else.
+const SHORTEST: Duration = Duration::from_millis(100);
+
+/// The family: one lock.
+#[derive(Debug)]
+pub struct Locks;
+
+/// The entry of this family in the list of built-in locks.
+pub static FAMILY: CompiledFamily = CompiledFamily::of::<Locks>("dlm");
+
+#[cfg(test)]
+locklab_conformance::suite!(Locks, "dlm");
+
+impl Family for Locks {
+    type Protocol = Dlm;
+
+    fn locks() -> Vec<ListedLock<Dlm>> {
+        let about = "no server: each resource has a master among the nodes; six modes, conversions";
+        vec![ListedLock { about, usual: Dlm::default() }]
+    }
+
+    fn also_called() -> &'static [(&'static str, &'static str)] {
+        &[("gfs2", "dlm"), ("ocfs2", "dlm"), ("vms", "dlm"), ("lock-manager", "dlm")]
+    }
+
+    fn settled(protocol: Dlm) -> Result<Dlm, (String, String)> {
+        for (key, span) in
+            [("dead_after", protocol.dead_after), ("deadlock_wait", protocol.deadlock_wait)]
+        {
+            if !span.is_zero() && span < SHORTEST {
+                let why = format!("is {span:?}, but takes zero or at least {SHORTEST:?}");
+                return Err((key.to_owned(), why));
+            }
+        }
+        Ok(protocol)
+    }
+
+    fn models(size: ModelSize) -> Vec<ModelConfig<Dlm>> {
+        models::all(size)
+    }
+
+    fn draws() -> Vec<Draw> {
+        let drawn = |key, percent, from| Draw { key, percent, from: DrawnValues::OneOf(from) };
+        vec![
+            drawn("keep_null", 40, &["false"]),
+            drawn("directory", 40, &["true"]),
+            drawn("quecvt", 20, &["false"]),
+            drawn("convdeadlk", 10, &["false"]),
+            drawn("noqueue", 10, &["true"]),
+            drawn("timeout", 15, &["300ms", "2s", "10s"]),
+            drawn("dead_after", 40, &["2s", "4s", "8s"]),
+            drawn("fence_delay", 30, &["16s", "20s"]),
+        ]
+    }
+}
+
+impl Protocol for Dlm {
+    type Message = DlmMessage;
+    type Server = NoServer<DlmMessage>;
+    type Client = DlmNode;
+
+    fn name(&self) -> &'static str {
+        "dlm"
+    }
+
+    fn servers(&self) -> usize {
+        0
+    }
+
+    fn server(&self, _: ServerId, (): &()) -> NoServer<DlmMessage> {
+        NoServer::default()
+    }
+
+    fn client(&self, id: ClientId, disk: &LastView) -> DlmNode {
+        self.peer(id, 1, disk)
+    }
+
+    fn peer(&self, id: ClientId, clients: usize, disk: &LastView) -> DlmNode {
+        DlmNode::new(*self, id, clients, disk)
+    }
+
+    fn owners(&self, _: Servers<'_, Self>, _: LockId) -> Vec<Owner> {
+        Vec::new()
+    }
+
+    fn promises(&self) -> Vec<Promise> {
+        let disks = Assumption::ClientDisksKeepSyncedWrites;
+        let data = Assumption::StorageKeepsWrites;
+        let fenced = |least| [Assumption::FencingAtLeast(least), disks, data];
+        let mut promises = vec![
+            Promise::of(Guarantee::GrantExclusion, [disks]),
+            Promise::of(Guarantee::FencedWrites, fenced(Fencing::Writes)),
+            Promise::of(Guarantee::OwnerServed, fenced(Fencing::Writes)),
+            Promise::of(Guarantee::NoLostUpdate, fenced(Fencing::ReadsAndWrites)),
+        ];
+        if self.dead_after.is_zero() {
+            // Who is part of a deadlock may lose what it has.
+            let kept = [disks, Assumption::OneLockAtATime];
+            promises.push(Promise::of(Guarantee::LeaseKept, kept));
+        }
+        if let Some(stops) = self.stops() {
+            let guarantees =
+                [Guarantee::MutualExclusion, Guarantee::TokenOrder, Guarantee::Linearizable];
+            let all = |guarantee| Promise { guarantee, assumes: [&[disks], &stops[..]].concat() };
+            promises.extend(guarantees.map(all));
+        }
+        promises.extend(self.progress());
+        promises
+    }
+
+    fn semantics(&self) -> Semantics {
+        Semantics {
+            fenced: true,
+            sharing: Sharing::Modes,
+            all_modes: self.all_modes,
+            converts: true,
+            keeps_until_released: self.dead_after.is_zero(),
+            asks_until_answered: true,
+            ..Semantics::default()
+        }
+    }
+}
+
+impl Dlm {
+    /// Returns what must be true so that a node has stopped when the others recover its locks; `None` if it
+    /// may not have.
+    fn stops(&self) -> Option<Vec<Assumption>> {
+        const RATE: u32 = 10;
+        if self.dead_after.is_zero() {
+            return Some(Vec::new());
+        }
+        // The clock of the node may be slow, and those of the others fast.
+        let stops = self.dead_after * 100 / (100 - RATE);
+        let slack = (self.fence_delay * 100 / (100 + RATE)).checked_sub(stops)?;
+        Some(vec![Assumption::ClientPauseAtMost(slack), Assumption::ClockRateWithinPercent(RATE)])
+    }
+
+    /// Returns the promise of progress, if there is one with these flags.
+    fn progress(&self) -> Option<Promise> {
+        if self.noqueue || !self.timeout.is_zero() {
+            // Who does not wait has no turn.
+            return None;
+        }
+        // A node that was left out by mistake costs as much as one that died.
+        let death =
+            (self.dead_after * 2 + self.fence_delay) * u32::from(!self.dead_after.is_zero());
+        // Notification, conversion and grant; and what comes back is reported to all.
+        let pace = Pace {
+            recovery: node::REPEAT * 4 + death * 2,
+            messages: if self.directory { 6 } else { 4 },
+            repeat: node::REPEAT,
+            patience: Duration::MAX,
+            line: true,
+            poll: None,
+        };
+        let mut assumes = vec![
+            Assumption::ClientsComeBack,
+            Assumption::HoldAtMost(Duration::from_secs(60)),
+            Assumption::StorageComesBack,
+            Assumption::ClientDisksKeepSyncedWrites,
+        ];
+        if !self.dead_after.is_zero() {
+            assumes.push(Assumption::UsualLossAtMostPercent(5));
+            assumes.push(Assumption::UsualDelayAtMost(self.dead_after / 16));
+        }
+        if !(self.keep_null && self.quecvt && self.convdeadlk) {
+            // Who converts goes before who waits, or before who converts to more.
+            assumes.push(Assumption::ReadsAtMostPercent(0));
+        }
+        Some(Promise::progress(pace, &[&assumes]))
+    }
+}

@@ -1,0 +1,49 @@
+//! The models of the lock manager: two nodes that ask in all six modes, and one that dies and comes back.
+
+use super::Dlm;
+use locklab_core::application::Workload;
+use locklab_core::contract::{Fencing, Guarantee};
+use locklab_core::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
+use locklab_core::spec::Goal;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Returns the configurations that are checked in this size.
+pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<Dlm>> {
+    if size.servers.is_some() {
+        return Vec::new();
+    }
+    let clients = size.clients();
+    // With one lock there is no deadlock to look for.
+    let usual = Dlm { deadlock_wait: Duration::ZERO, ..Dlm::default() };
+    let unlocks = Dlm { keep_null: false, ..usual };
+    let mut forgotten = contention(unlocks, clients);
+    forgotten.servers = Some("nodes that keep no null lock".to_owned());
+    let mut looked_up = contention(Dlm { directory: true, ..usual }, clients);
+    looked_up.servers = Some("nodes with a directory".to_owned());
+    vec![contention(usual, clients), forgotten, looked_up, reborn(usual, clients)]
+}
+
+/// Nodes that ask twice, each time in any mode, so that the second time is a conversion.
+fn contention(lock: Dlm, clients: usize) -> ModelConfig<Dlm> {
+    let sections = if clients > 2 { 1 } else { 2 };
+    let mut config = ModelConfig::new(lock, clients, sections, Fencing::ReadsAndWrites);
+    config = config.on_connections().with_second_tries();
+    let workload = Workload { reads: 50, ..(*config.setting.workload).clone() };
+    config.setting.workload = Arc::new(workload);
+    config.breaks.clear();
+    config.watch.push(Guarantee::Linearizable);
+    config.goals = vec![Goal::Granted, Goal::Contention];
+    config
+}
+
+/// A node dies anywhere, comes back, and asks again: what was meant for its former life still arrives.
+fn reborn(lock: Dlm, clients: usize) -> ModelConfig<Dlm> {
+    let mut config = contention(lock, clients);
+    let workload = Workload { reads: 0, ..(*config.setting.workload).clone() };
+    config.setting.workload = Arc::new(workload);
+    config.bounds =
+        Bounds { acquires: 2, crashes: 1, crashing: CrashingNodes::Clients, ..config.bounds };
+    config.goals.push(Goal::HolderCrashed);
+    config
+}

@@ -1,0 +1,197 @@
+//! Hazelcast's old `ILock`: a lock in a cluster that goes on in every part of a split network.
+//!
+//! One member keeps the lock, and the others have backups. Members that hear nothing of another one remove it, with the locks
+//! of its clients, and go on: nobody asks for a majority. So after a split each side is a cluster, and gives the lock away
+//! (K. Kingsbury, "Jepsen: Hazelcast 3.8.3", 2017). When the sides meet again, one of them forgets its locks.
+//!
+//! # What is modelled
+//!
+//! A client belongs to one member, which passes its requests on. All locks are in one partition, which the oldest member
+//! owns. Everything is in memory. A grant does not wait for its backups here, where the real one does for a while: so an
+//! owner that dies right after a grant may take it along. Requests are those of the [ticket lock](super::ticket), without
+//! its tokens.
+
+mod client;
+#[cfg(test)]
+mod conformance;
+mod member;
+
+pub use client::MemberClient;
+pub use member::{MemberLine, MemberServer, MemberTimer};
+
+use super::ticket::{REPEAT, TicketMessage};
+use locklab_core::contract::Pace;
+use locklab_core::family::{CompiledFamily, Family, ListedLock};
+use locklab_core::model::{ModelConfig, ModelSize, StateConstraint};
+use locklab_core::prelude::*;
+use locklab_core::spec::Goal;
+use locklab_core::text::duration;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// The number of heartbeats in the time after which a silent member is removed.
+const HEARTBEATS: u32 = 4;
+
+/// A lock in a cluster without quorums.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
+)]
+pub struct ILock {
+    /// The number of members.
+    #[schemars(range(min = 2, max = 99))]
+    pub servers: usize,
+    /// The time without a heartbeat after which a member is removed, with the locks of its clients
+    /// (`hazelcast.max.no.heartbeat.seconds`).
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
+    pub lease: Duration,
+}
+
+impl Default for ILock {
+    fn default() -> Self {
+        Self { servers: 3, lease: Duration::from_secs(10) }
+    }
+}
+
+impl ILock {
+    /// Returns the member that a client belongs to.
+    fn member_of(&self, client: ClientId) -> ServerId {
+        ServerId::at(client.index() % self.servers)
+    }
+}
+
+/// The messages of members and their clients.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum MemberMessage {
+    /// A request, or the answer to one.
+    Ticket(TicketMessage),
+    /// A member is there, in this life of it.
+    Heartbeat(Incarnation),
+    /// The owner of the partition has this line for a lock.
+    Backup(LockId, MemberLine),
+}
+
+/// The family: one lock.
+#[derive(Debug)]
+pub struct Locks;
+
+/// The entry of this family in the list of built-in locks.
+pub static FAMILY: CompiledFamily = CompiledFamily::of::<Locks>("ilock");
+
+#[cfg(test)]
+locklab_conformance::suite!(Locks, "ilock");
+
+impl Family for Locks {
+    type Protocol = ILock;
+
+    fn locks() -> Vec<ListedLock<ILock>> {
+        let about = "Hazelcast's old ILock, a warning: each side of a split gives it away";
+        vec![ListedLock { about, usual: ILock::default() }]
+    }
+
+    fn also_called() -> &'static [(&'static str, &'static str)] {
+        &[("hazelcast-ilock", "ilock")]
+    }
+
+    fn on_servers(protocol: &ILock, servers: usize) -> Option<Result<ILock, String>> {
+        Some(match servers {
+            2..100 => Ok(ILock { servers, ..*protocol }),
+            _ => Err("is not between 2 and 99".to_owned()),
+        })
+    }
+
+    /// Returns one configuration: a member hears nothing of the oldest one, and removes it.
+    fn models(size: ModelSize) -> Vec<ModelConfig<ILock>> {
+        if !size.has_several_servers() {
+            return Vec::new();
+        }
+        let lock = ILock { servers: size.servers.unwrap_or(2), ..ILock::default() };
+        let mut config = ModelConfig::new(lock, size.clients(), 1, Fencing::None).on_connections();
+        config.bounds.server_timers = HEARTBEATS as u8 + 1;
+        // Otherwise the members part and meet without end.
+        config.constraint = Some(StateConstraint {
+            about: "only the second member counts heartbeats".to_owned(),
+            within: Arc::new(|id, member| id == ServerId(2) || member.misses_nobody()),
+            fires: Arc::new(|_| true),
+        });
+        config.watch = vec![Guarantee::GrantExclusion, Guarantee::MutualExclusion];
+        config.breaks.clone_from(&config.watch);
+        config.goals = vec![Goal::Granted, Goal::Contention];
+        vec![config]
+    }
+
+    fn drawn_servers() -> &'static [usize] {
+        &[2, 3, 5]
+    }
+}
+
+impl Protocol for ILock {
+    type Message = MemberMessage;
+    type Server = MemberServer;
+    type Client = MemberClient;
+
+    fn name(&self) -> &'static str {
+        "ilock"
+    }
+
+    fn servers(&self) -> usize {
+        self.servers
+    }
+
+    fn server(&self, id: ServerId, (): &()) -> MemberServer {
+        MemberServer::new(*self, id)
+    }
+
+    fn client(&self, id: ClientId, (): &()) -> MemberClient {
+        MemberClient::new(id, self.member_of(id))
+    }
+
+    fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
+        let leaders = servers.live().filter(|(_, member)| member.leads());
+        let owners: BTreeSet<Owner> = leaders.filter_map(|(_, one)| one.owner(lock)).collect();
+        owners.into_iter().collect()
+    }
+
+    fn in_role(&self, role: Role, servers: Servers<'_, Self>) -> Vec<ServerId> {
+        let Role::Leader = role;
+        servers.live().filter(|(_, member)| member.leads()).map(|(id, _)| id).collect()
+    }
+
+    /// Returns what holds as long as no member is ever removed.
+    fn promises(&self) -> Vec<Promise> {
+        let one_cluster = [
+            Assumption::ServersStayUp,
+            Assumption::NoPartition,
+            Assumption::NoLoss,
+            Assumption::ServerPauseAtMost(self.lease / 8),
+            Assumption::DelayAtMost(self.lease / 8),
+            Assumption::ClockRateWithinPercent(10),
+            Assumption::TimeForQuestions(REPEAT / 2),
+            // Heartbeats take half of a member's time, at the most.
+            Assumption::ServiceTimeAtMost(self.lease / HEARTBEATS / 2 / self.servers as u32),
+        ];
+        let served = [
+            Assumption::ClientsStayUp,
+            Assumption::HoldAtMost(Duration::from_secs(60)),
+            Assumption::StorageComesBack,
+        ];
+        let pace = Pace {
+            recovery: REPEAT * 2,
+            messages: 3,
+            repeat: REPEAT,
+            patience: Duration::MAX,
+            line: true,
+            poll: None,
+        };
+        vec![
+            Promise::of(Guarantee::GrantExclusion, one_cluster),
+            Promise::of(Guarantee::MutualExclusion, one_cluster),
+            Promise::progress(pace, &[&one_cluster, &served]),
+        ]
+    }
+
+    fn semantics(&self) -> Semantics {
+        Semantics { keeps_until_released: true, asks_until_answered: true, ..Semantics::default() }
+    }
+}

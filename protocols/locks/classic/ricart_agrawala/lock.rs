@@ -1,0 +1,147 @@
+//! Ricart and Agrawala's lock: no server, every client asks all others.
+//!
+//! A client that wants a lock sends a request with a timestamp of its logical clock to everybody else,
+//! and has the lock when all have agreed. Whoever holds the lock, or wants it and asked earlier, agrees
+//! when it is done. Of two requests the earlier one (by timestamp, then by number) comes first, so the
+//! timestamps of grants grow: they are the fencing tokens.
+//!
+//! The algorithm of 1981 knows neither lost messages nor crashes. Here a request is repeated until
+//! everybody has agreed, and a client writes its clock down before it agrees or asks: one that came back
+//! with an earlier clock would pass a request that it had agreed to. While a client is down, nobody gets
+//! a lock.
+
+#[cfg(test)]
+mod conformance;
+mod models;
+mod peer;
+
+pub use peer::{LogicalClocks, Peer, PeerRequest, PeerTimer};
+
+use locklab_core::contract::{NoServer, Pace};
+use locklab_core::family::{CompiledFamily, Family, ListedLock};
+use locklab_core::model::{ModelConfig, ModelSize};
+use locklab_core::prelude::*;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Ricart and Agrawala's lock.
+#[derive(
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Debug,
+    Default,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+)]
+pub struct RicartAgrawala {}
+
+/// The messages between clients. A timestamp is that of a request.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum PeerMessage {
+    /// The sender wants the lock, with this timestamp.
+    Request(LockId, u64),
+    /// The sender agrees to the request with this timestamp.
+    Agree(LockId, u64),
+}
+
+/// The family: one lock.
+#[derive(Debug)]
+pub struct Locks;
+
+/// The entry of this family in the list of built-in locks.
+pub static FAMILY: CompiledFamily = CompiledFamily::of::<Locks>("ricart_agrawala");
+
+#[cfg(test)]
+locklab_conformance::suite!(Locks, "ricart_agrawala");
+
+impl Family for Locks {
+    type Protocol = RicartAgrawala;
+
+    fn locks() -> Vec<ListedLock<RicartAgrawala>> {
+        let about = "no server: a client asks all others, and timestamps decide";
+        vec![ListedLock { about, usual: RicartAgrawala::default() }]
+    }
+
+    fn models(size: ModelSize) -> Vec<ModelConfig<RicartAgrawala>> {
+        models::all(size)
+    }
+}
+
+impl Protocol for RicartAgrawala {
+    type Message = PeerMessage;
+    type Server = NoServer<PeerMessage>;
+    type Client = Peer;
+
+    fn name(&self) -> &'static str {
+        "ricart-agrawala"
+    }
+
+    fn servers(&self) -> usize {
+        0
+    }
+
+    fn server(&self, _: ServerId, (): &()) -> NoServer<PeerMessage> {
+        NoServer::default()
+    }
+
+    fn client(&self, id: ClientId, disk: &LogicalClocks) -> Peer {
+        self.peer(id, 1, disk)
+    }
+
+    fn peer(&self, id: ClientId, clients: usize, disk: &LogicalClocks) -> Peer {
+        Peer::new(id, clients, disk)
+    }
+
+    fn owners(&self, _: Servers<'_, Self>, _: LockId) -> Vec<Owner> {
+        Vec::new()
+    }
+
+    fn promises(&self) -> Vec<Promise> {
+        let disks = Assumption::ClientDisksKeepSyncedWrites;
+        let data = Assumption::StorageKeepsWrites;
+        // The agreement of the last owner.
+        let pace = Pace {
+            recovery: peer::REPEAT * 2,
+            messages: 2,
+            repeat: peer::REPEAT,
+            patience: Duration::MAX,
+            line: true,
+            poll: None,
+        };
+        let served = [
+            Assumption::ClientsComeBack,
+            // One lock at a time: two clients that each wait for the other's wait for ever.
+            Assumption::HoldAtMost(Duration::from_secs(60)),
+            Assumption::StorageComesBack,
+            disks,
+            Assumption::TimeFor(pace),
+        ];
+        let fenced = |least| [Assumption::FencingAtLeast(least), disks, data];
+        vec![
+            Promise::of(Guarantee::GrantExclusion, [disks]),
+            Promise::of(Guarantee::MutualExclusion, [disks]),
+            Promise::of(Guarantee::TokenOrder, [disks]),
+            Promise::of(Guarantee::FencedWrites, fenced(Fencing::Writes)),
+            Promise::of(Guarantee::OwnerServed, fenced(Fencing::Writes)),
+            Promise::of(Guarantee::NoLostUpdate, fenced(Fencing::ReadsAndWrites)),
+            Promise::of(Guarantee::LeaseKept, [disks]),
+            Promise::of(Guarantee::Linearizable, [disks]),
+            Promise::of(Guarantee::Progress, served),
+        ]
+    }
+
+    fn semantics(&self) -> Semantics {
+        Semantics {
+            fenced: true,
+            keeps_until_released: true,
+            asks_until_answered: true,
+            ..Semantics::default()
+        }
+    }
+}

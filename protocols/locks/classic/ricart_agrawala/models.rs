@@ -1,0 +1,36 @@
+//! The models of the lock: clients that contend, and one that dies and comes back.
+
+use super::RicartAgrawala;
+use locklab_core::contract::{Fencing, Guarantee};
+use locklab_core::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
+use locklab_core::spec::Goal;
+
+/// Returns the configurations that are checked in this size.
+pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<RicartAgrawala>> {
+    if size.servers.is_some() {
+        return Vec::new();
+    }
+    let clients = size.clients();
+    vec![contention(clients), reborn(clients)]
+}
+
+/// Clients that ask twice.
+fn contention(clients: usize) -> ModelConfig<RicartAgrawala> {
+    let sections = if clients > 2 { 1 } else { 2 };
+    let lock = RicartAgrawala::default();
+    let mut config = ModelConfig::new(lock, clients, sections, Fencing::ReadsAndWrites);
+    config = config.on_connections().with_second_tries();
+    config.breaks.clear();
+    config.watch.push(Guarantee::Linearizable);
+    config.goals = vec![Goal::Granted, Goal::Contention];
+    config
+}
+
+/// A client dies anywhere, comes back, and asks again.
+fn reborn(clients: usize) -> ModelConfig<RicartAgrawala> {
+    let mut config = contention(clients);
+    config.bounds =
+        Bounds { acquires: 2, crashes: 1, crashing: CrashingNodes::Clients, ..config.bounds };
+    config.goals.push(Goal::HolderCrashed);
+    config
+}

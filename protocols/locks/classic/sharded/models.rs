@@ -1,0 +1,63 @@
+//! The models of the lock: clients contend while the slot of their lock moves, and servers die meanwhile.
+
+use super::ShardedLock;
+use locklab_core::contract::{Fencing, Guarantee};
+use locklab_core::id::LockId;
+use locklab_core::model::{
+    Bounds, CrashingNodes, Landmark, ModelConfig, ModelSize, StateConstraint,
+};
+use locklab_core::prelude::Servers;
+use locklab_core::spec::Goal;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Any lock: there is only one slot.
+const LOCK: LockId = LockId(1);
+
+/// Returns the configurations that are checked in this size.
+pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<ShardedLock>> {
+    if !size.has_several_servers() {
+        return Vec::new();
+    }
+    let (servers, clients) = (size.servers.unwrap_or(2), size.clients());
+    vec![moving(servers, clients, 2), dying(servers, clients)]
+}
+
+/// The slot moves so many times, at any moment.
+fn moving(servers: usize, clients: usize, moves: u64) -> ModelConfig<ShardedLock> {
+    let every = Some(Duration::from_secs(1));
+    let lock = ShardedLock { servers, slots: 1, moves_every: every, ..ShardedLock::default() };
+    let mut config = ModelConfig::new(lock, clients, 1, Fencing::ReadsAndWrites);
+    config = config.on_connections().with_second_tries();
+    // A server asks for the slot, and one repeats the hand-over.
+    config.bounds.server_timers = u8::try_from(moves).expect("a few") + 1;
+    config.breaks.clear();
+    config.watch.extend([Guarantee::Linearizable, Guarantee::Agreement]);
+    config.goals = vec![Goal::Granted, Goal::Contention];
+    config.constraint = Some(StateConstraint {
+        about: format!("the slot moves {moves} times at the most"),
+        within: Arc::new(move |_, server| {
+            server.place(LOCK).moves.max(server.leaves_for(LOCK).map_or(0, |to| to.moves)) <= moves
+        }),
+        fires: Arc::new(|_| true),
+    });
+    config.landmarks = vec![Landmark {
+        name: "a lock has an owner at a server that its slot has moved to",
+        is_here: Arc::new(|servers: Servers<'_, ShardedLock>| {
+            let mut served = servers.live().filter(|(_, server)| server.serves(LOCK));
+            served.any(|(_, server)| server.place(LOCK).moves > 0 && server.has_owner())
+        }),
+    }];
+    config
+}
+
+/// A server dies anywhere, with what it has not synced, while the slot goes away and comes back.
+fn dying(servers: usize, clients: usize) -> ModelConfig<ShardedLock> {
+    let mut config = moving(servers, clients, 2);
+    let crashing = CrashingNodes::Servers;
+    // What a client or a server repeats adds nothing to what a slow link does, but for many states.
+    let (retries, server_timers) = (0, 2);
+    config.bounds =
+        Bounds { crashes: 1, power_failures: 1, crashing, retries, server_timers, ..config.bounds };
+    config
+}

@@ -1,0 +1,106 @@
+//! The requests that the coordinator remembers, so that a copy of one changes nothing.
+
+use crate::two_phase::message::{AttemptId, Tokens, TwoPhaseRequest};
+use locklab_core::id::ClientId;
+use std::collections::BTreeMap;
+
+/// The number of requests before the newest of a client that are remembered; older ones count as
+/// refused. A client has few requests at once: one for each set that it is asking for.
+const REMEMBERED: u32 = 8;
+
+/// The state of a request.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum CommitStage {
+    /// It is being voted on.
+    Voting(AttemptId),
+    /// It was committed.
+    Granted {
+        /// The tokens of the locks.
+        tokens: Tokens,
+        /// The newest copy of the request that had arrived by then.
+        copy: u32,
+    },
+    /// It was aborted, or cancelled before it arrived.
+    Refused,
+}
+
+/// The requests of all clients.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+pub struct Requests {
+    stages: BTreeMap<TwoPhaseRequest, CommitStage>,
+    newest: BTreeMap<ClientId, TwoPhaseRequest>,
+}
+
+impl Requests {
+    /// Returns the state of a request; `None` for a new one.
+    pub fn get(&self, request: TwoPhaseRequest) -> Option<&CommitStage> {
+        let stage = self.stages.get(&request);
+        stage.or_else(|| self.is_old(request).then_some(&CommitStage::Refused))
+    }
+
+    /// Returns true if a request is of an earlier life of its client, or far behind its newest one.
+    fn is_old(&self, request: TwoPhaseRequest) -> bool {
+        self.newest.get(&request.owner.client).is_some_and(|newest| {
+            // A new life counts its requests from 1 again.
+            let far_behind = request.number.saturating_add(REMEMBERED) < newest.number;
+            request.owner < newest.owner || request.owner == newest.owner && far_behind
+        })
+    }
+
+    /// Remembers the state of a request, and forgets the requests that are old by now.
+    pub fn insert(&mut self, request: TwoPhaseRequest, stage: CommitStage) {
+        let newest = self.newest.entry(request.owner.client).or_insert(request);
+        *newest = request.max(*newest);
+        self.stages.insert(request, stage);
+        let client = request.owner.client;
+        let old: Vec<TwoPhaseRequest> = self.stages.keys().copied().collect();
+        let old = old.into_iter().filter(|one| one.owner.client == client && self.is_old(*one));
+        for request in old.collect::<Vec<_>>() {
+            if !matches!(self.stages.get(&request), Some(CommitStage::Voting(_))) {
+                self.stages.remove(&request);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use locklab_core::id::{Incarnation, Owner};
+
+    fn request(life: u32, number: u32) -> TwoPhaseRequest {
+        let owner = Owner { client: ClientId(1), incarnation: Incarnation(life) };
+        TwoPhaseRequest { owner, number }
+    }
+
+    fn granted() -> CommitStage {
+        CommitStage::Granted { tokens: Tokens::new(), copy: 1 }
+    }
+
+    #[test]
+    fn a_copy_of_an_old_request_is_never_new() {
+        let mut requests = Requests::default();
+        assert_eq!(requests.get(request(1, 1)), None);
+        requests.insert(request(1, 1), granted());
+        requests.insert(request(1, 9), CommitStage::Refused);
+        assert_eq!(requests.get(request(1, 1)), Some(&granted()));
+        requests.insert(request(1, 10), CommitStage::Refused);
+        assert_eq!(
+            requests.get(request(1, 1)),
+            Some(&CommitStage::Refused),
+            "forgotten, and known old"
+        );
+        assert_eq!(requests.get(request(1, 5)), None, "it may have been overtaken");
+        requests.insert(request(2, 1), CommitStage::Refused);
+        assert_eq!(requests.get(request(1, 11)), Some(&CommitStage::Refused), "of an earlier life");
+    }
+
+    #[test]
+    fn a_new_life_need_not_catch_up_with_the_old_one() {
+        let mut requests = Requests::default();
+        requests.insert(request(1, 100), granted());
+        assert_eq!(requests.get(request(2, 1)), None);
+        requests.insert(request(2, 1), granted());
+        assert_eq!(requests.get(request(2, 1)), Some(&granted()));
+    }
+}

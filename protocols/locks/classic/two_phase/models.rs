@@ -1,0 +1,123 @@
+//! The models of two-phase commit, with coordinators, participants and clients.
+
+use crate::two_phase::{self, TwoPhase};
+use locklab_core::contract::{Fencing, Guarantee, Servers};
+use locklab_core::model::{Bounds, CrashingNodes, Landmark, ModelConfig, ModelSize};
+use locklab_core::spec::Goal;
+use std::sync::Arc;
+
+/// Returns the configurations of `two-phase` that are checked in this size.
+pub fn two_phase_configs(size: ModelSize) -> Vec<ModelConfig<TwoPhase>> {
+    if !size.has_several_servers() {
+        return Vec::new();
+    }
+    let (clients, servers) = (size.clients(), size.several_servers());
+    let contended = TwoPhaseSize { participants: servers - 1, clients, ..TwoPhaseSize::default() };
+    let crashed = TwoPhaseSize { crashes: 1, ..contended };
+    let mut configs = vec![two_phase(contended), two_phase_connected(crashed, 0)];
+    if size == ModelSize::default() {
+        // A participant in doubt asks one coordinator, while the other one serves the next client.
+        let in_doubt =
+            TwoPhaseSize { coordinators: 2, participants: 1, server_timers: 1, ..crashed };
+        let alone = TwoPhaseSize { coordinators: 2, participants: 3, clients: 1, ..contended };
+        configs.push(two_phase_connected(in_doubt, 0));
+        configs.push(two_phase_connected(TwoPhaseSize { crashes: 2, ..alone }, 0));
+    }
+    configs
+}
+
+/// The size of a system of two-phase commit.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct TwoPhaseSize {
+    /// The number of coordinators.
+    pub coordinators: usize,
+    /// The number of participants, besides the coordinators.
+    pub participants: usize,
+    /// The number of clients.
+    pub clients: usize,
+    /// The number of crashes of servers, which lose all writes that they have not synced.
+    pub crashes: u8,
+    /// The number of times that a server's timer fires and only sends messages: a coordinator gives
+    /// up waiting for votes, or a participant in doubt asks for the decision.
+    pub server_timers: u8,
+}
+
+impl Default for TwoPhaseSize {
+    fn default() -> Self {
+        Self { coordinators: 1, participants: 2, clients: 2, crashes: 0, server_timers: 0 }
+    }
+}
+
+/// Returns the model of two-phase commit in this size. No lease ends, so only the two phases decide
+/// which client has the lock.
+pub fn two_phase(size: TwoPhaseSize) -> ModelConfig<TwoPhase> {
+    let TwoPhaseSize { coordinators, participants, clients, crashes, server_timers } = size;
+    let usual = two_phase::TwoPhaseSettings::default();
+    let settings = two_phase::TwoPhaseSettings { coordinators, participants, lease: None, ..usual };
+    let mut config = ModelConfig::new(TwoPhase { settings }, clients, 1, Fencing::Writes);
+    if coordinators > 1 {
+        config.servers = Some(format!("{coordinators} of them coordinators"));
+    }
+    config.bounds = Bounds {
+        crashes,
+        server_timers,
+        crashing: CrashingNodes::Servers,
+        power_failures: crashes,
+        in_order: true,
+        ..config.bounds
+    };
+    config.watch = vec![Guarantee::Agreement];
+    config.breaks.clear();
+    config.goals = vec![Goal::Granted];
+    // One client alone has nobody to exclude.
+    if clients > 1 {
+        config.watch.extend([
+            Guarantee::GrantExclusion,
+            Guarantee::MutualExclusion,
+            Guarantee::TokenOrder,
+            Guarantee::FencedWrites,
+        ]);
+        config.goals.push(Goal::Contention);
+    }
+    // A coordinator that dies has told the first participants, and not any.
+    if crashes == 0 {
+        config = with_alike_nodes(config, coordinators);
+    }
+    if usize::from(crashes) >= coordinators && server_timers == 0 {
+        config.landmarks = vec![blocked(participants)];
+    }
+    config
+}
+
+fn with_alike_nodes(config: ModelConfig<TwoPhase>, coordinators: usize) -> ModelConfig<TwoPhase> {
+    let mut config = config.with_alike_nodes(coordinators + 1);
+    if coordinators > 1 {
+        // Clients begin with different coordinators.
+        config.alike.remove(0);
+    }
+    config
+}
+
+/// Returns the same on connections. Clients ask again this many times: the same coordinator, or
+/// after a refusal the next one.
+pub fn two_phase_connected(size: TwoPhaseSize, retries: u8) -> ModelConfig<TwoPhase> {
+    // What is told may be lost there, so it makes no difference who is told first.
+    let mut config = with_alike_nodes(two_phase(size), size.coordinators).on_connections();
+    config.bounds.retries = retries;
+    config
+}
+
+/// Returns the landmark at which the coordinator is gone and all participants of an attempt have
+/// voted yes: whatever they tell each other, none of them can decide (Skeen 1981). A coordinator
+/// that never times out has not sent an abort either.
+fn blocked(participants: usize) -> Landmark<TwoPhase> {
+    let is_here = move |servers: Servers<'_, TwoPhase>| {
+        let in_doubt = servers.live().filter_map(|(_, server)| server.as_participant());
+        let in_doubt = in_doubt.filter(|one| one.ledger().prepared().next().is_some());
+        let mut up = servers.live();
+        let gone = up.all(|(_, server)| server.as_coordinator().is_none());
+        gone && in_doubt.count() == participants
+    };
+    let name = "all participants are in doubt, and the coordinator is gone";
+    Landmark { name, is_here: Arc::new(is_here) }
+}

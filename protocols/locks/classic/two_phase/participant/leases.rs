@@ -1,0 +1,92 @@
+//! The end of a grant: the owner releases the lock, or its lease ends.
+//!
+//! A lease runs on the monotonic clock, from the commit or from the last renewal; after a restart
+//! it begins anew, which can only make it longer. A client needs every guard of a lock to take it,
+//! so as long as *one* of them keeps it for its owner, no other client gets it.
+
+use super::{LedgerChange, Participant, ParticipantTimer};
+use crate::two_phase::effects::{Fx, ServerTimer};
+use crate::two_phase::message::{TwoPhaseMessage, TwoPhaseRequest};
+use locklab_core::contract::LeaseEvent;
+use locklab_core::id::{LockId, NodeId};
+
+impl Participant {
+    /// Begins the lease on a committed lock, or begins it anew.
+    pub(super) fn begin_lease(&mut self, lock: LockId, fx: &mut Fx) {
+        let Some(lease) = self.settings.lease else { return };
+        self.last_lease += 1;
+        let number = self.last_lease;
+        if let Some(before) = self.leases.insert(lock, number) {
+            fx.disarm(ServerTimer::Participant(ParticipantTimer::Lease(lock, before)));
+        }
+        self.arm(ParticipantTimer::Lease(lock, number), lease, fx);
+    }
+
+    /// Ends a lease that ran out. The timer of an earlier lease is stale and does nothing.
+    pub(super) fn expire(&mut self, lock: LockId, number: u64, fx: &mut Fx) {
+        if self.leases.get(&lock) != Some(&number) {
+            return;
+        }
+        let Some(owner) = self.ledger.owner(lock) else { return };
+        self.free(lock, LeaseEvent::Expired { lock, owner }, fx);
+        self.call_next(fx);
+    }
+
+    /// Releases a lock for its owner. While the request is in doubt, the release is ignored.
+    pub(in crate::two_phase) fn release(
+        &mut self,
+        from: NodeId,
+        request: TwoPhaseRequest,
+        lock: LockId,
+        fx: &mut Fx,
+    ) {
+        if self.ledger.prepared().any(|(_, prepared)| prepared.preparation.request == request) {
+            return;
+        }
+        let freed = self.owned_by(request, lock);
+        if freed {
+            let owner = request.owner;
+            self.free(lock, LeaseEvent::Released { lock, owner, by: owner }, fx);
+            fx.sync();
+        }
+        fx.send(from, TwoPhaseMessage::Released { request, lock, freed });
+        if freed {
+            self.call_next(fx);
+        }
+    }
+
+    /// Prolongs the lease of the owner. While the request is in doubt, the renewal is ignored.
+    pub(in crate::two_phase) fn renew(
+        &mut self,
+        from: NodeId,
+        request: TwoPhaseRequest,
+        lock: LockId,
+        renewal: u32,
+        fx: &mut Fx,
+    ) {
+        if self.ledger.prepared().any(|(_, prepared)| prepared.preparation.request == request) {
+            return;
+        }
+        let kept = self.owned_by(request, lock);
+        if kept {
+            self.begin_lease(lock, fx);
+            let (owner, lease) = (request.owner, self.settings.lease);
+            fx.notify(LeaseEvent::Renewed { lock, owner, lease });
+        }
+        fx.send(from, TwoPhaseMessage::Renewed { request, lock, renewal, kept });
+    }
+
+    fn owned_by(&self, request: TwoPhaseRequest, lock: LockId) -> bool {
+        self.ledger.holds().get(&lock).is_some_and(|hold| hold.request == request)
+    }
+
+    /// Frees a committed lock. The next attempt that gets it is prepared with a sync, which makes
+    /// this durable too.
+    fn free(&mut self, lock: LockId, why: LeaseEvent, fx: &mut Fx) {
+        if let Some(number) = self.leases.remove(&lock) {
+            fx.disarm(ServerTimer::Participant(ParticipantTimer::Lease(lock, number)));
+        }
+        self.write(LedgerChange::Free(lock), fx);
+        fx.notify(why);
+    }
+}

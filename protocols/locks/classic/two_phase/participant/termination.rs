@@ -1,0 +1,86 @@
+//! The termination protocol, by which a participant in doubt learns the decision.
+//!
+//! A participant that voted yes may not decide alone. It asks the coordinator, and then, with each
+//! further inquiry, the other participants too (cooperative termination; Skeen 1981). One that has
+//! committed says so; one that has not voted renounces, for ever, and answers that the attempt is
+//! aborted. If all of them have voted yes and the coordinator is gone, no node knows the decision,
+//! and all of them wait: two-phase commit *blocks* there, and no protocol with two phases can do
+//! better.
+
+use super::{LedgerChange, Participant, ParticipantTimer, Record};
+use crate::two_phase::effects::{Fx, ServerTimer};
+use crate::two_phase::message::{AttemptId, Decision, ParticipantVote, TwoPhaseMessage};
+use locklab_core::contract::Milestone;
+use locklab_core::id::ServerId;
+
+impl Participant {
+    /// Begins to be in doubt about an attempt.
+    pub(super) fn doubt(&mut self, attempt: AttemptId, fx: &mut Fx) {
+        self.asked.insert(attempt, 0);
+        if self.settings.conflict.has_timeouts() {
+            self.arm(ParticipantTimer::Doubt(attempt), self.settings.doubt_timeout, fx);
+        }
+    }
+
+    /// Ends the doubt about an attempt, because its decision is known.
+    pub(super) fn end_doubt(&mut self, attempt: AttemptId, fx: &mut Fx) {
+        if self.asked.remove(&attempt).is_some_and(|times| times > 0) {
+            self.report_doubts(fx);
+        }
+        if self.settings.conflict.has_timeouts() {
+            fx.disarm(ServerTimer::Participant(ParticipantTimer::Doubt(attempt)));
+        }
+    }
+
+    /// Asks for the decision: the coordinator first, and later the other participants too.
+    pub(super) fn ask(&mut self, attempt: AttemptId, fx: &mut Fx) {
+        let Some(Record::Prepared(prepared)) = self.ledger.record(attempt) else { return };
+        let guards = self.settings.guards_of(&prepared.preparation.locks);
+        let times = self.asked.entry(attempt).or_default();
+        *times += 1;
+        let first = *times == 1;
+        fx.send(attempt.coordinator, TwoPhaseMessage::Inquire(attempt));
+        if first {
+            fx.notify(Milestone::InDoubt);
+            self.report_doubts(fx);
+        } else {
+            for peer in guards.into_iter().filter(|guard| *guard != self.me) {
+                fx.send(peer, TwoPhaseMessage::Inquire(attempt));
+            }
+        }
+        self.arm(ParticipantTimer::Doubt(attempt), self.settings.doubt_timeout, fx);
+    }
+
+    /// Answers another participant that is in doubt.
+    pub(in crate::two_phase) fn inquire(
+        &mut self,
+        from: ServerId,
+        attempt: AttemptId,
+        fx: &mut Fx,
+    ) {
+        let decision = match self.ledger.record(attempt) {
+            Some(Record::Prepared(_)) => return,
+            Some(Record::Committed(tokens)) => Decision::Commit(tokens.clone()),
+            Some(Record::Renounced) => Decision::Abort,
+            // It is over. If it were committed, the sender would have acknowledged that.
+            None if self.ledger.is_over(attempt) => Decision::Abort,
+            None => {
+                self.renounce(attempt, fx);
+                Decision::Abort
+            }
+        };
+        fx.send(from, TwoPhaseMessage::Decide(attempt, decision));
+    }
+
+    /// Renounces an attempt that it has not voted on: it will never vote yes. That is durable
+    /// before any node relies on it.
+    fn renounce(&mut self, attempt: AttemptId, fx: &mut Fx) {
+        self.write(LedgerChange::Renounce(attempt), fx);
+        fx.sync();
+        fx.send(attempt.coordinator, TwoPhaseMessage::Vote(attempt, ParticipantVote::No));
+        if self.leave_line(attempt, fx) {
+            self.call_next(fx);
+            self.report_line(fx);
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! etcd's mutex: `concurrency.Mutex` of the Go client, whose holder watches `Session.Done()`.
+//!
+//! A client has a *session*: a lease that it keeps alive. To lock, it creates a key under the name of the lock that
+//! goes when the lease does; whoever has the key of the lowest create revision owns the lock, and the others each
+//! wait for the key before their own to be deleted (etcd-io/etcd, `client/v3/concurrency/{mutex,session}.go`). So
+//! the lock has one queue, first come, first served, and the create revision is a token that grows.
+//!
+//! # What is modelled
+//!
+//! The keys under a name are the queue of a lock in the [lock table](super::raft::lock_table), the lease is the
+//! session, and the log is Raft's in both. Only the leader's clock ends a lease; it looks at its leases each 500 ms,
+//! and a new leader gives each its full time again (`server/lease/lessor.go`). The client counts from when an answer
+//! *came*, for the whole lease, and looks each second (`client/v3/lease.go`): nothing of the lease is left for clocks,
+//! for the way of the answer, or for a write that is on its way. A holder that does not watch `Session.Done()`, such as
+//! a command under `etcdctl lock`, is worse off: see `zookeeper`, which is told as late.
+
+use super::raft::Raft;
+use super::raft::models::of_service;
+use super::raft::service::{Belief, SessionRules};
+use locklab_core::contract::{Clock, Sharing};
+use locklab_core::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_core::model::{ModelConfig, ModelSize};
+use std::time::Duration;
+
+/// The rules of etcd about sessions.
+const RULES: SessionRules = SessionRules {
+    name: "etcd",
+    belief: Belief::SinceAnswer(100),
+    renewals: 3,
+    // Only a keep-alive renews a lease.
+    grant_renews: false,
+    leases: 1,
+    expiry: Clock::Monotonic,
+    leader_late: Duration::from_millis(500),
+    client_late: Duration::from_secs(1),
+    reentrant: false,
+    same_token: false,
+    sets: false,
+    sharing: Sharing::Alone,
+};
+
+/// The lease that etcd grants to whoever asks for less: one and a half election timeouts, in whole seconds.
+const SHORTEST_LEASE: Duration = Duration::from_secs(2);
+
+/// The family of this lock, which has no other member.
+#[derive(Debug)]
+pub struct Locks;
+
+/// The entry of this family in the list of built-in locks.
+pub static FAMILY: CompiledFamily = CompiledFamily::of::<Locks>("etcd");
+
+#[cfg(test)]
+locklab_conformance::suite!(Locks, "etcd");
+
+impl Family for Locks {
+    type Protocol = Raft;
+
+    fn locks() -> Vec<ListedLock<Raft>> {
+        let about = "etcd's mutex: a key with a lease, and a queue by create revision";
+        vec![ListedLock { about, usual: Raft::serving(&RULES) }]
+    }
+
+    fn runs_on(_: &Raft) -> &'static [&'static str] {
+        &["etcd"]
+    }
+
+    fn unused(_: &Raft) -> Vec<&'static str> {
+        Raft::lacks_all_but(&["acquire_timeout", "checkpoint_every", "query_every", "stale_reads"])
+    }
+
+    fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
+        Some(protocol.on(servers))
+    }
+
+    fn settled(mut protocol: Raft) -> Result<Raft, (String, String)> {
+        protocol.settings.lease = protocol.settings.lease.max(SHORTEST_LEASE);
+        protocol.settled()
+    }
+
+    fn models(size: ModelSize) -> Vec<ModelConfig<Raft>> {
+        of_service(&Raft::serving(&RULES), size)
+    }
+
+    fn draws() -> Vec<Draw> {
+        Raft::service_draws()
+    }
+
+    fn drawn_servers() -> &'static [usize] {
+        &[3, 3, 5]
+    }
+
+    fn turns() -> usize {
+        2
+    }
+}

@@ -1,0 +1,59 @@
+//! Checkpoints of leases (etcd-io/etcd, `server/lease/lessor.go`).
+//!
+//! A new leader does not know how old a session is. Without checkpoints it gives each its full time again, and the lock of
+//! a dead owner never comes free while leaders change more often than a lease ends. With them the log says how much is used
+//! up. An interval is counted from when the renewal or the last checkpoint was applied, so no time counts twice.
+
+use super::lock_table::{Consequence, LeaseCheckpoint, Operation, SessionId};
+use super::log::Proposal;
+use super::server::{Outbox, RaftServer, RaftTimer};
+use locklab_core::contract::Span;
+
+impl RaftServer {
+    /// Returns the time that a new leader gives a session: what is not known to be used up, and an election timeout in
+    /// which its client can find this leader, but no more than all.
+    pub(super) fn time_left(&self, session: SessionId) -> Span {
+        let count = self.table.checkpoint(session).map_or(0, |last| last.count);
+        let used = self.settings.checkpoint_every.unwrap_or_default().saturating_mul(count);
+        let full = self.settings.session_time();
+        let less = used.min(full.shortest).saturating_sub(self.settings.election_timeout);
+        (full.shortest - less..=full.longest - less).into()
+    }
+
+    /// Begins the next interval of the sessions that an applied entry renewed, or took a checkpoint of.
+    pub(super) fn plan_checkpoints(
+        &self,
+        applied: &Operation,
+        then: &[Consequence],
+        out: &mut Outbox,
+    ) {
+        if let Operation::Checkpoint(last) = applied
+            && self.table.checkpoint(last.session) == Some(*last)
+        {
+            self.plan_checkpoint(last.session, out);
+        }
+        for consequence in then {
+            if let Consequence::Prolonged(session, _) = consequence {
+                self.plan_checkpoint(*session, out);
+            }
+        }
+    }
+
+    /// Begins the next interval of a session, if this server leads and the session could outlast it.
+    pub(super) fn plan_checkpoint(&self, session: SessionId, out: &mut Outbox) {
+        if let Some(every) = self.settings.checkpoint_interval()
+            && self.is_leader()
+            && let Some(last) = self.table.checkpoint(session)
+        {
+            let next = LeaseCheckpoint { count: last.count.saturating_add(1), ..last };
+            out.arm(RaftTimer::Checkpoint(next), every);
+        }
+    }
+
+    /// Proposes a checkpoint, unless its session was renewed meanwhile.
+    pub(super) fn checkpoint(&mut self, due: LeaseCheckpoint, out: &mut Outbox) {
+        if self.table.session(due.session).is_some_and(|one| one.version == due.version) {
+            self.propose_soon(Proposal::Table(Operation::Checkpoint(due)), out);
+        }
+    }
+}

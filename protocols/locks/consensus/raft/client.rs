@@ -1,0 +1,465 @@
+//! The client: finds the leader, keeps a session, and acquires and releases locks in it.
+//!
+//! It asks one server, follows redirections, and tries the next server if there is no answer. A
+//! repeated request keeps its sequence number, so that it takes effect once. The reference client relies on
+//! its session by its own clock only, from when it *sent* the newest renewal that was answered:
+//! whatever a server counts begins later, so the client is the first to know that its time is over.
+//! Then it gives up the whole session, locks and requests with it, reports that once to its
+//! application, and begins with another session.
+
+mod confirm;
+mod session;
+#[cfg(test)]
+mod tests;
+
+use self::session::{Attempts, Standing};
+use super::lock_table::{Answer, Operation, RaftRequest, Reply, Sequence, SessionId};
+use super::message::{Holder, Query, RaftMessage};
+use super::settings::RaftSettings;
+use locklab_core::contract::{
+    Clock, Command, Completion, Effects, Input, InputOf, LockEvent, LockSet, Mode, Node,
+    OperatorAct,
+};
+use locklab_core::id::{ClientId, LockId, NodeId, Owner, ServerId};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The timers of a client, all on its monotonic clock.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum RaftClientTimer {
+    /// The next repetition of everything that was not answered.
+    Retry,
+    /// The next renewal of the session.
+    Renew,
+    /// The end of the validity that counts from the attempt with this number.
+    Validity(u64),
+    /// The next question about the holder of a lock that the client waits for.
+    Query,
+    /// The time at which the client gives up this acquire.
+    GiveUp(Sequence),
+    /// The end of the time for which the client takes it from memory that it owns this lock.
+    Cached(LockId),
+}
+
+/// A request that is not over yet.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum PendingRequest {
+    /// An acquire without an answer.
+    Acquire(LockSet),
+    /// An acquire that stands in the queues of its locks.
+    Waits(LockSet),
+    /// An acquire whose cancellation is on its way.
+    GivenUp(LockSet),
+    /// A release of a lock.
+    Release(LockId),
+    /// A cancellation of the acquire with this number.
+    Cancel(Sequence),
+}
+
+/// The time at which a client repeats what was not answered.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Retry {
+    /// Not at all: nothing waits for an answer.
+    Never,
+    /// After the request timeout.
+    InTime,
+    /// Within a heartbeat: the server that was asked knows of no leader.
+    Soon,
+}
+
+/// A client of the lock service.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct RaftClient {
+    settings: RaftSettings,
+    servers: usize,
+    me: Owner,
+    /// The server that it asks.
+    leader: ServerId,
+    /// The number of redirections that it has followed since it last waited.
+    redirections: usize,
+    retry: Retry,
+    /// Set if any server was heard from since the retry timer was armed.
+    heard: bool,
+    standing: Standing,
+    attempts: Attempts,
+    /// The number of the last command.
+    sequence: Sequence,
+    asked: BTreeMap<Sequence, PendingRequest>,
+    /// The number of the last question.
+    question: u64,
+    /// Set while that question has no answer.
+    questioning: bool,
+    /// The locks that it holds, with the number of releases that free each.
+    held: BTreeMap<LockId, u32>,
+    /// The locks of a session that is over, while the application has not been told.
+    lost: BTreeSet<LockId>,
+    /// The lock of which it asks whether it is still its own, and the number of the first question about that.
+    confirms: Option<(LockId, u64)>,
+    /// The locks of which the servers have said of late that they are its own.
+    cached: BTreeSet<LockId>,
+}
+
+type Fx = Effects<RaftClient>;
+
+impl RaftClient {
+    pub(super) fn new(id: ClientId, servers: usize, settings: RaftSettings) -> Self {
+        Self {
+            settings,
+            servers,
+            me: Owner::first(id),
+            leader: ServerId::at(id.index() % servers),
+            redirections: 0,
+            retry: Retry::Never,
+            heard: false,
+            standing: Standing::None,
+            attempts: Attempts::default(),
+            sequence: Sequence::default(),
+            asked: BTreeMap::new(),
+            question: 0,
+            questioning: false,
+            held: BTreeMap::new(),
+            lost: BTreeSet::new(),
+            confirms: None,
+            cached: BTreeSet::new(),
+        }
+    }
+
+    /// Returns its session, if one is open.
+    pub fn session(&self) -> Option<SessionId> {
+        match self.standing {
+            Standing::Open(session) => Some(session),
+            _ => None,
+        }
+    }
+
+    /// Returns the server that it asks.
+    pub fn leader(&self) -> ServerId {
+        self.leader
+    }
+
+    /// Returns its requests that are not over yet.
+    pub fn asked(&self) -> &BTreeMap<Sequence, PendingRequest> {
+        &self.asked
+    }
+
+    /// Returns the locks that it holds, with the number of releases that free each.
+    pub fn held(&self) -> &BTreeMap<LockId, u32> {
+        &self.held
+    }
+
+    fn command(&mut self, command: Command, fx: &mut Fx) {
+        match command {
+            Command::Acquire { locks } if !self.lost.is_empty() => {
+                self.tell_of_losses(fx);
+                locks
+                    .iter()
+                    .for_each(|lock| fx.notify(LockEvent::Refused { lock, definite: true }));
+            }
+            Command::Acquire { locks } => {
+                let sequence = self.ask(PendingRequest::Acquire(locks), fx);
+                if !self.settings.acquire_timeout.is_zero() {
+                    let patience = self.settings.acquire_timeout;
+                    fx.arm(RaftClientTimer::GiveUp(sequence), Clock::Monotonic, patience);
+                }
+            }
+            Command::Release { lock } => {
+                let Some(depth) = self.held.get_mut(&lock) else {
+                    self.lost.remove(&lock);
+                    // It was lost before, and the servers may or may not have freed it by now.
+                    fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
+                    return;
+                };
+                *depth -= 1;
+                if *depth == 0 {
+                    self.held.remove(&lock);
+                }
+                self.ask(PendingRequest::Release(lock), fx);
+            }
+        }
+    }
+
+    /// Makes a request under a new number.
+    fn ask(&mut self, asked: PendingRequest, fx: &mut Fx) -> Sequence {
+        self.sequence = Sequence(self.sequence.0 + 1);
+        let sequence = self.sequence;
+        self.asked.insert(sequence, asked);
+        if self.standing == Standing::None {
+            self.open(fx);
+        }
+        self.send(sequence, fx);
+        self.retry_later(fx);
+        sequence
+    }
+
+    /// Sends a command, or sends it again under the same number.
+    fn send(&self, sequence: Sequence, fx: &mut Fx) {
+        let Standing::Open(session) = self.standing else {
+            return;
+        };
+        let request = match self.asked.get(&sequence) {
+            Some(PendingRequest::Acquire(locks)) => RaftRequest::Acquire {
+                locks: locks.clone(),
+                wait: !self.settings.acquire_timeout.is_zero(),
+            },
+            Some(PendingRequest::Release(lock)) => RaftRequest::Release { lock: *lock },
+            Some(PendingRequest::Cancel(acquire)) => RaftRequest::Cancel { acquire: *acquire },
+            Some(PendingRequest::Waits(_) | PendingRequest::GivenUp(_)) | None => return,
+        };
+        let first = self.asked.keys().next();
+        let answered_below = first.copied().unwrap_or(sequence);
+        let owner = self.me;
+        let command = Operation::Command { owner, session, sequence, answered_below, request };
+        fx.send(self.leader, RaftMessage::Propose(command));
+    }
+
+    fn hear(&mut self, from: ServerId, body: RaftMessage, fx: &mut Fx) {
+        match body {
+            RaftMessage::Redirect(leader) => return self.redirected(from, leader, fx),
+            RaftMessage::StaleHolder(holder) => return self.learn_stale(holder, fx),
+            RaftMessage::Reply(Reply::Opened { owner, attempt, session }) if owner == self.me => {
+                self.opened(attempt, session, fx);
+            }
+            RaftMessage::Reply(Reply::Alive { session, number }) => self.alive(session, number, fx),
+            RaftMessage::Reply(Reply::Gone { session }) if self.session() == Some(session) => {
+                self.lose_session(fx);
+            }
+            RaftMessage::Reply(Reply::Answer { session, sequence, answer })
+                if self.session() == Some(session) =>
+            {
+                self.answered(sequence, answer, fx);
+            }
+            RaftMessage::Holder(holder) => self.learn(holder, fx),
+            _ => {}
+        }
+        self.heard = true;
+        self.redirections = 0;
+        self.leader = from;
+    }
+
+    /// Handles the answer of a server that does not lead.
+    fn redirected(&mut self, from: ServerId, leader: Option<ServerId>, fx: &mut Fx) {
+        if from != self.leader {
+            return;
+        }
+        match leader {
+            // Servers that are not up to date may send a client in circles.
+            Some(leader) if self.redirections < self.servers => {
+                self.redirections += 1;
+                self.leader = leader;
+                self.ask_again(fx);
+            }
+            // No server leads, or not yet. A new leader makes itself known within a heartbeat, and
+            // a renewal must not wait for longer: nor for each question that is answered like that.
+            _ if self.retry == Retry::InTime => {
+                self.retry = Retry::Soon;
+                self.heard = false;
+                fx.arm(RaftClientTimer::Retry, Clock::Monotonic, self.settings.heartbeat);
+            }
+            _ => {}
+        }
+    }
+
+    fn answered(&mut self, sequence: Sequence, answer: Answer, fx: &mut Fx) {
+        let Some(asked) = self.asked.get(&sequence).cloned() else {
+            return;
+        };
+        match (asked, answer) {
+            (
+                PendingRequest::Acquire(locks)
+                | PendingRequest::Waits(locks)
+                | PendingRequest::GivenUp(locks),
+                Answer::Granted { token },
+            ) => {
+                self.over(sequence, fx);
+                // Who reads writes nothing that a token could protect, and others may have the same one.
+                let token = (locks.mode() != Mode::READ).then_some(token);
+                for lock in locks.iter() {
+                    *self.held.entry(lock).or_default() += 1;
+                    self.cache(lock, fx);
+                    fx.notify(LockEvent::Granted { lock, token });
+                }
+            }
+            (PendingRequest::Acquire(locks), Answer::Queued) => {
+                self.asked.insert(sequence, PendingRequest::Waits(locks));
+                fx.arm(RaftClientTimer::Query, Clock::Monotonic, self.settings.query_every);
+            }
+            (
+                PendingRequest::Acquire(locks)
+                | PendingRequest::Waits(locks)
+                | PendingRequest::GivenUp(locks),
+                Answer::Refused | Answer::Cancelled,
+            ) => {
+                self.over(sequence, fx);
+                for lock in locks.iter() {
+                    fx.notify(LockEvent::Refused { lock, definite: true });
+                }
+            }
+            (PendingRequest::Release(lock), answer) => {
+                self.over(sequence, fx);
+                let done = answer == Answer::Released;
+                let outcome = if done { Completion::Done } else { Completion::Failed };
+                fx.notify(LockEvent::Released { lock, outcome });
+            }
+            // This is the answer to the acquire: cancelled, or decided before.
+            (PendingRequest::Cancel(acquire), answer) => {
+                self.asked.remove(&sequence);
+                self.answered(acquire, answer, fx);
+            }
+            _ => {}
+        }
+    }
+
+    fn over(&mut self, sequence: Sequence, fx: &mut Fx) {
+        self.asked.remove(&sequence);
+        fx.disarm(RaftClientTimer::GiveUp(sequence));
+    }
+
+    /// Gives up an acquire after its timeout. The log decides if it was granted before.
+    fn give_up(&mut self, sequence: Sequence, fx: &mut Fx) {
+        let Some(asked) = self.asked.get(&sequence).cloned() else {
+            return;
+        };
+        let (PendingRequest::Acquire(locks) | PendingRequest::Waits(locks)) = asked else {
+            return;
+        };
+        if self.session().is_some() {
+            self.asked.insert(sequence, PendingRequest::GivenUp(locks));
+            self.ask(PendingRequest::Cancel(sequence), fx);
+        } else {
+            // It was never sent.
+            self.asked.remove(&sequence);
+            for lock in locks.iter() {
+                fx.notify(LockEvent::Refused { lock, definite: true });
+            }
+        }
+    }
+
+    /// Asks for the holder of a lock that it waits for: the grant may have been lost on its way, or
+    /// the leader that was to send it.
+    fn query(&mut self, fx: &mut Fx) {
+        let waits = self.asked.values().find_map(|asked| match asked {
+            PendingRequest::Waits(locks) => locks.iter().next(),
+            _ => None,
+        });
+        let Some(lock) = self.confirms.map(|(lock, _)| lock).or(waits) else {
+            self.questioning = false;
+            return;
+        };
+        self.question += 1;
+        self.questioning = true;
+        fx.send(self.leader, RaftMessage::Query(Query { number: self.question, lock }));
+        fx.arm(RaftClientTimer::Query, Clock::Monotonic, self.settings.query_every);
+        self.retry_later(fx);
+    }
+
+    fn learn(&mut self, Holder { number, lock, holder }: Holder, fx: &mut Fx) {
+        // Servers may take longer than until the question is repeated, and an answer to any of them will do.
+        let confirms = self.confirms.is_some_and(|(asked, first)| asked == lock && number >= first);
+        if number != self.question && !confirms {
+            return;
+        }
+        self.questioning = false;
+        let mine = holder
+            .filter(|(owner, session, ..)| *owner == self.me && self.session() == Some(*session));
+        if confirms {
+            self.confirmed(lock, mine.is_some(), fx);
+        } else if let Some((_, _, sequence, token)) = mine {
+            self.answered(sequence, Answer::Granted { token }, fx);
+        }
+    }
+
+    /// Returns true if anything waits for an answer.
+    fn is_waiting(&self) -> bool {
+        let unanswered = |asked: &PendingRequest| {
+            !matches!(asked, PendingRequest::Waits(_) | PendingRequest::GivenUp(_))
+        };
+        self.attempts.unanswered.is_some()
+            || self.questioning
+            || self.asked.values().any(unanswered)
+    }
+
+    fn retry_later(&mut self, fx: &mut Fx) {
+        if self.retry == Retry::Never {
+            self.retry = Retry::InTime;
+            self.heard = false;
+            fx.arm(RaftClientTimer::Retry, Clock::Monotonic, self.settings.request_timeout);
+        }
+    }
+
+    /// Repeats what was not answered, at the next server if this one was not heard from at all.
+    fn retry(&mut self, fx: &mut Fx) {
+        self.retry = Retry::Never;
+        self.redirections = 0;
+        if !self.is_waiting() {
+            return;
+        }
+        if !self.heard {
+            self.leader = ServerId::at((self.leader.index() + 1) % self.servers);
+        }
+        self.retry_later(fx);
+        if self.attempts.unanswered.is_some() {
+            self.attempt(fx);
+        }
+        self.send_all(fx);
+    }
+
+    /// Repeats everything at another server.
+    fn ask_again(&mut self, fx: &mut Fx) {
+        self.repeat_attempt(fx);
+        self.send_all(fx);
+    }
+
+    fn send_all(&mut self, fx: &mut Fx) {
+        let unanswered: Vec<Sequence> = self.asked.keys().copied().collect();
+        for sequence in unanswered {
+            self.send(sequence, fx);
+        }
+        if self.questioning {
+            self.query(fx);
+        }
+    }
+}
+
+impl Node for RaftClient {
+    type Message = RaftMessage;
+    type Timer = RaftClientTimer;
+    type Disk = ();
+
+    fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        match input {
+            Input::Started(incarnation) => self.me.incarnation = incarnation,
+            Input::Command(command) => self.command(command, fx),
+            Input::Message { from: NodeId::Server(from), body } => self.hear(from, body, fx),
+            Input::Fired(timer) => match timer {
+                RaftClientTimer::Retry => self.retry(fx),
+                RaftClientTimer::Renew => self.renew_in_time(fx),
+                RaftClientTimer::Validity(number) => self.outdated(number, fx),
+                RaftClientTimer::Query => self.query(fx),
+                RaftClientTimer::GiveUp(sequence) => self.give_up(sequence, fx),
+                RaftClientTimer::Cached(lock) => _ = self.cached.remove(&lock),
+            },
+            _ => {}
+        }
+    }
+
+    fn ask_owner(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        self.ask_whose(lock, fx);
+    }
+
+    /// Every server is told, and the one that leads does it.
+    fn operated(&self, act: OperatorAct) -> Vec<(NodeId, RaftMessage)> {
+        let Some(session) = self.session() else { return Vec::new() };
+        let operations = match act {
+            OperatorAct::EndSession => vec![Operation::CloseSession { session }],
+            OperatorAct::DeleteLocks => {
+                let locks = self.held.keys();
+                locks.map(|lock| Operation::DeleteLock { session, lock: *lock }).collect()
+            }
+        };
+        let to_all = |operation: Operation| {
+            let servers = (0..self.servers).map(|server| ServerId::at(server).into());
+            servers.map(move |server| (server, RaftMessage::Propose(operation.clone())))
+        };
+        operations.into_iter().flat_map(to_all).collect()
+    }
+}

@@ -1,0 +1,64 @@
+//! The question whether a lock is still the client's own, for an application that is about to act: etcd's transaction that
+//! compares the holder's key, `sync` and `exists` on the node in ZooKeeper, a consistent read of Consul's key, and
+//! `isLockedByCurrentThread` of Hazelcast.
+//!
+//! The leader answers when it is sure that it leads, so the answer was true after the question was asked. What it is worth
+//! when it has come, nobody knows. There are two quicker answers, which need not even have been true then: that of the client's
+//! own memory (`owner_cache`), and that of its own server (`stale_reads`).
+
+use super::{Fx, RaftClient, RaftClientTimer};
+use crate::raft::message::{Holder, Query, RaftMessage};
+use locklab_core::contract::{Clock, LockEvent};
+use locklab_core::id::{LockId, ServerId};
+
+impl RaftClient {
+    /// Asks whether a lock is still its own, until somebody answers.
+    pub(super) fn ask_whose(&mut self, lock: LockId, fx: &mut Fx) {
+        if self.lost.contains(&lock) {
+            return self.tell_of_losses(fx);
+        }
+        if self.cached.contains(&lock) && self.held.contains_key(&lock) {
+            return fx.notify(LockEvent::Confirmed { lock });
+        }
+        self.confirms = Some((lock, self.question + 1));
+        if !self.settings.stale_reads {
+            return self.query(fx);
+        }
+        self.question += 1;
+        let own = ServerId::at(self.me.client.index() % self.servers);
+        fx.send(own, RaftMessage::StaleQuery(Query { number: self.question, lock }));
+        fx.arm(RaftClientTimer::Query, Clock::Monotonic, self.settings.request_timeout);
+    }
+
+    /// Takes the word of its own server that the lock is its own. One that says otherwise may not have heard of the grant
+    /// yet, so then the leader is asked.
+    pub(super) fn learn_stale(&mut self, Holder { number, lock, holder }: Holder, fx: &mut Fx) {
+        if self.confirms != Some((lock, number)) {
+            return;
+        }
+        if holder.is_some_and(|(_, session, ..)| self.session() == Some(session)) {
+            self.confirmed(lock, true, fx);
+        } else {
+            self.query(fx);
+        }
+    }
+
+    /// Remembers for a while that a lock is its own, if it has a cache.
+    pub(super) fn cache(&mut self, lock: LockId, fx: &mut Fx) {
+        if !self.settings.owner_cache.is_zero() {
+            self.cached.insert(lock);
+            fx.arm(RaftClientTimer::Cached(lock), Clock::Monotonic, self.settings.owner_cache);
+        }
+    }
+
+    /// Tells the application whether the lock is its own. A session that has ended shows by itself with the next renewal.
+    pub(super) fn confirmed(&mut self, lock: LockId, is_mine: bool, fx: &mut Fx) {
+        self.confirms = None;
+        if is_mine {
+            self.cache(lock, fx);
+            fx.notify(LockEvent::Confirmed { lock });
+        } else if self.held.remove(&lock).is_some() {
+            fx.notify(LockEvent::Lost { lock });
+        }
+    }
+}

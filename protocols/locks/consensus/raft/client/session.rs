@@ -1,0 +1,188 @@
+//! The session of a client: opening it, prolonging it, and knowing when it is over.
+
+use super::super::lock_table::{Operation, SessionId};
+use super::super::message::RaftMessage;
+use super::super::service::Belief;
+use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
+use locklab_core::contract::{Clock, Completion, LockEvent};
+use std::collections::BTreeSet;
+
+/// The state of a client's session.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(super) enum Standing {
+    /// No session, and no need of one.
+    None,
+    /// A session that was asked for.
+    Opening,
+    /// An open session.
+    Open(SessionId),
+}
+
+/// The attempts of a client to open or renew its session.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+pub(super) struct Attempts {
+    /// The number of the last attempt.
+    last: u64,
+    /// The attempts whose time is not over, and which would renew the session if they were
+    /// answered.
+    valid: BTreeSet<u64>,
+    /// The attempt from which the session's time counts.
+    relied_on: u64,
+    /// The session that it had before.
+    given_up: Option<SessionId>,
+    /// The last attempt, while it has no answer.
+    pub(super) unanswered: Option<u64>,
+}
+
+impl RaftClient {
+    /// Makes a new attempt. For a careful client its time counts from now, however late it is answered.
+    pub(super) fn attempt(&mut self, fx: &mut Fx) {
+        let attempts = &mut self.attempts;
+        attempts.last += 1;
+        attempts.valid.insert(attempts.last);
+        attempts.unanswered = Some(attempts.last);
+        if self.settings.service.rules().belief == Belief::SinceSent {
+            let validity = self.settings.validity();
+            fx.arm(RaftClientTimer::Validity(attempts.last), Clock::Monotonic, validity);
+        }
+        fx.arm(RaftClientTimer::Renew, Clock::Monotonic, self.settings.renew_every());
+        self.repeat_attempt(fx);
+        self.retry_later(fx);
+    }
+
+    /// Sends the attempt that has no answer yet, unchanged.
+    pub(super) fn repeat_attempt(&self, fx: &mut Fx) {
+        let Some(number) = self.attempts.unanswered else {
+            return;
+        };
+        let owner = self.me;
+        let operation = match self.standing {
+            Standing::None => return,
+            Standing::Opening => {
+                let instead_of = self.attempts.given_up;
+                Operation::OpenSession { owner, attempt: number, instead_of }
+            }
+            Standing::Open(session) => Operation::KeepAlive { owner, session, number },
+        };
+        fx.send(self.leader, RaftMessage::Propose(operation));
+    }
+
+    pub(super) fn open(&mut self, fx: &mut Fx) {
+        self.standing = Standing::Opening;
+        self.attempt(fx);
+    }
+
+    pub(super) fn renew_in_time(&mut self, fx: &mut Fx) {
+        match self.standing {
+            Standing::Open(_) => self.attempt(fx),
+            // A short session may take longer to open than until its first renewal, and must not go without.
+            Standing::Opening => {
+                fx.arm(RaftClientTimer::Renew, Clock::Monotonic, self.settings.renew_every());
+            }
+            Standing::None => {}
+        }
+    }
+
+    /// Begins to use a new session, or closes it at once if its attempt is no longer valid.
+    pub(super) fn opened(&mut self, attempt: u64, session: SessionId, fx: &mut Fx) {
+        if self.standing == Standing::Open(session) {
+            return;
+        }
+        if self.standing == Standing::Opening && self.attempts.valid.contains(&attempt) {
+            self.standing = Standing::Open(session);
+            self.rely_on(attempt, fx);
+            if self.attempts.unanswered.is_some() {
+                // The answer took so long that other attempts were sent after it: its time runs out
+                // soon.
+                self.attempt(fx);
+            }
+            self.send_all(fx);
+        } else {
+            fx.send(self.leader, RaftMessage::Propose(Operation::CloseSession { session }));
+        }
+    }
+
+    pub(super) fn alive(&mut self, session: SessionId, number: u64, fx: &mut Fx) {
+        if self.standing == Standing::Open(session) && self.attempts.valid.contains(&number) {
+            self.rely_on(number, fx);
+        }
+    }
+
+    /// Makes the session's time count from this attempt: from when it was sent, or from now.
+    fn rely_on(&mut self, number: u64, fx: &mut Fx) {
+        let attempts = &mut self.attempts;
+        let later = attempts.valid.split_off(&(number + 1));
+        for older in std::mem::replace(&mut attempts.valid, later) {
+            if older != number {
+                fx.disarm(RaftClientTimer::Validity(older));
+            }
+        }
+        fx.disarm(RaftClientTimer::Validity(attempts.relied_on));
+        attempts.relied_on = number;
+        if attempts.unanswered.is_some_and(|unanswered| unanswered <= number) {
+            attempts.unanswered = None;
+        }
+        if let Belief::SinceAnswer(_) = self.settings.service.rules().belief {
+            let looks = self.settings.service.rules().client_late;
+            let validity = self.settings.validity();
+            let ends = validity..=validity + looks;
+            fx.arm(RaftClientTimer::Validity(number), Clock::Monotonic, ends);
+        }
+    }
+
+    /// Ends the validity of an attempt, and of the session if that relies on it.
+    pub(super) fn outdated(&mut self, number: u64, fx: &mut Fx) {
+        self.attempts.valid.remove(&number);
+        if let Standing::Open(session) = self.standing
+            && self.attempts.relied_on == number
+        {
+            // It may go on at the servers for a while; there is no reason to let other clients
+            // wait.
+            fx.send(self.leader, RaftMessage::Propose(Operation::CloseSession { session }));
+            self.lose_session(fx);
+        }
+    }
+
+    /// Tells the application of the locks that went with a session.
+    pub(super) fn tell_of_losses(&mut self, fx: &mut Fx) {
+        for lock in std::mem::take(&mut self.lost) {
+            fx.notify(LockEvent::Lost { lock });
+        }
+    }
+
+    /// Gives up the session, which is over or may be: no request in it can be relied on.
+    pub(super) fn lose_session(&mut self, fx: &mut Fx) {
+        let is_in_use = self.confirms.is_some() || !self.asked.is_empty();
+        self.attempts.given_up = self.session();
+        self.standing = Standing::None;
+        self.confirms = None;
+        for number in std::mem::take(&mut self.attempts.valid) {
+            fx.disarm(RaftClientTimer::Validity(number));
+        }
+        fx.disarm(RaftClientTimer::Validity(self.attempts.relied_on));
+        fx.disarm(RaftClientTimer::Renew);
+        fx.disarm(RaftClientTimer::Query);
+        self.attempts.unanswered = None;
+        self.questioning = false;
+        self.lost.extend(std::mem::take(&mut self.held).into_keys());
+        if is_in_use || self.settings.service.rules().belief != Belief::UntilUsed {
+            self.tell_of_losses(fx);
+        }
+        for (sequence, asked) in std::mem::take(&mut self.asked) {
+            match asked {
+                PendingRequest::Acquire(locks)
+                | PendingRequest::Waits(locks)
+                | PendingRequest::GivenUp(locks) => {
+                    fx.disarm(RaftClientTimer::GiveUp(sequence));
+                    for lock in locks.iter() {
+                        fx.notify(LockEvent::Refused { lock, definite: false });
+                    }
+                }
+                PendingRequest::Release(lock) => {
+                    fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
+                }
+                PendingRequest::Cancel(_) => {}
+            }
+        }
+    }
+}

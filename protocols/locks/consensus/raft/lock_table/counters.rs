@@ -1,0 +1,24 @@
+//! The counters of locks, as the table keeps them. A lock that has one takes its tokens from it.
+
+use super::LockTable;
+use locklab_core::id::LockId;
+
+impl LockTable {
+    /// Gives a lock a counter, unless it has one.
+    pub(crate) fn create_counter(&mut self, lock: LockId) {
+        self.counters.entry(lock).or_default();
+    }
+
+    /// Deletes the counter of a lock, unless somebody has the lock or waits for it.
+    pub(crate) fn delete_counter(&mut self, lock: LockId) {
+        if !self.locks.contains_key(&lock) && !self.readers.read(lock) {
+            self.counters.remove(&lock);
+        }
+    }
+
+    /// Deletes all counters that can be deleted.
+    pub(super) fn reap(&mut self) {
+        let counted: Vec<LockId> = self.counters.keys().copied().collect();
+        counted.into_iter().for_each(|lock| self.delete_counter(lock));
+    }
+}

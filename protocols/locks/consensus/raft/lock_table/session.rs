@@ -1,0 +1,49 @@
+//! The session of a client, as the lock table keeps it.
+
+use super::command::{Answer, Sequence};
+use locklab_core::contract::LockSet;
+use locklab_core::id::{LockId, Owner};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A session of a client.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct Session {
+    /// The life of the client that opened it.
+    pub owner: Owner,
+    /// The number of renewals so far. A proposal to end the session names the version that it is
+    /// about.
+    pub version: u64,
+    /// The answers to commands that the client may repeat.
+    pub answers: BTreeMap<Sequence, Answer>,
+    /// The number below which the client has received the answers to all commands.
+    pub answered_below: Sequence,
+    /// The requests that wait, with their locks.
+    pub waits: BTreeMap<Sequence, LockSet>,
+    /// The locks that it holds.
+    pub holds: BTreeSet<LockId>,
+}
+
+impl Session {
+    /// Returns a new session.
+    pub(super) fn of(owner: Owner) -> Self {
+        Self {
+            owner,
+            version: 0,
+            answers: BTreeMap::new(),
+            answered_below: Sequence::default(),
+            waits: BTreeMap::new(),
+            holds: BTreeSet::new(),
+        }
+    }
+
+    /// Forgets the answers that the client has received. Returns true if it may still ask for
+    /// `sequence`.
+    pub(super) fn forget_below(&mut self, answered: Sequence, sequence: Sequence) -> bool {
+        if self.answered_below < answered {
+            self.answered_below = answered;
+            self.answers = self.answers.split_off(&answered);
+        }
+        sequence >= self.answered_below
+    }
+}

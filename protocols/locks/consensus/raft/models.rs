@@ -1,0 +1,428 @@
+//! The replicated log: three servers that elect leaders, take entries and forget nothing.
+//!
+//! Its own state is small and its history endless: terms, entries, broadcasts and messages that
+//! come too late. A search stays finite because it limits how far servers go ([`RaftSize`]), and it
+//! begins where something is at stake: once a first leader leads and the clients have their
+//! sessions, or where figure 8 of the paper begins.
+//!
+//! The network may lose and delay any message. A link from one node to another has room for one
+//! message: the next one pushes it out, as if it had been lost. So a message never overtakes an
+//! earlier one of the same link, and everything else may happen.
+
+mod elections;
+mod extensions;
+
+pub use elections::{RaftReach, elections};
+pub use extensions::{hand_over, reconfiguration, snapshots};
+
+use crate::raft::{self, Raft, RaftClientTimer, RaftTimer};
+use locklab_core::application::AppTimer;
+use locklab_core::contract::{Fencing, Guarantee, Servers};
+use locklab_core::id::{ClientId, NodeId, ServerId};
+use locklab_core::model::{Bounds, CrashingNodes};
+use locklab_core::model::{
+    Landmark, ModelConfig, ModelSize, Prelude, PreludeStep, StateConstraint,
+};
+use locklab_core::spec::Goal;
+use locklab_core::system::{SystemTimer, TimerOf};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+/// The limits of a search: how far servers and clients of the replicated log go.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RaftSize {
+    /// The number of servers.
+    pub servers: usize,
+    /// The number of clients.
+    pub clients: usize,
+    /// The last term.
+    pub terms: u64,
+    /// The maximum number of entries of a log, those of the prelude not counted.
+    pub entries: u64,
+    /// The maximum number of broadcasts of a leader, those of the prelude not counted.
+    pub rounds: u64,
+    /// The servers that stand for election, by number; the others only vote.
+    pub candidates: &'static [u32],
+    /// The number of crashes.
+    pub crashes: u8,
+    /// The nodes that crash: servers, each of which loses what was not synced, or clients.
+    pub crashing: CrashingNodes,
+    /// The number of sessions that end with the lock that they hold.
+    pub expiries: u8,
+    /// The number of times that a timer of a server fires and only sends: a server campaigns, a
+    /// leader sends heartbeats. `u8::MAX` for no limit.
+    pub server_timers: u8,
+    /// The number of times that clients repeat requests.
+    pub retries: u8,
+}
+
+impl Default for RaftSize {
+    fn default() -> Self {
+        Self {
+            servers: 3,
+            clients: 2,
+            terms: 3,
+            entries: 4,
+            rounds: 4,
+            candidates: &[1, 2, 3],
+            crashes: 1,
+            crashing: CrashingNodes::Servers,
+            expiries: 1,
+            server_timers: 2,
+            retries: 0,
+        }
+    }
+}
+
+impl RaftSize {
+    /// Returns the state constraint of a search. `before` is the last entry, and the number of
+    /// broadcasts of the first leader, at its beginning.
+    fn constraint(self, before: (u64, u64)) -> StateConstraint<Raft> {
+        let Self { terms, entries, rounds, candidates, .. } = self;
+        let within = move |id: ServerId, server: &raft::RaftServer| {
+            let begun = if server.current_term().0 == 1 { before.1 } else { 0 };
+            let round = match server.state() {
+                raft::State::Leader(leader) => leader.round(),
+                _ => 0,
+            };
+            server.current_term().0 <= terms
+                && server.log().last().index.0 <= before.0 + entries
+                && round <= begun + rounds
+                && (candidates.contains(&id.0)
+                    || matches!(
+                        server.state(),
+                        raft::State::Follower { .. } | raft::State::Leader(_)
+                    ))
+        };
+        let names: Vec<String> = candidates.iter().map(|id| format!("s{id}")).collect();
+        let about = format!(
+            "{terms} terms, {entries} more log entries, {rounds} more broadcasts of a leader, \
+             {} stand for election, leaders and clients do not give up by their clocks",
+            names.join(" and ")
+        );
+        // A leader that steps down, and a client that gives up its session, do nothing that a
+        // process that crashes or pauses does not do.
+        let fires = |timer: &TimerOf<Raft>| {
+            !matches!(
+                timer,
+                SystemTimer::Server(RaftTimer::CheckQuorum)
+                    | SystemTimer::Client(RaftClientTimer::Validity(_))
+            )
+        };
+        StateConstraint { about, within: Arc::new(within), fires: Arc::new(fires) }
+    }
+
+    fn protocol(self) -> Raft {
+        let usual = raft::RaftSettings::default();
+        let settings = raft::RaftSettings { snapshot_every: u64::MAX, append_limit: 1, ..usual };
+        Raft { servers: self.servers, settings }
+    }
+
+    fn bounds(self, acquires: u8) -> Bounds {
+        Bounds {
+            acquires,
+            retries: self.retries,
+            server_timers: self.server_timers,
+            expiries: self.expiries,
+            crashes: self.crashes,
+            crashing: self.crashing,
+            power_failures: match self.crashing {
+                // Clients have nothing on disk.
+                CrashingNodes::Clients => 0,
+                CrashingNodes::All | CrashingNodes::Servers => self.crashes,
+            },
+            in_order: true,
+            link_room: 1,
+            prompt: true,
+            ..Bounds::default()
+        }
+    }
+}
+
+/// Returns the configurations of the replicated log that are checked at this size.
+pub fn raft_configs(size: ModelSize) -> Vec<ModelConfig<Raft>> {
+    if !size.has_several_servers() {
+        return Vec::new();
+    }
+    let (servers, clients) = (size.several_servers(), size.clients());
+    let one_term = RaftReach { terms: 1, entries: 1, rounds: 1, candidates: servers };
+    let two_terms = RaftReach { terms: 2, entries: 2, ..one_term };
+    let served = RaftSize { servers, clients, rounds: 2, ..extensions::SECOND_LEADER };
+    let one_leader = RaftSize { terms: 1, candidates: &[1], server_timers: 0, ..served };
+    let bereft = RaftSize {
+        entries: 1,
+        rounds: 1,
+        crashes: 1,
+        crashing: CrashingNodes::Clients,
+        ..one_leader
+    };
+    let mut configs = vec![
+        elections(servers, 1, one_term),
+        elections(servers, 0, two_terms),
+        raft(one_leader),
+        raft(RaftSize { expiries: 0, ..one_leader }),
+        raft(RaftSize { entries: 1, rounds: 1, crashes: 1, ..served }),
+        raft(bereft),
+        hand_over(servers, clients),
+        reconfiguration(servers),
+    ];
+    if servers == 3 {
+        configs.extend([snapshots(), figure_8()]);
+    }
+    configs
+}
+
+/// Returns the configurations of a service that people run: two clients contend, and the session of a holder may
+/// end; or it does not, and then no two of them believe in the lock. What only servers say to each other is searched with the reference lock.
+pub fn of_service(service: &Raft, size: ModelSize) -> Vec<ModelConfig<Raft>> {
+    if !size.has_several_servers() {
+        return Vec::new();
+    }
+    let one_leader = RaftSize {
+        servers: size.several_servers(),
+        clients: size.clients(),
+        terms: 1,
+        rounds: 2,
+        candidates: &[1],
+        crashes: 0,
+        server_timers: 0,
+        ..extensions::SECOND_LEADER
+    };
+    let of_size = |size: RaftSize| {
+        let mut config = raft(size);
+        let bounded = config.setting.protocol.settings;
+        let settings = raft::RaftSettings {
+            snapshot_every: bounded.snapshot_every,
+            append_limit: bounded.append_limit,
+            ..service.settings
+        };
+        config.setting.protocol = Raft { servers: size.servers, settings };
+        config
+    };
+    [one_leader, RaftSize { expiries: 0, ..one_leader }].map(of_size).into()
+}
+
+/// Returns the groups of nodes that are alike. Without clients, and before anything has happened,
+/// all servers are. A client asks them in the order of their numbers if it must ask again. Of the
+/// clients one has the lock, and the others stand in line.
+fn alike(size: RaftSize) -> Vec<Vec<NodeId>> {
+    let candidate = |server: &usize| size.candidates.contains(&(*server as u32));
+    let (candidates, voters): (Vec<usize>, Vec<usize>) = (1..=size.servers).partition(candidate);
+    let followers = candidates.into_iter().filter(|number| size.clients == 0 || *number > 1);
+    let mut groups: Vec<Vec<NodeId>> = Vec::new();
+    if size.retries == 0 {
+        groups.push(followers.map(server).collect());
+        groups.push(voters.into_iter().map(server).collect());
+    }
+    groups
+}
+
+/// Returns a configuration of this size. With clients, the search begins once the first server
+/// leads, the first client has the lock, and the others stand in line for it. Where no session ends,
+/// mutual exclusion is watched too; where one may, its owner need not notice.
+pub fn raft(size: RaftSize) -> ModelConfig<Raft> {
+    after_a_grant(size, size.servers)
+}
+
+/// The same, where only the first so many servers have heard of all that.
+fn after_a_grant(size: RaftSize, reached: usize) -> ModelConfig<Raft> {
+    let mut config = ModelConfig::new(size.protocol(), size.clients, 1, Fencing::Writes);
+    config.bounds = size.bounds(1);
+    config.watch = vec![Guarantee::Agreement];
+    config.breaks.clear();
+    config.goals.clear();
+    let mut script = Script { reached, ..Script::new(size.servers) };
+    if size.clients > 0 {
+        config = config.with_instant_work();
+        // Applications talk to the storage all the while, and a leader to all others.
+        config.bounds.in_flight = size.servers.max(3) as u8;
+        // One client alone has nobody to exclude.
+        if size.clients > 1 {
+            config.watch.extend([
+                Guarantee::GrantExclusion,
+                Guarantee::TokenOrder,
+                Guarantee::FencedWrites,
+            ]);
+            // A release, or the end of a session, is the entry that grants the lock to the next one.
+            config.goals = vec![Goal::Granted];
+            if size.expiries > 0 {
+                config.goals.extend([Goal::LeaseExpiredUnderHolder, Goal::StaleWriteRejected]);
+            } else {
+                config.watch.push(Guarantee::MutualExclusion);
+            }
+        }
+        if size.crashes > 0 && size.crashing == CrashingNodes::Clients {
+            config.goals.push(Goal::HolderCrashed);
+        }
+        script.elect_first();
+        (1..=size.clients).for_each(|client| script.opens_session(client));
+        (1..=size.clients).for_each(|client| script.asks(client));
+        script.heartbeat();
+        config.prelude = Some(Prelude {
+            about: "s1 leads, c1 has the lock, and whoever else there is stands in line".to_owned(),
+            steps: script.steps,
+        });
+    }
+    config.alike = alike(size);
+    config.constraint = Some(size.constraint((script.entries, script.rounds)));
+    config.landmarks = vec![led(1, "a leader has committed an entry of its own term")];
+    if size.terms > 1 {
+        let name = "a second leader has committed an entry of its own term";
+        config.landmarks.push(led(2, name));
+    }
+    config
+}
+
+/// Returns a configuration that begins at the second picture of figure 8 of the paper, on three
+/// servers: s1 has led in term 1, s3 leads in term 2, and neither entry has reached another server.
+/// From here s1 may lead again in term 3 and send s2 its old entry, and s3 may overwrite it in term
+/// 4: so that entry must not be committed for being in the logs of a majority.
+pub fn figure_8() -> ModelConfig<Raft> {
+    let size = RaftSize {
+        clients: 0,
+        terms: 4,
+        entries: 2,
+        rounds: 1,
+        candidates: &[1, 3],
+        crashes: 0,
+        server_timers: u8::MAX,
+        ..RaftSize::default()
+    };
+    let mut script = Script::new(size.servers);
+    script.elect(1, 2..=2);
+    // s3 must hear of term 1 before it can win a later one.
+    script.fire(server(3), RaftTimer::Election);
+    script.ask(3, 2);
+    script.elect(3, 2..=2);
+    script.rounds = 1;
+    let mut config = raft(size);
+    config.alike.clear();
+    config.prelude = Some(Prelude {
+        about: "s1 has led in term 1 and s3 leads in term 2, and neither entry is replicated"
+            .to_owned(),
+        steps: script.steps,
+    });
+    config.constraint = Some(size.constraint((0, script.rounds)));
+    let name = "a leader of term 3 has committed an entry of its own term";
+    config.landmarks.push(led(3, name));
+    config
+}
+
+/// Returns a landmark: a leader has committed an entry of its own, in this term or a later one.
+pub(super) fn led(first: u64, name: &'static str) -> Landmark<Raft> {
+    let is_here = move |servers: Servers<'_, Raft>| {
+        let mut leaders = servers.live().filter(|(_, server)| server.knows_what_is_committed());
+        leaders.any(|(_, server)| server.current_term().0 >= first)
+    };
+    Landmark { name, is_here: Arc::new(is_here) }
+}
+
+/// A prelude that is being written.
+struct Script {
+    /// The number of servers that hear of what happens, from the first on.
+    reached: usize,
+    /// The number of servers that are a majority of all.
+    majority: usize,
+    steps: Vec<PreludeStep<Raft>>,
+    entries: u64,
+    rounds: u64,
+}
+
+fn server(number: usize) -> NodeId {
+    NodeId::Server(ServerId::at(number - 1))
+}
+
+fn client(number: usize) -> NodeId {
+    NodeId::Client(ClientId::at(number - 1))
+}
+
+impl Script {
+    fn new(servers: usize) -> Self {
+        Self {
+            reached: servers,
+            majority: servers / 2 + 1,
+            steps: Vec::new(),
+            entries: 0,
+            rounds: 0,
+        }
+    }
+
+    fn fire(&mut self, node: NodeId, timer: impl Into<Timer>) {
+        let Timer(timer) = timer.into();
+        self.steps.push(PreludeStep::Fire(node, timer));
+    }
+
+    fn deliver(&mut self, from: NodeId, to: NodeId) {
+        self.steps.push(PreludeStep::Deliver { from, to });
+    }
+
+    /// Delivers a message of one server to another, and the answer.
+    fn ask(&mut self, one: usize, other: usize) {
+        self.deliver(server(one), server(other));
+        self.deliver(server(other), server(one));
+    }
+
+    /// Makes a server win an election with the votes of these.
+    fn elect(&mut self, candidate: usize, voters: RangeInclusive<usize>) {
+        self.fire(server(candidate), RaftTimer::Election);
+        // It asks who would vote for it, and then for the votes.
+        for _ in 0..2 {
+            voters.clone().for_each(|voter| self.ask(candidate, voter));
+        }
+    }
+
+    /// Delivers a broadcast of the first server, which leads, and all answers.
+    fn answered(&mut self) {
+        self.rounds += 1;
+        (2..=self.reached).for_each(|other| self.ask(1, other));
+    }
+
+    fn elect_first(&mut self) {
+        // With itself, that is a majority.
+        self.elect(1, 2..=self.majority);
+        self.entries += 1;
+        self.answered();
+    }
+
+    fn heartbeat(&mut self) {
+        self.fire(server(1), RaftTimer::Heartbeat);
+        self.answered();
+    }
+
+    /// Makes a client begin, find the leader and open a session; its request for the lock is on its
+    /// way then.
+    fn opens_session(&mut self, number: usize) {
+        let (it, leader) = (client(number), server(1));
+        self.fire(it, AppTimer::Begin);
+        // Some clients ask another server first, and are redirected to the leader.
+        self.steps.push(PreludeStep::Finds { node: it, whom: leader });
+        self.deliver(it, leader);
+        self.entries += 1;
+        self.answered();
+        self.deliver(leader, it);
+    }
+
+    /// Puts the request of a client for the lock into the log, and tells the client what came of it.
+    fn asks(&mut self, number: usize) {
+        let (it, leader) = (client(number), server(1));
+        self.deliver(it, leader);
+        self.entries += 1;
+        self.answered();
+        self.deliver(leader, it);
+    }
+}
+
+/// A timer of any node of the replicated log.
+struct Timer(SystemTimer<RaftTimer, RaftClientTimer>);
+
+impl From<RaftTimer> for Timer {
+    fn from(timer: RaftTimer) -> Self {
+        Self(SystemTimer::Server(timer))
+    }
+}
+
+impl From<AppTimer> for Timer {
+    fn from(timer: AppTimer) -> Self {
+        Self(SystemTimer::Application(timer))
+    }
+}

@@ -1,0 +1,257 @@
+//! The promises of the lock services on the log, and their assumptions.
+
+use super::service::Belief;
+use super::settings::{CONTENDERS, RaftSettings};
+use locklab_core::contract::{Assumption, Clock, Fencing, Guarantee, Pace, Promise};
+use locklab_core::margin::Margin;
+use std::time::Duration;
+
+impl RaftSettings {
+    /// Promises progress among so many servers, in two ways: while owners may die or lose touch, if
+    /// there is time for a session to run out, and while nothing of that kind happens, whatever the
+    /// lease is.
+    ///
+    /// A new leader gives each session its full time again. So a session runs out in up to two
+    /// leases, one before and one after a change of leader, and never if leaders change before it
+    /// does.
+    fn progress(&self, servers: usize) -> Vec<Promise> {
+        let elections = self.election_timeout * 4;
+        if self.reign().is_some_and(|reign| reign < elections / 2) {
+            return Vec::new();
+        }
+        // A server that is down cannot take the place of one that leaves the configuration, and each stale read waits
+        // for it in vain.
+        let needs_all = self.reconfigure_every.is_some() || self.stale_reads;
+        let spare = if needs_all { 0 } else { (servers - 1) / 2 };
+        let link = self.slowest_link();
+        // Whenever the leader is replaced, clients ask once more for what was under way, so the log has
+        // twice as much to write.
+        let sync = self.slowest_sync() / if self.reign().is_some() { 2 } else { 1 };
+        let validity = self.validity();
+        let fair = [
+            Assumption::DisksKeepSyncedWrites,
+            Assumption::ServersGoneAtMost(u32::try_from(spare).unwrap_or(u32::MAX)),
+            Assumption::StorageComesBack,
+            Assumption::ClockRateWithinPercent(self.rate_bound()),
+            Assumption::HoldAtMost((self.lease / 10).min(validity / 4)),
+            Assumption::ClientsAtMost(CONTENDERS),
+            Assumption::SyncAtMost(sync),
+            Assumption::UsualDelayAtMost(link),
+            Assumption::UsualLossAtMostPercent(MOST_LOSS),
+        ];
+        let within = |recovery, others: &[Assumption]| {
+            Promise::progress(self.pace(recovery), &[&fair, others])
+        };
+        let undisturbed = [
+            Assumption::NoLoss,
+            Assumption::NoPartition,
+            Assumption::ClientPauseAtMost(validity / 10),
+            Assumption::ServerPauseAtMost(self.election_timeout / 5),
+            Assumption::DelayAtMost(link),
+            Assumption::NoSessionEnded,
+        ];
+        let mut promises = vec![within(elections, &undisturbed)];
+        let session = self.session_time().longest;
+        if self.reign().is_none_or(|reign| reign >= session + elections / 2) {
+            promises.push(within(session * 2 + self.lock_delay + elections, &[]));
+        }
+        promises
+    }
+
+    /// Returns how quickly a lock comes free after `recovery`, and changes hands: the release goes to
+    /// the leader, to a majority and back, and the grant to the next client in line. A client that
+    /// hardly waits stands in no line.
+    fn pace(&self, recovery: Duration) -> Pace {
+        let hardly = self.acquire_timeout < self.election_timeout / 2;
+        Pace {
+            recovery,
+            messages: 6,
+            repeat: self.request_timeout,
+            patience: self.acquire_timeout,
+            line: true,
+            poll: Some(if hardly { self.election_timeout } else { Duration::ZERO }),
+        }
+    }
+
+    /// Returns the promises of the lock service on so many servers, all on the condition that no
+    /// server forgets what it wrote and synced: a server that comes back with an empty disk votes
+    /// twice.
+    pub(super) fn promises(&self, servers: usize) -> Vec<Promise> {
+        use Guarantee::{
+            Agreement, FencedWrites, GrantExclusion, LeaseKept, Linearizable, NoLostUpdate,
+            OwnerServed, TokenOrder,
+        };
+        let durable = Assumption::DisksKeepSyncedWrites;
+        let fenced = Assumption::FencingAtLeast;
+        let mut promises: Vec<Promise> = [Agreement, GrantExclusion, TokenOrder, Linearizable]
+            .into_iter()
+            .map(|guarantee| Promise::of(guarantee, [durable]))
+            .collect();
+        let kept = Assumption::StorageKeepsWrites;
+        promises.extend([
+            Promise::of(FencedWrites, [durable, kept, fenced(Fencing::Writes)]),
+            Promise::of(OwnerServed, [durable, kept, fenced(Fencing::Writes)]),
+            Promise::of(NoLostUpdate, [durable, kept, fenced(Fencing::ReadsAndWrites)]),
+        ]);
+        if self.counter {
+            self.assume_that_counters_last(&mut promises);
+        }
+        promises.extend(self.progress(servers));
+        // A renewal that meets a change of leader has to come again.
+        if self.outlives_elections() && self.reign().is_none_or(|reign| reign >= self.lease / 4) {
+            promises.push(Promise::of(
+                LeaseKept,
+                [
+                    durable,
+                    Assumption::ClockRateWithinPercent(0),
+                    Assumption::ServerPauseAtMost(self.lease / 4),
+                    Assumption::DelayAtMost(self.lease / 4),
+                    Assumption::SyncAtMost(self.slowest_sync()),
+                    Assumption::UsualDelayAtMost(self.slowest_link()),
+                ],
+            ));
+        }
+        promises.extend(match self.service.rules().belief {
+            Belief::SinceSent => self.held_with_a_margin(),
+            Belief::SinceAnswer(_) => self.held_with_late_answers(),
+            Belief::UntilTold | Belief::UntilUsed => self.held_while_renewed(),
+        });
+        promises.iter_mut().for_each(|promise| self.assume_that_sessions_last(promise));
+        promises
+    }
+
+    /// Narrows the promises that rest on tokens, where these are counters of the locks: none is left if the servers delete
+    /// counters by themselves.
+    fn assume_that_counters_last(&self, promises: &mut Vec<Promise>) {
+        let last = !self.deletes_key && self.reap_every.is_none();
+        promises.retain_mut(|promise| match promise.guarantee {
+            Guarantee::Agreement | Guarantee::GrantExclusion => true,
+            // It assumes anyway that nobody deletes a lock.
+            Guarantee::Linearizable => last,
+            _ => {
+                promise.assumes.push(Assumption::NoLockDeleted);
+                last
+            }
+        });
+    }
+
+    /// Adds what a promise assumes if a session has to last for it, which its rates of clocks show. A session is at an end
+    /// when the leader's clock is set, when an operator ends it, or when renewals stand behind all that clients ask.
+    /// A client that loses a lock asks again, so there is progress all the same; and in a history of clients it looks as
+    /// if nobody had given the lock back.
+    fn assume_that_sessions_last(&self, promise: &mut Promise) {
+        let rates = |one: &Assumption| matches!(one, Assumption::ClockRateWithinPercent(_));
+        let lasts = promise.assumes.iter().any(rates);
+        if lasts {
+            let asks = self.query_every.min(self.request_timeout);
+            promise.assumes.push(Assumption::TimeForQuestions(asks));
+        }
+        if lasts && self.service.rules().expiry == Clock::Wall {
+            promise.assumes.push(Assumption::ClocksJumpAtMost(Duration::ZERO));
+        }
+        if lasts && self.checkpoint_interval().is_some() && promise.guarantee != Guarantee::Progress
+        {
+            // A new leader does not make up for the renewals that were lost with the old one.
+            promise.assumes.push(Assumption::ServersStayUp);
+        }
+        let is_taken_away = match promise.guarantee {
+            Guarantee::Progress => false,
+            Guarantee::Linearizable => true,
+            _ => lasts,
+        };
+        if is_taken_away {
+            promise.assumes.extend([Assumption::NoSessionEnded, Assumption::NoLockDeleted]);
+        }
+    }
+
+    /// Promises what a holder is sure of whose validity ends before its session can.
+    fn held_with_a_margin(&self) -> Vec<Promise> {
+        let durable = Assumption::DisksKeepSyncedWrites;
+        let both = |(rate, slack): (u32, Duration)| {
+            let rate = Assumption::ClockRateWithinPercent(rate);
+            let pause = Assumption::ClientPauseAtMost(slack);
+            // Without a fence, the slack must also cover the delay of the last write.
+            let unfenced = [
+                durable,
+                rate,
+                Assumption::ClientPauseAtMost(slack / 2),
+                Assumption::DelayAtMost(slack / 2),
+                Assumption::NoLoss,
+                Assumption::NoPartition,
+            ];
+            let mut unfenced = Promise::of(Guarantee::NoLostUpdate, unfenced);
+            unfenced.assumes.extend(self.servers_answer());
+            [Promise::of(Guarantee::MutualExclusion, [durable, rate, pause]), unfenced]
+        };
+        self.margin().trade().flat_map(both).collect()
+    }
+
+    /// The assumptions under which a renewal is answered in time. A client that hears nothing gives up its session and
+    /// closes it, so the next owner need not wait for the rest of the lease; and what the last one wrote may still be on
+    /// its way.
+    fn servers_answer(&self) -> [Assumption; 3] {
+        [
+            Assumption::ServersStayUp,
+            Assumption::ServerPauseAtMost(self.lease / 12),
+            Assumption::SyncAtMost(self.slowest_sync()),
+        ]
+    }
+
+    /// Promises what a holder is sure of whose validity begins with an answer: what the lease leaves must cover the
+    /// way of the answer, a pause before it is taken in, and one at the end.
+    fn held_with_late_answers(&self) -> Vec<Promise> {
+        let durable = Assumption::DisksKeepSyncedWrites;
+        let validity = self.validity() + self.service.rules().client_late;
+        let margin = Margin { validity, lease: self.session_time().shortest };
+        let both = |(rate, slack): (u32, Duration)| {
+            let within = |share: Duration| {
+                [
+                    durable,
+                    Assumption::ClockRateWithinPercent(rate),
+                    Assumption::ClientPauseAtMost(share),
+                    Assumption::DelayAtMost(share),
+                    // A server that is cut off from the leader may still answer the client, where clients ask any.
+                    Assumption::NoPartition,
+                ]
+            };
+            // Without a fence, the slack must also cover the delay of the last write.
+            let mut unfenced = Promise::of(Guarantee::NoLostUpdate, within(slack / 4));
+            unfenced.assumes.push(Assumption::NoLoss);
+            unfenced.assumes.extend(self.servers_answer());
+            [Promise::of(Guarantee::MutualExclusion, within(slack / 3)), unfenced]
+        };
+        let promises: Vec<Promise> =
+            margin.trade().filter(|(_, slack)| !slack.is_zero()).flat_map(both).collect();
+        if promises.is_empty() { self.held_while_renewed() } else { promises }
+    }
+
+    /// Promises what a holder is sure of that finds out when it is too late: it must not lose its session at all.
+    ///
+    /// Two renewals reach the log at most half a lease apart, a pause of the client, two delays and a pause of the
+    /// leader later. With clocks that are true within ten percent, and a twelfth of the lease for each of these,
+    /// that is `1/2 / 0.9 + 4/12 = 0.89` of a session that takes `1 / 1.1 = 0.91` of a lease. A new leader gives
+    /// the session its full time again.
+    fn held_while_renewed(&self) -> Vec<Promise> {
+        if !self.outlives_elections() {
+            return Vec::new();
+        }
+        let twelfth = self.lease / 12;
+        let renewed = [
+            Assumption::DisksKeepSyncedWrites,
+            Assumption::NoPartition,
+            Assumption::NoLoss,
+            Assumption::ClientPauseAtMost(twelfth),
+            Assumption::ServerPauseAtMost(twelfth),
+            Assumption::DelayAtMost(twelfth.min(self.slowest_link())),
+            Assumption::SyncAtMost(self.slowest_sync()),
+            Assumption::ClockRateWithinPercent(10),
+            Assumption::ClientsAtMost(CONTENDERS),
+        ];
+        [Guarantee::MutualExclusion, Guarantee::NoLostUpdate]
+            .map(|guarantee| Promise::of(guarantee, renewed))
+            .into()
+    }
+}
+
+/// The number of messages in a hundred that may be lost: leaders are heard all the same.
+const MOST_LOSS: u32 = 20;

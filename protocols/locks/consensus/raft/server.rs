@@ -1,0 +1,205 @@
+//! A server: what it consists of, its timers, and the effects of its steps.
+//!
+//! The rules are those of figure 2 of the paper; each concern has a file of its own. The effects of
+//! a step have one order: first the events of the entries that are now applied, then the writes
+//! with one sync, and only then timers and messages, so that nothing is said that rests on what a
+//! power failure can still take back.
+
+use super::disk::{RaftChange, RaftDisk};
+use super::lock_table::{LeaseCheckpoint, LockTable, SessionId};
+use super::log::{Configuration, Index, Log, Term};
+use super::message::RaftMessage;
+use super::settings::RaftSettings;
+use super::state::{AnswerRecord, IncomingSnapshot, State};
+use locklab_core::contract::{Clock, Disk, Effects, Event, Span};
+use locklab_core::id::{Incarnation, LockId, NodeId, ServerId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// The timers of a server, all on its monotonic clock.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum RaftTimer {
+    /// The election timeout: the server has not heard from a leader (section 5.2).
+    Election,
+    /// The next heartbeat of the leader (section 5.2).
+    Heartbeat,
+    /// The time by which the leader must have heard from a majority (dissertation, section 6.2).
+    CheckQuorum,
+    /// The next write to the log, with everything that was proposed until then.
+    Append,
+    /// The end of a session by the leader's clock, if it still has this version. A timer that fires
+    /// although it was replaced must not end a session that was renewed.
+    Session(SessionId, u64),
+    /// The next leadership transfer.
+    Transfer,
+    /// The next change of the configuration.
+    Reconfigure,
+    /// The end of the time for which nobody gets this lock, because its last owner lost its session.
+    LockDelay(LockId),
+    /// The moment at which this checkpoint is true, and goes into the log.
+    Checkpoint(LeaseCheckpoint),
+    /// The next deletion of the counters of locks that are not in use.
+    Reap,
+}
+
+/// A server of the lock service.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct RaftServer {
+    pub(super) id: ServerId,
+    pub(super) settings: RaftSettings,
+    /// All servers, voters or not.
+    pub(super) everybody: Configuration,
+    pub(super) life: Incarnation,
+    /// The persistent state (figure 2): on the disk already, or by the end of the step.
+    pub(super) kept: RaftDisk,
+    /// The latest configuration in the log, committed or not, and its index.
+    pub(super) configuration: (Index, Configuration),
+    pub(super) commit_index: Index,
+    pub(super) last_applied: Index,
+    /// The state machine.
+    pub(super) table: LockTable,
+    pub(super) state: State,
+    /// The locks that nobody gets for a while.
+    pub(super) delayed: BTreeSet<LockId>,
+    /// A snapshot that has arrived in part.
+    pub(super) installing: Option<IncomingSnapshot>,
+    /// The last read that it answered, for the checks of `agreement`.
+    pub(super) answered: Option<AnswerRecord>,
+}
+
+/// The effects of a step, by kind.
+#[derive(Default)]
+pub(super) struct Outbox {
+    events: Vec<Event>,
+    changes: Vec<RaftChange>,
+    timers: Vec<(RaftTimer, Option<Span>)>,
+    messages: Vec<(NodeId, RaftMessage)>,
+}
+
+impl Outbox {
+    pub(super) fn notify(&mut self, event: impl Into<Event>) {
+        self.events.push(event.into());
+    }
+
+    pub(super) fn send(&mut self, to: impl Into<NodeId>, message: RaftMessage) {
+        self.messages.push((to.into(), message));
+    }
+
+    pub(super) fn arm(&mut self, timer: RaftTimer, after: impl Into<Span>) {
+        self.timers.push((timer, Some(after.into())));
+    }
+
+    pub(super) fn disarm(&mut self, timer: RaftTimer) {
+        self.timers.push((timer, None));
+    }
+
+    /// Leaves everything as effects. Sessions end by the clock `expiry`.
+    pub(super) fn leave(self, expiry: Clock, fx: &mut Effects<RaftServer>) {
+        for event in self.events {
+            fx.notify(event);
+        }
+        if !self.changes.is_empty() {
+            for change in self.changes {
+                fx.write(change);
+            }
+            fx.sync();
+        }
+        for (timer, after) in self.timers {
+            let clock =
+                if matches!(timer, RaftTimer::Session(..)) { expiry } else { Clock::Monotonic };
+            match after {
+                Some(after) => fx.arm(timer, clock, after),
+                None => fx.disarm(timer),
+            }
+        }
+        for (to, message) in self.messages {
+            fx.send(to, message);
+        }
+    }
+}
+
+impl RaftServer {
+    /// Builds a server from what is left of its disk. Everything else begins with the snapshot; a
+    /// leader will tell what is committed beyond it.
+    pub(super) fn new(
+        id: ServerId,
+        everybody: Configuration,
+        settings: RaftSettings,
+        disk: &RaftDisk,
+    ) -> Self {
+        let snapshot = disk.snapshot.as_deref();
+        let applied = snapshot.map_or_else(Index::default, |snapshot| snapshot.last.index);
+        let mut server = Self {
+            id,
+            settings,
+            configuration: (Index::default(), everybody.clone()),
+            everybody,
+            life: Incarnation::default(),
+            kept: disk.clone(),
+            commit_index: applied,
+            last_applied: applied,
+            table: snapshot.map_or_else(LockTable::default, |snapshot| snapshot.table.clone()),
+            state: State::Follower { leader: None },
+            delayed: BTreeSet::new(),
+            installing: None,
+            answered: None,
+        };
+        server.find_configuration();
+        server
+    }
+
+    /// Returns the term that the server is in.
+    pub fn current_term(&self) -> Term {
+        self.kept.current_term
+    }
+
+    /// Returns the candidate that it voted for in this term.
+    pub fn voted_for(&self) -> Option<ServerId> {
+        self.kept.voted_for
+    }
+
+    /// Returns its log.
+    pub fn log(&self) -> &Log {
+        &self.kept.log
+    }
+
+    /// Returns the last entry that it knows to be committed.
+    pub fn commit_index(&self) -> Index {
+        self.commit_index
+    }
+
+    /// Returns the last entry that it has applied.
+    pub fn last_applied(&self) -> Index {
+        self.last_applied
+    }
+
+    /// Returns its lock table.
+    pub fn table(&self) -> &LockTable {
+        &self.table
+    }
+
+    /// Returns its state: follower, candidate or leader.
+    pub fn state(&self) -> &State {
+        &self.state
+    }
+
+    /// Returns the voters, by the latest configuration in its log.
+    pub fn configuration(&self) -> &Configuration {
+        &self.configuration.1
+    }
+
+    /// Returns true if it leads and has committed an entry of its own term, so that it knows
+    /// everything that was committed before (section 8).
+    pub fn knows_what_is_committed(&self) -> bool {
+        match &self.state {
+            State::Leader(leader) => leader.first <= self.commit_index,
+            _ => false,
+        }
+    }
+
+    /// Makes a change in memory and on disk.
+    pub(super) fn keep(&mut self, change: RaftChange, out: &mut Outbox) {
+        self.kept.apply(change.clone());
+        out.changes.push(change);
+    }
+}

@@ -1,0 +1,152 @@
+//! The lock services that people run on a replicated log, and what sets them apart.
+//!
+//! etcd, ZooKeeper and Consul give a lock to a session, put every decision about it into a replicated log, and
+//! let their leader's clock end sessions that are not renewed: all that is the same here for all of them. To
+//! whoever uses a lock they differ in when a session ends, in how long its holder believes in it, and in who
+//! comes next. These rules say it; each stands in the folder of its lock, with its sources.
+//!
+//! One thing is the same here for all and is not the same there. A renewal is an entry in the log, and in these
+//! services it touches the leader's clock alone: it costs less there.
+
+use crate::{consul, etcd, hazelcast, raft, zookeeper};
+use locklab_core::contract::{Clock, Sharing};
+use locklab_core::family::Family;
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use std::cmp::Ordering;
+use std::fmt;
+use std::hash::{Hash, Hasher};
+use std::time::Duration;
+
+/// A lock service on the replicated log, which is known by its rules: each folder hands in its own.
+#[derive(Clone, Copy)]
+pub struct LockService(&'static SessionRules);
+
+/// The rules of a lock service about sessions.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct SessionRules {
+    /// The name of the lock.
+    pub name: &'static str,
+    /// The time for which a holder believes in its session.
+    pub belief: Belief,
+    /// The number of renewals in a lease.
+    pub renewals: u32,
+    /// True if a grant gives the session its full time again. Otherwise an owner begins with what its last renewal has left.
+    pub grant_renews: bool,
+    /// The time that the leader gives a session after each renewal, in leases.
+    pub leases: u32,
+    /// The leader's clock by which a session ends.
+    pub expiry: Clock,
+    /// The leader looks at its sessions at such intervals, and may end one that late.
+    pub leader_late: Duration,
+    /// A client looks at its deadline at such intervals, and may give up that late.
+    pub client_late: Duration,
+    /// True if a client may take a lock again that it has.
+    pub reentrant: bool,
+    /// True if a client that takes a lock again gets the token of its first grant, and not another one.
+    pub same_token: bool,
+    /// True if a client may ask for several locks at once.
+    pub sets: bool,
+    /// The owners that may have a lock at once.
+    pub sharing: Sharing,
+}
+
+/// The time for which a holder believes in its session, by its own monotonic clock.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Belief {
+    /// From when it *sent* the last renewal that was answered, for a lease without a margin for clocks.
+    SinceSent,
+    /// From when the last answer *came*, for so many percent of a lease. An answer that took long makes it
+    /// believe for too long.
+    SinceAnswer(u32),
+    /// Until a server says that the session is over.
+    UntilTold,
+    /// Until the application uses a lock the next time. The client hears that its session is over, and nobody listens.
+    UntilUsed,
+}
+
+impl LockService {
+    /// The reference: [`raft`](super).
+    pub const REFERENCE: Self = Self(&REFERENCE);
+
+    /// Returns the service with these rules.
+    pub const fn of(rules: &'static SessionRules) -> Self {
+        Self(rules)
+    }
+
+    /// Returns the rules of this service.
+    pub fn rules(self) -> &'static SessionRules {
+        self.0
+    }
+}
+
+// Two services with one name are one: it is the name of a lock.
+impl PartialEq for LockService {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.name == other.0.name
+    }
+}
+
+impl Eq for LockService {}
+
+impl PartialOrd for LockService {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for LockService {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.0.name.cmp(other.0.name)
+    }
+}
+
+impl Hash for LockService {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.0.name.hash(state);
+    }
+}
+
+impl fmt::Debug for LockService {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0.name)
+    }
+}
+
+impl Serialize for LockService {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.0.name.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for LockService {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let name = String::deserialize(deserializer)?;
+        let families = [
+            raft::Locks::locks,
+            etcd::Locks::locks,
+            zookeeper::Locks::locks,
+            consul::Locks::locks,
+            hazelcast::Locks::locks,
+        ];
+        let locks = families.into_iter().flat_map(|locks| locks());
+        let mut services = locks.map(|lock| lock.usual.settings.service);
+        let found = services.find(|service| service.0.name == name);
+        found.ok_or_else(|| D::Error::custom(format!("no lock service is called `{name}`")))
+    }
+}
+
+const REFERENCE: SessionRules = SessionRules {
+    name: "raft",
+    belief: Belief::SinceSent,
+    renewals: 3,
+    grant_renews: true,
+    leases: 1,
+    expiry: Clock::Monotonic,
+    leader_late: Duration::ZERO,
+    client_late: Duration::ZERO,
+    reentrant: true,
+    same_token: false,
+    sets: true,
+    sharing: Sharing::Alone,
+};

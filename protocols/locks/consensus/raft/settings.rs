@@ -1,0 +1,299 @@
+//! The settings of the lock service.
+
+use super::service::{Belief, LockService};
+use locklab_core::contract::Span;
+use locklab_core::margin::{Margin, percent};
+use locklab_core::text::{duration, optional_duration};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+
+/// The settings of the lock service.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
+)]
+pub struct RaftSettings {
+    /// The service that keeps sessions in its own way.
+    #[schemars(skip)]
+    pub service: LockService,
+    /// The time to live of a session after its last renewal, by the leader's clock; Consul's leader gives it twice that.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days"))]
+    pub lease: Duration,
+    /// The part of the lease that a client does not use, in percent, in case clocks drift.
+    #[schemars(range(min = 0, max = 99))]
+    #[schemars(extend("read_by" = "clients"))]
+    pub drift_percent: u32,
+    /// The time for which nobody gets a lock after its owner has lost its session.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "60s", "read_by" = "servers"))]
+    pub lock_delay: Duration,
+    /// The time that a client waits for a lock before it gives up; zero if it only tries.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
+    pub acquire_timeout: Duration,
+    /// The time without an answer after which a client asks the next server.
+    #[schemars(skip)]
+    pub request_timeout: Duration,
+    /// The interval at which a waiting client asks for the holder of the lock, in case a grant was
+    /// lost.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days", "read_by" = "clients"))]
+    pub query_every: Duration,
+    /// The time for which a server believes in a leader that it does not hear from (section 5.2).
+    /// After that it campaigns within the same time again, at a random moment.
+    #[schemars(skip)]
+    pub election_timeout: Duration,
+    /// The interval at which a leader sends heartbeats.
+    #[schemars(skip)]
+    pub heartbeat: Duration,
+    /// The minimum number of applied entries between two snapshots of a server. If its table has
+    /// more than eight times as many rows, an eighth of the rows counts instead. Half as many
+    /// entries are kept behind a snapshot for followers that are a little late.
+    #[schemars(range(min = 1, max = 1_000_000_000))]
+    #[schemars(extend("read_by" = "servers"))]
+    pub snapshot_every: u64,
+    /// The maximum number of rows of the lock table in one `InstallSnapshot`.
+    #[schemars(range(min = 1, max = 1_000_000))]
+    #[schemars(extend("read_by" = "servers"))]
+    pub snapshot_chunk: usize,
+    /// The maximum number of entries in one `AppendEntries`.
+    #[schemars(range(min = 1, max = 1_000_000))]
+    #[schemars(extend("read_by" = "servers"))]
+    pub append_limit: usize,
+    /// The interval at which a leader hands over to another server; never if there is none. If it
+    /// is shorter than a lease, the lock of a dead owner never comes free.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days", "read_by" = "servers"))]
+    pub transfer_every: Option<Duration>,
+    /// The interval at which a leader removes a server from the configuration, or adds the removed
+    /// one again; never if there is none.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days", "read_by" = "servers"))]
+    pub reconfigure_every: Option<Duration>,
+    /// The number of the server that campaigns first, and so leads until it fails: a leader placed near its clients. With
+    /// 0 chance decides.
+    #[schemars(range(min = 0, max = 99))]
+    #[schemars(extend("read_by" = "servers"))]
+    pub first_leader: u16,
+    /// The time for which a client remembers that the servers called it the owner, and answers its application
+    /// (`asks_owner`) without asking them again.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
+    pub owner_cache: Duration,
+    /// True if a client takes the word of its own server, which may be behind, that it is the owner (`asks_owner`): a read
+    /// of ZooKeeper without `sync`, a serializable one of etcd, a stale one of Consul.
+    #[schemars(extend("read_by" = "clients"))]
+    pub stale_reads: bool,
+    /// The interval at which the leader writes into the log how much of each lease is used up, so that the next leader
+    /// gives only the rest; never if there is none, as by default in etcd, or if the lease is no longer.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
+    pub checkpoint_every: Option<Duration>,
+    /// True if the token is a counter of the lock itself, and not an index of the log: the sequence number of ZooKeeper's
+    /// node instead of `czxid`, Consul's `LockIndex` instead of `ModifyIndex`.
+    #[schemars(extend("read_by" = "servers"))]
+    pub counter: bool,
+    /// True if the key of a lock, with its counter, is deleted when its owner's session ends: Consul's behaviour `delete`
+    /// instead of `release`. It shows only with `counter`.
+    #[schemars(extend("read_by" = "servers"))]
+    pub deletes_key: bool,
+    /// The interval at which the leader deletes the parent nodes, with their counters, of locks that nobody has or waits
+    /// for; never if there is none. Curator makes them containers, which ZooKeeper reaps each minute. It shows only with
+    /// `counter`.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
+    pub reap_every: Option<Duration>,
+}
+
+impl Default for RaftSettings {
+    fn default() -> Self {
+        Self {
+            service: LockService::REFERENCE,
+            lease: Duration::from_secs(10),
+            drift_percent: 20,
+            lock_delay: Duration::ZERO,
+            acquire_timeout: Duration::from_secs(10),
+            request_timeout: Duration::from_millis(500),
+            query_every: Duration::from_secs(1),
+            election_timeout: Duration::from_millis(500),
+            heartbeat: Duration::from_millis(50),
+            snapshot_every: 128,
+            snapshot_chunk: 16,
+            append_limit: 64,
+            transfer_every: None,
+            reconfigure_every: None,
+            first_leader: 0,
+            owner_cache: Duration::ZERO,
+            stale_reads: false,
+            checkpoint_every: None,
+            counter: false,
+            deletes_key: false,
+            reap_every: None,
+        }
+    }
+}
+
+impl RaftSettings {
+    /// Returns the time for which a client relies on its session, by its own monotonic clock. The reference
+    /// counts it from the moment at which it *sent* the renewal: `lease - lease * drift_percent %`. Others have
+    /// [rules](Belief) of their own.
+    pub fn validity(&self) -> Duration {
+        let used = match self.service.rules().belief {
+            Belief::SinceSent => 100_u32.saturating_sub(self.drift_percent),
+            Belief::SinceAnswer(used) => used,
+            Belief::UntilTold | Belief::UntilUsed => 100,
+        };
+        percent(self.lease, used, 100)
+    }
+
+    /// Returns the time that the leader gives a session after each renewal, by its own clock.
+    pub fn session_time(&self) -> Span {
+        let rules = self.service.rules();
+        let shortest = self.lease * rules.leases;
+        (shortest..=shortest + rules.leader_late).into()
+    }
+
+    /// Returns the interval between checkpoints, if a session lasts for long enough to have any.
+    pub(super) fn checkpoint_interval(&self) -> Option<Duration> {
+        self.checkpoint_every.filter(|every| *every < self.lease)
+    }
+
+    /// Returns the interval at which a client renews its session.
+    pub fn renew_every(&self) -> Duration {
+        self.lease / self.service.rules().renewals
+    }
+
+    /// Returns the random time after which a server that has given up its leader campaigns.
+    pub(super) fn campaign(&self) -> Span {
+        (Duration::ZERO..=self.election_timeout).into()
+    }
+
+    /// Returns the random time after which a candidate that has neither won nor lost tries again
+    /// (section 5.2).
+    pub(super) fn retry(&self) -> Span {
+        (self.election_timeout..=self.election_timeout * 2).into()
+    }
+
+    /// Returns the longest sync with which the log keeps up with the clients. A follower writes
+    /// [`append_limit`](Self::append_limit) entries with each sync.
+    ///
+    /// - A hundred entries must get through in the time of a lease (ten for each of ten clients).
+    ///   Where disks are slower, the log falls behind by more than a lease, sessions are over when
+    ///   they are opened, clients open new ones, and what they ask for keeps the log behind.
+    /// - A command and a renewal of each of ten clients must get through in half of a request
+    ///   timeout. Where disks are slower, each asks again before it is answered, and the log takes
+    ///   every request twice.
+    /// - A vote or a heartbeat must not wait for most of an election.
+    /// - A session must be opened and used in half of its lease. Each of the two waits for four syncs: the leader's
+    ///   and a follower's, and those that were under way there.
+    ///
+    /// All this is for three renewals in a lease; where there are more, the log has as much more to take.
+    pub fn slowest_sync(&self) -> Duration {
+        let batch = u32::try_from(self.append_limit).unwrap_or(u32::MAX).min(ENTRIES);
+        let in_a_lease = self.lease * batch / ENTRIES;
+        let in_a_request = self.request_timeout / 2 * batch / (2 * CONTENDERS);
+        let renewals = (self.service.rules().renewals / 3).max(1);
+        let in_time = (self.election_timeout / 5).min(self.lease / 16);
+        in_a_lease.min(in_a_request).min(in_time) / renewals
+    }
+
+    /// Returns true if a lease is long enough to be kept through a change of leader: in half of it,
+    /// servers that hear from no leader give up the last one, campaign, and campaign once more
+    /// after a split vote. (etcd makes no lease shorter than one and a half times the election
+    /// timeout.) So must be what is left of the validity when the renewal is sent.
+    pub fn outlives_elections(&self) -> bool {
+        let left = self.validity().saturating_sub(self.renew_every());
+        self.lease / 2 >= self.election_timeout * 4 && left >= self.election_timeout * 3
+    }
+
+    /// Returns the true time between the end of the validity and the end of the lease if the
+    /// holder's clock is slow and the leader's is fast by `rate` percent; `None` if the lease may
+    /// end first.
+    pub fn slack(&self, rate: u32) -> Option<Duration> {
+        self.margin().slack(rate)
+    }
+
+    /// Returns the largest error of clock rates, in percent, that the margin covers: 11 for the
+    /// default of 20 percent of drift.
+    pub fn rate_bound(&self) -> u32 {
+        self.margin().rate_bound()
+    }
+
+    pub(super) fn margin(&self) -> Margin {
+        Margin::documented(self.lease, self.drift_percent, Duration::ZERO)
+    }
+
+    /// Returns the longest delay of messages with which leaders stay and are found: broadcasts must
+    /// take much less than an election timeout (Ongaro and Ousterhout 2014, section 5.6), and a
+    /// grant, which takes four messages, must come before its client gives up, if it waits at all.
+    /// To open a session takes four more, and a grant must come while it is valid.
+    pub(super) fn slowest_link(&self) -> Duration {
+        let broadcast = (self.election_timeout / 5).min(self.validity() / 10);
+        match self.acquire_timeout {
+            Duration::ZERO => broadcast,
+            patience => broadcast.min(patience / 4),
+        }
+    }
+
+    /// Returns the shortest interval at which the leader is replaced on purpose: by a hand-over, or
+    /// because it leaves the configuration; `None` if that never happens.
+    pub(super) fn reign(&self) -> Option<Duration> {
+        self.transfer_every.into_iter().chain(self.reconfigure_every).min()
+    }
+}
+
+/// The number of entries that the log must take within a lease: ten for each of [`CONTENDERS`].
+const ENTRIES: u32 = 100;
+
+/// The number of clients that may contend for one lock and still have their turn soon enough.
+pub(super) const CONTENDERS: u32 = 10;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use locklab_core::contract::Guarantee;
+
+    #[test]
+    fn the_default_margin_covers_clocks_within_ten_percent() {
+        let settings = RaftSettings::default();
+        assert_eq!(settings.validity(), Duration::from_secs(8));
+        assert_eq!(settings.slack(0), Some(Duration::from_secs(2)));
+        assert_eq!(settings.rate_bound(), 11);
+    }
+
+    #[test]
+    fn a_log_that_takes_one_entry_a_write_needs_fast_disks() {
+        let usual = RaftSettings::default();
+        assert_eq!(usual.slowest_sync(), Duration::from_millis(100));
+        let lease = Duration::from_secs(1);
+        let one = RaftSettings { append_limit: 1, lease, ..usual };
+        assert_eq!(one.slowest_sync(), Duration::from_millis(10));
+    }
+
+    #[test]
+    fn a_short_lease_needs_fast_disks() {
+        let settings =
+            RaftSettings { lease: Duration::from_millis(800), ..RaftSettings::default() };
+        assert_eq!(settings.slowest_sync(), Duration::from_millis(50));
+    }
+
+    #[test]
+    fn a_grant_must_come_while_the_session_is_valid() {
+        let usual = RaftSettings::default();
+        assert_eq!(usual.slowest_link(), Duration::from_millis(100));
+        let lease = Duration::from_secs(1);
+        assert_eq!(RaftSettings { lease, ..usual }.slowest_link(), Duration::from_millis(80));
+    }
+
+    #[test]
+    fn a_lease_that_an_election_may_outlast_is_not_promised_to_be_kept() {
+        let promised = |lease| {
+            let settings =
+                RaftSettings { lease: Duration::from_secs(lease), ..RaftSettings::default() };
+            settings.promises(3).iter().any(|promise| promise.guarantee == Guarantee::LeaseKept)
+        };
+        assert!(promised(10) && promised(4));
+        assert!(!promised(3));
+    }
+}

@@ -1,0 +1,77 @@
+//! A step of a server: each input goes to the rule of figure 2 that is about it.
+
+use super::disk::RaftDisk;
+use super::message::RaftMessage;
+use super::server::{Outbox, RaftServer, RaftTimer};
+use locklab_core::contract::{Effects, Input, InputOf, Node};
+use locklab_core::id::{NodeId, ServerId};
+
+impl Node for RaftServer {
+    type Message = RaftMessage;
+    type Timer = RaftTimer;
+    type Disk = RaftDisk;
+
+    fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        let mut out = Outbox::default();
+        match input {
+            Input::Started(life) => {
+                self.life = life;
+                out.arm(RaftTimer::Election, self.first_timeout());
+                self.reap(&mut out);
+            }
+            // It sends nothing to itself: somebody else uses its name.
+            Input::Message { from: NodeId::Server(from), body } if from != self.id => {
+                self.hear(from, body, &mut out);
+            }
+            Input::Message {
+                from: NodeId::Client(from),
+                body: RaftMessage::Propose(operation),
+            } => {
+                self.propose(from, self.unless_delayed(operation), &mut out);
+            }
+            Input::Message { from: NodeId::Client(from), body: RaftMessage::Query(query) } => {
+                self.query(from, query, &mut out);
+            }
+            Input::Message { from: NodeId::Client(from), body: RaftMessage::StaleQuery(query) } => {
+                out.send(from, RaftMessage::StaleHolder(self.holder(from, query)));
+            }
+            Input::Fired(timer) => self.fire(timer, &mut out),
+            _ => {}
+        }
+        out.leave(self.settings.service.rules().expiry, fx);
+    }
+}
+
+impl RaftServer {
+    fn hear(&mut self, from: ServerId, message: RaftMessage, out: &mut Outbox) {
+        // All servers: a newer term makes the server a follower in it (section 5.1).
+        if let Some(term) = message.term().filter(|term| *term > self.kept.current_term) {
+            self.follow(term, None, out);
+        }
+        match message {
+            RaftMessage::RequestVote(request) => self.vote(from, request, out),
+            RaftMessage::Vote(vote) => self.count_vote(from, vote, out),
+            RaftMessage::AppendEntries(append) => self.append_entries(from, append, out),
+            RaftMessage::Appended(appended) => self.appended(from, appended, out),
+            RaftMessage::InstallSnapshot(install) => self.install_snapshot(from, install, out),
+            RaftMessage::Installed(installed) => self.installed(from, installed, out),
+            RaftMessage::TimeoutNow(term) => self.timeout_now(term, out),
+            _ => {}
+        }
+    }
+
+    fn fire(&mut self, timer: RaftTimer, out: &mut Outbox) {
+        match timer {
+            RaftTimer::Election => self.election_timeout(out),
+            RaftTimer::Heartbeat => self.heartbeat(out),
+            RaftTimer::CheckQuorum => self.check_quorum(out),
+            RaftTimer::Append => self.append_proposals(out),
+            RaftTimer::Session(session, version) => self.session_is_over(session, version, out),
+            RaftTimer::Transfer => self.begin_transfer(out),
+            RaftTimer::Reconfigure => self.reconfigure(out),
+            RaftTimer::LockDelay(lock) => _ = self.delayed.remove(&lock),
+            RaftTimer::Checkpoint(checkpoint) => self.checkpoint(checkpoint, out),
+            RaftTimer::Reap => self.reap(out),
+        }
+    }
+}

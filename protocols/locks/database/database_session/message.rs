@@ -1,0 +1,103 @@
+//! The messages between clients and databases, and between the two databases of a pair.
+
+use super::disk::TokenTable;
+use locklab_core::prelude::*;
+use serde::{Deserialize, Serialize};
+
+/// A request of a client for a connection.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct ConnectionRequest {
+    /// The client.
+    pub owner: Owner,
+    /// Its number among those of this client; a copy has the same.
+    pub number: u64,
+}
+
+/// A connection that the server has accepted.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct ConnectionId {
+    /// The life of the server's process.
+    pub life: Incarnation,
+    /// Its number in that life.
+    pub number: u64,
+}
+
+/// A statement of a client.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum Statement {
+    /// Takes a lock, and waits for it.
+    Lock(LockId),
+    /// Gives a lock back.
+    Unlock(LockId),
+    /// Ends the transaction, and with it its locks, of which this is the last that the application gave back.
+    Commit(LockId),
+    /// Takes a lock in shared mode, and waits for it.
+    Share(LockId),
+}
+
+/// The result of a statement.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum StatementResult {
+    /// The session has the lock; with a token, if there is a counter.
+    Locked(Option<Token>),
+    /// It has waited for too long.
+    TimedOut,
+    /// It would wait for ever.
+    Deadlocked,
+    /// The lock is given back; false if the session did not have it.
+    Unlocked(bool),
+    /// The transaction is over.
+    Committed,
+}
+
+/// The messages between clients and servers, and between two servers.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum DatabaseMessage {
+    /// A client asks for a connection.
+    Connect(ConnectionRequest),
+    /// The server has accepted it.
+    Accepted(ConnectionRequest, ConnectionId),
+    /// A statement, with its number on this connection.
+    Execute(ConnectionId, u64, Statement),
+    /// The result of the statement with this number.
+    Result(ConnectionId, u64, StatementResult),
+    /// The server asks if the client is still there.
+    Probe(ConnectionId),
+    /// The client is.
+    Alive(ConnectionId),
+    /// The connection is closed, or was never open.
+    Closed(ConnectionId),
+    /// The statement with this number is there and has no result yet: a server of a pair says so, as TCP does, for a client
+    /// that hears nothing looks for the other server.
+    Working(ConnectionId, u64),
+    /// This server only follows: it gives no connection.
+    ReadOnly(ConnectionRequest),
+    /// A message between the servers of a pair.
+    Pair(Timeline, PairMessage),
+    /// An operator ends the session of this connection: `pg_terminate_backend`, `KILL`.
+    Terminate(ConnectionId),
+}
+
+/// The stream of changes of one primary in one of its lives.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
+pub struct Timeline {
+    /// Its number, which grows with each promotion.
+    pub number: u64,
+    /// The life of the primary.
+    pub life: Incarnation,
+}
+
+/// A message from one server of a pair to the other.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum PairMessage {
+    /// The primary has written this change, or none since the one with this number.
+    Change(u64, Option<(LockId, Token)>),
+    /// The standby has all changes up to this one on its disk.
+    Received(u64),
+    /// The standby needs a copy of everything.
+    Behind,
+    /// Everything, up to the change with this number.
+    Copy(u64, TokenTable),
+}

@@ -1,0 +1,122 @@
+//! The state of a server in memory: its connections, its locks, its part in a pair, and its timers.
+
+use super::DatabaseLock;
+use super::disk::{DatabaseDisk, DatabaseRole, TokenTable};
+use super::lock_manager::{Backend, LockManager};
+use super::message::{ConnectionRequest, StatementResult, Timeline};
+use locklab_core::prelude::*;
+use serde::{Deserialize, Serialize};
+use std::collections::VecDeque;
+
+/// The timers of the server, most of them for the connection with this number.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum SessionTimer {
+    /// Its statement has waited for a lock as long as it may.
+    LockTimeout(u64),
+    /// It is time to look if its statement waits for ever.
+    DeadlockCheck(u64),
+    /// It is time to ask if the client is still there.
+    Probe(u64),
+    /// It is time for the next sign of life of a primary to its standby.
+    Heartbeat,
+    /// The standby has heard nothing since the sign of life with this number.
+    Silence(u64),
+}
+
+/// A connection of a client, as the server sees it.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct ServedConnection {
+    pub(super) request: ConnectionRequest,
+    /// The number of its last statement.
+    pub(super) statement: u64,
+    /// The result of that, once there is one.
+    pub(super) result: Option<StatementResult>,
+    /// The session that executes its statements. Behind a pooler it has one only as long as it needs it.
+    pub(super) backend: Option<Backend>,
+    /// The number of probes since the client was last heard.
+    pub(super) unanswered: u32,
+}
+
+/// A database that gives locks.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct DatabaseServer {
+    pub(super) settings: DatabaseLock,
+    pub(super) life: Incarnation,
+    pub(super) connections: BTreeMap<u64, ServedConnection>,
+    /// The number of connections that were ever accepted.
+    pub(super) accepted: u64,
+    /// The sessions of the pool that nobody uses, the last one used last.
+    pub(super) idle: VecDeque<Backend>,
+    /// The number of sessions in the pool.
+    pub(super) pooled: u64,
+    pub(super) locks: LockManager,
+    /// Free locks for which chance picks the next owner.
+    pub(super) drawn_for: VecDeque<LockId>,
+    pub(super) tokens: TokenTable,
+    pub(super) pair: PairState,
+}
+
+impl DatabaseServer {
+    pub(super) fn new(settings: DatabaseLock, me: ServerId, disk: &DatabaseDisk) -> Self {
+        Self {
+            settings,
+            life: Incarnation::default(),
+            connections: BTreeMap::new(),
+            accepted: 0,
+            idle: VecDeque::new(),
+            pooled: 0,
+            locks: LockManager::default(),
+            drawn_for: VecDeque::new(),
+            tokens: disk.tokens.clone(),
+            pair: PairState::new(me, disk.role, settings.is_pair()),
+        }
+    }
+
+    /// Returns the locks that are held or awaited.
+    pub fn locks(&self) -> &LockManager {
+        &self.locks
+    }
+
+    /// Returns the clients that are connected, in the order in which they came.
+    pub fn clients(&self) -> impl Iterator<Item = Owner> + '_ {
+        self.connections.values().map(|connection| connection.request.owner)
+    }
+
+    /// Returns the sessions of clients at this server, each with a number that no other ever has.
+    pub(super) fn sessions(&self, me: ServerId) -> impl Iterator<Item = (ClientId, u64)> + '_ {
+        let life = (me.index() as u64) << 56 | u64::from(self.life.0) << 32;
+        let owned = self.connections.iter().filter(|_| !self.settings.is_pooled());
+        owned.map(move |(number, one)| (one.request.owner.client, life | number))
+    }
+
+    /// Returns true if it gives locks.
+    pub fn is_primary(&self) -> bool {
+        self.pair.role == DatabaseRole::Primary
+    }
+}
+
+/// The state of one server of a pair.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct PairState {
+    pub(super) me: ServerId,
+    pub(super) role: DatabaseRole,
+    /// The timeline that it writes, or follows.
+    pub(super) timeline: Timeline,
+    /// The number of the last change in it.
+    pub(super) position: u64,
+    /// The answers of a primary that wait until the standby has a change: its number, the connection and the result.
+    pub(super) unconfirmed: Vec<(u64, u64, StatementResult)>,
+    /// The number of signs of life that a standby has seen.
+    pub(super) heard: u64,
+}
+
+impl PairState {
+    /// Begins in the role that the disk remembers, or else with the first server as the primary.
+    fn new(me: ServerId, role: Option<(u64, DatabaseRole)>, is_pair: bool) -> Self {
+        let first = me == ServerId(1) || !is_pair;
+        let usual = (1, if first { DatabaseRole::Primary } else { DatabaseRole::Standby });
+        let (number, role) = role.unwrap_or(usual);
+        let timeline = Timeline { number, life: Incarnation::default() };
+        Self { me, role, timeline, position: 0, unconfirmed: Vec::new(), heard: 0 }
+    }
+}

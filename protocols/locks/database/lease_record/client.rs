@@ -1,0 +1,323 @@
+//! The client: watches a record until it may take it over, then keeps it by writing it again and again.
+
+use super::{ConditionalWrite, LeaseRecipe, LeaseRecord, RecordHolder, RecordLock, RecordMessage};
+use locklab_core::prelude::*;
+use serde::{Deserialize, Serialize};
+
+/// The timers of a client, each for one lock.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum RecordTimer {
+    /// It is time to look again, to repeat a write, or for the next renewal.
+    Next(LockId),
+    /// The record had this version for a whole lease.
+    Stale(LockId, u64),
+    /// Nothing renewed the hold that rests on this version in time.
+    Over(LockId, u64),
+}
+
+/// The state of a client for a lock that it wants or holds. A number is a version of the record.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum RecordStage {
+    /// It waits.
+    Watches {
+        /// The version that it has last seen.
+        seen: Option<u64>,
+        /// True once it has seen that version for a whole lease.
+        stale: bool,
+    },
+    /// It writes itself as the holder over this version.
+    Takes(u64),
+    /// It holds the lock.
+    Holds {
+        /// The newest version that it knows to be its own.
+        version: u64,
+        /// The version on which its hold rests.
+        rests_on: u64,
+        /// True while a renewal has no answer yet.
+        renews: bool,
+    },
+    /// It writes that nobody is the holder over this version; true if it has written that more than once.
+    Returns(u64, bool),
+}
+
+/// A client of a lock that is a record.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct RecordClient {
+    settings: RecordLock,
+    me: Owner,
+    locks: BTreeMap<LockId, RecordStage>,
+    /// The number of acquires of each lock, which client-go does not count.
+    acquires: BTreeMap<LockId, u64>,
+}
+
+impl RecordClient {
+    pub(super) fn new(settings: RecordLock, id: ClientId) -> Self {
+        let me = Owner::first(id);
+        Self { settings, me, locks: BTreeMap::new(), acquires: BTreeMap::new() }
+    }
+
+    /// Returns what it wants or holds.
+    pub fn locks(&self) -> &BTreeMap<LockId, RecordStage> {
+        &self.locks
+    }
+
+    /// Returns what it writes into the record of a lock.
+    fn holder(&self, lock: LockId) -> RecordHolder {
+        let acquire = self.acquires.get(&lock).copied().unwrap_or_default();
+        RecordHolder { owner: self.me, acquire, lease: self.settings.lease }
+    }
+
+    fn acquire(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        if self.locks.contains_key(&lock) {
+            return fx.notify(LockEvent::Refused { lock, definite: true });
+        }
+        if self.settings.recipe == LeaseRecipe::DynamoDb {
+            *self.acquires.entry(lock).or_default() += 1;
+        }
+        self.watch(lock, fx);
+    }
+
+    fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        let Some(RecordStage::Holds { version, rests_on, .. }) = self.locks.get(&lock).copied()
+        else {
+            return fx.notify(LockEvent::Released { lock, outcome: Completion::Failed });
+        };
+        fx.disarm(RecordTimer::Over(lock, rests_on));
+        if !self.settings.release_on_cancel {
+            self.forget(lock, fx);
+            return fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
+        }
+        self.locks.insert(lock, RecordStage::Returns(version, false));
+        self.next(lock, fx);
+    }
+
+    /// Begins to watch a record.
+    fn watch(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        self.locks.insert(lock, RecordStage::Watches { seen: None, stale: false });
+        self.next(lock, fx);
+    }
+
+    /// Does what is to be done now, and again later.
+    fn next(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        let Some(stage) = self.locks.get(&lock).copied() else { return };
+        if let RecordStage::Holds { version, rests_on, renews: false } = stage {
+            self.begin_renewal(lock, version, rests_on, fx);
+        }
+        let (message, again) = match self.writes(lock, stage) {
+            None => (RecordMessage::Read(lock), self.settings.poll()),
+            Some(write) => (RecordMessage::Write(lock, write), self.settings.repeat().into()),
+        };
+        fx.send(ServerId(1), message);
+        fx.arm(RecordTimer::Next(lock), Clock::Monotonic, again);
+    }
+
+    /// Returns what it writes at a stage, if it writes there. The answer to anything else comes too late to matter.
+    fn writes(&self, lock: LockId, stage: RecordStage) -> Option<ConditionalWrite> {
+        let (over, holder) = match stage {
+            RecordStage::Watches { .. } => return None,
+            RecordStage::Takes(over) => (over, Some(self.holder(lock))),
+            RecordStage::Holds { version, .. } => (version, Some(self.holder(lock))),
+            RecordStage::Returns(over, _) => (over, None),
+        };
+        Some(ConditionalWrite { over, holder })
+    }
+
+    /// Begins a renewal of the hold that rests on a version. Its copies do not count anew: any of them may be the one
+    /// that takes effect.
+    fn begin_renewal(&mut self, lock: LockId, version: u64, rests_on: u64, fx: &mut Effects<Self>) {
+        self.locks.insert(lock, RecordStage::Holds { version, rests_on, renews: true });
+        self.count(lock, version, rests_on, fx);
+    }
+
+    /// Counts from now on: client-go the time that is left to renew a hold, Amazon's client the lease that the write over
+    /// this version begins.
+    fn count(&self, lock: LockId, version: u64, rests_on: u64, fx: &mut Effects<Self>) {
+        let of = match self.settings.recipe {
+            LeaseRecipe::KubernetesLease => rests_on,
+            LeaseRecipe::DynamoDb => version + 1,
+        };
+        fx.arm(RecordTimer::Over(lock, of), Clock::Monotonic, self.settings.deadline());
+    }
+
+    /// Writes itself as the holder over this version.
+    fn take(&mut self, lock: LockId, version: u64, fx: &mut Effects<Self>) {
+        self.locks.insert(lock, RecordStage::Takes(version));
+        if self.settings.recipe == LeaseRecipe::DynamoDb {
+            self.count(lock, version, version, fx);
+        }
+        self.next(lock, fx);
+    }
+
+    /// Rests on a version from now on, until the next renewal.
+    fn hold(&mut self, lock: LockId, version: u64, fx: &mut Effects<Self>) {
+        let stage = RecordStage::Holds { version, rests_on: version, renews: false };
+        self.locks.insert(lock, stage);
+        fx.arm(RecordTimer::Next(lock), Clock::Monotonic, self.settings.heartbeat());
+    }
+
+    /// Hears of the record as it is now, in answer to a read, or to a write that was done or not.
+    fn hear(
+        &mut self,
+        lock: LockId,
+        record: LeaseRecord,
+        answered: Option<(ConditionalWrite, bool)>,
+        fx: &mut Effects<Self>,
+    ) {
+        let Some(stage) = self.locks.get(&lock).copied() else { return };
+        if answered.map(|(write, _)| write) != self.writes(lock, stage) {
+            return;
+        }
+        let is_done = answered.is_some_and(|(_, is_done)| is_done);
+        let LeaseRecord { version, transitions, holder } = record;
+        let is_mine = holder == Some(self.holder(lock));
+        match stage {
+            RecordStage::Watches { seen, stale } => self.see(lock, record, (seen, stale), fx),
+            RecordStage::Takes(over) if is_done => {
+                self.hold(lock, over + 1, fx);
+                let token = self.settings.counter.then_some(Token(transitions));
+                fx.notify(LockEvent::Granted { lock, token });
+            }
+            RecordStage::Takes(_) => {
+                self.locks.insert(lock, RecordStage::Watches { seen: None, stale: false });
+                self.see(lock, record, (None, false), fx);
+            }
+            RecordStage::Holds { version: known, rests_on, .. } if is_done => {
+                fx.disarm(RecordTimer::Over(lock, rests_on));
+                self.hold(lock, known + 1, fx);
+            }
+            RecordStage::Holds { rests_on, .. } => {
+                let is_free = is_mine || holder.is_none();
+                self.fail_to_renew(lock, version, (rests_on, is_free), fx);
+            }
+            // A renewal that was under way has changed the record.
+            RecordStage::Returns(_, repeated) if !is_done && is_mine => {
+                self.locks.insert(lock, RecordStage::Returns(version, repeated));
+                self.next(lock, fx);
+            }
+            RecordStage::Returns(_, repeated) => {
+                self.forget(lock, fx);
+                let outcome = match is_done {
+                    true => Completion::Done,
+                    false if repeated => Completion::Unknown,
+                    false => Completion::Failed,
+                };
+                fx.notify(LockEvent::Released { lock, outcome });
+            }
+        }
+    }
+
+    /// Sees the record while it waits: takes it over if it is free or stale. client-go goes on where it
+    /// finds its own name; Amazon's client does not know an item again that it wrote without hearing so.
+    fn see(
+        &mut self,
+        lock: LockId,
+        record: LeaseRecord,
+        (seen, stale): (Option<u64>, bool),
+        fx: &mut Effects<Self>,
+    ) {
+        let version = record.version;
+        let goes_on = self.settings.recipe == LeaseRecipe::KubernetesLease;
+        let holder = record.holder.filter(|holder| !(goes_on && *holder == self.holder(lock)));
+        match holder {
+            Some(holder) if seen != Some(version) => {
+                let stage = RecordStage::Watches { seen: Some(version), stale: false };
+                self.locks.insert(lock, stage);
+                fx.arm(RecordTimer::Stale(lock, version), Clock::Monotonic, holder.lease);
+            }
+            Some(_) if !stale => {}
+            _ => self.take(lock, version, fx),
+        }
+    }
+
+    /// Handles a renewal whose condition failed. client-go looks who the holder is, and goes on if it is itself, or
+    /// nobody, because somebody deleted the record; and if it is another one, it still believes in the lock until its deadline. Amazon's client takes it that somebody else
+    /// has the lock, although it may have been its own renewal, whose answer was lost.
+    fn fail_to_renew(
+        &mut self,
+        lock: LockId,
+        version: u64,
+        (rests_on, is_free): (u64, bool),
+        fx: &mut Effects<Self>,
+    ) {
+        match self.settings.recipe {
+            LeaseRecipe::KubernetesLease if is_free => {
+                let stage = RecordStage::Holds { version, rests_on, renews: true };
+                self.locks.insert(lock, stage);
+                self.next(lock, fx);
+            }
+            LeaseRecipe::KubernetesLease => {}
+            LeaseRecipe::DynamoDb => self.lose(lock, fx),
+        }
+    }
+
+    fn lose(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        self.forget(lock, fx);
+        fx.notify(LockEvent::Lost { lock });
+    }
+
+    fn forget(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        self.locks.remove(&lock);
+        fx.disarm(RecordTimer::Next(lock));
+    }
+
+    fn fire(&mut self, timer: RecordTimer, fx: &mut Effects<Self>) {
+        match timer {
+            RecordTimer::Next(lock) => {
+                if let Some(RecordStage::Returns(_, repeated)) = self.locks.get_mut(&lock) {
+                    *repeated = true;
+                }
+                self.next(lock, fx);
+            }
+            RecordTimer::Stale(lock, version) => {
+                if let Some(RecordStage::Watches { seen, stale }) = self.locks.get_mut(&lock)
+                    && *seen == Some(version)
+                {
+                    *stale = true;
+                }
+            }
+            RecordTimer::Over(lock, version) => match self.locks.get(&lock) {
+                Some(RecordStage::Holds { rests_on, .. }) if *rests_on == version => {
+                    self.lose(lock, fx);
+                }
+                // Too late to begin with: the record may be its own, as it will see. What it writes next is not the same,
+                // or a late answer to this would pass for one to that.
+                Some(RecordStage::Takes(over)) if over + 1 == version => {
+                    *self.acquires.entry(lock).or_default() += 1;
+                    self.watch(lock, fx);
+                }
+                _ => {}
+            },
+        }
+    }
+}
+
+impl Node for RecordClient {
+    type Message = RecordMessage;
+    type Timer = RecordTimer;
+    type Disk = ();
+
+    fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        match input {
+            Input::Started(incarnation) => self.me.incarnation = incarnation,
+            Input::Command(Command::Acquire { locks }) => self.acquire(locks.only(), fx),
+            Input::Command(Command::Release { lock }) => self.release(lock, fx),
+            Input::Message { body: RecordMessage::Record(lock, record, answered), .. } => {
+                self.hear(lock, record, answered, fx);
+            }
+            Input::Fired(timer) => self.fire(timer, fx),
+            _ => {}
+        }
+    }
+
+    /// The database knows no sessions; but anybody can delete a record.
+    fn operated(&self, act: OperatorAct) -> Vec<(NodeId, RecordMessage)> {
+        let holds = |(lock, stage): (&LockId, &RecordStage)| {
+            matches!(stage, RecordStage::Holds { .. })
+                .then_some((ServerId(1).into(), RecordMessage::Delete(*lock)))
+        };
+        match act {
+            OperatorAct::EndSession => Vec::new(),
+            OperatorAct::DeleteLocks => self.locks.iter().filter_map(holds).collect(),
+        }
+    }
+}

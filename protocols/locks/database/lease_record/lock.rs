@@ -1,0 +1,387 @@
+//! Locks that are records in a database: the database knows no time, and whoever waits ends the lease.
+//!
+//! The holder writes its record again and again. A client that waits reads it, and once the record has not changed
+//! for a whole lease by the *client's* clock, it writes itself into it. Every write names the version that it
+//! replaces, so of two that come at once one fails: the record has one owner at a time, whatever clocks do. If the
+//! holder still believes in it is another matter.
+//!
+//! | lock | its rules |
+//! | --- | --- |
+//! | [`kubernetes-lease`](LeaseRecipe::KubernetesLease) | leader election on a `Lease` object, by client-go |
+//! | [`dynamodb`](LeaseRecipe::DynamoDb) | Amazon's lock client for DynamoDB |
+//!
+//! # How long a holder believes
+//!
+//! *client-go* (kubernetes/client-go, `tools/leaderelection/leaderelection.go`) counts from the *answer* to its last
+//! renewal: after the retry period it begins the next one, and after the renew deadline it gives up. With a lease of
+//! 15 s, a deadline of 10 s and a period of 2 s that leaves 3 s for pauses, slow answers and clocks. It does not give
+//! up sooner when it reads that the record has another holder.
+//!
+//! *Amazon's client* (awslabs/amazon-dynamodb-lock-client, `AmazonDynamoDBLockClient.java`, `LockItem.java`) counts the
+//! whole lease from the *sending* of its last heartbeat. The one that waits counts as much from the answer to its
+//! read, so nothing is left for clocks that differ, nor for a pause.
+//!
+//! # What is modelled
+//!
+//! The database is one server that syncs each write: an API server with its etcd, or a table that is read
+//! consistently, which may be away and come back. Unless they are set, the times are shares of the lease, as the
+//! defaults of the two libraries have them. Both libraries wait for as long as they are told to; here that is for ever.
+
+mod client;
+#[cfg(test)]
+mod conformance;
+mod models;
+mod server;
+
+pub use client::{RecordClient, RecordStage, RecordTimer};
+pub use server::{LeaseRecord, LeaseRecords, ReadLagTimer, RecordHolder, RecordServer};
+
+use locklab_core::contract::Pace;
+use locklab_core::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_core::model::{ModelConfig, ModelSize};
+use locklab_core::prelude::*;
+use locklab_core::text::{duration, optional_duration};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A lock that is a record in a database.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
+)]
+pub struct RecordLock {
+    /// The library whose rules it follows.
+    #[schemars(skip)]
+    pub recipe: LeaseRecipe,
+    /// The time for which a record must not change before another client may take it over.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "1day"))]
+    pub lease: Duration,
+    /// True if the record has a number that grows with each new holder, which is then the fencing token. The
+    /// version number that Amazon's client writes is random, and fences nothing.
+    #[schemars(extend("read_by" = "clients"))]
+    pub counter: bool,
+    /// The time until reads show a write: zero for consistent reads, which both libraries make; more for eventually
+    /// consistent ones, or those from a cache. Conditions of writes always see the newest record. The server goes by it,
+    /// for all clients alike.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "1day", "read_by" = "servers"))]
+    pub read_lag: Duration,
+    /// The time for which a leader tries to renew before it gives up (`RenewDeadline`); two thirds of the lease if there is
+    /// none, as 10 s are of client-go's 15 s.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "20ms", "most" = "1day", "read_by" = "clients"))]
+    pub renew_deadline: Option<Duration>,
+    /// The time between two renewals, and the shortest between two looks of a candidate (`RetryPeriod`); two fifteenths of the
+    /// lease if there is none, as 2 s are of client-go's 15 s.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "10ms", "most" = "1day", "read_by" = "clients"))]
+    pub retry_period: Option<Duration>,
+    /// True if a leader that is done takes its name out of the record (`ReleaseOnCancel`, which client-go leaves off).
+    /// Otherwise the next one waits for a whole lease.
+    #[schemars(extend("read_by" = "clients"))]
+    pub release_on_cancel: bool,
+}
+
+/// The libraries that lock by records.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
+pub enum LeaseRecipe {
+    /// `kubernetes-lease`: leader election by client-go.
+    #[default]
+    KubernetesLease,
+    /// `dynamodb`: Amazon's lock client.
+    DynamoDb,
+}
+
+impl RecordLock {
+    /// Returns the lock by these rules, with the usual settings.
+    pub fn with(recipe: LeaseRecipe) -> Self {
+        Self {
+            recipe,
+            lease: Duration::from_secs(10),
+            counter: recipe == LeaseRecipe::KubernetesLease,
+            read_lag: Duration::ZERO,
+            renew_deadline: None,
+            retry_period: None,
+            release_on_cancel: true,
+        }
+    }
+
+    /// Returns how long a client waits between two looks at a record that another one holds. client-go stretches its
+    /// retry period by chance, so that candidates do not all come at once.
+    pub(crate) fn poll(&self) -> Span {
+        match self.recipe {
+            LeaseRecipe::KubernetesLease => (self.repeat()..=self.repeat() * 11 / 5).into(),
+            LeaseRecipe::DynamoDb => self.repeat().into(),
+        }
+    }
+
+    /// Returns the time without an answer after which a request is sent again.
+    pub(crate) fn repeat(&self) -> Duration {
+        match self.recipe {
+            LeaseRecipe::KubernetesLease => self.retry_period.unwrap_or(self.lease * 2 / 15),
+            LeaseRecipe::DynamoDb => self.lease / 20,
+        }
+    }
+
+    /// Returns the time from one renewal to the next.
+    pub(crate) fn heartbeat(&self) -> Duration {
+        match self.recipe {
+            LeaseRecipe::KubernetesLease => self.repeat(),
+            LeaseRecipe::DynamoDb => self.lease / 4,
+        }
+    }
+
+    /// Returns the time after which a holder gives up a renewal, and the lock.
+    pub(crate) fn deadline(&self) -> Duration {
+        match self.recipe {
+            LeaseRecipe::KubernetesLease => self.renew_deadline.unwrap_or(self.lease * 2 / 3),
+            LeaseRecipe::DynamoDb => self.lease,
+        }
+    }
+
+    /// Returns what is left of the lease between the moment at which the holder gives up and the one at which another
+    /// client may take over, if the holder's clock is slow and the other one's is fast by so many percent; `None` if
+    /// it may take over sooner.
+    fn slack(&self, rate: u32) -> Option<Duration> {
+        // By what the libraries document, and not by what the client does: a mistake there must not change the promise.
+        let believed = match self.recipe {
+            LeaseRecipe::KubernetesLease => {
+                let deadline = self.renew_deadline.map_or(self.lease * 10, |set| set * 15);
+                let period = self.retry_period.map_or(self.lease * 2, |set| set * 15);
+                (deadline + period) / 15
+            }
+            LeaseRecipe::DynamoDb => self.lease,
+        };
+        (self.lease * 100 / (100 + rate)).checked_sub(believed * 100 / (100 - rate))
+    }
+
+    /// Returns the promises that no two clients believe in the lock at a time: one with true clocks, and one with the
+    /// worst clocks that the lease covers. There are none where a holder believes for longer than the lease.
+    fn exclusion(&self) -> Vec<Promise> {
+        let Some(bound) = (0..50).take_while(|rate| self.slack(*rate).is_some()).last() else {
+            return Vec::new();
+        };
+        let at = |rate| {
+            let slack = self.slack(rate).unwrap_or_default();
+            let mut assumes = vec![
+                Assumption::NoLockDeleted,
+                Assumption::DisksKeepSyncedWrites,
+                Assumption::ClockRateWithinPercent(rate),
+                Assumption::ClientPauseAtMost(slack / 4),
+            ];
+            if self.recipe == LeaseRecipe::KubernetesLease {
+                // It counts from the answer, which may have been on its way for long, or wait while the client pauses.
+                assumes.push(Assumption::DelayAtMost(slack / 2));
+            }
+            Promise { guarantee: Guarantee::MutualExclusion, assumes }
+        };
+        let mut rates = vec![0, bound];
+        rates.dedup();
+        rates.into_iter().map(at).collect()
+    }
+}
+
+/// A write that takes effect only if the record has still this version.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct ConditionalWrite {
+    /// The version that it replaces.
+    pub over: u64,
+    /// The new holder, or none.
+    pub holder: Option<RecordHolder>,
+}
+
+/// The messages between clients and the database.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum RecordMessage {
+    /// Reads the record of a lock.
+    Read(LockId),
+    /// Writes the record of a lock.
+    Write(LockId, ConditionalWrite),
+    /// The record as it is now; and the write that this answers, if it is one, with true if that was done.
+    Record(LockId, LeaseRecord, Option<(ConditionalWrite, bool)>),
+    /// Deletes the record of a lock, whatever is in it: what an operator does.
+    Delete(LockId),
+}
+
+/// The renew deadlines that a search draws; those that do not fit the lease are drawn again.
+const WITHIN_A_LEASE: DrawnValues = DrawnValues::OneOf(&["500ms", "3s", "6s", "9s"]);
+
+/// The family: one lock for each recipe.
+#[derive(Debug)]
+pub struct Locks;
+
+/// The entry of this family in the list of built-in locks.
+pub static FAMILY: CompiledFamily = CompiledFamily::of::<Locks>("lease_record");
+
+#[cfg(test)]
+locklab_conformance::suite!(Locks, "lease_record");
+
+impl Family for Locks {
+    type Protocol = RecordLock;
+
+    fn locks() -> Vec<ListedLock<RecordLock>> {
+        let lock = |recipe, about| ListedLock { about, usual: RecordLock::with(recipe) };
+        vec![
+            lock(LeaseRecipe::KubernetesLease, "leader election on a Lease object, by client-go"),
+            lock(
+                LeaseRecipe::DynamoDb,
+                "Amazon's lock client: an item with heartbeats, and no token",
+            ),
+        ]
+    }
+
+    fn runs_on(protocol: &RecordLock) -> &'static [&'static str] {
+        match protocol.recipe {
+            LeaseRecipe::KubernetesLease => &["kubernetes"],
+            LeaseRecipe::DynamoDb => &["dynamodb"],
+        }
+    }
+
+    fn also_called() -> &'static [(&'static str, &'static str)] {
+        &[
+            ("kubernetes", "kubernetes-lease"),
+            ("k8s", "kubernetes-lease"),
+            ("client-go", "kubernetes-lease"),
+            ("leader-election", "kubernetes-lease"),
+            ("dynamo", "dynamodb"),
+            ("dynamodb-lock-client", "dynamodb"),
+        ]
+    }
+
+    /// A `Lease` object always counts its holders, and the times of Amazon's client follow from its lease.
+    fn unused(protocol: &RecordLock) -> Vec<&'static str> {
+        match protocol.recipe {
+            LeaseRecipe::KubernetesLease => vec!["counter"],
+            LeaseRecipe::DynamoDb => vec!["renew_deadline", "retry_period", "release_on_cancel"],
+        }
+    }
+
+    /// Refuses the times that client-go refuses (`NewLeaderElector`).
+    fn settled(lock: RecordLock) -> Result<RecordLock, (String, String)> {
+        let refused = |key: &str, why: &str| Err((key.to_owned(), why.to_owned()));
+        match (lock.renew_deadline, lock.retry_period) {
+            (Some(deadline), _) if deadline >= lock.lease => {
+                refused("renew_deadline", "must be shorter than the lease")
+            }
+            (Some(deadline), _) if deadline <= lock.repeat() * 6 / 5 => {
+                refused("renew_deadline", "must be longer than 1.2 retry periods")
+            }
+            (None, Some(period)) if lock.deadline() <= period * 6 / 5 => {
+                refused("retry_period", "must fit 1.2 times into the renew deadline")
+            }
+            _ => Ok(lock),
+        }
+    }
+
+    fn models(size: ModelSize) -> Vec<ModelConfig<RecordLock>> {
+        models::all(size)
+    }
+
+    fn draws() -> Vec<Draw> {
+        vec![
+            Draw { key: "counter", percent: 50, from: DrawnValues::OneOf(&["true"]) },
+            Draw {
+                key: "read_lag",
+                percent: 15,
+                from: DrawnValues::OneOf(&["100ms", "1s", "15s"]),
+            },
+            Draw { key: "renew_deadline", percent: 25, from: WITHIN_A_LEASE },
+            Draw { key: "retry_period", percent: 25, from: DrawnValues::OneOf(&["100ms", "2s"]) },
+            Draw { key: "release_on_cancel", percent: 15, from: DrawnValues::OneOf(&["false"]) },
+        ]
+    }
+}
+
+impl Protocol for RecordLock {
+    type Message = RecordMessage;
+    type Server = RecordServer;
+    type Client = RecordClient;
+
+    fn name(&self) -> &'static str {
+        match self.recipe {
+            LeaseRecipe::KubernetesLease => "kubernetes-lease",
+            LeaseRecipe::DynamoDb => "dynamodb",
+        }
+    }
+
+    fn server(&self, _: ServerId, disk: &LeaseRecords) -> RecordServer {
+        RecordServer::new(self, disk)
+    }
+
+    fn aged_disk(&self, _: ServerId) -> LeaseRecords {
+        LeaseRecords::aged()
+    }
+
+    fn client(&self, id: ClientId, (): &()) -> RecordClient {
+        RecordClient::new(*self, id)
+    }
+
+    fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
+        let holders = servers.live().filter_map(|(_, server)| server.record(lock).holder);
+        holders.map(|holder| holder.owner).collect()
+    }
+
+    fn promises(&self) -> Vec<Promise> {
+        let disks = Assumption::DisksKeepSyncedWrites;
+        let data = Assumption::StorageKeepsWrites;
+        let pace = Pace {
+            recovery: self.lease * 2 + self.poll().longest,
+            messages: 4,
+            repeat: self.repeat(),
+            patience: Duration::MAX,
+            line: false,
+            poll: Some(self.poll().longest),
+        };
+        let mut served = vec![
+            Assumption::ClockRateWithinPercent(10),
+            disks,
+            Assumption::ServersGoneAtMost(0),
+            Assumption::StorageComesBack,
+            Assumption::HoldAtMost(Duration::from_secs(60)),
+            // What is asked for again before it is answered keeps the database behind.
+            Assumption::SyncAtMost(self.repeat() / 4),
+            Assumption::UsualDelayAtMost(self.repeat() / 4),
+            Assumption::TimeFor(pace),
+        ];
+        if self.recipe == LeaseRecipe::DynamoDb {
+            // The second copy of a write fails, and who hears that first leaves its own item alone for a whole lease.
+            served.push(Assumption::NoDuplication);
+        }
+        let mut promises = vec![Promise::of(Guarantee::GrantExclusion, [disks])];
+        promises.extend(self.exclusion());
+        if self.counter && self.recipe == LeaseRecipe::DynamoDb {
+            // The counter of a record that was deleted begins anew.
+            let kept = Assumption::NoLockDeleted;
+            let fenced = |least| [disks, kept, data, Assumption::FencingAtLeast(least)];
+            promises.extend([
+                Promise::of(Guarantee::TokenOrder, [disks, kept]),
+                Promise::of(Guarantee::FencedWrites, fenced(Fencing::Writes)),
+                Promise::of(Guarantee::OwnerServed, fenced(Fencing::Writes)),
+                Promise::of(Guarantee::NoLostUpdate, fenced(Fencing::ReadsAndWrites)),
+            ]);
+        }
+        // Whoever reads late may find each time that another one was quicker, and a leader that leaves its name in the
+        // record is the first to have it again.
+        if self.read_lag.is_zero() && self.release_on_cancel {
+            promises.push(Promise { guarantee: Guarantee::Progress, assumes: served });
+        }
+        promises
+    }
+
+    fn semantics(&self) -> Semantics {
+        Semantics {
+            fenced: self.counter,
+            renews: true,
+            waiters_end_leases: true,
+            ..Semantics::default()
+        }
+    }
+
+    /// Returns true for every write that names a holder: only the record shows whether it takes the lease or renews it, and
+    /// client-go has one function for both.
+    fn is_renewal(&self, message: &RecordMessage) -> bool {
+        matches!(message, RecordMessage::Write(_, ConditionalWrite { holder: Some(_), .. }))
+    }
+}

@@ -1,0 +1,58 @@
+//! The configurations of these locks that a model checker searches.
+
+use super::{LeaseRecipe, RecordLock, RecordTimer};
+use locklab_core::contract::{Fencing, Guarantee};
+use locklab_core::id::LockId;
+use locklab_core::model::{ModelConfig, ModelSize, StateConstraint};
+use locklab_core::spec::Goal;
+use locklab_core::system::SystemTimer;
+use std::sync::Arc;
+
+/// A record can be written any number of times, so a search needs an end.
+const WRITES: u64 = 4;
+
+/// The guarantees that need a fencing token.
+const ABOUT_WRITES: [Guarantee; 3] =
+    [Guarantee::TokenOrder, Guarantee::FencedWrites, Guarantee::NoLostUpdate];
+
+/// Returns the configurations: clients that contend, on connections. Without time any record may go stale at any
+/// moment, so mutual exclusion breaks; only a number that grows saves the data, and Amazon's client has none.
+pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<RecordLock>> {
+    if !size.has_one_server() {
+        return Vec::new();
+    }
+    let of = |lock: RecordLock, sections| {
+        let fencing = if lock.counter { Fencing::ReadsAndWrites } else { Fencing::None };
+        let mut config = ModelConfig::new(lock, size.clients(), sections, fencing);
+        if !lock.counter {
+            // Without a token nothing is said of writes that mutual exclusion does not say already.
+            config.watch.retain(|guarantee| !ABOUT_WRITES.contains(guarantee));
+        }
+        bounded(config.with_alike_nodes(2).on_connections().with_second_tries())
+    };
+    let [kubernetes, dynamodb] =
+        [LeaseRecipe::KubernetesLease, LeaseRecipe::DynamoDb].map(RecordLock::with);
+    // `leaseTransitions` stays as it is when a leader leads again, which takes a second acquire: with one it would
+    // pass for a token.
+    let mut once = of(kubernetes, 1);
+    once.watch.retain(|guarantee| *guarantee != Guarantee::TokenOrder);
+    let mut again = of(RecordLock { release_on_cancel: false, ..kubernetes }, 2);
+    (again.watch, again.breaks) = (vec![Guarantee::TokenOrder], vec![Guarantee::TokenOrder]);
+    again.goals = vec![Goal::Granted];
+    again.setting.fencing = Fencing::None;
+    if let Some(constraint) = &mut again.constraint {
+        constraint.about += ", and no leader gives up by its clock";
+        constraint.fires =
+            Arc::new(|timer| !matches!(timer, SystemTimer::Client(RecordTimer::Over(..))));
+    }
+    vec![once, again, of(dynamodb, 1), of(RecordLock { counter: true, ..dynamodb }, 1)]
+}
+
+fn bounded(mut config: ModelConfig<RecordLock>) -> ModelConfig<RecordLock> {
+    config.constraint = Some(StateConstraint {
+        about: format!("each record is written at most {WRITES} times"),
+        within: Arc::new(|_, server| server.record(LockId(1)).version <= WRITES),
+        fires: Arc::new(|_| true),
+    });
+    config
+}

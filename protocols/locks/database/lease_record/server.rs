@@ -1,0 +1,160 @@
+//! The database: records with a version, and writes that name the version that they replace.
+
+use super::{ConditionalWrite, RecordLock, RecordMessage};
+use locklab_core::contract::{AGED, AGED_LOCKS};
+use locklab_core::prelude::*;
+use serde::{Deserialize, Serialize};
+
+/// The client that has written itself into a record.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct RecordHolder {
+    /// The client, in this life of it: both libraries make up a name when a process starts.
+    pub owner: Owner,
+    /// The number of the acquire. client-go knows none, and has 0: whoever finds its own name in a record goes on as
+    /// its holder.
+    pub acquire: u64,
+    /// The lease that it has set for itself (`leaseDurationSeconds`, `leaseDuration`): the others wait for as long.
+    pub lease: Duration,
+}
+
+/// The record of a lock.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
+pub struct LeaseRecord {
+    /// Grows with each write: the resource version of Kubernetes, and what the random number stands for that Amazon's
+    /// client writes.
+    pub version: u64,
+    /// The number of times that the record got another holder: `leaseTransitions`, counted from 1.
+    pub transitions: u64,
+    /// The holder.
+    pub holder: Option<RecordHolder>,
+}
+
+/// All records: the disk of the database.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct LeaseRecords(BTreeMap<LockId, LeaseRecord>);
+
+impl LeaseRecords {
+    /// Returns records, without a holder, that were written for years.
+    pub(super) fn aged() -> Self {
+        let record = LeaseRecord { version: AGED, transitions: AGED, holder: None };
+        Self((0..AGED_LOCKS).map(|index| (LockId::at(index), record)).collect())
+    }
+}
+
+impl Disk for LeaseRecords {
+    type Change = (LockId, LeaseRecord);
+
+    fn apply(&mut self, (lock, record): (LockId, LeaseRecord)) {
+        self.0.insert(lock, record);
+    }
+}
+
+/// The timer of the database: reads show this record from now on.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct ReadLagTimer(LockId, LeaseRecord);
+
+/// The server of the database.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct RecordServer {
+    records: LeaseRecords,
+    /// It knows no lease, but those who look on want to hear how long one is.
+    lease: Option<Duration>,
+    read_lag: Duration,
+    /// The records that reads show, where these lag behind the writes.
+    replica: BTreeMap<LockId, LeaseRecord>,
+}
+
+impl RecordServer {
+    pub(super) fn new(settings: &RecordLock, disk: &LeaseRecords) -> Self {
+        let RecordLock { lease, read_lag, .. } = *settings;
+        Self { records: disk.clone(), lease: Some(lease), read_lag, replica: BTreeMap::new() }
+    }
+
+    /// Returns the record of a lock; that of one which nobody ever held is empty.
+    pub fn record(&self, lock: LockId) -> LeaseRecord {
+        self.records.0.get(&lock).copied().unwrap_or_default()
+    }
+
+    /// Returns the records that were ever written, in the order of their locks.
+    pub fn records(&self) -> impl Iterator<Item = (LockId, &LeaseRecord)> {
+        self.records.0.iter().map(|(lock, record)| (*lock, record))
+    }
+
+    /// Writes a holder over a version. Returns false if the record has another one.
+    fn write(&mut self, lock: LockId, write: ConditionalWrite, fx: &mut Effects<Self>) -> bool {
+        let ConditionalWrite { over, holder } = write;
+        let before = self.record(lock);
+        if before.version != over {
+            return false;
+        }
+        let is_new = holder.is_some() && holder != before.holder;
+        let transitions = before.transitions + u64::from(is_new);
+        let record = LeaseRecord { version: over + 1, transitions, holder };
+        self.keep(lock, record, fx);
+        let lease = self.lease;
+        if let Some(RecordHolder { owner, .. }) = holder.filter(|_| !is_new) {
+            fx.notify(LeaseEvent::Renewed { lock, owner, lease });
+            return true;
+        }
+        if let Some(RecordHolder { owner, .. }) = before.holder {
+            fx.notify(match holder {
+                None => LeaseEvent::Released { lock, owner, by: owner },
+                Some(_) => LeaseEvent::Expired { lock, owner },
+            });
+        }
+        if let Some(RecordHolder { owner, .. }) = holder {
+            fx.notify(LeaseEvent::Granted { lock, owner, lease });
+        }
+        true
+    }
+
+    /// Makes a record durable. Reads show the one before it until their lag is over.
+    fn keep(&mut self, lock: LockId, record: LeaseRecord, fx: &mut Effects<Self>) {
+        if !self.read_lag.is_zero() {
+            self.replica.insert(lock, self.read(lock));
+            fx.arm(ReadLagTimer(lock, record), Clock::Monotonic, self.read_lag);
+        }
+        self.records.apply((lock, record));
+        fx.write((lock, record));
+        fx.sync();
+    }
+
+    /// Returns the record of a lock as a read shows it.
+    fn read(&self, lock: LockId) -> LeaseRecord {
+        self.replica.get(&lock).copied().unwrap_or_else(|| self.record(lock))
+    }
+
+    /// Deletes a record. The next one begins to count its holders anew; its version is new all the same.
+    fn delete(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        let before = self.record(lock);
+        let Some(RecordHolder { owner, .. }) = before.holder else { return };
+        let record = LeaseRecord { version: before.version + 1, ..LeaseRecord::default() };
+        self.keep(lock, record, fx);
+        fx.notify(LeaseEvent::Expired { lock, owner });
+    }
+}
+
+impl Node for RecordServer {
+    type Message = RecordMessage;
+    type Timer = ReadLagTimer;
+    type Disk = LeaseRecords;
+
+    fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        if let Input::Fired(ReadLagTimer(lock, record)) = input
+            && record.version > self.read(lock).version
+        {
+            self.replica.insert(lock, record);
+        }
+        let Input::Message { from, body } = input else { return };
+        let (lock, answered) = match body {
+            RecordMessage::Read(lock) => (lock, None),
+            RecordMessage::Write(lock, write) => (lock, Some((write, self.write(lock, write, fx)))),
+            RecordMessage::Delete(lock) => return self.delete(lock, fx),
+            RecordMessage::Record(..) => return,
+        };
+        let record = if answered.is_some() { self.record(lock) } else { self.read(lock) };
+        fx.send(from, RecordMessage::Record(lock, record, answered));
+    }
+}

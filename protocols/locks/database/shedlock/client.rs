@@ -1,0 +1,161 @@
+//! The instance of a service: tries to lock the row of a job, runs it, and frees the row.
+
+use super::{JobMessage, JobRun};
+use locklab_core::prelude::*;
+use serde::{Deserialize, Serialize};
+use std::collections::VecDeque;
+
+/// The server of the table.
+const TABLE: ServerId = ServerId(1);
+
+/// The time after which a statement without an answer has failed.
+pub(super) const PATIENCE: Duration = Duration::from_secs(2);
+
+/// The statement about this run has failed.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct JobTimeout(pub LockId, pub u64);
+
+/// The state of a job at an instance.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum JobStage {
+    /// It tries to lock the row.
+    Locks,
+    /// It runs the job.
+    Runs,
+    /// It frees the row.
+    Unlocks,
+}
+
+/// An instance of a service.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct JobClient {
+    me: Owner,
+    /// True if the clock of the database says which time it is.
+    database_time: bool,
+    /// The number of runs that it has tried to begin.
+    runs: u64,
+    jobs: BTreeMap<LockId, (u64, JobStage)>,
+    /// The jobs for which it looks at its clock, in this order.
+    asks_the_time: VecDeque<LockId>,
+}
+
+impl JobClient {
+    pub(super) fn new(id: ClientId, database_time: bool) -> Self {
+        let (me, jobs) = (Owner::first(id), BTreeMap::new());
+        Self { me, database_time, runs: 0, jobs, asks_the_time: VecDeque::new() }
+    }
+
+    /// Returns the jobs that it runs, or is about to run or done with.
+    pub fn jobs(&self) -> impl Iterator<Item = (LockId, JobStage)> + '_ {
+        self.jobs.iter().map(|(lock, (_, stage))| (*lock, *stage))
+    }
+
+    fn acquire(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        if self.jobs.contains_key(&lock) {
+            return fx.notify(LockEvent::Refused { lock, definite: true });
+        }
+        self.runs += 1;
+        self.jobs.insert(lock, (self.runs, JobStage::Locks));
+        self.ask_the_time(lock, fx);
+    }
+
+    fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        match self.jobs.get_mut(&lock) {
+            Some((_, stage @ JobStage::Runs)) => *stage = JobStage::Unlocks,
+            _ => return fx.notify(LockEvent::Released { lock, outcome: Completion::Failed }),
+        }
+        self.ask_the_time(lock, fx);
+    }
+
+    fn ask_the_time(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        if self.database_time {
+            return self.say(lock, None, fx);
+        }
+        self.asks_the_time.push_back(lock);
+        fx.read_clock(Clock::Wall);
+    }
+
+    /// Sends the statement that comes next for a job, with the time if it has looked.
+    fn say(&mut self, lock: LockId, now: Option<Reading>, fx: &mut Effects<Self>) {
+        let Some((number, stage)) = self.jobs.get(&lock).copied() else { return };
+        let run = JobRun { owner: self.me, number };
+        fx.send(
+            TABLE,
+            match stage {
+                JobStage::Locks => JobMessage::Lock(lock, run, now),
+                JobStage::Runs => return,
+                JobStage::Unlocks => JobMessage::Unlock(lock, run, now),
+            },
+        );
+        fx.arm(JobTimeout(lock, number), Clock::Monotonic, PATIENCE);
+    }
+
+    /// Returns true if this is about the run at hand, at this stage.
+    fn is_at(&self, lock: LockId, run: JobRun, stage: JobStage) -> bool {
+        run.owner == self.me && self.jobs.get(&lock) == Some(&(run.number, stage))
+    }
+
+    fn locked(&mut self, lock: LockId, run: JobRun, done: bool, fx: &mut Effects<Self>) {
+        if !self.is_at(lock, run, JobStage::Locks) {
+            return;
+        }
+        fx.disarm(JobTimeout(lock, run.number));
+        if done {
+            self.jobs.insert(lock, (run.number, JobStage::Runs));
+            fx.notify(LockEvent::Granted { lock, token: None });
+        } else {
+            self.jobs.remove(&lock);
+            fx.notify(LockEvent::Refused { lock, definite: true });
+        }
+    }
+
+    fn unlocked(&mut self, lock: LockId, run: JobRun, done: bool, fx: &mut Effects<Self>) {
+        if self.is_at(lock, run, JobStage::Unlocks) {
+            self.jobs.remove(&lock);
+            fx.disarm(JobTimeout(lock, run.number));
+            let outcome = if done { Completion::Done } else { Completion::Failed };
+            fx.notify(LockEvent::Released { lock, outcome });
+        }
+    }
+
+    /// No answer came. If the row was locked, it stays so until its time is over.
+    fn fail(&mut self, lock: LockId, number: u64, fx: &mut Effects<Self>) {
+        let Some((_, stage)) = self.jobs.get(&lock).filter(|(run, _)| *run == number) else {
+            return;
+        };
+        let event = match stage {
+            JobStage::Locks => LockEvent::Refused { lock, definite: false },
+            JobStage::Runs => return,
+            JobStage::Unlocks => LockEvent::Released { lock, outcome: Completion::Unknown },
+        };
+        self.jobs.remove(&lock);
+        fx.notify(event);
+    }
+}
+
+impl Node for JobClient {
+    type Message = JobMessage;
+    type Timer = JobTimeout;
+    type Disk = ();
+
+    fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        match input {
+            Input::Started(incarnation) => self.me.incarnation = incarnation,
+            Input::Command(Command::Acquire { locks }) => self.acquire(locks.only(), fx),
+            Input::Command(Command::Release { lock }) => self.release(lock, fx),
+            Input::Clock(_, now) => {
+                if let Some(lock) = self.asks_the_time.pop_front() {
+                    self.say(lock, Some(now), fx);
+                }
+            }
+            Input::Message { body: JobMessage::Locked(lock, run, done), .. } => {
+                self.locked(lock, run, done, fx);
+            }
+            Input::Message { body: JobMessage::Unlocked(lock, run, done), .. } => {
+                self.unlocked(lock, run, done, fx);
+            }
+            Input::Fired(JobTimeout(lock, number)) => self.fail(lock, number, fx),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,237 @@
+//! ShedLock: a row in a table that says until when a scheduled job is locked.
+//!
+//! Every instance of a service has the same job due at the same time. Each tries to take the row of the job; one succeeds
+//! and runs it, and the others skip it. The row is locked until a time of day, `lockAtMostFor` after it was taken, whatever
+//! becomes of the job: nobody renews it, and nobody stops a job that takes longer (lukas-krecan/ShedLock, README and
+//! `JdbcTemplateLockProvider`).
+//!
+//! # What is modelled
+//!
+//! The table is on one server that syncs each write. Which time it is says the clock of the application that asks, or that
+//! of the database with [`database_time`](ShedLock::database_time) (`usingDbTime()`, which the authors recommend). A
+//! statement that fails is not repeated: the job is skipped, and if the row was taken after all, it stays locked. With
+//! `arrivals = { scheduled = "10s" }` in a scenario the application is a scheduler, which leaves a job that it does not get to
+//! others; with any other workload it asks again later.
+//!
+//! There is no model for exhaustive search: what time it is decides everything, and such a search has none.
+
+mod client;
+#[cfg(test)]
+mod conformance;
+mod table;
+
+pub use client::{JobClient, JobStage, JobTimeout};
+pub use table::{JobRow, JobTable, JobTableServer};
+
+use locklab_core::contract::Pace;
+use locklab_core::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_core::prelude::*;
+use locklab_core::text::duration;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A lock for scheduled jobs.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
+)]
+pub struct ShedLock {
+    /// The time after which the next instance may run the job, although this one has not said that it is done:
+    /// `lockAtMostFor`.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days"))]
+    pub lease: Duration,
+    /// The time for which nobody else runs the job, however quickly it was done: `lockAtLeastFor`. It is there for clocks
+    /// that differ.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    pub lock_at_least: Duration,
+    /// True if the clock of the database says which time it is, and not those of the applications.
+    pub database_time: bool,
+}
+
+impl Default for ShedLock {
+    fn default() -> Self {
+        Self { lease: Duration::from_secs(10), lock_at_least: Duration::ZERO, database_time: false }
+    }
+}
+
+impl ShedLock {
+    /// Returns the assumption that the clocks that count are set by no more than this.
+    fn clocks_jump_at_most(&self, most: Duration) -> Assumption {
+        match self.database_time {
+            true => Assumption::ClocksJumpAtMost(most),
+            false => Assumption::ClientClocksJumpAtMost(most),
+        }
+    }
+
+    /// Returns the assumption on the rates of clocks. Those of the applications must agree on the time of day, which they come
+    /// away from for good if one is faster: to the others its rows are locked for longer than they are, or for no time.
+    fn clock_rates(&self) -> Assumption {
+        Assumption::ClockRateWithinPercent(if self.database_time { 5 } else { 0 })
+    }
+
+    /// Returns the promise that a job runs once at a time: while it is done long before its lock ends. Half of that time
+    /// is for the work, and the rest for the way to the data and back, for pauses and clocks.
+    fn exclusion(&self) -> Promise {
+        let share = self.lease / 32;
+        let assumes = [
+            Assumption::DisksKeepSyncedWrites,
+            Assumption::HoldAtMost(self.lease / 2),
+            Assumption::ClientPauseAtMost(share),
+            Assumption::ServerPauseAtMost(share),
+            Assumption::DelayAtMost(share),
+            Assumption::SyncAtMost(share),
+            self.clocks_jump_at_most(share),
+            self.clock_rates(),
+            Assumption::NoLoss,
+            Assumption::NoPartition,
+        ];
+        Promise::of(Guarantee::MutualExclusion, assumes)
+    }
+}
+
+impl ShedLock {
+    /// Returns the promise that a job runs once for each moment at which it is due, if `lockAtLeastFor` says for how
+    /// long an instance may be late. By the time of the applications only that of the late one counts: the row is
+    /// locked until a time of day, and to every instance it is due at the same time of day. By the time of the
+    /// database all that parts two instances counts, and what their clocks differ by most of all.
+    fn single_run(&self) -> Promise {
+        let share = self.lock_at_least.min(self.lease) / 8;
+        let mut assumes = vec![
+            Assumption::DisksKeepSyncedWrites,
+            Assumption::ClientPauseAtMost(share),
+            Assumption::ClientClocksJumpAtMost(share),
+        ];
+        if self.database_time {
+            assumes.extend([
+                Assumption::ClocksJumpAtMost(share),
+                Assumption::ServerPauseAtMost(share),
+                Assumption::DelayAtMost(share),
+                Assumption::SyncAtMost(share),
+                Assumption::ClockRateWithinPercent(0),
+            ]);
+        }
+        Promise { guarantee: Guarantee::NoDoubleRun, assumes }
+    }
+}
+
+/// A run of a job: what a row is locked for.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct JobRun {
+    /// The instance that runs it.
+    pub owner: Owner,
+    /// Its number among those of this instance.
+    pub number: u64,
+}
+
+/// The messages between instances and the table.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum JobMessage {
+    /// Locks the row of a job if it is free at this time of day; by the clock of the database, if there is none.
+    Lock(LockId, JobRun, Option<Reading>),
+    /// The row was locked, or not.
+    Locked(LockId, JobRun, bool),
+    /// Frees the row of a job at this time of day, if it is locked for this run.
+    Unlock(LockId, JobRun, Option<Reading>),
+    /// The row was freed, or was not locked for this run.
+    Unlocked(LockId, JobRun, bool),
+}
+
+/// The family: one lock.
+#[derive(Debug)]
+pub struct Locks;
+
+/// The entry of this family in the list of built-in locks.
+pub static FAMILY: CompiledFamily = CompiledFamily::of::<Locks>("shedlock");
+
+#[cfg(test)]
+locklab_conformance::suite!(Locks, "shedlock");
+
+impl Family for Locks {
+    type Protocol = ShedLock;
+
+    fn locks() -> Vec<ListedLock<ShedLock>> {
+        let about = "a table that says until when a scheduled job is locked; no renewal";
+        vec![ListedLock { about, usual: ShedLock::default() }]
+    }
+
+    fn runs_on(_: &ShedLock) -> &'static [&'static str] {
+        &["postgres", "mysql", "sqlserver"]
+    }
+
+    fn also_called() -> &'static [(&'static str, &'static str)] {
+        &[
+            ("scheduler-lock", "shedlock"),
+            ("schedulerlock", "shedlock"),
+            ("cron", "shedlock"),
+            ("cronjob", "shedlock"),
+            ("scheduled-job", "shedlock"),
+        ]
+    }
+
+    fn draws() -> Vec<Draw> {
+        vec![
+            Draw { key: "database_time", percent: 50, from: DrawnValues::OneOf(&["true"]) },
+            Draw { key: "lock_at_least", percent: 30, from: DrawnValues::OneOf(&["500ms", "3s"]) },
+        ]
+    }
+}
+
+impl Protocol for ShedLock {
+    type Message = JobMessage;
+    type Server = JobTableServer;
+    type Client = JobClient;
+
+    fn name(&self) -> &'static str {
+        "shedlock"
+    }
+
+    fn server(&self, _: ServerId, disk: &JobTable) -> JobTableServer {
+        JobTableServer::new(*self, disk)
+    }
+
+    fn client(&self, id: ClientId, (): &()) -> JobClient {
+        JobClient::new(id, self.database_time)
+    }
+
+    fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
+        let runs = servers.live().filter_map(|(_, server)| server.row(lock)?.run);
+        runs.map(|run| run.owner).collect()
+    }
+
+    fn promises(&self) -> Vec<Promise> {
+        let disks = Assumption::DisksKeepSyncedWrites;
+        let pace = Pace {
+            recovery: self.lease * 2 + self.lock_at_least,
+            messages: 4,
+            repeat: client::PATIENCE,
+            patience: Duration::ZERO,
+            line: false,
+            poll: Some(Duration::from_millis(150)),
+        };
+        let served = [
+            disks,
+            Assumption::ServersGoneAtMost(0),
+            Assumption::StorageComesBack,
+            Assumption::HoldAtMost(Duration::from_secs(60)),
+            self.clocks_jump_at_most(Duration::ZERO),
+            self.clock_rates(),
+            Assumption::UsualDelayAtMost(client::PATIENCE / 8),
+            Assumption::SyncAtMost(client::PATIENCE / 8),
+            Assumption::UsualLossAtMostPercent(0),
+            // The second copy of a statement locks the row for a run that is over, or was told that it may not begin.
+            Assumption::NoDuplication,
+        ];
+        let mut promises = vec![Promise::of(Guarantee::GrantExclusion, [disks]), self.exclusion()];
+        if self.lock_at_least.is_zero() {
+            promises.push(Promise::progress(pace, &[&served]));
+        } else {
+            promises.push(self.single_run());
+        }
+        promises
+    }
+
+    fn semantics(&self) -> Semantics {
+        Semantics { waiters_end_leases: true, ..Semantics::default() }
+    }
+}

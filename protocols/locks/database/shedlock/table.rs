@@ -1,0 +1,118 @@
+//! The table: one row for each job.
+
+use super::{JobMessage, JobRun, ShedLock};
+use locklab_core::prelude::*;
+use serde::{Deserialize, Serialize};
+use std::collections::VecDeque;
+
+/// The row of a job.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct JobRow {
+    /// The run for which it is locked; none once that is done.
+    pub run: Option<JobRun>,
+    /// The time of day at which it was locked: `locked_at`.
+    pub since: Reading,
+    /// The time of day from which the next run may lock it: `lock_until`.
+    pub until: Reading,
+}
+
+/// All rows: the server's disk.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct JobTable(BTreeMap<LockId, JobRow>);
+
+impl Disk for JobTable {
+    type Change = (LockId, JobRow);
+
+    fn apply(&mut self, (lock, row): (LockId, JobRow)) {
+        self.0.insert(lock, row);
+    }
+}
+
+/// The server of the table.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct JobTableServer {
+    settings: ShedLock,
+    table: JobTable,
+    /// The statements for which it looks at its clock, in this order.
+    asks_the_time: VecDeque<JobMessage>,
+}
+
+impl JobTableServer {
+    pub(super) fn new(settings: ShedLock, disk: &JobTable) -> Self {
+        Self { settings, table: disk.clone(), asks_the_time: VecDeque::new() }
+    }
+
+    /// Returns the row of a job, if it was ever run.
+    pub fn row(&self, lock: LockId) -> Option<JobRow> {
+        self.table.0.get(&lock).copied()
+    }
+
+    /// Returns the rows, in the order of their jobs.
+    pub fn rows(&self) -> impl Iterator<Item = (LockId, JobRow)> + '_ {
+        self.table.0.iter().map(|(lock, row)| (*lock, *row))
+    }
+
+    fn write(&mut self, lock: LockId, row: JobRow, fx: &mut Effects<Self>) {
+        self.table.apply((lock, row));
+        fx.write((lock, row));
+        fx.sync();
+    }
+
+    /// Locks a row whose time is over: `INSERT`, or `UPDATE ... WHERE lock_until <= :now`.
+    fn lock(&mut self, lock: LockId, run: JobRun, now: Reading, fx: &mut Effects<Self>) {
+        let before = self.row(lock);
+        let is_free = before.is_none_or(|row| row.until <= now);
+        if is_free {
+            let until = now + self.settings.lease;
+            self.write(lock, JobRow { run: Some(run), since: now, until }, fx);
+            if let Some(JobRun { owner, .. }) = before.and_then(|row| row.run) {
+                fx.notify(LeaseEvent::Expired { lock, owner });
+            }
+            let lease = Some(self.settings.lease);
+            fx.notify(LeaseEvent::Granted { lock, owner: run.owner, lease });
+        }
+        fx.send(run.owner.client, JobMessage::Locked(lock, run, is_free));
+    }
+
+    /// Frees a row, but not before the shortest time is over: `UPDATE ... WHERE locked_by = :me`.
+    fn unlock(&mut self, lock: LockId, run: JobRun, now: Reading, fx: &mut Effects<Self>) {
+        let before = self.row(lock).filter(|row| row.run == Some(run));
+        if let Some(row) = before {
+            let until = now.max(row.since + self.settings.lock_at_least);
+            self.write(lock, JobRow { run: None, until, ..row }, fx);
+            fx.notify(LeaseEvent::Released { lock, owner: run.owner, by: run.owner });
+        }
+        fx.send(run.owner.client, JobMessage::Unlocked(lock, run, before.is_some()));
+    }
+
+    /// Executes a statement: at the time that it says, or at that of the database.
+    fn execute(&mut self, statement: JobMessage, own: Reading, fx: &mut Effects<Self>) {
+        match statement {
+            JobMessage::Lock(lock, run, now) => self.lock(lock, run, now.unwrap_or(own), fx),
+            JobMessage::Unlock(lock, run, now) => self.unlock(lock, run, now.unwrap_or(own), fx),
+            JobMessage::Locked(..) | JobMessage::Unlocked(..) => {}
+        }
+    }
+}
+
+impl Node for JobTableServer {
+    type Message = JobMessage;
+    type Timer = Never;
+    type Disk = JobTable;
+
+    fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        match input {
+            Input::Message { body, .. } if self.settings.database_time => {
+                self.asks_the_time.push_back(body);
+                fx.read_clock(Clock::Wall);
+            }
+            Input::Message { body, .. } => self.execute(body, Reading::default(), fx),
+            Input::Clock(_, now) => {
+                if let Some(statement) = self.asks_the_time.pop_front() {
+                    self.execute(statement, now, fx);
+                }
+            }
+            _ => {}
+        }
+    }
+}

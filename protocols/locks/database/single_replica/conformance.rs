@@ -1,0 +1,28 @@
+//! The text of messages in transcripts, and the settings with which the locks are tried.
+
+use super::{Pod, PodMessage, SingleReplica};
+use locklab_conformance::Conformance;
+use std::fmt;
+use std::time::Duration;
+
+impl Conformance for SingleReplica {
+    fn variants(&self) -> Vec<(String, Self)> {
+        let rolled_out = Self { rollout_every: Some(Duration::from_secs(5)), ..*self };
+        vec![(String::new(), *self), (", rolled out".to_owned(), rolled_out)]
+    }
+}
+
+impl fmt::Display for PodMessage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let of = |Pod { owner, serial, lock }: &Pod| format!("{lock} on {owner}, pod {serial}");
+        match self {
+            Self::Ready(pod) => write!(f, "room for {}", of(pod)),
+            Self::Run(pod) => write!(f, "run {}", of(pod)),
+            Self::Runs(pod) => write!(f, "{} runs", of(pod)),
+            Self::Stop(pod) => write!(f, "stop {}", of(pod)),
+            Self::Ended(pod) => write!(f, "{} has ended", of(pod)),
+            Self::Evict(pod) => write!(f, "evict {}", of(pod)),
+            Self::Gone(pod) => write!(f, "{} is known to have ended", of(pod)),
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! The wait of a client before it asks again for a lock that is taken.
+//!
+//! Whoever asks again soon finds the lock free sooner, and costs the server more messages. Clients that are refused
+//! together and wait equally long come back together, again and again; so most ways to wait leave part of the time
+//! to chance (Brooker, "Exponential Backoff And Jitter", AWS Architecture Blog, 2015, which the last three names are
+//! from). All of them begin with the same time and have the same bound, so that they can be compared.
+
+use locklab_core::contract::Span;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+
+/// The way in which the waits of a client follow each other.
+#[derive(
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Debug,
+    Default,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum Backoff {
+    /// Any time from 50 to 150 ms, doubled after the first refusal and after the second.
+    #[default]
+    DoubledTwice,
+    /// 50 ms each time.
+    Fixed,
+    /// Twice as long each time, from 50 up to 600 ms.
+    Exponential,
+    /// Any time up to that of `exponential`.
+    FullJitter,
+    /// Any time from 50 ms to three times the last wait, up to 600 ms.
+    DecorrelatedJitter,
+}
+
+/// The number of equally likely draws that a wait is made of.
+const DRAWS: u32 = 1 << 16;
+
+/// The next wait.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Wait {
+    /// So long; the host picks a time.
+    For(Span),
+    /// It depends on a draw of one of so many, and on the last wait.
+    Draw(u32),
+}
+
+impl Backoff {
+    /// Returns the wait after a refusal, if there were so many before. `first` is the usual range of first waits.
+    pub(crate) fn wait(self, first: Span, refusals: u32) -> Wait {
+        let (base, most) = (first.shortest, most(first));
+        let doubled = base.saturating_mul(1 << refusals.min(16)).min(most);
+        Wait::For(match self {
+            Self::DoubledTwice => doubled_twice(first, refusals),
+            Self::Fixed => base.into(),
+            Self::Exponential => doubled.into(),
+            Self::FullJitter => (Duration::ZERO..=doubled).into(),
+            Self::DecorrelatedJitter => return Wait::Draw(DRAWS),
+        })
+    }
+
+    /// Returns the range of waits after any number of refusals.
+    pub(crate) fn range(self, first: Span) -> Span {
+        match self.wait(first, u32::MAX) {
+            Wait::For(span) => span,
+            Wait::Draw(_) => (first.shortest..=most(first)).into(),
+        }
+    }
+}
+
+/// Returns the usual wait after a refusal, if there were so many before.
+pub(crate) fn doubled_twice(first: Span, refusals: u32) -> Span {
+    let factor = 1 << refusals.min(2);
+    Span { shortest: first.shortest * factor, longest: first.longest * factor }
+}
+
+/// Returns the wait that a [draw](Wait::Draw) stands for, after the last one.
+pub(crate) fn decorrelated(first: Span, last: Duration, draw: u32) -> Duration {
+    let base = first.shortest;
+    let longest = (last.max(base) * 3).min(most(first));
+    base + longest.saturating_sub(base) * draw.min(DRAWS) / DRAWS
+}
+
+/// No wait is longer.
+fn most(first: Span) -> Duration {
+    first.longest * 4
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ms(millis: u64) -> Duration {
+        Duration::from_millis(millis)
+    }
+
+    #[test]
+    fn waits_grow_as_they_are_called() {
+        let first: Span = (ms(50)..=ms(150)).into();
+        let waits = |backoff: Backoff| [0, 1, 2, 9].map(|refusals| backoff.wait(first, refusals));
+        let of = |spans: [(u64, u64); 4]| {
+            spans.map(|(shortest, longest)| Wait::For((ms(shortest)..=ms(longest)).into()))
+        };
+        assert_eq!(
+            waits(Backoff::DoubledTwice),
+            of([(50, 150), (100, 300), (200, 600), (200, 600)])
+        );
+        assert_eq!(waits(Backoff::Fixed), of([(50, 50); 4]));
+        assert_eq!(waits(Backoff::Exponential), of([(50, 50), (100, 100), (200, 200), (600, 600)]));
+        assert_eq!(waits(Backoff::FullJitter), of([(0, 50), (0, 100), (0, 200), (0, 600)]));
+        assert_eq!(waits(Backoff::DecorrelatedJitter), [Wait::Draw(DRAWS); 4]);
+    }
+
+    #[test]
+    fn a_decorrelated_wait_lies_between_the_first_and_three_times_the_last() {
+        let first: Span = (ms(50)..=ms(150)).into();
+        assert_eq!(decorrelated(first, Duration::ZERO, 0), ms(50));
+        assert_eq!(decorrelated(first, Duration::ZERO, DRAWS / 2), ms(100));
+        assert_eq!(decorrelated(first, ms(100), DRAWS / 2), ms(175));
+        assert_eq!(decorrelated(first, ms(500), DRAWS), ms(600));
+        assert_eq!(Backoff::DecorrelatedJitter.range(first), (ms(50)..=ms(600)).into());
+    }
+}

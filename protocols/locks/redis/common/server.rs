@@ -1,0 +1,123 @@
+//! A Redis-like server: a key table behind atomic commands.
+
+#[cfg(test)]
+mod tests;
+
+use super::keys::Keys;
+use super::message::{RedisMessage, RedisRequest};
+use super::settings::RedisSettings;
+use super::store::{Store, StoreTimer};
+use locklab_core::prelude::*;
+use serde::{Deserialize, Serialize};
+
+/// A single server. It can do what Redis can; the locks on it differ in their clients.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Redis {
+    store: Store,
+    /// A request that waits for a reading of the wall clock, which is the next input.
+    asked: Option<(NodeId, RedisRequest)>,
+    /// The time for which it stays away after a restart.
+    restart_delay: Duration,
+    /// Set while it stays away: it ignores all requests.
+    away: bool,
+}
+
+/// The timers of a server.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum RedisTimer {
+    /// A timer of its key table.
+    Store(StoreTimer),
+    /// The delay after a restart is over.
+    Return,
+}
+
+impl RedisTimer {
+    /// Returns true if it ends a lease, or the block that follows one.
+    pub fn ends_lease(&self) -> bool {
+        match self {
+            Self::Store(StoreTimer::Expire(..) | StoreTimer::Unblock(..)) => true,
+            Self::Store(StoreTimer::Flush) | Self::Return => false,
+        }
+    }
+}
+
+impl From<StoreTimer> for RedisTimer {
+    fn from(timer: StoreTimer) -> Self {
+        Self::Store(timer)
+    }
+}
+
+impl Redis {
+    pub(crate) fn new(settings: &RedisSettings, disk: &Keys) -> Self {
+        Self {
+            store: Store::new(settings, disk),
+            asked: None,
+            restart_delay: Duration::ZERO,
+            away: false,
+        }
+    }
+
+    /// Makes the server stay away for this long after each restart.
+    pub(crate) fn delayed(self, restart_delay: Duration) -> Self {
+        Self { restart_delay, ..self }
+    }
+
+    /// Returns the keys of this server, as they are in memory.
+    pub fn keys(&self) -> &Keys {
+        self.store.keys()
+    }
+
+    /// Returns the owner of a lock, by this server's table.
+    pub fn owner(&self, lock: LockId) -> Option<Owner> {
+        Some(self.keys().get(lock)?.value.owner)
+    }
+
+    fn start(&mut self, incarnation: Incarnation, fx: &mut Effects<Self>) {
+        self.store.start(fx);
+        if incarnation > Incarnation(1) && self.restart_delay > Duration::ZERO {
+            self.away = true;
+            fx.arm(RedisTimer::Return, Clock::Monotonic, self.restart_delay);
+        }
+    }
+
+    fn execute(
+        &mut self,
+        from: NodeId,
+        request: &RedisRequest,
+        now: Option<Reading>,
+        fx: &mut Effects<Self>,
+    ) {
+        let (answer, _) = self.store.execute(request, now, fx);
+        fx.send(from, RedisMessage::Reply(request.reply(answer)));
+    }
+}
+
+impl Node for Redis {
+    type Message = RedisMessage;
+    type Timer = RedisTimer;
+    type Disk = Keys;
+
+    fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        match input {
+            Input::Started(incarnation) => self.start(incarnation, fx),
+            Input::Message { from, body: RedisMessage::Request(request) } if !self.away => {
+                if self.store.needs_reading(&request) {
+                    self.asked = Some((from, request));
+                    fx.read_clock(Clock::Wall);
+                } else {
+                    self.execute(from, &request, None, fx);
+                }
+            }
+            Input::Clock(Clock::Wall, now) => {
+                if let Some((from, request)) = self.asked.take() {
+                    self.execute(from, &request, Some(now), fx);
+                }
+            }
+            Input::Fired(RedisTimer::Store(timer)) => {
+                self.store.fire(timer, fx);
+            }
+            Input::Fired(RedisTimer::Return) => self.away = false,
+            _ => {}
+        }
+    }
+}

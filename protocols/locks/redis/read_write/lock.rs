@@ -1,0 +1,181 @@
+//! A read-write lock with a lease on one Redis-like server, as Redisson's `RReadWriteLock`.
+//!
+//! The server keeps a hash for each lock that somebody has: the mode, and a field for each holder.
+//! Readers join readers; whoever writes is alone. Each holder has a timeout of its own, and the lock
+//! expires as a whole when the last of them is over (redisson/redisson, `RedissonReadLock` and
+//! `RedissonWriteLock`, read at 0482efe1). The client is that of
+//! [`ttl-watchdog`](crate::ttl::watchdog): it renews its lease for as long as it lives, and may
+//! take the lock again in the mode in which it has it.
+//!
+//! # What it promises
+//!
+//! The server never has a writer beside anybody else. Holders stop relying on the lock before their
+//! lease can end, as those of `ttl-watchdog` do. There are no tokens, so nothing protects the data after
+//! a pause that is too long.
+//!
+//! # Known flaws
+//!
+//! - A writer waits for as long as there is always some reader: there is no line.
+//! - A renewal prolongs the leases of all readers, also of one that died. It leaves the lock only after
+//!   those that live.
+//! - A reader that wants to write, or a writer that wants to read, is refused: it is in its own way.
+//!   Redisson grants the second of the two.
+
+mod client;
+#[cfg(test)]
+mod conformance;
+mod models;
+mod server;
+
+pub use client::ReadWriteClient;
+pub use server::{HoldExpiry, ReadWriteServer, SharedHold, SharedLock, SharedLocks};
+
+use crate::common::RedisSettings;
+use crate::common::message::{RedisReply, RedisRequest};
+use crate::ttl::watchdog;
+use locklab_core::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_core::model::{ModelConfig, ModelSize};
+use locklab_core::prelude::*;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A read-write lock with a lease on one server.
+#[derive(
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Debug,
+    Default,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+)]
+pub struct ReadWrite {
+    /// The settings that all locks with a lease on such servers share.
+    #[serde(flatten)]
+    pub settings: RedisSettings,
+}
+
+/// The messages between clients and the server.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum ReadWriteMessage {
+    /// A script of a client, with the mode in which it wants the lock.
+    Request(RedisRequest, Mode),
+    /// The answer of the server.
+    Reply(RedisReply),
+}
+
+/// The number of readers whose renewals the server must get through in time.
+const READERS: u32 = 10;
+
+/// The family: one lock.
+#[derive(Debug)]
+pub struct Locks;
+
+/// The entry of this family in the list of built-in locks.
+pub static FAMILY: CompiledFamily = CompiledFamily::of::<Locks>("read_write");
+
+#[cfg(test)]
+locklab_conformance::suite!(Locks, "read_write");
+
+impl Family for Locks {
+    type Protocol = ReadWrite;
+
+    fn locks() -> Vec<ListedLock<ReadWrite>> {
+        let about = "one server; readers share the lock and a writer has it alone; renewed";
+        vec![ListedLock { about, usual: ReadWrite::default() }]
+    }
+
+    fn runs_on(_: &ReadWrite) -> &'static [&'static str] {
+        &["redis"]
+    }
+
+    fn also_called() -> &'static [(&'static str, &'static str)] {
+        &[("rreadwritelock", "read-write")]
+    }
+
+    /// Its server always writes before it answers, and frees a lock as soon as its lease is over.
+    fn unused(_: &ReadWrite) -> Vec<&'static str> {
+        vec!["persist", "lock_delay"]
+    }
+
+    fn settled(protocol: ReadWrite) -> Result<ReadWrite, (String, String)> {
+        protocol.settings.check()?;
+        Ok(protocol)
+    }
+
+    fn models(size: ModelSize) -> Vec<ModelConfig<ReadWrite>> {
+        models::all(size)
+    }
+
+    fn draws() -> Vec<Draw> {
+        RedisSettings::draws()
+    }
+}
+
+impl Protocol for ReadWrite {
+    type Message = ReadWriteMessage;
+    type Server = ReadWriteServer;
+    type Client = ReadWriteClient;
+
+    fn name(&self) -> &'static str {
+        "read-write"
+    }
+
+    fn server(&self, _: ServerId, disk: &SharedLocks) -> ReadWriteServer {
+        ReadWriteServer::new(self.settings.expiry, disk)
+    }
+
+    fn aged_disk(&self, _: ServerId) -> SharedLocks {
+        SharedLocks::aged()
+    }
+
+    fn client(&self, id: ClientId, (): &()) -> ReadWriteClient {
+        ReadWriteClient::new(self.settings, id)
+    }
+
+    fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
+        let shared = servers.live().filter_map(|(_, server)| server.locks().get(lock));
+        shared.flat_map(|shared| shared.holds.keys().copied()).collect()
+    }
+
+    fn mode(&self, servers: Servers<'_, Self>, lock: LockId, _: Owner) -> Mode {
+        let mut shared = servers.live().filter_map(|(_, server)| server.locks().get(lock));
+        shared.next().map_or(Mode::Exclusive, |shared| shared.mode)
+    }
+
+    fn promises(&self) -> Vec<Promise> {
+        let mut promises = watchdog::promises(&self.settings);
+        promises.retain(|promise| {
+            let fences =
+                |assumption: &Assumption| matches!(assumption, Assumption::FencingAtLeast(_));
+            promise.guarantee != Guarantee::TokenOrder && !promise.assumes.iter().any(fences)
+        });
+        for promise in &mut promises {
+            if promise.guarantee == Guarantee::Progress {
+                promise.assumes.push(Assumption::ReadsAtMostPercent(0));
+            }
+            if promise.guarantee == Guarantee::LeaseKept {
+                // All readers renew at once, and each waits until the server has synced for those before it.
+                for assumption in &mut promise.assumes {
+                    if let Assumption::SyncAtMost(most) = assumption {
+                        *most /= READERS;
+                    }
+                }
+            }
+        }
+        promises
+    }
+
+    fn semantics(&self) -> Semantics {
+        Semantics { reentrant: true, renews: true, sharing: Sharing::Modes, ..Semantics::default() }
+    }
+
+    fn is_renewal(&self, message: &ReadWriteMessage) -> bool {
+        matches!(message, ReadWriteMessage::Request(request, _) if request.is_renewal())
+    }
+}

@@ -1,0 +1,289 @@
+//! The server: a hash for each lock that somebody has, behind Redisson's scripts.
+
+use super::ReadWriteMessage;
+use crate::common::keys::KeyExpiry;
+use crate::common::message::{RedisAnswer, RedisCommand, RedisRequest, RedisValue};
+use locklab_core::contract::AGED;
+use locklab_core::prelude::*;
+use serde::{Deserialize, Serialize};
+
+/// The hold of one owner.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct SharedHold {
+    /// The number of the request that was granted.
+    pub serial: u32,
+    /// The end of its own timeout; `None` once that is over.
+    pub end: Option<KeyExpiry>,
+    /// The number of this timeout at this server, which tells its timer from those of earlier ones.
+    number: u64,
+}
+
+/// A lock that somebody has.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct SharedLock {
+    /// The mode in which all have it.
+    pub mode: Mode,
+    /// The hold of each owner.
+    pub holds: BTreeMap<Owner, SharedHold>,
+}
+
+/// All locks that somebody has: the server's disk.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct SharedLocks {
+    locks: BTreeMap<LockId, SharedLock>,
+    /// The number of timeouts so far.
+    timeouts: u64,
+}
+
+impl SharedLocks {
+    /// Returns the disk of a server that has counted timeouts for years.
+    pub(super) fn aged() -> Self {
+        Self { timeouts: AGED, ..Self::default() }
+    }
+
+    /// Returns a lock, if somebody has it.
+    pub fn get(&self, lock: LockId) -> Option<&SharedLock> {
+        self.locks.get(&lock)
+    }
+
+    /// Iterates over the locks that somebody has, in their order.
+    pub fn iter(&self) -> impl Iterator<Item = (LockId, &SharedLock)> {
+        self.locks.iter().map(|(lock, shared)| (*lock, shared))
+    }
+}
+
+impl Disk for SharedLocks {
+    /// A lock as it is now; nobody has one without holds.
+    type Change = (LockId, SharedLock);
+
+    fn apply(&mut self, (lock, shared): (LockId, SharedLock)) {
+        let numbers = shared.holds.values().map(|hold| hold.number);
+        self.timeouts = numbers.fold(self.timeouts, u64::max);
+        if shared.holds.is_empty() {
+            self.locks.remove(&lock);
+        } else {
+            self.locks.insert(lock, shared);
+        }
+    }
+}
+
+/// The timer of a server: the timeout of this number, at this lock, is over.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct HoldExpiry(LockId, u64);
+
+/// The server.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct ReadWriteServer {
+    expiry: Clock,
+    locks: SharedLocks,
+    /// A request that waits for a reading of the wall clock, which is the next input.
+    asked: Option<(NodeId, RedisRequest, Mode)>,
+}
+
+impl ReadWriteServer {
+    pub(super) fn new(expiry: Clock, disk: &SharedLocks) -> Self {
+        Self { expiry, locks: disk.clone(), asked: None }
+    }
+
+    /// Returns the locks that somebody has, as they are in memory.
+    pub fn locks(&self) -> &SharedLocks {
+        &self.locks
+    }
+
+    fn execute(
+        &mut self,
+        from: NodeId,
+        request: RedisRequest,
+        mode: Mode,
+        now: Option<Reading>,
+        fx: &mut Effects<Self>,
+    ) {
+        let RedisRequest { lock, value, command } = request;
+        if let Some(now) = now {
+            self.expire_until(lock, now, fx);
+        }
+        let end = |lease| now.map_or(KeyExpiry::After(lease), |now| KeyExpiry::At(now + lease));
+        let answer = match command {
+            RedisCommand::SetNxPx { lease, .. } => {
+                self.take(lock, value, mode, (lease, end(lease)), fx)
+            }
+            RedisCommand::PexpireIfMine { lease, renewal } => {
+                let mine = self.renew(lock, value, (lease, end(lease)), fx);
+                RedisAnswer::Prolonged { renewal, mine }
+            }
+            RedisCommand::DelIfMine => RedisAnswer::Deleted(self.free(lock, value, fx)),
+            // Its clients use scripts only.
+            RedisCommand::Setnx | RedisCommand::Expire { .. } | RedisCommand::Del => return,
+        };
+        fx.send(from, ReadWriteMessage::Reply(request.reply(answer)));
+    }
+
+    /// Gives a lock to an owner, if its mode goes with that of those who have it.
+    fn take(
+        &mut self,
+        lock: LockId,
+        value: RedisValue,
+        mode: Mode,
+        (lease, end): (Duration, KeyExpiry),
+        fx: &mut Effects<Self>,
+    ) -> RedisAnswer {
+        let RedisValue { owner, serial } = value;
+        match self.hold(lock, owner) {
+            Some(hold) if hold.serial == serial => return RedisAnswer::Taken { token: None },
+            // A late copy of a request that its owner gave up.
+            Some(hold) if hold.serial > serial => return RedisAnswer::Held,
+            // The owner gave up the older request, or it would not ask.
+            Some(hold) => _ = self.free(lock, RedisValue { serial: hold.serial, ..value }, fx),
+            None => {}
+        }
+        let mut shared = self.shared(lock);
+        if !shared.holds.is_empty() && !mode.goes_with(shared.mode) {
+            return RedisAnswer::Held;
+        }
+        shared.mode = mode;
+        let number = self.locks.timeouts + 1;
+        shared.holds.insert(owner, SharedHold { serial, end: Some(end), number });
+        fx.notify(LeaseEvent::Granted { lock, owner, lease: Some(lease) });
+        arm(HoldExpiry(lock, number), end, fx);
+        self.change(lock, shared, fx);
+        RedisAnswer::Taken { token: None }
+    }
+
+    /// Prolongs the timeout of an owner, and those of all others that are not over: Redisson's script
+    /// does so. Returns false if it is no owner.
+    fn renew(
+        &mut self,
+        lock: LockId,
+        value: RedisValue,
+        (lease, end): (Duration, KeyExpiry),
+        fx: &mut Effects<Self>,
+    ) -> bool {
+        if !self.is_mine(lock, value) {
+            return false;
+        }
+        let mut shared = self.shared(lock);
+        let prolonged = shared.holds.iter_mut();
+        let prolonged =
+            prolonged.filter(|(owner, hold)| **owner == value.owner || hold.end.is_some());
+        for (number, (owner, hold)) in (self.locks.timeouts + 1..).zip(prolonged) {
+            fx.disarm(HoldExpiry(lock, hold.number));
+            hold.number = number;
+            hold.end = Some(end);
+            fx.notify(LeaseEvent::Renewed { lock, owner: *owner, lease: Some(lease) });
+            arm(HoldExpiry(lock, number), end, fx);
+        }
+        self.change(lock, shared, fx);
+        true
+    }
+
+    /// Frees the hold of an owner. Returns false if it has none.
+    fn free(&mut self, lock: LockId, value: RedisValue, fx: &mut Effects<Self>) -> bool {
+        if !self.is_mine(lock, value) {
+            return false;
+        }
+        let (mut shared, owner) = (self.shared(lock), value.owner);
+        if let Some(hold) = shared.holds.remove(&owner) {
+            fx.disarm(HoldExpiry(lock, hold.number));
+        }
+        fx.notify(LeaseEvent::Released { lock, owner, by: owner });
+        self.change(lock, shared, fx);
+        self.expire_if_over(lock, fx);
+        true
+    }
+
+    /// Ends the timeouts at a lock that are over by the wall clock, though their timers are still to come.
+    fn expire_until(&mut self, lock: LockId, now: Reading, fx: &mut Effects<Self>) {
+        let mut shared = self.shared(lock);
+        let over =
+            |hold: &&mut SharedHold| matches!(hold.end, Some(KeyExpiry::At(end)) if end <= now);
+        let over = shared.holds.values_mut().filter(over).map(|hold| hold.end = None).count();
+        if over > 0 {
+            self.change(lock, shared, fx);
+            self.expire_if_over(lock, fx);
+        }
+    }
+
+    /// Ends one timeout. That of an earlier renewal is stale and does nothing.
+    fn expire(&mut self, HoldExpiry(lock, number): HoldExpiry, fx: &mut Effects<Self>) {
+        let mut shared = self.shared(lock);
+        let mut holds = shared.holds.values_mut();
+        if let Some(hold) = holds.find(|hold| hold.number == number && hold.end.is_some()) {
+            hold.end = None;
+            self.change(lock, shared, fx);
+            self.expire_if_over(lock, fx);
+        }
+    }
+
+    /// Ends the lease of all owners of a lock once the timeouts of all are over.
+    fn expire_if_over(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        let shared = self.shared(lock);
+        if shared.holds.values().all(|hold| hold.end.is_none()) && !shared.holds.is_empty() {
+            for owner in shared.holds.keys().copied() {
+                fx.notify(LeaseEvent::Expired { lock, owner });
+            }
+            self.change(lock, SharedLock::default(), fx);
+        }
+    }
+
+    fn shared(&self, lock: LockId) -> SharedLock {
+        self.locks.get(lock).cloned().unwrap_or_default()
+    }
+
+    fn hold(&self, lock: LockId, owner: Owner) -> Option<SharedHold> {
+        self.locks.get(lock)?.holds.get(&owner).copied()
+    }
+
+    fn is_mine(&self, lock: LockId, value: RedisValue) -> bool {
+        self.hold(lock, value.owner).is_some_and(|hold| hold.serial == value.serial)
+    }
+
+    fn change(&mut self, lock: LockId, shared: SharedLock, fx: &mut Effects<Self>) {
+        self.locks.apply((lock, shared.clone()));
+        fx.write((lock, shared));
+        fx.sync();
+    }
+}
+
+fn arm(timer: HoldExpiry, end: KeyExpiry, fx: &mut Effects<ReadWriteServer>) {
+    match end {
+        KeyExpiry::At(reading) => fx.arm_at(timer, Clock::Wall, reading),
+        KeyExpiry::After(span) => fx.arm(timer, Clock::Monotonic, span),
+    }
+}
+
+impl Node for ReadWriteServer {
+    type Message = ReadWriteMessage;
+    type Timer = HoldExpiry;
+    type Disk = SharedLocks;
+
+    fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        match input {
+            Input::Started(_) => {
+                fx.sync();
+                for (lock, shared) in self.locks.iter() {
+                    for hold in shared.holds.values() {
+                        if let Some(end) = hold.end {
+                            arm(HoldExpiry(lock, hold.number), end, fx);
+                        }
+                    }
+                }
+            }
+            Input::Message { from, body: ReadWriteMessage::Request(request, mode) } => {
+                match self.expiry {
+                    Clock::Wall => {
+                        self.asked = Some((from, request, mode));
+                        fx.read_clock(Clock::Wall);
+                    }
+                    Clock::Monotonic => self.execute(from, request, mode, None, fx),
+                }
+            }
+            Input::Clock(Clock::Wall, now) => {
+                if let Some((from, request, mode)) = self.asked.take() {
+                    self.execute(from, request, mode, Some(now), fx);
+                }
+            }
+            Input::Fired(timer) => self.expire(timer, fx),
+            _ => {}
+        }
+    }
+}

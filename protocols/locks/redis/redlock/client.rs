@@ -1,0 +1,450 @@
+//! The client of Redlock: one ballot after the other.
+//!
+//! The client looks at its clock twice in each ballot: before the first request leaves, and when it
+//! has a majority. If the validity is over by then, the ballot is lost. The timer that ends the
+//! validity does not do instead: where the client stood still, the votes that wait for it may be
+//! handed to it before that timer.
+
+#[cfg(test)]
+mod tests;
+
+use super::{RedisSettings, Redlock};
+use crate::common::message::{
+    RedisAnswer, RedisCommand, RedisMessage, RedisReply, RedisRequest, RedisValue,
+};
+use crate::common::{Wait, decorrelated};
+use locklab_core::prelude::*;
+use serde::{Deserialize, Serialize};
+
+/// The timers of a Redlock client. Each carries the number of its ballot.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum RedlockTimer {
+    /// The time for answers is over: servers that have not answered are taken for silent.
+    Answers(LockId, u32),
+    /// The wait after a lost ballot is over: the client holds another one.
+    Retry(LockId, u32),
+    /// The acquire that began with this ballot took too long.
+    GiveUp(LockId, u32),
+    /// The release took too long.
+    ReleaseOver(LockId, u32),
+    /// The validity that counts from this ballot is over.
+    Validity(LockId, u32),
+}
+
+/// A set of servers.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+pub struct Votes(u64);
+
+impl Votes {
+    fn insert(&mut self, server: ServerId) {
+        self.0 |= 1 << server.index();
+    }
+
+    fn remove(&mut self, server: ServerId) {
+        self.0 &= !(1 << server.index());
+    }
+
+    /// Returns true if a server is in the set.
+    pub fn contains(self, server: ServerId) -> bool {
+        self.0 & (1 << server.index()) != 0
+    }
+
+    /// Returns the number of servers in the set.
+    pub fn count(self) -> usize {
+        self.0.count_ones() as usize
+    }
+}
+
+/// The stages of a client with a lock.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum Stage {
+    /// It waits for votes.
+    Asking,
+    /// It waits before it asks again.
+    Waiting,
+    /// It has a majority.
+    Held,
+    /// It waits for servers to delete its value.
+    Releasing,
+}
+
+/// The state of a client for one lock that it wants or holds.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct Ballot {
+    /// The number of the ballot, which is part of its value at the servers.
+    pub serial: u32,
+    /// The stage that it has reached.
+    pub stage: Stage,
+    /// The servers that set the value; in a release, those that deleted it.
+    pub yes: Votes,
+    /// The servers that have another value; in a release, those that had nothing to delete.
+    pub no: Votes,
+    /// The number of the first ballot of this acquire.
+    first: u32,
+    /// The number of ballots that were lost.
+    lost: u32,
+    /// The last wait, where the next one depends on it.
+    waited: Duration,
+    /// The servers that were asked more than once in the release. If such a server has nothing to
+    /// delete, an earlier copy of the request may have deleted it.
+    again: Votes,
+    /// Set if a ballot that was given up may still find a majority.
+    doubtful: bool,
+    /// The reading of its clock from which the validity counts; `None` before the first look.
+    began: Option<Reading>,
+}
+
+/// The client of [`Redlock`].
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct RedlockClient {
+    settings: RedisSettings,
+    servers: usize,
+    quorum: usize,
+    me: Owner,
+    serial: u32,
+    ballots: BTreeMap<LockId, Ballot>,
+    /// For each lock, the number of the last ballot that was won and whose lock was then lost.
+    lost: BTreeMap<LockId, u32>,
+    /// The lock for whose ballot it looks at its clock.
+    looks_for: Option<LockId>,
+    /// The lock for whose next wait it draws a number.
+    draws_for: Option<LockId>,
+}
+
+type Fx = Effects<RedlockClient>;
+
+impl RedlockClient {
+    pub(super) fn new(redlock: &Redlock, id: ClientId) -> Self {
+        assert!(redlock.servers <= 64, "a set of votes has 64 places");
+        Self {
+            settings: redlock.settings,
+            servers: redlock.servers,
+            quorum: redlock.quorum(),
+            me: Owner::first(id),
+            serial: 0,
+            ballots: BTreeMap::new(),
+            lost: BTreeMap::new(),
+            looks_for: None,
+            draws_for: None,
+        }
+    }
+
+    /// Returns its state for each lock that it wants or holds.
+    pub fn ballots(&self) -> &BTreeMap<LockId, Ballot> {
+        &self.ballots
+    }
+
+    fn acquire(&mut self, lock: LockId, fx: &mut Fx) {
+        if self.ballots.contains_key(&lock) {
+            let definite = true;
+            fx.notify(LockEvent::Refused { lock, definite });
+            return;
+        }
+        let first = self.serial + 1;
+        let ballot = Ballot {
+            serial: first,
+            stage: Stage::Asking,
+            yes: Votes::default(),
+            no: Votes::default(),
+            first,
+            lost: 0,
+            waited: Duration::ZERO,
+            again: Votes::default(),
+            doubtful: false,
+            began: None,
+        };
+        self.ballots.insert(lock, ballot);
+        let patience = self.settings.acquire_timeout;
+        fx.arm(RedlockTimer::GiveUp(lock, first), Clock::Monotonic, patience);
+        self.ask(lock, fx);
+    }
+
+    /// Begins a ballot with a look at the clock.
+    fn ask(&mut self, lock: LockId, fx: &mut Fx) {
+        self.serial += 1;
+        let Some(ballot) = self.ballots.get_mut(&lock) else {
+            return;
+        };
+        ballot.serial = self.serial;
+        ballot.stage = Stage::Asking;
+        (ballot.yes, ballot.no) = (Votes::default(), Votes::default());
+        ballot.began = None;
+        self.look(lock, fx);
+    }
+
+    fn look(&mut self, lock: LockId, fx: &mut Fx) {
+        self.looks_for = Some(lock);
+        fx.read_clock(Clock::Monotonic);
+    }
+
+    /// Goes on with the ballot for which it looked at its clock: asks the servers, or takes the lock
+    /// if there is validity left.
+    fn looked(&mut self, now: Reading, fx: &mut Fx) {
+        let Some(lock) = self.looks_for.take() else {
+            return;
+        };
+        let Some(ballot) = self.ballots.get_mut(&lock) else {
+            return;
+        };
+        match ballot.began {
+            None => {
+                ballot.began = Some(now);
+                self.ask_all(lock, fx);
+            }
+            Some(began) if now < began + self.settings.validity() => self.granted(lock, fx),
+            Some(_) => self.lose_ballot(lock, fx),
+        }
+    }
+
+    /// Asks all servers at once. The validity counts from before the first request leaves.
+    fn ask_all(&mut self, lock: LockId, fx: &mut Fx) {
+        let serial = self.serial;
+        let validity = RedlockTimer::Validity(lock, serial);
+        fx.arm(validity, Clock::Monotonic, self.settings.validity());
+        let lease = self.settings.lease;
+        let fenced = false;
+        self.send_all(lock, serial, RedisCommand::SetNxPx { lease, fenced }, fx);
+        let answers = RedlockTimer::Answers(lock, serial);
+        fx.arm(answers, Clock::Monotonic, self.settings.request_timeout);
+    }
+
+    fn hear(&mut self, server: ServerId, reply: &RedisReply, fx: &mut Fx) {
+        let lock = reply.lock;
+        let me = self.me;
+        let ballot = self.ballots.get_mut(&lock).filter(|ballot| {
+            let serial = ballot.serial;
+            reply.value == RedisValue { owner: me, serial }
+        });
+        let stage = ballot.as_ref().map(|ballot| ballot.stage);
+        match (reply.answer, stage, ballot) {
+            (RedisAnswer::Taken { .. }, Some(Stage::Asking), Some(ballot)) => {
+                ballot.yes.insert(server);
+                if ballot.yes.count() >= self.quorum {
+                    self.look(lock, fx);
+                }
+            }
+            (RedisAnswer::Taken { .. }, Some(Stage::Held), _) => {}
+            // A vote that the client does not wait for any more is deleted. That of an earlier life
+            // expires by itself, and so does that of a lock that was lost.
+            (RedisAnswer::Taken { .. }, stage, ballot)
+                if reply.value.owner == me && self.lost.get(&lock) != Some(&reply.value.serial) =>
+            {
+                if let (Some(Stage::Releasing), Some(ballot)) = (stage, ballot) {
+                    ballot.again.insert(server);
+                }
+                send(server, lock, reply.value, RedisCommand::DelIfMine, fx);
+            }
+            (RedisAnswer::Held, Some(Stage::Asking), Some(ballot)) => {
+                ballot.no.insert(server);
+                if ballot.no.count() > self.servers - self.quorum {
+                    self.lose_ballot(lock, fx);
+                }
+            }
+            (RedisAnswer::Deleted(done), Some(Stage::Releasing), Some(ballot)) => {
+                if done {
+                    ballot.yes.insert(server);
+                    ballot.no.remove(server);
+                } else if !ballot.yes.contains(server) {
+                    ballot.no.insert(server);
+                }
+                self.judge_release(lock, fx);
+            }
+            _ => {}
+        }
+    }
+
+    fn fire(&mut self, timer: RedlockTimer, fx: &mut Fx) {
+        let (RedlockTimer::Answers(lock, serial)
+        | RedlockTimer::Retry(lock, serial)
+        | RedlockTimer::GiveUp(lock, serial)
+        | RedlockTimer::ReleaseOver(lock, serial)
+        | RedlockTimer::Validity(lock, serial)) = timer;
+        let Some(ballot) = self.ballots.get(&lock).copied() else {
+            return;
+        };
+        let current = ballot.serial == serial;
+        match (timer, ballot.stage) {
+            // Too few votes, or no validity left: either way, the ballot is lost.
+            (RedlockTimer::Answers(..) | RedlockTimer::Validity(..), Stage::Asking) if current => {
+                self.lose_ballot(lock, fx);
+            }
+            (RedlockTimer::Retry(..), Stage::Waiting) if current => self.ask(lock, fx),
+            (RedlockTimer::GiveUp(..), Stage::Asking | Stage::Waiting)
+                if ballot.first == serial =>
+            {
+                self.give_up(lock, fx);
+            }
+            (RedlockTimer::Validity(..), Stage::Held) if current => {
+                self.ballots.remove(&lock);
+                self.lost.insert(lock, serial);
+                fx.notify(LockEvent::Lost { lock });
+            }
+            (RedlockTimer::Answers(..), Stage::Releasing) if current => {
+                self.delete_again(lock, fx);
+            }
+            (RedlockTimer::ReleaseOver(..), Stage::Releasing) if current => {
+                self.end_release(lock, serial, Completion::Unknown, fx);
+            }
+            _ => {}
+        }
+    }
+
+    fn granted(&mut self, lock: LockId, fx: &mut Fx) {
+        if let Some(ballot) = self.ballots.get_mut(&lock) {
+            ballot.stage = Stage::Held;
+            fx.disarm(RedlockTimer::Answers(lock, ballot.serial));
+            fx.disarm(RedlockTimer::GiveUp(lock, ballot.first));
+            let token = None;
+            fx.notify(LockEvent::Granted { lock, token });
+        }
+    }
+
+    /// Gives up a ballot without a majority: deletes all votes, also those that it has not heard
+    /// of, and waits.
+    fn lose_ballot(&mut self, lock: LockId, fx: &mut Fx) {
+        let Some(ballot) = self.ballots.get_mut(&lock) else {
+            return;
+        };
+        ballot.stage = Stage::Waiting;
+        ballot.doubtful |= self.servers - ballot.no.count() >= self.quorum;
+        let wait = self.settings.wait(ballot.lost);
+        ballot.lost += 1;
+        let serial = ballot.serial;
+        fx.disarm(RedlockTimer::Answers(lock, serial));
+        fx.disarm(RedlockTimer::Validity(lock, serial));
+        self.send_all(lock, serial, RedisCommand::DelIfMine, fx);
+        match wait {
+            Wait::For(span) => fx.arm(RedlockTimer::Retry(lock, serial), Clock::Monotonic, span),
+            Wait::Draw(choices) => {
+                self.draws_for = Some(lock);
+                fx.draw(choices);
+            }
+        }
+    }
+
+    /// Waits for as long as was drawn.
+    fn drawn(&mut self, draw: u32, fx: &mut Fx) {
+        let Some(lock) = self.draws_for.take() else { return };
+        let Some(ballot) = self.ballots.get_mut(&lock) else { return };
+        ballot.waited = decorrelated(self.settings.retry, ballot.waited, draw);
+        fx.arm(RedlockTimer::Retry(lock, ballot.serial), Clock::Monotonic, ballot.waited);
+    }
+
+    fn give_up(&mut self, lock: LockId, fx: &mut Fx) {
+        if self.ballots[&lock].stage == Stage::Asking {
+            self.lose_ballot(lock, fx);
+        }
+        if let Some(ballot) = self.ballots.remove(&lock) {
+            fx.disarm(RedlockTimer::Retry(lock, ballot.serial));
+            let definite = !ballot.doubtful;
+            fx.notify(LockEvent::Refused { lock, definite });
+        }
+    }
+
+    fn release(&mut self, lock: LockId, fx: &mut Fx) {
+        let Some(ballot) = self.ballots.get_mut(&lock) else {
+            // It was lost before.
+            let outcome = Completion::Failed;
+            fx.notify(LockEvent::Released { lock, outcome });
+            return;
+        };
+        if ballot.stage != Stage::Held {
+            return;
+        }
+        ballot.stage = Stage::Releasing;
+        (ballot.yes, ballot.no) = (Votes::default(), Votes::default());
+        let serial = ballot.serial;
+        fx.disarm(RedlockTimer::Validity(lock, serial));
+        let patience = self.settings.release_timeout;
+        fx.arm(RedlockTimer::ReleaseOver(lock, serial), Clock::Monotonic, patience);
+        self.send_all(lock, serial, RedisCommand::DelIfMine, fx);
+        let answers = RedlockTimer::Answers(lock, serial);
+        fx.arm(answers, Clock::Monotonic, self.settings.request_timeout);
+    }
+
+    /// Repeats the release at the servers that have not answered, unless a majority of deletions
+    /// has become impossible, whatever they answer.
+    fn delete_again(&mut self, lock: LockId, fx: &mut Fx) {
+        let Some(ballot) = self.ballots.get_mut(&lock) else {
+            return;
+        };
+        let serial = ballot.serial;
+        if ballot.no.count() > self.servers - self.quorum {
+            self.end_release(lock, serial, Completion::Unknown, fx);
+            return;
+        }
+        let value = RedisValue { owner: self.me, serial };
+        for server in (0..self.servers).map(ServerId::at) {
+            if !ballot.yes.contains(server) && !ballot.no.contains(server) {
+                ballot.again.insert(server);
+                send(server, lock, value, RedisCommand::DelIfMine, fx);
+            }
+        }
+        let answers = RedlockTimer::Answers(lock, serial);
+        fx.arm(answers, Clock::Monotonic, self.settings.request_timeout);
+    }
+
+    /// Ends the release if the answers settle how.
+    ///
+    /// A majority of deletions took the lock from its owner. Fewer deletions do not prove that the
+    /// owner had lost the lock before: the missing votes may have expired after the first deletion,
+    /// and then it was the release that ended the majority. So the release certainly took no effect
+    /// only if no server deleted anything.
+    fn judge_release(&mut self, lock: LockId, fx: &mut Fx) {
+        let ballot = self.ballots[&lock];
+        let (yes, no) = (ballot.yes.count(), ballot.no.count());
+        let outcome = if yes >= self.quorum {
+            Completion::Done
+        } else if yes + no < self.servers {
+            return;
+        } else if yes == 0 && ballot.again == Votes::default() {
+            Completion::Failed
+        } else {
+            Completion::Unknown
+        };
+        self.end_release(lock, ballot.serial, outcome, fx);
+    }
+
+    fn end_release(&mut self, lock: LockId, serial: u32, outcome: Completion, fx: &mut Fx) {
+        self.ballots.remove(&lock);
+        fx.disarm(RedlockTimer::Answers(lock, serial));
+        fx.disarm(RedlockTimer::ReleaseOver(lock, serial));
+        fx.notify(LockEvent::Released { lock, outcome });
+    }
+
+    fn value(&self, serial: u32) -> RedisValue {
+        RedisValue { owner: self.me, serial }
+    }
+
+    fn send_all(&self, lock: LockId, serial: u32, command: RedisCommand, fx: &mut Fx) {
+        for server in (0..self.servers).map(ServerId::at) {
+            send(server, lock, self.value(serial), command, fx);
+        }
+    }
+}
+
+fn send(server: ServerId, lock: LockId, value: RedisValue, command: RedisCommand, fx: &mut Fx) {
+    let request = RedisRequest { lock, value, command };
+    fx.send(server, RedisMessage::Request(request));
+}
+
+impl Node for RedlockClient {
+    type Message = RedisMessage;
+    type Timer = RedlockTimer;
+    type Disk = ();
+
+    fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        match input {
+            Input::Started(incarnation) => self.me.incarnation = incarnation,
+            Input::Command(Command::Acquire { locks }) => self.acquire(locks.only(), fx),
+            Input::Command(Command::Release { lock }) => self.release(lock, fx),
+            Input::Message { from: NodeId::Server(server), body: RedisMessage::Reply(reply) } => {
+                self.hear(server, &reply, fx)
+            }
+            Input::Fired(timer) => self.fire(timer, fx),
+            Input::Clock(Clock::Monotonic, now) => self.looked(now, fx),
+            Input::Drawn(draw) => self.drawn(draw, fx),
+            _ => {}
+        }
+    }
+}

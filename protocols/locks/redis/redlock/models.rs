@@ -1,0 +1,103 @@
+//! The models of `redlock`: a quorum of servers, each with a lease of its own.
+
+use crate::common::{RedisSettings, SyncPolicy};
+use crate::redlock::{Redlock, RedlockTimer};
+use locklab_core::contract::{Clock, Fencing, Guarantee};
+use locklab_core::model::{
+    ABOUT_TOKENS, BorderAxes, Bounds, CrashingNodes, ModelConfig, ModelSize, TimedBorder,
+};
+use locklab_core::spec::Goal;
+use locklab_core::system::SystemTimer;
+use std::time::Duration;
+
+/// Returns the configurations of `redlock` that are checked in this size.
+pub fn redlock_configs(size: ModelSize) -> Vec<ModelConfig<Redlock>> {
+    if !size.has_several_servers() {
+        return Vec::new();
+    }
+    let (servers, clients) = (size.several_servers(), size.clients());
+    let connected = |crashes, expiries| redlock_connected((servers, clients), crashes, expiries);
+    vec![
+        redlock(servers, clients, 0),
+        redlock(servers, clients, 1),
+        connected(0, 0),
+        connected(0, 1),
+        connected(1, 0),
+    ]
+}
+
+/// Returns the model of `redlock` on so many servers, with so many clients, on connections, where
+/// this many servers crash, and this many leases end at a server. Then holders may share the lock, as
+/// is known, and what is asked is how many owners it has by the servers' account. If nothing of this
+/// happens, clients ask again instead, and holders are asked too.
+pub fn redlock_connected(
+    (servers, clients): (usize, usize),
+    crashes: u8,
+    expiries: u8,
+) -> ModelConfig<Redlock> {
+    let mut config = redlock(servers, clients, crashes).on_connections();
+    let is_calm = crashes == 0 && expiries == 0;
+    config.bounds = Bounds { expiries, retries: u8::from(is_calm), ..config.bounds };
+    config.watch = vec![Guarantee::GrantExclusion];
+    if is_calm {
+        config.watch.push(Guarantee::MutualExclusion);
+    }
+    config.breaks.clear();
+    config
+}
+
+/// Returns the model of `redlock` on this many servers, which keep nothing on disk, and of which
+/// this many crash. No lease ends, so a guarantee that breaks is broken by a crash.
+pub fn redlock(servers: usize, clients: usize, crashes: u8) -> ModelConfig<Redlock> {
+    let request_timeout = Redlock::default().settings.request_timeout;
+    let settings = RedisSettings {
+        expiry: Clock::Monotonic,
+        persist: SyncPolicy::Never,
+        request_timeout,
+        ..RedisSettings::default()
+    };
+    let protocol = Redlock { settings, servers, restart_delay: Duration::ZERO };
+    let config = ModelConfig::new(protocol, clients, 1, Fencing::None);
+    let mut config = config.with_alike_nodes(1);
+    config.bounds =
+        Bounds { crashes, crashing: CrashingNodes::Servers, expiries: 0, ..config.bounds };
+    config.watch.retain(|guarantee| !ABOUT_TOKENS.contains(guarantee));
+    config.goals = vec![Goal::Granted, Goal::Contention];
+    if crashes > 0 {
+        // That is asked on connections, where the search comes to its end.
+        config.watch.retain(|guarantee| *guarantee != Guarantee::GrantExclusion);
+    }
+    config.breaks = match crashes {
+        0 => Vec::new(),
+        _ => vec![Guarantee::MutualExclusion, Guarantee::NoLostUpdate],
+    };
+    config
+}
+
+/// Returns the border of `redlock`. With several servers, messages that may take any time have too
+/// many orders to search, so here they arrive within the tick.
+pub fn redlock_border() -> TimedBorder<Redlock> {
+    TimedBorder {
+        axes: BorderAxes {
+            servers: 3,
+            lease: 5,
+            margins: vec![10, 30, 50],
+            rates: vec![0, 10],
+            pauses: vec![0, 1, 2, 3],
+            delay: Some(0),
+            takes_time: false,
+        },
+        chooses_servers: true,
+        lock: |lease, margin_percent, servers| {
+            let settings = RedisSettings::of_ticks(lease, margin_percent);
+            Redlock { settings, servers, restart_delay: Duration::ZERO }
+        },
+        is_measured: |timer| match timer {
+            SystemTimer::Server(timer) => timer.ends_lease(),
+            SystemTimer::Client(timer) => matches!(timer, RedlockTimer::Validity(..)),
+            SystemTimer::Application(_) => false,
+        },
+        slack: |lock, rate_percent| lock.settings.slack(rate_percent),
+        bounded: |search| search,
+    }
+}

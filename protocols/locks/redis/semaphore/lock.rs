@@ -1,0 +1,141 @@
+//! A semaphore whose permits expire, on one Redis-like server: a sorted set of time stamps.
+//!
+//! Each client that has a permit is a member of the set, and its score is the time of day at which it
+//! asked, *by its own clock*. Who asks removes the members that are older than a lease, joins, and has a
+//! permit if few enough members are older than itself (J. L. Carlson, "Redis in Action", 2013, section
+//! 6.3.1). Here the server does all of it in one step, and a client that is refused leaves in the same.
+//!
+//! # What it promises
+//!
+//! Progress, where clocks are true: permits of the dead run out. Nothing else, for two members too many
+//! can have a permit even in calm conditions.
+//!
+//! # Known flaws
+//!
+//! - Who asked earlier by its clock goes before those who were served: a client whose clock is slow, or
+//!   whose request was slower than another's, is given a permit though none was left. The one that it
+//!   took it from does not hear of it.
+//! - A client whose clock is fast ends the leases of others before their time.
+//! - A permit runs out only when somebody asks.
+
+mod client;
+#[cfg(test)]
+mod conformance;
+mod server;
+
+pub use client::SemaphoreClient;
+pub use server::{Members, SemaphoreServer};
+
+use crate::common::RedisSettings;
+use crate::common::message::{RedisReply, RedisRequest};
+use locklab_core::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_core::prelude::*;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A semaphore on one server.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
+)]
+pub struct Semaphore {
+    /// The number of its permits.
+    #[schemars(range(min = 1, max = 1000))]
+    #[schemars(extend("read_by" = "servers"))]
+    pub permits: u32,
+    /// The settings that all locks with a lease on such servers share.
+    #[serde(flatten)]
+    pub settings: RedisSettings,
+}
+
+impl Default for Semaphore {
+    fn default() -> Self {
+        Self { permits: 2, settings: RedisSettings::default() }
+    }
+}
+
+/// The messages between clients and the server.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum SemaphoreMessage {
+    /// A client asks for a permit, at this time by its own wall clock.
+    Take(RedisRequest, Reading),
+    /// A client gives its permit back.
+    Return(RedisRequest),
+    /// The answer of the server.
+    Reply(RedisReply),
+}
+
+/// The family: one lock.
+#[derive(Debug)]
+pub struct Locks;
+
+/// The entry of this family in the list of built-in locks.
+pub static FAMILY: CompiledFamily = CompiledFamily::of::<Locks>("semaphore");
+
+#[cfg(test)]
+locklab_conformance::suite!(Locks, "semaphore");
+
+impl Family for Locks {
+    type Protocol = Semaphore;
+
+    fn locks() -> Vec<ListedLock<Semaphore>> {
+        let about = "permits that expire by the clocks of clients: the classic, and its flaws";
+        vec![ListedLock { about, usual: Semaphore::default() }]
+    }
+
+    fn runs_on(_: &Semaphore) -> &'static [&'static str] {
+        // Redis has it, but nobody who looks for a lock of one owner wants it.
+        &[]
+    }
+
+    /// Its server always writes before it answers, and knows no other clocks than those of clients.
+    fn unused(_: &Semaphore) -> Vec<&'static str> {
+        vec!["persist", "lock_delay", "expiry"]
+    }
+
+    fn settled(protocol: Semaphore) -> Result<Semaphore, (String, String)> {
+        protocol.settings.check()?;
+        Ok(protocol)
+    }
+
+    fn draws() -> Vec<Draw> {
+        RedisSettings::draws()
+    }
+}
+
+impl Protocol for Semaphore {
+    type Message = SemaphoreMessage;
+    type Server = SemaphoreServer;
+    type Client = SemaphoreClient;
+
+    fn name(&self) -> &'static str {
+        "semaphore"
+    }
+
+    fn server(&self, _: ServerId, disk: &Members) -> SemaphoreServer {
+        SemaphoreServer::new(self.permits, disk)
+    }
+
+    fn client(&self, id: ClientId, (): &()) -> SemaphoreClient {
+        SemaphoreClient::new(self.settings, id)
+    }
+
+    fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
+        servers.live().flat_map(|(_, server)| server.members().of(lock)).collect()
+    }
+
+    fn promises(&self) -> Vec<Promise> {
+        let mut promises = self.settings.progress(Duration::ZERO);
+        for assumption in promises.iter_mut().flat_map(|promise| &mut promise.assumes) {
+            // Clocks that drift apart give a dead owner more time the longer they run.
+            if let Assumption::ClockRateWithinPercent(percent) = assumption {
+                *percent = 0;
+            }
+        }
+        promises
+    }
+
+    fn semantics(&self) -> Semantics {
+        let sharing = Sharing::Permits(self.permits);
+        Semantics { sharing, waiters_end_leases: true, ..Semantics::default() }
+    }
+}

@@ -1,0 +1,60 @@
+//! The client: a program for each policy.
+
+use super::Policy;
+use super::naive::NaiveClient;
+use super::plain::PlainClient;
+use super::watchdog::WatchdogClient;
+use crate::common::message::RedisMessage;
+use crate::common::{RedisClientTimer, RedisSettings};
+use locklab_core::prelude::*;
+use std::fmt;
+
+/// The client of [`Ttl`](super::Ttl). The program of each policy is a state machine of its own, so
+/// that none pays for what only another one does.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub enum TtlClient {
+    /// The client of [`Policy::Naive`].
+    Naive(NaiveClient),
+    /// The client of [`Policy::Plain`].
+    Plain(PlainClient),
+    /// The client of [`Policy::Watchdog`] and of [`Policy::WatchdogSilent`].
+    Watchdog(WatchdogClient),
+}
+
+impl TtlClient {
+    pub(super) fn new(policy: Policy, settings: RedisSettings, id: ClientId) -> Self {
+        match policy {
+            Policy::Naive => Self::Naive(NaiveClient::new(settings, id)),
+            Policy::Plain => Self::Plain(PlainClient::new(settings, id)),
+            Policy::Watchdog => Self::Watchdog(WatchdogClient::new(settings, id, true)),
+            Policy::WatchdogSilent => Self::Watchdog(WatchdogClient::new(settings, id, false)),
+        }
+    }
+}
+
+impl Node for TtlClient {
+    type Message = RedisMessage;
+    type Timer = RedisClientTimer;
+    type Disk = ();
+
+    fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        match self {
+            Self::Naive(client) => client.step(input, fx),
+            Self::Plain(client) => client.step(input, fx),
+            Self::Watchdog(client) => client.step(input, fx),
+        }
+    }
+}
+
+/// Shows only the state of the program, because the protocol names the policy.
+impl fmt::Debug for TtlClient {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Naive(client) => client.fmt(f),
+            Self::Plain(PlainClient { claims }) => {
+                f.debug_struct("TtlClient").field("claims", claims).finish()
+            }
+            Self::Watchdog(client) => client.fmt(f),
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! Locks with a lease on one Redis-like server.
+//!
+//! | lock | its policy |
+//! | --- | --- |
+//! | [`ttl-naive`](naive) | SETNX, then EXPIRE, then DEL: the classic, and its flaws |
+//! | [`ttl`](plain) | an owner value and a token |
+//! | [`ttl-watchdog`](watchdog) | the lease is renewed while the owner lives; reentrant |
+//! | [`ttl-watchdog-silent`](silent) | the same, but the holder is not told that the lock is lost |
+//!
+//! The [server](crate::common) is the same for all of them; they differ in their clients, and so in
+//! their promises. The module of each policy describes it, names its sources, and lists its flaws.
+
+mod client;
+#[cfg(test)]
+mod conformance;
+pub mod models;
+pub mod naive;
+pub mod plain;
+pub mod silent;
+pub mod watchdog;
+
+pub use client::TtlClient;
+
+use crate::common::keys::Keys;
+use crate::common::message::RedisMessage;
+use crate::common::{Redis, RedisSettings};
+use locklab_core::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_core::model::{BorderVisitor, ModelConfig, ModelSize};
+use locklab_core::prelude::*;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A lock with a lease on one server.
+#[derive(
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Debug,
+    Default,
+    Serialize,
+    Deserialize,
+    JsonSchema,
+)]
+pub struct Ttl {
+    /// The way in which its clients use the server.
+    #[schemars(skip)]
+    pub policy: Policy,
+    /// The settings that all policies share.
+    #[serde(flatten)]
+    pub settings: RedisSettings,
+}
+
+/// The ways in which clients of [`Ttl`] use the server.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
+pub enum Policy {
+    /// [`ttl-naive`](naive): SETNX, then EXPIRE, then DEL.
+    Naive,
+    /// [`ttl`](plain): an owner value, a lease and a token.
+    #[default]
+    Plain,
+    /// [`ttl-watchdog`](watchdog): the lease is renewed for as long as its owner lives; reentrant.
+    Watchdog,
+    /// [`ttl-watchdog-silent`](silent): the same, but the holder is not told that the lock is lost.
+    WatchdogSilent,
+}
+
+impl Policy {
+    /// All policies, in the order of reports.
+    pub const ALL: [Self; 4] = [Self::Naive, Self::Plain, Self::Watchdog, Self::WatchdogSilent];
+
+    /// Returns the name of the lock with this policy, on the command line and in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Naive => "ttl-naive",
+            Self::Plain => "ttl",
+            Self::Watchdog => "ttl-watchdog",
+            Self::WatchdogSilent => "ttl-watchdog-silent",
+        }
+    }
+}
+
+impl Ttl {
+    /// Returns the lock with this policy, and with the usual settings.
+    pub fn with(policy: Policy) -> Self {
+        Self { policy, settings: RedisSettings::default() }
+    }
+}
+
+/// The family: one lock for each policy.
+#[derive(Debug)]
+pub struct Locks;
+
+/// The entry of this family in the list of built-in locks.
+pub static FAMILY: CompiledFamily = CompiledFamily::of::<Locks>("ttl");
+
+#[cfg(test)]
+locklab_conformance::suite!(Locks, "ttl");
+
+impl Family for Locks {
+    type Protocol = Ttl;
+
+    fn locks() -> Vec<ListedLock<Ttl>> {
+        let lock = |policy, about| ListedLock { about, usual: Ttl::with(policy) };
+        vec![
+            lock(Policy::Naive, "SETNX, then EXPIRE, then DEL: the classic, and its flaws"),
+            lock(Policy::Plain, "one server, an owner value, a lease and a token"),
+            lock(Policy::Watchdog, "a lease that is renewed while its owner lives; reentrant"),
+            lock(
+                Policy::WatchdogSilent,
+                "a key that is renewed, whose holder is not told when it is lost",
+            ),
+        ]
+    }
+
+    fn runs_on(_: &Ttl) -> &'static [&'static str] {
+        &["redis"]
+    }
+
+    fn also_called() -> &'static [(&'static str, &'static str)] {
+        &[
+            ("setnx", "ttl-naive"),
+            ("redis", "ttl"),
+            ("valkey", "ttl"),
+            ("redis-py", "ttl"),
+            ("redisson", "ttl-watchdog-silent"),
+            ("rlock", "ttl-watchdog-silent"),
+            ("python-redis-lock", "ttl-watchdog-silent"),
+        ]
+    }
+
+    /// Returns what the copied code does not know: a margin, for its clients count no validity, and other waits.
+    fn unused(protocol: &Ttl) -> Vec<&'static str> {
+        if protocol.policy == Policy::Naive { vec!["drift_percent", "backoff"] } else { Vec::new() }
+    }
+
+    fn settled(protocol: Ttl) -> Result<Ttl, (String, String)> {
+        if protocol.policy != Policy::Naive {
+            protocol.settings.check()?;
+        }
+        Ok(protocol)
+    }
+
+    fn models(size: ModelSize) -> Vec<ModelConfig<Ttl>> {
+        models::ttl_configs(size)
+    }
+
+    fn border(visitor: &mut impl BorderVisitor) {
+        visitor.visit(models::ttl_border());
+    }
+
+    fn draws() -> Vec<Draw> {
+        RedisSettings::draws()
+    }
+}
+
+impl Protocol for Ttl {
+    type Message = RedisMessage;
+    type Server = Redis;
+    type Client = TtlClient;
+
+    fn name(&self) -> &'static str {
+        self.policy.name()
+    }
+
+    fn server(&self, _: ServerId, disk: &Keys) -> Redis {
+        Redis::new(&self.settings, disk)
+    }
+
+    fn aged_disk(&self, _: ServerId) -> Keys {
+        Keys::aged()
+    }
+
+    fn client(&self, id: ClientId, (): &()) -> TtlClient {
+        TtlClient::new(self.policy, self.settings, id)
+    }
+
+    fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
+        servers.live().filter_map(|(_, server)| server.owner(lock)).collect()
+    }
+
+    fn promises(&self) -> Vec<Promise> {
+        match self.policy {
+            Policy::Naive => naive::promises(&self.settings),
+            Policy::Plain => plain::promises(&self.settings),
+            Policy::Watchdog => watchdog::promises(&self.settings),
+            Policy::WatchdogSilent => silent::promises(&self.settings),
+        }
+    }
+
+    fn semantics(&self) -> Semantics {
+        let renews = matches!(self.policy, Policy::Watchdog | Policy::WatchdogSilent);
+        Semantics {
+            fenced: self.policy != Policy::Naive,
+            reentrant: renews,
+            renews,
+            ..Semantics::default()
+        }
+    }
+
+    fn is_renewal(&self, message: &RedisMessage) -> bool {
+        matches!(message, RedisMessage::Request(request) if request.is_renewal())
+    }
+}

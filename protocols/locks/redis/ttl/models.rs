@@ -1,0 +1,121 @@
+//! The models of locks with a lease on one server.
+
+use crate::common::{RedisClientTimer, RedisSettings, SyncPolicy};
+use crate::ttl::{Policy, Ttl};
+use locklab_core::contract::{Clock, Fencing, Guarantee};
+use locklab_core::model::{
+    ABOUT_TOKENS, BorderAxes, Bounds, CrashingNodes, ModelConfig, ModelSize, TimedBorder,
+};
+use locklab_core::spec::Goal;
+use locklab_core::system::SystemTimer;
+
+/// Returns the configurations of the family that are checked in this size: `ttl`, then `ttl-naive`.
+pub fn ttl_configs(size: ModelSize) -> Vec<ModelConfig<Ttl>> {
+    if !size.has_one_server() {
+        return Vec::new();
+    }
+    let clients = size.clients();
+    let of = |fencing| match clients {
+        0..=2 => ttl(clients, 1, fencing).with_alike_nodes(2).with_second_tries(),
+        _ => ttl_crowded(clients, 2, fencing),
+    };
+    let fences = [Fencing::None, Fencing::Writes, Fencing::ReadsAndWrites];
+    let mut configs: Vec<_> = fences.map(of).into();
+    if size.clients.is_none() {
+        configs.push(ttl_crowded(3, 2, Fencing::ReadsAndWrites));
+    }
+    configs.push(ttl_reborn(clients));
+    configs.push(ttl_naive(clients, 1).with_second_tries());
+    configs
+}
+
+/// Returns settings with which leases end by the monotonic clock, and nothing is written to disk:
+/// the kind of clock makes no difference in a model in which any timer may fire at any moment.
+fn settings() -> RedisSettings {
+    RedisSettings {
+        expiry: Clock::Monotonic,
+        persist: SyncPolicy::Never,
+        ..RedisSettings::default()
+    }
+}
+
+/// Returns the model of `ttl`, with this check of tokens at the storage.
+pub fn ttl(clients: usize, sections: u8, fencing: Fencing) -> ModelConfig<Ttl> {
+    let mut config = ModelConfig::new(
+        Ttl { settings: settings(), ..Ttl::default() },
+        clients,
+        sections,
+        fencing,
+    );
+    config.breaks = match fencing {
+        Fencing::None => {
+            vec![Guarantee::MutualExclusion, Guarantee::FencedWrites, Guarantee::NoLostUpdate]
+        }
+        Fencing::Writes => vec![Guarantee::MutualExclusion, Guarantee::NoLostUpdate],
+        Fencing::ReadsAndWrites => vec![Guarantee::MutualExclusion],
+    };
+    config
+}
+
+/// Returns the model of `ttl` with three clients or more, on connections. One lease ends.
+pub fn ttl_crowded(clients: usize, sections: u8, fencing: Fencing) -> ModelConfig<Ttl> {
+    let mut config = ttl(clients, sections, fencing).with_alike_nodes(2).on_connections();
+    config.bounds.expiries = 1;
+    config
+}
+
+/// Returns the model of `ttl`, on connections, in which a client dies anywhere, comes back, and asks
+/// for the lock again: what was meant for its former life still arrives. A pause alone breaks mutual
+/// exclusion, so it is not watched: a run goes on.
+pub fn ttl_reborn(clients: usize) -> ModelConfig<Ttl> {
+    let mut config = ttl(clients, 1, Fencing::ReadsAndWrites).with_alike_nodes(2).on_connections();
+    config.bounds = Bounds {
+        acquires: 2,
+        retries: 1,
+        crashes: 1,
+        crashing: CrashingNodes::Clients,
+        ..config.bounds
+    };
+    config.watch.retain(|guarantee| *guarantee != Guarantee::MutualExclusion);
+    config.breaks.clear();
+    config.goals.push(Goal::HolderCrashed);
+    config
+}
+
+/// Returns the model of `ttl-naive`, whose grants have no tokens.
+pub fn ttl_naive(clients: usize, sections: u8) -> ModelConfig<Ttl> {
+    let protocol = Ttl { policy: Policy::Naive, settings: settings() };
+    let mut config = ModelConfig::new(protocol, clients, sections, Fencing::None);
+    config.watch.retain(|guarantee| !ABOUT_TOKENS.contains(guarantee));
+    config.breaks.push(Guarantee::NoLostUpdate);
+    // Its holders never learn that their lease is over.
+    config.goals.retain(|goal| *goal != Goal::LossTold);
+    config
+}
+
+/// Returns the border of `ttl`, with messages that may take any time.
+pub fn ttl_border() -> TimedBorder<Ttl> {
+    TimedBorder {
+        axes: BorderAxes {
+            servers: 1,
+            lease: 10,
+            margins: vec![15, 25, 35],
+            rates: vec![0, 5, 10],
+            pauses: vec![0, 1, 2, 3, 4],
+            delay: None,
+            takes_time: false,
+        },
+        chooses_servers: false,
+        lock: |lease, margin_percent, _| Ttl {
+            settings: RedisSettings::of_ticks(lease, margin_percent),
+            ..Ttl::default()
+        },
+        is_measured: |timer| match timer {
+            SystemTimer::Server(timer) => timer.ends_lease(),
+            SystemTimer::Client(timer) => matches!(timer, RedisClientTimer::Validity(..)),
+            SystemTimer::Application(_) => false,
+        },
+        slack: |lock, rate_percent| lock.settings.slack(rate_percent),
+        bounded: |search| search,
+    }
+}

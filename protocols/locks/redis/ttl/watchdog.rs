@@ -1,0 +1,253 @@
+//! `ttl-watchdog`: a lease that is renewed for as long as its owner lives, and reentrant.
+//!
+//! Like [`ttl`](super::plain), with two additions of Redisson's lock (redisson/redisson,
+//! `RedissonLock` and its lock watchdog). A timer renews the lease after each third of it, by a
+//! script that prolongs the key only if it still has the owner's value, so a section may take any
+//! time. And an owner may take the lock again while it has it: it hears `Granted` with the same
+//! token, and the lock comes free with the last release.
+//!
+//! # What it promises
+//!
+//! The promises of [`ttl`](super::plain). In addition, the holder is told when the lock is lost;
+//! Redisson does not tell it, and neither does [`ttl-watchdog-silent`](super::silent). The lock is
+//! lost once a renewal is answered "not yours", or once the validity that counts from the *sending*
+//! of the last acknowledged renewal is over. The time until the first renewal counts from the
+//! sending of the request, too, so a late grant is renewed at once; a request without an answer for
+//! half a lease is given up for a new one. A renewal without an answer is repeated after
+//! [`RedisSettings::request_timeout`], and a failed renewal does not end the renewing
+//! (redisson/redisson#775). No renewal creates a key that is gone.
+//!
+//! # Known flaws
+//!
+//! - Those of [`ttl`](super::plain), except that sections need not be short.
+//! - A process that lives but does nothing keeps the lock for ever.
+//! - A holder that is cut off from the server, but not from the data, goes on working until its
+//!   validity ends; one that ignores `Lost` goes on for longer.
+
+#[cfg(test)]
+mod tests;
+
+use super::TtlClient;
+use crate::common::message::{RedisAnswer, RedisCommand, RedisMessage, RedisReply};
+use crate::common::{Claim, Claims, Fx, RedisClientTimer, RedisSettings};
+use locklab_core::prelude::*;
+
+/// The watchdog of a held lock.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct Watch {
+    /// The hold count: the number of grants that are not released yet.
+    pub depth: u32,
+    /// The number of the newest renewal.
+    renewal: u32,
+    /// Set while an answer to it still counts.
+    pending: bool,
+}
+
+/// A client that renews the leases of the locks that it holds, and counts its holds.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct WatchdogClient {
+    claims: Claims,
+    /// Set if the holder counts its validity, and is told when the lock is lost.
+    own_deadline: bool,
+    watches: BTreeMap<LockId, Watch>,
+}
+
+impl WatchdogClient {
+    pub(crate) fn new(settings: RedisSettings, id: ClientId, own_deadline: bool) -> Self {
+        let claims = Claims::new(settings, id).renewing();
+        Self { claims, own_deadline, watches: BTreeMap::new() }
+    }
+
+    /// Iterates over its claims, in the order of their locks.
+    pub fn claims(&self) -> impl Iterator<Item = (LockId, &Claim)> {
+        self.claims.iter()
+    }
+
+    /// Returns the watchdogs of the locks that it holds.
+    pub fn watches(&self) -> &BTreeMap<LockId, Watch> {
+        &self.watches
+    }
+
+    pub(crate) fn step(&mut self, input: InputOf<TtlClient>, fx: &mut Effects<TtlClient>) {
+        match input {
+            Input::Started(incarnation) => self.claims.start(incarnation),
+            Input::Command(Command::Acquire { locks }) => self.acquire(locks.only(), fx),
+            Input::Command(Command::Release { lock }) => self.release(lock, fx),
+            Input::Message { body: RedisMessage::Reply(reply), .. } => self.hear(&reply, fx),
+            Input::Fired(timer) => self.fire(timer, fx),
+            Input::Drawn(draw) => self.claims.drawn(draw, fx),
+            Input::Message { body: RedisMessage::Request(_), .. } | Input::Clock(..) => {}
+        }
+    }
+
+    fn acquire(&mut self, lock: LockId, fx: &mut Fx<RedisMessage>) {
+        match (self.watches.get_mut(&lock), self.claims.held(lock)) {
+            (Some(watch), Some((_, token))) => {
+                watch.depth += 1;
+                fx.notify(LockEvent::Granted { lock, token });
+            }
+            _ => self.claims.acquire(lock, fx),
+        }
+    }
+
+    fn release(&mut self, lock: LockId, fx: &mut Fx<RedisMessage>) {
+        match self.watches.get_mut(&lock) {
+            Some(watch) if watch.depth > 1 => {
+                watch.depth -= 1;
+                let outcome = Completion::Done;
+                fx.notify(LockEvent::Released { lock, outcome });
+            }
+            _ => {
+                self.stop(lock, fx);
+                self.claims.release(lock, fx);
+            }
+        }
+    }
+
+    fn hear(&mut self, reply: &RedisReply, fx: &mut Fx<RedisMessage>) {
+        if self.claims.hear(reply, fx) {
+            self.begin(reply.lock, reply.value.serial, fx);
+        }
+        let RedisAnswer::Prolonged { renewal, mine } = reply.answer else {
+            return;
+        };
+        let lock = reply.lock;
+        let held = self.claims.held(lock);
+        if held.is_none_or(|(claim, _)| self.claims.value(claim.serial) != reply.value) {
+            return;
+        }
+        let Some(watch) = self.watches.get_mut(&lock) else {
+            return;
+        };
+        if !mine {
+            self.renewing_ends(lock, fx);
+            if self.own_deadline {
+                self.watches.remove(&lock);
+                self.claims.lose(lock, fx);
+            }
+        } else if watch.pending && watch.renewal == renewal {
+            watch.pending = false;
+            fx.disarm(RedisClientTimer::Repeat(lock, reply.value.serial));
+            self.claims.renewed(lock, renewal, fx);
+        }
+    }
+
+    fn fire(&mut self, timer: RedisClientTimer, fx: &mut Fx<RedisMessage>) {
+        match timer {
+            RedisClientTimer::Renew(lock, serial) if self.watches_over(lock, serial) => {
+                self.renew(lock, serial, fx);
+            }
+            RedisClientTimer::Repeat(lock, serial) if self.watches_over(lock, serial) => {
+                if self.watches[&lock].pending {
+                    self.send_renewal(lock, serial, fx);
+                }
+            }
+            RedisClientTimer::Validity(lock, serial, renewal)
+                if self.watches_over(lock, serial) =>
+            {
+                if self.own_deadline {
+                    self.outdated(lock, renewal, fx);
+                    self.claims.fire(timer, fx);
+                }
+            }
+            _ => self.claims.fire(timer, fx),
+        }
+    }
+
+    /// Handles the end of the validity that counts from this renewal. If it is the last
+    /// acknowledged one, the lock is lost. If it has no answer yet, its answer comes too late from
+    /// now on, because no timer would end the validity that it begins.
+    fn outdated(&mut self, lock: LockId, renewal: u32, fx: &mut Fx<RedisMessage>) {
+        let counted = self.claims.held(lock).map(|(claim, _)| claim.renewal);
+        if counted == Some(renewal) {
+            self.stop(lock, fx);
+        } else if let Some(watch) = self.watches.get_mut(&lock)
+            && watch.renewal == renewal
+        {
+            watch.pending = false;
+        }
+    }
+
+    fn watches_over(&self, lock: LockId, serial: u32) -> bool {
+        self.watches.contains_key(&lock)
+            && (self.claims.held(lock)).is_some_and(|(claim, _)| claim.serial == serial)
+    }
+
+    /// Begins to renew a lock that was just granted: a third of the lease after the request was
+    /// sent, or at once if the answer took longer.
+    fn begin(&mut self, lock: LockId, serial: u32, fx: &mut Fx<RedisMessage>) {
+        let watch = Watch { depth: 1, renewal: 0, pending: false };
+        self.watches.insert(lock, watch);
+        if !self.own_deadline {
+            fx.disarm(RedisClientTimer::Validity(lock, serial, 0));
+        }
+        if self.claims.held(lock).is_some_and(|(claim, _)| claim.due) {
+            self.renew(lock, serial, fx);
+        }
+    }
+
+    /// Sends a new renewal, whose validity counts from now. The one before is given up if it still
+    /// has no answer.
+    fn renew(&mut self, lock: LockId, serial: u32, fx: &mut Fx<RedisMessage>) {
+        let Some(watch) = self.watches.get_mut(&lock) else {
+            return;
+        };
+        if watch.pending {
+            fx.disarm(RedisClientTimer::Validity(lock, serial, watch.renewal));
+        }
+        watch.renewal += 1;
+        watch.pending = true;
+        let settings = self.claims.settings;
+        if self.own_deadline {
+            let timer = RedisClientTimer::Validity(lock, serial, watch.renewal);
+            fx.arm(timer, Clock::Monotonic, settings.validity());
+        }
+        let timer = RedisClientTimer::Renew(lock, serial);
+        fx.arm(timer, Clock::Monotonic, settings.lease / 3);
+        self.send_renewal(lock, serial, fx);
+    }
+
+    fn send_renewal(&mut self, lock: LockId, serial: u32, fx: &mut Fx<RedisMessage>) {
+        let settings = self.claims.settings;
+        let command = RedisCommand::PexpireIfMine {
+            lease: settings.lease,
+            renewal: self.watches[&lock].renewal,
+        };
+        let value = self.claims.value(serial);
+        self.claims.send(lock, value, command, fx);
+        let timer = RedisClientTimer::Repeat(lock, serial);
+        fx.arm(timer, Clock::Monotonic, settings.request_timeout);
+    }
+
+    /// Stops renewing a lock, and forgets its hold count.
+    fn stop(&mut self, lock: LockId, fx: &mut Fx<RedisMessage>) {
+        self.renewing_ends(lock, fx);
+        self.watches.remove(&lock);
+    }
+
+    /// Stops renewing a lock, and keeps its hold count.
+    fn renewing_ends(&mut self, lock: LockId, fx: &mut Fx<RedisMessage>) {
+        let (Some(watch), Some((claim, _))) = (self.watches.get_mut(&lock), self.claims.held(lock))
+        else {
+            return;
+        };
+        fx.disarm(RedisClientTimer::Renew(lock, claim.serial));
+        fx.disarm(RedisClientTimer::Repeat(lock, claim.serial));
+        if watch.pending {
+            watch.pending = false;
+            fx.disarm(RedisClientTimer::Validity(lock, claim.serial, watch.renewal));
+        }
+    }
+}
+
+/// Returns the promises of the lock.
+pub(crate) fn promises(settings: &RedisSettings) -> Vec<Promise> {
+    let mut promises = settings.one_server(true);
+    promises.retain(|promise| promise.guarantee != Guarantee::Linearizable);
+    // Holds are counted at the client: an inner release is answered there, and the answer is right
+    // only while no client relies on a lease that has ended.
+    let mut others = settings.memory();
+    others.push(Assumption::NoDuplication);
+    promises.extend(settings.while_valid(Guarantee::Linearizable, &others));
+    promises
+}

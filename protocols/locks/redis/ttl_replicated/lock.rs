@@ -1,0 +1,320 @@
+//! `ttl-replicated`: a primary with an asynchronous replica, and failover.
+//!
+//! [`Ttl`](crate::ttl::Ttl) on a Redis with a replica: the primary answers first and
+//! replicates afterwards. If the replica does not hear from its primary for a while, it promotes
+//! itself, with a new *epoch*. A primary that hears of a higher epoch becomes a replica and
+//! replaces its state by that of the new primary (Redis Sentinel, "High availability with Redis
+//! Sentinel"; here the replica stands in for the Sentinels, which decide in the same way, but by
+//! vote).
+//!
+//! Ends of leases are replicated as times of day (`PXAT`), so a new primary judges them by its own
+//! wall clock. The stream of changes is numbered; a replica that missed one asks for a whole copy.
+//!
+//! With [`TtlReplicated::wait_for_replica`], the primary answers a grant only when its replica has
+//! acknowledged it (`WAIT 1`). Otherwise it answers `NOREPLICAS`, and the client deletes the key
+//! again: `WAIT` itself undoes nothing.
+//!
+//! # What it promises
+//!
+//! The promises of [`Ttl`](crate::ttl::Ttl), as long as there is no failover. That is all:
+//! of this lock the Redis documentation says "there is an obvious race condition with this model"
+//! ("Distributed locks with Redis", section "Why failover-based implementations are not enough").
+//!
+//! # Known flaws
+//!
+//! - If a primary dies before it replicated a grant, the lock *and its token* are lost: the next
+//!   owner gets the same token from the new primary, and no fence can tell the two apart.
+//! - A primary that is cut off goes on granting locks, and so does the promoted replica, until they
+//!   hear of each other; the locks of the losing side vanish (Jepsen's analysis of Redis Sentinel,
+//!   2013).
+//! - A primary without persistence that restarts at once comes back empty, and its replica copies
+//!   that (Redis, "Replication", on safety with persistence turned off).
+//! - `WAIT` closes the first of these gaps, at the price that no lock is granted while the replica
+//!   is away. The lease is still judged by two clocks.
+
+use crate::common::RedisSettings;
+use crate::common::keys::{Keys, KeysChange};
+use crate::common::message::{RedisAnswer, RedisMessage, RedisReply, RedisRequest};
+use crate::common::{Claims, RedisClientTimer};
+use locklab_core::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_core::prelude::*;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+mod client;
+#[cfg(test)]
+mod conformance;
+mod server;
+
+pub use client::ReplicatedClient;
+pub use server::{Replica, ReplicaTimer};
+
+/// A primary with an asynchronous replica, and failover.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
+)]
+pub struct TtlReplicated {
+    /// The settings of both servers, and of the leases.
+    #[serde(flatten)]
+    pub settings: RedisSettings,
+    /// True if a grant is answered only when the replica has it.
+    #[schemars(extend("read_by" = "servers"))]
+    pub wait_for_replica: bool,
+    /// The time without an acknowledgement after which a grant that waits for one is refused.
+    #[schemars(skip)]
+    pub wait_timeout: Duration,
+    /// The time between two pings of the primary to its replica.
+    #[schemars(skip)]
+    pub ping_every: Duration,
+    /// The time without a message from its primary after which a replica promotes itself.
+    #[schemars(skip)]
+    pub failover_timeout: Duration,
+}
+
+impl Default for TtlReplicated {
+    fn default() -> Self {
+        Self {
+            settings: RedisSettings::default(),
+            wait_for_replica: false,
+            wait_timeout: Duration::from_millis(300),
+            ping_every: Duration::from_millis(200),
+            failover_timeout: Duration::from_secs(2),
+        }
+    }
+}
+
+/// The family: a lock of its own.
+#[derive(Debug)]
+pub struct Locks;
+
+/// The entry of this family in the list of built-in locks.
+pub static FAMILY: CompiledFamily = CompiledFamily::of::<Locks>("ttl_replicated");
+
+#[cfg(test)]
+locklab_conformance::suite!(Locks, "ttl_replicated");
+
+impl Family for Locks {
+    type Protocol = TtlReplicated;
+
+    fn locks() -> Vec<ListedLock<TtlReplicated>> {
+        let about = "a primary with an asynchronous replica, and failover";
+        vec![ListedLock { about, usual: TtlReplicated::default() }]
+    }
+
+    fn runs_on(_: &TtlReplicated) -> &'static [&'static str] {
+        &["redis"]
+    }
+
+    fn also_called() -> &'static [(&'static str, &'static str)] {
+        &[("sentinel", "ttl-replicated"), ("redis-sentinel", "ttl-replicated")]
+    }
+
+    fn settled(protocol: TtlReplicated) -> Result<TtlReplicated, (String, String)> {
+        protocol.settings.check().map(|()| protocol)
+    }
+
+    fn draws() -> Vec<Draw> {
+        let from = DrawnValues::OneOf(&["true", "false"]);
+        let wait = Draw { key: "wait_for_replica", percent: 50, from };
+        RedisSettings::draws().into_iter().chain([wait]).collect()
+    }
+}
+
+/// The messages between clients and servers, and between the two servers.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum ReplicatedMessage {
+    /// A client's request, or the answer to it.
+    Client(RedisMessage),
+    /// A change, or a ping, from the primary to its replica.
+    Change {
+        /// The stream of the change.
+        stream: Stream,
+        /// The number of the change; in a ping, that of the last one.
+        offset: u64,
+        /// The change; `None` in a ping.
+        change: Option<KeysChange>,
+    },
+    /// A copy of the whole state, from the primary to its replica.
+    Copy {
+        /// The stream that the copy belongs to.
+        stream: Stream,
+        /// The number of the last change in the copy.
+        offset: u64,
+        /// All keys and counters.
+        keys: Keys,
+    },
+    /// An acknowledgement, from the replica to its primary, of all changes up to this one.
+    Acknowledged {
+        /// The stream of the changes.
+        stream: Stream,
+        /// The number of the last change.
+        offset: u64,
+    },
+    /// A request for a copy, from the replica to its primary.
+    Missing {
+        /// The epoch of the replica.
+        epoch: u64,
+    },
+}
+
+/// The stream of changes of one primary in one of its lives.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct Stream {
+    /// The epoch of the primary, which grows with each failover.
+    pub epoch: u64,
+    /// The life of the primary.
+    pub life: Incarnation,
+}
+
+impl From<RedisRequest> for ReplicatedMessage {
+    fn from(request: RedisRequest) -> Self {
+        Self::Client(RedisMessage::Request(request))
+    }
+}
+
+impl fmt::Display for ReplicatedMessage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Client(message) => message.fmt(f),
+            Self::Change { stream, offset, change } => {
+                write!(f, "epoch {}, change {offset}: ", stream.epoch)?;
+                match change {
+                    None => f.write_str("nothing new"),
+                    Some(KeysChange::Set(lock, key)) => write!(f, "{lock} is {}", key.value),
+                    Some(KeysChange::Delete(lock)) => write!(f, "no {lock}"),
+                    Some(KeysChange::Block(lock, _)) => write!(f, "{lock} is blocked"),
+                }
+            }
+            Self::Copy { stream, offset, keys } => {
+                write!(f, "epoch {}, all up to change {offset}: {keys}", stream.epoch)
+            }
+            Self::Acknowledged { stream, offset } => {
+                write!(f, "epoch {}, has change {offset}", stream.epoch)
+            }
+            Self::Missing { epoch } => write!(f, "epoch {epoch}, needs a copy"),
+        }
+    }
+}
+
+/// The disk of a server.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct ReplicaDisk {
+    keys: Keys,
+    /// Its epoch, and true for a primary; `None` until the first change of its role.
+    role: Option<(u64, bool)>,
+}
+
+/// A write of a server.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum ReplicaChange {
+    /// A change of one key.
+    Keys(KeysChange),
+    /// A copy of the primary's state, which replaces all keys.
+    Copy(Keys),
+    /// A change of the server's role: a line of its configuration file, which is written and synced
+    /// whatever [`RedisSettings::persist`] says about the keys.
+    Role {
+        /// The new epoch.
+        epoch: u64,
+        /// True if the server is the primary.
+        primary: bool,
+    },
+}
+
+impl From<KeysChange> for ReplicaChange {
+    fn from(change: KeysChange) -> Self {
+        Self::Keys(change)
+    }
+}
+
+impl Disk for ReplicaDisk {
+    type Change = ReplicaChange;
+
+    fn apply(&mut self, change: ReplicaChange) {
+        match change {
+            ReplicaChange::Keys(change) => self.keys.apply(change),
+            ReplicaChange::Copy(keys) => self.keys = keys,
+            ReplicaChange::Role { epoch, primary } => self.role = Some((epoch, primary)),
+        }
+    }
+}
+
+/// The number of messages in a hundred that may be lost between the servers.
+const MOST_LOSS: u32 = 10;
+
+impl TtlReplicated {
+    /// Returns the assumptions under which the replica always hears from its primary in time.
+    fn no_failover(&self) -> [Assumption; 6] {
+        let short = self.failover_timeout / 10;
+        [
+            Assumption::ServersStayUp,
+            Assumption::NoPartition,
+            Assumption::NoLoss,
+            Assumption::ServerPauseAtMost(short),
+            Assumption::DelayAtMost(short),
+            Assumption::ClockRateWithinPercent(10),
+        ]
+    }
+}
+
+impl Protocol for TtlReplicated {
+    type Message = ReplicatedMessage;
+    type Server = Replica;
+    type Client = ReplicatedClient;
+
+    fn name(&self) -> &'static str {
+        "ttl-replicated"
+    }
+
+    fn servers(&self) -> usize {
+        2
+    }
+
+    fn server(&self, id: ServerId, disk: &ReplicaDisk) -> Replica {
+        Replica::new(self, id, disk)
+    }
+
+    fn aged_disk(&self, _: ServerId) -> ReplicaDisk {
+        ReplicaDisk { keys: Keys::aged(), role: None }
+    }
+
+    fn client(&self, id: ClientId, (): &()) -> ReplicatedClient {
+        ReplicatedClient::new(Claims::new(self.settings, id))
+    }
+
+    /// Returns the owners by the accounts of all servers that believe to be the primary.
+    fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
+        let primaries = servers.live().filter(|(_, server)| server.is_primary());
+        let mut owners: Vec<Owner> = primaries
+            .filter_map(|(_, server)| Some(server.keys().get(lock)?.value.owner))
+            .collect();
+        owners.dedup();
+        owners
+    }
+
+    fn promises(&self) -> Vec<Promise> {
+        let mut promises = self.settings.one_server(false);
+        promises.retain(|promise| promise.guarantee != Guarantee::Progress);
+        for promise in &mut promises {
+            promise.assumes.extend(self.no_failover());
+        }
+        // After the faults, one server may have to learn that the other one leads.
+        let mut progress = self.settings.progress(self.failover_timeout * 2);
+        for promise in &mut progress {
+            promise.assumes.push(Assumption::UsualLossAtMostPercent(MOST_LOSS));
+        }
+        promises.extend(progress);
+        promises
+    }
+
+    fn semantics(&self) -> Semantics {
+        Semantics { fenced: true, ..Semantics::default() }
+    }
+
+    fn in_role(&self, role: Role, servers: Servers<'_, Self>) -> Vec<ServerId> {
+        let Role::Leader = role;
+        let primaries = servers.live().filter(|(_, server)| server.is_primary());
+        primaries.map(|(id, _)| id).collect()
+    }
+}

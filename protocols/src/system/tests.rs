@@ -1,3 +1,0 @@
-//! The operations of a host on the nodes of a system.
-
-mod nodes;

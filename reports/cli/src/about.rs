@@ -1,0 +1,128 @@
+//! `locklab about`: what a lock is, in the words of its users.
+
+use super::error::CliError;
+use super::output;
+use clap::Args;
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::{Terminal, TextStyle};
+use locklab_protocols::locks;
+use locklab_scenarios::catalogue;
+use locklab_scenarios::program;
+use locklab_scenarios::real::Adapter;
+use locklab_scenarios::registry::RegisteredLock;
+use std::fmt::Write;
+
+/// Holds for every lock, and decides for many who ask.
+const TWICE: &str = "\
+What must not happen twice, such as a payment, is safe by no lock alone: a holder that stands still wakes up \
+beside the next one. It is safe if whoever does the work refuses the second time: a storage that checks the \
+token, or a service that knows the number of the order (an idempotency key).";
+
+/// Says what a lock is.
+#[derive(Args, Debug)]
+pub(super) struct About {
+    /// The locks, or products and libraries that behave like one
+    #[arg(required = true)]
+    names: Vec<String>,
+}
+
+impl About {
+    pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        let about = |name: &String| -> Result<String, CliError> {
+            let lock = program::locks().entry(name).map_err(CliError::asked)?;
+            Ok(of_lock(lock, terminal))
+        };
+        let all = self.names.iter().map(about).collect::<Result<Vec<String>, _>>()?;
+        output::print(&format!("{}\n{}\n", all.join("\n\n"), terminal.wrap(TWICE, 0)));
+        Ok(Exit::Fine)
+    }
+}
+
+fn of_lock(lock: &RegisteredLock, terminal: &Terminal) -> String {
+    let (name, call) = (lock.name(), program::call());
+    let head = terminal.wrap(&format!("{name}: {}", lock.about()), 2);
+    let mut text = head.replacen(name, &terminal.paint(TextStyle::Bold, name), 1) + "\n";
+    let others = &lock.description().also_called;
+    if !others.is_empty() {
+        let _ = writeln!(text, "{}", terminal.wrap(&format!("also: {}", others.join(", ")), 6));
+    }
+    let folder = lock.description().family.replace('-', "_");
+    if let Some(page) = locks::file(&folder, "page.md") {
+        text += "\n";
+        text += &shown(page, terminal);
+    }
+    let _ = writeln!(text, "\n{}\n", terminal.paint(TextStyle::Bold, "Try it"));
+    for scenario in telling(name) {
+        let _ = writeln!(text, "  {call} run {scenario} --protocol {name}");
+    }
+    for rest in ["compare --protocol", "list settings"] {
+        let _ = writeln!(text, "  {call} {rest} {name}");
+    }
+    text + &commands(|adapter| adapter.about.simulated_as.as_deref() == Some(name))
+}
+
+/// Scenarios that tell most of a lock: those that are about it and break it, and the pause that nobody expects,
+/// without a fence and with one.
+fn telling(lock: &str) -> Vec<String> {
+    let all = catalogue::all().into_iter().filter(|scenario| {
+        let breaks = scenario.expect.get(lock).is_some_and(|known| known.breaks().next().is_some());
+        breaks && scenario.protocols.contains(lock) && scenario.protocols.len() <= FEW
+    });
+    let own = all.map(|scenario| scenario.name).take(2);
+    let for_all = ["gc-pause-past-lease-unfenced", "gc-pause-past-lease"].map(str::to_owned);
+    own.chain(for_all).collect()
+}
+
+/// A scenario for so many locks is about them.
+const FEW: usize = 3;
+
+/// The commands that run these adapters on real servers.
+fn commands(fits: impl Fn(&Adapter) -> bool) -> String {
+    let fitting = locklab_scenarios::real::adapters().into_iter().filter(fits);
+    let call = program::call();
+    fitting.map(|Adapter { about, .. }| format!("  {call} real {}\n", about.name)).collect()
+}
+
+/// A page as a terminal shows it: its headings set off, its paragraphs as wide as there is room.
+fn shown(page: &str, terminal: &Terminal) -> String {
+    let mut text = String::new();
+    // The first heading and the names below it have been said.
+    for block in page.split("\n\n").skip(2) {
+        if let Some(heading) = block.strip_prefix("## ") {
+            let _ = writeln!(text, "{}\n", terminal.paint(TextStyle::Bold, heading));
+            continue;
+        }
+        for item in block.replace("\n- ", "\n\n- ").split("\n\n") {
+            let indent = if item.starts_with("- ") { 2 } else { 0 };
+            let words: Vec<&str> = item.split_whitespace().collect();
+            let _ = writeln!(text, "{}", terminal.wrap(&words.join(" "), indent).trim_end());
+        }
+        text.push('\n');
+    }
+    text.trim_end().to_owned() + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_is_laid_out_anew() {
+        let page = "# A lock\n\n`a`\n\n## What it is\n\nTwo\nlines.\n\n## Flaws\n\n- One\n  and more.\n- Two.\n";
+        let text = shown(page, &Terminal::plain(80));
+        assert_eq!(text, "What it is\n\nTwo lines.\n\nFlaws\n\n- One and more.\n- Two.\n");
+    }
+
+    #[test]
+    fn whatever_is_simulated_has_a_page() {
+        for lock in locklab_scenarios::registry::Registry::shelf().entries() {
+            assert!(of_lock(lock, &Terminal::plain(80)).contains("Never when"), "{}", lock.name());
+        }
+    }
+
+    #[test]
+    fn a_lock_is_shown_where_it_breaks() {
+        assert!(telling("zookeeper").contains(&"zookeeper-holder-cut-off".to_owned()));
+        assert!(telling("ttl-watchdog-silent").contains(&"watchdog-cut-off".to_owned()));
+    }
+}

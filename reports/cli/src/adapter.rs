@@ -1,0 +1,171 @@
+//! `locklab adapter`: what helps to write an adapter for one's own lock.
+
+use super::error::CliError;
+use super::output;
+use super::stop::end_on_ctrl_c;
+use clap::{Args, Subcommand};
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::{Terminal, TextStyle, many};
+use locklab_scenarios::program;
+use locklab_scenarios::real::conformance::{AdapterCheck, CheckResult, check};
+use locklab_scenarios::real::{self as host, Adapter, Site, line_protocol};
+use locklab_scenarios::sim::text::parse_duration;
+use serde_json::Value;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// Helps to write an adapter for a lock library.
+#[derive(Args, Debug)]
+pub(super) struct AdapterCommand {
+    #[command(subcommand)]
+    command: AdapterAction,
+}
+
+#[derive(Subcommand, Debug)]
+enum AdapterAction {
+    /// Check that an adapter does what the line protocol asks, on real servers
+    Check(CheckAdapter),
+    /// Copy an adapter that comes with Locklab into a new folder, to be changed
+    New(NewAdapter),
+    /// Print a recipe of servers that comes with Locklab, to be changed
+    Servers {
+        /// The recipe
+        recipe: String,
+    },
+    /// Print the JSON Schema of the line protocol
+    Schema,
+}
+
+/// An option for an adapter: JSON, or text.
+pub(super) fn option(text: &str) -> Result<(String, Value), String> {
+    let (key, value) = text.split_once('=').ok_or("write one such as `cautious=true`")?;
+    let value = serde_json::from_str(value).unwrap_or_else(|_| Value::from(value));
+    Ok((key.to_owned(), value))
+}
+
+/// A lease for real locks: shorter ones say more of this machine than of the lock.
+pub(super) fn lease(text: &str) -> Result<Duration, String> {
+    let lease = parse_duration(text)?;
+    if lease < Duration::from_millis(100) {
+        return Err("a real lease lasts for 100ms at least".to_owned());
+    }
+    Ok(lease)
+}
+
+/// Checks an adapter.
+#[derive(Args, Debug)]
+struct CheckAdapter {
+    /// The adapter: the path of its folder, or one that comes with Locklab
+    #[arg(required_unless_present = "command")]
+    adapter: Option<String>,
+    /// The servers: a recipe that comes with Locklab, or the path of one
+    #[arg(long, value_name = "RECIPE")]
+    server: Option<String>,
+    /// The lease
+    #[arg(long, value_name = "TIME", value_parser = lease)]
+    lease: Option<Duration>,
+    /// An option for the adapter, such as `cautious=true`; may be given several times
+    #[arg(long = "option", value_name = "KEY=VALUE", value_parser = option)]
+    options: Vec<(String, Value)>,
+    /// A command that is the adapter, in place of a folder with its description
+    #[arg(last = true, value_name = "COMMAND", conflicts_with = "adapter")]
+    command: Vec<String>,
+}
+
+/// Copies an adapter.
+#[derive(Args, Debug)]
+struct NewAdapter {
+    /// The folder, which must not exist yet
+    folder: PathBuf,
+    /// The adapter that is copied
+    #[arg(long, value_name = "ADAPTER", default_value = "redis-py")]
+    from: String,
+}
+
+impl AdapterCommand {
+    pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        match &self.command {
+            AdapterAction::Check(check) => check.run(terminal),
+            AdapterAction::New(new) => new.run(),
+            AdapterAction::Servers { recipe } => {
+                output::print(host::recipe_text(recipe).map_err(CliError::asked)?);
+                Ok(Exit::Fine)
+            }
+            AdapterAction::Schema => {
+                let schema = serde_json::to_string_pretty(&line_protocol::schema());
+                output::print(&(schema.expect("a schema is JSON") + "\n"));
+                Ok(Exit::Fine)
+            }
+        }
+    }
+}
+
+impl CheckAdapter {
+    fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        end_on_ctrl_c()?;
+        let server = self.server.as_deref().unwrap_or("redis");
+        let mut adapter = match &self.adapter {
+            Some(name) => host::adapter(name).map_err(CliError::asked)?,
+            None => {
+                let folder = std::env::current_dir();
+                let folder =
+                    folder.map_err(|error| CliError::asked(format!("no folder: {error}")))?;
+                let name = "adapter".to_owned();
+                Adapter::of_command(name, self.command.clone(), folder, &[server])
+            }
+        };
+        if let Some(lease) = self.lease {
+            adapter.about.lease = lease;
+        }
+        adapter.about.options.extend(self.options.iter().cloned());
+        let server = self.server.as_ref().or(adapter.about.servers.first()).cloned();
+        let recipe = host::recipe(&server.unwrap_or_else(|| "redis".to_owned()));
+        let recipe = recipe.map_err(CliError::asked)?;
+        let program = std::env::current_exe()
+            .map_err(|error| CliError::Asked(format!("cannot find this program: {error}")))?;
+        let site = Site::new(&program).map_err(CliError::asked)?;
+        if let Some(why) = site.why_not(&adapter).or_else(|| recipe.why_not()) {
+            return Err(CliError::Asked(why));
+        }
+        let mut told = |check: &AdapterCheck| output::print(&line(check, terminal));
+        let checks = check(&site, &adapter, &recipe, &mut told).map_err(CliError::asked)?;
+        let failed = checks.iter().filter(|check| check.is_failed()).count();
+        let said = match failed {
+            0 => format!(
+                "{0}: the adapter can be believed. If the lock is right is another question, which `{1} real {0}` asks\n",
+                adapter.about.name,
+                program::call()
+            ),
+            _ => format!("{}: {} failed\n", adapter.about.name, many(failed, "check")),
+        };
+        output::print(&format!("\n{said}"));
+        Ok(if failed == 0 { Exit::Fine } else { Exit::Broken })
+    }
+}
+
+/// A check, in a line; if it failed, with what is wrong below it.
+fn line(check: &AdapterCheck, terminal: &Terminal) -> String {
+    let what = check.what;
+    match &check.result {
+        CheckResult::Passed => format!("{}  {what}\n", terminal.paint(TextStyle::Good, "ok    ")),
+        CheckResult::Skipped(why) => {
+            format!("{}  {what}: {why}\n", terminal.paint(TextStyle::Dim, "skip  "))
+        }
+        CheckResult::Failed(why) => {
+            format!("{}  {what}\n          {why}\n", terminal.paint(TextStyle::Bad, "FAILED"))
+        }
+    }
+}
+
+impl NewAdapter {
+    fn run(&self) -> Result<Exit, CliError> {
+        host::copy_adapter(&self.from, &self.folder).map_err(CliError::asked)?;
+        let (folder, call) = (self.folder.display(), program::call());
+        output::print(&format!(
+            "{folder} has a copy of `{}`. Put your lock in its place, say in adapter.toml what it is, then\n  \
+             {call} adapter check {folder}\n  {call} real {folder}\n",
+            self.from
+        ));
+        Ok(Exit::Fine)
+    }
+}

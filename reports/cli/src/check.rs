@@ -1,0 +1,268 @@
+//! `locklab check`: every interleaving of a small system, within bounds.
+
+mod artifacts;
+mod timed;
+mod walks;
+
+use super::error::CliError;
+use super::note;
+use super::output::{self, Output};
+use clap::{ArgGroup, Args, value_parser};
+use indicatif::{ProgressBar, ProgressDrawTarget};
+use locklab_formats::checks::{CheckedConfiguration, ModelReport, page};
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::{Terminal, is_watched, many};
+use locklab_models::{Limits, MOST_NODES, ModelCheck, SearchProgress, model_checks};
+use locklab_protocols::model::ModelSize;
+use locklab_scenarios::program;
+use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::sim::text::parse_duration;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// Checks every interleaving of a small system.
+#[derive(Args, Debug)]
+#[command(group = ArgGroup::new("walking").args(["walk", "walks"]).multiple(true))]
+pub(super) struct Check {
+    /// The locks [default: all that have a model]
+    #[arg(value_name = "PROTOCOL")]
+    protocols: Vec<String>,
+    /// The same as an argument PROTOCOL; may be given several times
+    #[arg(long, value_name = "PROTOCOL")]
+    protocol: Vec<String>,
+    #[command(flatten)]
+    size: SizeArguments,
+    /// Give up a configuration after so many million states; what is left is unknown then
+    #[arg(long, value_name = "N", default_value_t = 60, value_parser = value_parser!(u16).range(1..))]
+    million_states: u16,
+    /// Draw the border between what a lease excludes and what it does not: clocks, pauses, margins
+    #[arg(long, conflicts_with_all = ["walk", "walks", "clients", "out"])]
+    timed: bool,
+    /// Walk at random beyond the bounds, for so long in each configuration, e.g. 30s
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with = "out")]
+    walk: Option<Duration>,
+    /// Make N walks in each configuration, with no time limit
+    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..), conflicts_with = "out")]
+    walks: Option<u64>,
+    /// Draw the walks from this seed
+    #[arg(long, value_name = "K", default_value_t = 1, requires = "walking")]
+    seed: u64,
+    /// Write what breaks into this folder, for `locklab replay`
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Write the report for programs to this file
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    /// No progress and no notes, and no stories
+    #[arg(long, short)]
+    quiet: bool,
+}
+
+/// The size of the system.
+#[derive(Args, Clone, Copy, Debug)]
+pub(super) struct SizeArguments {
+    /// Number of servers, for locks that may have several [default: 3]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u8).range(1..=5))]
+    servers: Option<u8>,
+    /// Number of clients [default: 2]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u8).range(2..=3))]
+    clients: Option<u8>,
+}
+
+impl SizeArguments {
+    pub(super) fn size(self) -> Result<ModelSize, CliError> {
+        let (servers, clients) = (self.servers.unwrap_or(3), self.clients.unwrap_or(2));
+        // Besides them, the storage.
+        let nodes = usize::from(servers) + usize::from(clients) + 1;
+        if nodes > MOST_NODES {
+            return Err(CliError::Asked(format!(
+                "{servers} servers, {clients} clients and the storage are {nodes} nodes; a model has \
+                 room for {MOST_NODES}: ask for fewer servers or clients"
+            )));
+        }
+        Ok(ModelSize {
+            servers: self.servers.map(usize::from),
+            clients: self.clients.map(usize::from),
+        })
+    }
+}
+
+/// The configurations of these locks, or of all.
+pub(super) fn chosen(
+    names: &[String],
+    size: ModelSize,
+) -> Result<Vec<Box<dyn ModelCheck>>, CliError> {
+    let modelled = models(ModelSize::default());
+    let meant = |name: &String| match name.as_str() {
+        "storage" => Ok("storage"),
+        name => program::locks().entry(name).map(RegisteredLock::name),
+    };
+    let meant = names.iter().map(meant).collect::<Result<Vec<&str>, _>>();
+    let names = meant.map_err(CliError::asked)?;
+    if let Some(name) = names.iter().find(|name| !modelled.contains(name)) {
+        let there = modelled.join(", ");
+        return Err(CliError::Asked(format!("`{name}` has no model; there are: {there}")));
+    }
+    let sized = models(size);
+    if let Some(name) = names.iter().find(|name| !sized.contains(name)) {
+        let servers = size.servers.unwrap_or_default();
+        return Err(CliError::Asked(format!(
+            "`{name}` has no model with {}",
+            many(servers, "server")
+        )));
+    }
+    let mut chosen = model_checks(&program::locks().descriptions(), size);
+    chosen.retain(|one| names.is_empty() || names.contains(&one.protocol()));
+    Ok(chosen)
+}
+
+fn models(size: ModelSize) -> Vec<&'static str> {
+    let mut names: Vec<&str> = Vec::new();
+    for subject in model_checks(&program::locks().descriptions(), size) {
+        if !names.contains(&subject.protocol()) {
+            names.push(subject.protocol());
+        }
+    }
+    names
+}
+
+impl Check {
+    /// The locks that were asked for, in either way.
+    fn locks(&self) -> Vec<String> {
+        [&self.protocols[..], &self.protocol].concat()
+    }
+
+    pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        if self.timed {
+            return self.run_timed(terminal);
+        }
+        let checks = chosen(&self.locks(), self.size.size()?)?;
+        if self.walk.is_some() || self.walks.is_some() {
+            return self.run_walks(&checks);
+        }
+        let json = self.json.as_deref().map(Output::at).transpose()?;
+        self.out.as_deref().map_or(Ok(()), output::folder_at)?;
+        let stop = Arc::new(AtomicBool::new(false));
+        super::on_ctrl_c(&stop)?;
+        let mut report = ModelReport::default();
+        for (place, subject) in checks.iter().enumerate() {
+            if stop.load(Ordering::Relaxed) {
+                break;
+            }
+            let watch = Watch::new(self.quiet, (place + 1, checks.len()), subject.protocol());
+            let found = watch.over(|progress| subject.check(self.limits(), progress), &stop);
+            let checked = CheckedConfiguration::of(subject.as_ref(), &found);
+            output::print(&page(&checked, terminal, !self.quiet));
+            if let Some(folder) = &self.out {
+                artifacts::write(folder, subject.as_ref(), &found);
+            }
+            report.checks.push(checked);
+        }
+        let missing = checks.len() - report.checks.len();
+        if stop.load(Ordering::Relaxed) {
+            note(false, &format!("stopped: {missing} checks are missing; no report is written"));
+            return Ok(Exit::Stopped);
+        }
+        if let Some(json) = json {
+            let text = report.to_json();
+            json.write(|file| file.write_all(text.as_bytes()));
+        }
+        output::print(&format!("{}\n", report.summary()));
+        Ok(report.exit())
+    }
+
+    fn limits(&self) -> Limits {
+        let threads = std::thread::available_parallelism().map_or(1, usize::from);
+        let states = usize::from(self.million_states) * 1_000_000;
+        Limits { threads, breadth: states.min(3_000_000), states }
+    }
+}
+
+/// The line that tells how far a check has come, on a terminal.
+struct Watch {
+    bar: ProgressBar,
+    /// The things that are counted beside moves.
+    counted: &'static str,
+    /// The longest time that it may take.
+    budget: Option<Duration>,
+}
+
+impl Watch {
+    fn new(quiet: bool, (place, all): (usize, usize), protocol: &str) -> Self {
+        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
+        if !quiet && is_watched() {
+            bar.set_draw_target(ProgressDrawTarget::stderr());
+            bar.set_prefix(format!("{place}/{all} {protocol}"));
+            let template = "{prefix}: {wide_msg}";
+            bar.set_style(
+                indicatif::ProgressStyle::with_template(template).expect("a good template"),
+            );
+        }
+        Self { bar, counted: "states", budget: None }
+    }
+
+    /// Over random walks, not states, for so long.
+    fn of_walks(self, budget: Option<Duration>) -> Self {
+        Self { counted: "walks", budget, ..self }
+    }
+
+    fn over<T>(
+        self,
+        check: impl FnOnce(&mut dyn FnMut(SearchProgress) -> bool) -> T,
+        stop: &AtomicBool,
+    ) -> T {
+        let (mut told, mut looked) = (Duration::ZERO, Duration::ZERO);
+        // A lock whose states have no end would take the machine down before a limit stops it.
+        let (room, mut full) = (room(), false);
+        let mut watch = |progress: SearchProgress| {
+            let now = self.bar.elapsed();
+            if !self.bar.is_hidden() && now > told + Duration::from_millis(200) {
+                told = now;
+                self.bar.set_message(self.words(progress));
+            }
+            if now > looked + Duration::from_millis(100) {
+                looked = now;
+                full |= memory().zip(room).is_some_and(|(used, room)| used > room);
+            }
+            !stop.load(Ordering::Relaxed) && !full && self.budget.is_none_or(|budget| now < budget)
+        };
+        let found = check(&mut watch);
+        self.bar.finish_and_clear();
+        if full {
+            note(
+                false,
+                "stopped: three quarters of the free memory are used; bound the servers' states",
+            );
+        }
+        found
+    }
+
+    fn words(&self, progress: SearchProgress) -> String {
+        let SearchProgress { generated, unique, depth, queue } = progress;
+        let seconds = self.bar.elapsed().as_secs().max(1);
+        let rate = generated as u64 / seconds;
+        let queue = queue.map_or_else(String::new, |queue| format!(", {queue} in the queue"));
+        let memory = memory().map_or_else(String::new, |mib| format!(", {mib} MiB"));
+        let counted = self.counted;
+        format!("{unique} {counted} of {generated}, {rate}/s, depth {depth}{queue}{memory}")
+    }
+}
+
+/// The memory of this process, in MiB, where the system tells.
+fn memory() -> Option<u64> {
+    told_by_the_system("/proc/self/status", "VmRSS:")
+}
+
+/// The memory that this process may use, in MiB: three quarters of what is free.
+fn room() -> Option<u64> {
+    Some(memory()? + told_by_the_system("/proc/meminfo", "MemAvailable:")? / 4 * 3)
+}
+
+fn told_by_the_system(file: &str, name: &str) -> Option<u64> {
+    let status = std::fs::read_to_string(file).ok()?;
+    let line = status.lines().find_map(|line| line.strip_prefix(name))?;
+    let kib: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
+    Some(kib / 1024)
+}

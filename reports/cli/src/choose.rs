@@ -1,0 +1,211 @@
+//! `locklab choose`: which lock may I use?
+
+use super::error::CliError;
+use super::named;
+use super::output::{self, Output};
+use super::own_numbers::{SystemOptions, fits_locks, in_words, options};
+use super::play::play;
+use clap::{Args, ValueEnum, value_parser};
+use locklab_formats::advice::{Danger, Needs, dangers, page, rank};
+use locklab_formats::exit::Exit;
+use locklab_formats::html;
+use locklab_formats::report::Seeds;
+use locklab_formats::terminal::Terminal;
+use locklab_scenarios::program;
+use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::sim::names::unknown;
+use locklab_scenarios::sim::text::parse_duration;
+use locklab_scenarios::story::span;
+use std::collections::BTreeSet;
+use std::io::{self, BufRead, IsTerminal, Write};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// The longest pause that is asked about: a run must end some time.
+const LONGEST: Duration = Duration::from_secs(600);
+
+/// Finds the lock that fits, by runs of those that there are.
+#[derive(Args, Debug)]
+pub(super) struct Choose {
+    /// The harm if two do the work at once; asked at a terminal, if nothing is given
+    #[arg(long, value_enum, value_name = "HARM")]
+    harm: Option<Harm>,
+    /// The guarded data refuses reads and writes with a token that is older than one that it has seen
+    #[arg(long)]
+    fence: bool,
+    /// How long a process may stand still: a garbage collection, a virtual machine that is moved
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "15s")]
+    pause: Duration,
+    /// Products that you run already, such as `redis` or `postgres`, separated by commas [default: anything]
+    #[arg(long, value_name = "PRODUCT", value_delimiter = ',')]
+    have: Vec<String>,
+    /// Number of runs of each lock in each danger
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=100_000))]
+    seeds: u64,
+    /// Write the dangers to this folder, as scenario files for `run` and `compare`
+    #[arg(long, value_name = "FOLDER")]
+    scenarios: Option<PathBuf>,
+    /// Write the answer as a page to this file
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// The lease of the locks that have one
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    lease: Option<Duration>,
+    /// No progress
+    #[arg(long, short)]
+    quiet: bool,
+    #[command(flatten)]
+    system: SystemOptions,
+}
+
+/// The harm if two do the work at once.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
+enum Harm {
+    /// Work is done twice, and that is a waste: a cache that is rebuilt, a report that is sent again
+    Waste,
+    /// Something that was written is lost or wrong: a balance, an order, a file
+    Damage,
+}
+
+impl Choose {
+    pub(super) fn run(mut self, terminal: &Terminal) -> Result<Exit, CliError> {
+        if self.harm.is_none() && io::stdin().is_terminal() && io::stdout().is_terminal() {
+            self.ask()?;
+        }
+        if self.pause > LONGEST {
+            let most = span(LONGEST);
+            return Err(CliError::Asked(format!("`--pause` takes at most {most}")));
+        }
+        let registry = those_on(&self.have)?;
+        let needs = Needs {
+            nothing_lost: self.harm.unwrap_or(Harm::Damage) == Harm::Damage,
+            fence: self.fence,
+            pause: self.pause,
+        };
+        let numbers = self.system.with_lease(self.lease);
+        fits_locks(&numbers, &registry)?;
+        let mut dangers = dangers(needs);
+        for danger in &mut dangers {
+            let scenario = numbers.put_into_worst_case(danger.scenario.clone());
+            danger.scenario = named::checked(scenario, &registry)?;
+        }
+        if let Some(folder) = &self.scenarios {
+            write_all(folder, &dangers)?;
+        }
+        let html = self.html.as_deref().map(Output::at).transpose()?;
+        let scenarios: Vec<_> = dangers.iter().map(|danger| danger.scenario.clone()).collect();
+        let seeds = Seeds { first: 1, count: self.seeds, at_least: None };
+        let found = play(&registry, &scenarios, seeds, self.quiet)?;
+        let missing: u64 = found.measures.iter().map(|row| row.missing_runs).sum();
+        if missing > 0 {
+            super::note(
+                false,
+                &format!("stopped: {missing} runs are missing, too many for an advice"),
+            );
+            return Ok(Exit::Stopped);
+        }
+        let ranked = rank(&found, &dangers, needs);
+        let with = if numbers.is_empty() { String::new() } else { in_words(&numbers) };
+        if let Some(html) = &html {
+            let page =
+                html::choice(&ranked, &dangers, (needs, self.seeds), (&with, &options(&numbers)));
+            html.write(|file| file.write_all(page.as_bytes()));
+        }
+        if !with.is_empty() {
+            let with = terminal.wrap(&format!("With {with}:"), 0);
+            output::print(&format!("{with}\n\n"));
+        }
+        output::print(&page(&ranked, &dangers, (needs, self.seeds), &options(&numbers), terminal));
+        Ok(Exit::Fine)
+    }
+
+    /// Asks what was not said.
+    fn ask(&mut self) -> Result<(), CliError> {
+        let twice = "If two do the work at once, is that a waste (w) or damage (d)? [d] ";
+        self.harm =
+            Some(if chosen(twice, ["d", "w"])? == "w" { Harm::Waste } else { Harm::Damage });
+        let fence = "Can your storage refuse reads and writes with an old token? (y/n) [n] ";
+        self.fence |= chosen(fence, ["n", "y"])? == "y";
+        let pause = answer("For how long may a process stand still, at worst? [15s] ")?;
+        if !pause.is_empty() {
+            self.pause = parse_duration(&pause).map_err(|wrong| CliError::Asked(wrong.into()))?;
+        }
+        let known = products().into_iter().collect::<Vec<_>>().join(", ");
+        let have = answer(&format!(
+            "{}\nWhich of these do you run already? [anything] ",
+            Terminal::of_stdout().wrap(&known, 0)
+        ))?;
+        let named = have.split([',', ' ']).filter(|name| !name.is_empty());
+        self.have.extend(named.map(str::to_owned));
+        Ok(())
+    }
+}
+
+/// Asks a question at the terminal, and returns the answer in small letters.
+fn answer(question: &str) -> Result<String, CliError> {
+    let failed = |error| CliError::Asked(format!("cannot ask: {error}"));
+    io::stderr().write_all(question.as_bytes()).map_err(failed)?;
+    let mut line = String::new();
+    io::stdin().lock().read_line(&mut line).map_err(failed)?;
+    Ok(line.trim().to_lowercase())
+}
+
+/// Asks until one of two answers comes; the first one stands for nothing, too.
+fn chosen(question: &str, answers: [&'static str; 2]) -> Result<&'static str, CliError> {
+    loop {
+        let said = answer(question)?;
+        match answers.into_iter().find(|known| said.starts_with(known)) {
+            Some(known) => return Ok(known),
+            None if said.is_empty() => return Ok(answers[0]),
+            None => super::note(false, &format!("please say `{}` or `{}`", answers[0], answers[1])),
+        }
+    }
+}
+
+/// Returns the products that some of the locks run on.
+fn products() -> BTreeSet<&'static str> {
+    let locks = program::locks().entries().iter();
+    locks.flat_map(|lock| lock.description().runs_on).copied().collect()
+}
+
+/// The locks for those who run one of these already; for everybody, the locks of all products. One that is not known may be
+/// another name of a lock.
+fn those_on(have: &[String]) -> Result<Registry, CliError> {
+    let all = program::locks();
+    let mut wanted: Vec<&str> = Vec::new();
+    for name in have {
+        let name = name.to_lowercase();
+        // A product has other names, too: those of the lock that is called after it.
+        let meant = all.entry(&name).map_or(&*name, RegisteredLock::name);
+        let name = if products().contains(meant) { meant } else { &*name };
+        let on = |runs_on: &[&str]| runs_on.contains(&name);
+        let fitting = all.entries().iter().filter(|lock| on(lock.description().runs_on));
+        let before = wanted.len();
+        wanted.extend(fitting.map(|lock| lock.name()));
+        if wanted.len() == before {
+            match all.entry(name) {
+                Ok(lock) => wanted.push(lock.name()),
+                Err(_) => return Err(CliError::Asked(unknown("product", name, products()))),
+            }
+        }
+    }
+    let is_wanted = |name: &&str| have.is_empty() || wanted.contains(name);
+    let of_a_product = all.entries().iter().filter(|lock| {
+        let is_own = lock.description().runs_on.is_empty();
+        !have.is_empty() || !is_own
+    });
+    let names: Vec<&str> = of_a_product.map(|lock| lock.name()).filter(is_wanted).collect();
+    all.only(&names).map_err(CliError::asked)
+}
+
+fn write_all(folder: &Path, dangers: &[Danger]) -> Result<(), CliError> {
+    let failed = |error: io::Error| {
+        CliError::Asked(format!("cannot write to `{}`: {error}", folder.display()))
+    };
+    std::fs::create_dir_all(folder).map_err(failed)?;
+    for Danger { scenario, .. } in dangers {
+        let file = Output::at(&folder.join(format!("{}.toml", scenario.name)))?;
+        file.write(|file| file.write_all(scenario.to_toml().as_bytes()));
+    }
+    Ok(())
+}

@@ -1,0 +1,143 @@
+//! `locklab compare`: every lock in every scenario on the same seeds.
+
+use super::error::CliError;
+use super::output::{self, Output};
+use super::output_files::OutputFiles;
+use super::own_numbers::OwnNumberOptions;
+use super::play::play;
+use super::report::Format;
+use super::run_budget::BudgetOptions;
+use super::{named, note};
+use clap::{Args, value_parser};
+use locklab_formats::exit::Exit;
+use locklab_formats::markdown::markdown;
+use locklab_formats::merge::Shard;
+use locklab_formats::report::{CellAssessment, Report, ReportContext, ReportShard, Seeds};
+use locklab_formats::tables::{comparison, in_short};
+use locklab_formats::terminal::Terminal;
+use std::path::PathBuf;
+
+/// Lets locks meet scenarios on the same seeds.
+#[derive(Args, Debug)]
+pub(super) struct Compare {
+    /// A lock; may be given several times [default: all]
+    #[arg(long = "protocol", value_name = "PROTOCOL")]
+    protocols: Vec<String>,
+    /// A scenario of the catalogue or the path of a scenario file; may be given several times
+    /// [default: the whole catalogue]
+    #[arg(long = "scenario", value_name = "SCENARIO")]
+    scenarios: Vec<String>,
+    /// Number of seeds that each pair is run with [default: 20; of the whole catalogue 5, and 20 where
+    /// a verdict is in doubt by then]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
+    seeds: Option<u64>,
+    /// The first of these seeds
+    #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u64).range(..=1 << 62))]
+    first_seed: u64,
+    /// Run shard I of N, such as `3/8`: a share of the seeds. `locklab merge` combines the shards
+    /// into the same report as a single run. A shard is not judged
+    #[arg(long, value_name = "I/N", requires = "json")]
+    shard: Option<Shard>,
+    /// Write the report for programs to this file
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    #[command(flatten)]
+    outputs: OutputFiles,
+    /// The format of the output
+    #[arg(long, value_enum, default_value = "table")]
+    format: Format,
+    /// If the check of a history is inconclusive, retry it with TIMES the usual number of steps
+    #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
+    budget: u32,
+    #[command(flatten)]
+    run_budget: BudgetOptions,
+    /// No progress and no notes
+    #[arg(long, short)]
+    quiet: bool,
+    #[command(flatten)]
+    numbers: OwnNumberOptions,
+}
+
+impl Compare {
+    pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        let registry = named::protocols(&self.protocols)?
+            .with_budget(self.budget)
+            .within(self.run_budget.budget());
+        let (scenarios, mut calls) = named::scenarios(&self.scenarios, &registry)?;
+        let scenarios = self.numbers.put_into(scenarios, &registry, &mut calls)?;
+        self.run_budget.add_to(&mut calls);
+        let chosen = named::those_that_meet(
+            (registry, !self.protocols.is_empty()),
+            (scenarios, !self.scenarios.is_empty()),
+        )?;
+        let (registry, scenarios) = (&chosen.registry, &chosen.scenarios[..]);
+        if let Some(left_out) = &chosen.left_out {
+            note(self.quiet, left_out);
+        }
+        let json = self.json.as_deref().map(Output::at).transpose()?;
+        let outputs = self.outputs.open()?;
+        let seeds = self.share();
+        let found = play(registry, scenarios, seeds, self.quiet)?;
+        let ran = ReportContext { registry, scenarios, seeds, calls: &calls };
+        let mut report = Report::of(&found, &ran);
+        report.shard =
+            self.shard.map(|Shard { number, of }| ReportShard { number, of, whole: self.whole() });
+        let (wants_files, told) = outputs.wants();
+        if json.is_some() || told {
+            report = report.with_failures(&ran);
+        }
+        if wants_files {
+            outputs.write(&report);
+        }
+        if let Some(json) = json {
+            let text = report.to_json();
+            json.write(|file| file.write_all(text.as_bytes()));
+        }
+        if let Some(partial) = report.partial {
+            let missing = partial.of_runs - partial.runs;
+            note(false, &format!("stopped: {missing} runs are missing, and every report says so"));
+        }
+        if let Some(shard) = self.shard {
+            if report.partial.is_some() {
+                return Ok(Exit::Stopped);
+            }
+            let Seeds { first, count, .. } = seeds;
+            output::print(&format!("part {shard}: {count} seeds from {first}\n"));
+            return Ok(Exit::Fine);
+        }
+        let is_blind = |standing| standing == CellAssessment::Blind;
+        if seeds.count < Seeds::USUAL && report.sampled().any(|cell| is_blind(cell.standing)) {
+            let text = "with so few seeds a rare break may not be found; the catalogue knows what \
+                        the usual 20 seeds find";
+            note(self.quiet, text);
+        }
+        let text = match self.format {
+            Format::Table => in_short(&report, terminal),
+            Format::Details => comparison(&report, terminal),
+            Format::Json => report.to_json(),
+            Format::Markdown => markdown(&report),
+        };
+        output::print(&text);
+        Ok(if report.partial.is_some() { Exit::Stopped } else { Exit::of(&report) })
+    }
+
+    /// The seeds of the whole.
+    fn whole(&self) -> Seeds {
+        match self.seeds {
+            Some(count) => Seeds::all(self.first_seed, count),
+            // A part cannot know what is in doubt in the others.
+            None if self.scenarios.is_empty() && self.shard.is_none() => {
+                Seeds::while_in_doubt(self.first_seed)
+            }
+            None => Seeds::all(self.first_seed, Seeds::USUAL),
+        }
+    }
+
+    /// The seeds that are run here.
+    fn share(&self) -> Seeds {
+        let whole = self.whole();
+        let Some(shard) = self.shard else { return whole };
+        let (first, count) = shard.share(whole.first, whole.count);
+        Seeds::all(first, count)
+    }
+}

@@ -1,0 +1,254 @@
+//! `locklab envelope`: how much of a fault each lock tolerates.
+
+mod store;
+
+use super::error::CliError;
+use super::named;
+use super::output::{self, Output};
+use super::own_numbers::{OwnNumberOptions, conditions, fits_envelopes, options, yours};
+use super::stop::stop_runs_on_ctrl_c;
+use clap::builder::PossibleValuesParser;
+use clap::{Args, value_parser};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use locklab_formats::ReplayCommands;
+use locklab_formats::envelope::{EnvelopeReport, EnvelopeRow, OwnAmount, SCHEMA, chart};
+use locklab_formats::exit::Exit;
+use locklab_formats::html;
+use locklab_formats::terminal::{Terminal, is_watched};
+use locklab_protocols::contract::Guarantee;
+use locklab_scenarios::envelope::{
+    Measure, ProbeVerdict, PromiseExtent, ScalableFault, ToleranceSearch, border, promised,
+};
+use locklab_scenarios::registry::{RegisteredLock, Registry};
+use rayon::prelude::*;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use store::ProbeStore;
+
+/// So many amounts are looked at for one kind of fault and lock at the most: the grid, and for
+/// each measure the amount up to which it is promised and the halving.
+fn at_most(measures: usize) -> u64 {
+    9 + 8 * measures as u64
+}
+
+/// Finds how much of a fault a lock tolerates, beside what it promises.
+#[derive(Args, Debug)]
+pub(super) struct Envelope {
+    /// The locks [default: all]
+    #[arg(value_name = "PROTOCOL")]
+    protocols: Vec<String>,
+    /// The same as an argument PROTOCOL; may be given several times
+    #[arg(long, value_name = "PROTOCOL")]
+    protocol: Vec<String>,
+    /// A guarantee that must not break; may be given several times [default: mutual-exclusion,
+    /// no-lost-update and the availability]
+    #[arg(long = "guarantee", value_name = "GUARANTEE", value_parser = guarantees())]
+    guarantees: Vec<String>,
+    /// The kind of fault; may be given several times [default: all of them]
+    #[arg(long, value_name = "FAULT", value_parser = faults())]
+    over: Vec<String>,
+    /// Below which share of the time, in percent, a lock does not count as available: of the time
+    /// in which a client waits, that in which it is granted within the bound
+    #[arg(long, value_name = "PERCENT", default_value_t = 90, value_parser = value_parser!(u32).range(1..=100))]
+    availability: u32,
+    /// Number of seeds that each amount is run with
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u64).range(1..=100_000))]
+    seeds: u64,
+    /// The first of these seeds
+    #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u64).range(..=1 << 62))]
+    first_seed: u64,
+    /// Keep what was found in this file, and go on from it
+    #[arg(long, value_name = "FILE")]
+    state: Option<PathBuf>,
+    /// Write the envelope for programs to this file
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    /// Write a page with the chart to this file
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// No progress and no notes
+    #[arg(long, short)]
+    quiet: bool,
+    #[command(flatten)]
+    numbers: OwnNumberOptions,
+}
+
+fn guarantees() -> PossibleValuesParser {
+    let names = Guarantee::ALL.into_iter().map(Guarantee::name);
+    PossibleValuesParser::new(names.chain(["availability"]))
+}
+
+fn faults() -> PossibleValuesParser {
+    PossibleValuesParser::new(ScalableFault::ALL.into_iter().map(ScalableFault::name))
+}
+
+impl Envelope {
+    pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        let registry = named::protocols(&[&self.protocols[..], &self.protocol].concat())?;
+        fits_envelopes(&self.numbers.numbers(), &self.overs(), &registry)?;
+        let json = self.json.as_deref().map(Output::at).transpose()?;
+        let html = self.html.as_deref().map(Output::at).transpose()?;
+        let stop = Arc::new(AtomicBool::new(false));
+        let store = ProbeStore::open(
+            self.state.as_deref(),
+            (self.first_seed, self.seeds),
+            self.numbers.conditions(),
+        )?;
+        let known = store.check(&registry, &stop)?;
+        if known > 0 {
+            super::note(self.quiet, &format!("going on: {known} amounts are known already"));
+        }
+        stop_runs_on_ctrl_c(&stop)?;
+        let (rows, missing) = self.found(&registry, &store, &stop);
+        store.save();
+        if missing > 0 {
+            let on = match self.state {
+                Some(_) => "the same command goes on from here",
+                None => "with `--state FILE` it could go on from here",
+            };
+            super::note(self.quiet, &format!("stopped; {on}"));
+        }
+        let envelope = EnvelopeReport {
+            schema: SCHEMA.to_owned(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            first_seed: self.first_seed,
+            seeds: self.seeds,
+            numbers: options(&self.numbers.conditions()),
+            missing: (missing > 0).then_some(missing),
+            rows,
+        };
+        if let Some(json) = json {
+            json.write(|file| file.write_all(envelope.to_json().as_bytes()));
+        }
+        if let Some(html) = html {
+            html.write(|file| file.write_all(html::envelope(&envelope).as_bytes()));
+        }
+        output::print(&chart(&envelope, terminal));
+        Ok(if missing > 0 { Exit::Stopped } else { exit(&envelope.rows) })
+    }
+
+    /// The rows in the order of charts, and the number of those that are missing because somebody
+    /// stopped it.
+    fn found(
+        &self,
+        registry: &Registry,
+        store: &ProbeStore,
+        stop: &AtomicBool,
+    ) -> (Vec<EnvelopeRow>, usize) {
+        let (overs, measures) = (self.overs(), self.measures());
+        let pairs: Vec<(ScalableFault, &RegisteredLock)> = overs
+            .iter()
+            .flat_map(|over| registry.entries().iter().map(move |entry| (*over, entry)))
+            .collect();
+        let bar = self.bar(pairs.len() as u64 * at_most(measures.len()));
+        let of_pair = |(over, entry): &(ScalableFault, &RegisteredLock)| {
+            self.of_pair(*over, entry, &measures, (store, stop, &bar))
+        };
+        let found: Vec<Option<Vec<EnvelopeRow>>> = pairs.par_iter().map(of_pair).collect();
+        bar.finish_and_clear();
+        let mut rows: Vec<EnvelopeRow> = found.into_iter().flatten().flatten().collect();
+        let rank = |row: &EnvelopeRow| {
+            let over = overs.iter().position(|over| over.name() == row.over);
+            let measure = measures.iter().position(|measure| measure.name() == row.measure);
+            (over, measure)
+        };
+        rows.sort_by_key(rank);
+        let missing = pairs.len() * measures.len() - rows.len();
+        (rows, missing)
+    }
+
+    fn of_pair(
+        &self,
+        over: ScalableFault,
+        entry: &RegisteredLock,
+        measures: &[Measure],
+        (store, stop, bar): (&ProbeStore, &AtomicBool, &ProgressBar),
+    ) -> Option<Vec<EnvelopeRow>> {
+        let mut left = at_most(measures.len());
+        let numbers = self.numbers.numbers();
+        let conditions = conditions(&numbers, over);
+        let mut calls = ReplayCommands::default();
+        calls.with_options(&options(&conditions));
+        let mut rows = Vec::new();
+        for measure in measures {
+            let promised = match measure {
+                Measure::Guarantee(guarantee) => promised(entry, over, *guarantee, &conditions),
+                Measure::Availability(_) => PromiseExtent::Not(None),
+            };
+            let mut probe = |amount: u64| {
+                bar.set_message(format!("{} {over} {}", entry.name(), over.amount(amount)));
+                let (probe, new) = store.probe(entry, over, amount, stop)?;
+                if new {
+                    bar.inc(left.min(1));
+                    left = left.saturating_sub(1);
+                }
+                Some(probe)
+            };
+            let up_to = match promised {
+                PromiseExtent::UpTo(amount) => Some(amount),
+                PromiseExtent::Not(_) => None,
+            };
+            let (most, step) = (over.most_with(numbers.lease), over.step());
+            let find = ToleranceSearch { measure: *measure, most, step, promised: up_to };
+            let border = border(find, &mut probe)?;
+            let names = (over, *measure, entry.name());
+            let row = EnvelopeRow::of(names, (&border, most), &promised, &calls);
+            let yours = match yours(&numbers, over) {
+                Some(amount) if over.has(amount) => {
+                    let held = match probe(amount)?.verdict(*measure) {
+                        ProbeVerdict::Holds => Some(true),
+                        ProbeVerdict::Breaks(_) => Some(false),
+                        ProbeVerdict::Open => None,
+                    };
+                    Some(OwnAmount { amount, held })
+                }
+                yours => yours.map(|amount| OwnAmount { amount, held: None }),
+            };
+            rows.push(EnvelopeRow { yours, ..row });
+        }
+        bar.inc(left);
+        Some(rows)
+    }
+
+    fn overs(&self) -> Vec<ScalableFault> {
+        let asked = |over: &ScalableFault| {
+            self.over.is_empty() || self.over.iter().any(|name| name == over.name())
+        };
+        ScalableFault::ALL.into_iter().filter(asked).collect()
+    }
+
+    fn measures(&self) -> Vec<Measure> {
+        let usual = [Guarantee::MutualExclusion, Guarantee::NoLostUpdate];
+        let asked = |name: &str| self.guarantees.iter().any(|asked| asked == name);
+        let of = |guarantee: &Guarantee| match self.guarantees.is_empty() {
+            true => usual.contains(guarantee),
+            false => asked(guarantee.name()),
+        };
+        let guarantees = Guarantee::ALL.into_iter().filter(of).map(Measure::Guarantee);
+        let availability = Measure::Availability(self.availability * 10);
+        let available = self.guarantees.is_empty() || asked("availability");
+        guarantees.chain(available.then_some(availability)).collect()
+    }
+
+    fn bar(&self, amounts: u64) -> ProgressBar {
+        let bar = ProgressBar::with_draw_target(Some(amounts), ProgressDrawTarget::hidden());
+        if !self.quiet && is_watched() {
+            bar.set_draw_target(ProgressDrawTarget::stderr());
+            let template = "{bar:30} {percent} %, {eta} left  {msg}";
+            bar.set_style(ProgressStyle::with_template(template).expect("a good template"));
+        }
+        bar
+    }
+}
+
+/// A promise that broke is a regression, and one that was never put to the test is open.
+fn exit(rows: &[EnvelopeRow]) -> Exit {
+    if rows.iter().any(EnvelopeRow::breaks_its_promise) {
+        Exit::Broken
+    } else if rows.iter().any(EnvelopeRow::is_undecided) {
+        Exit::Undecided
+    } else {
+        Exit::Fine
+    }
+}

@@ -1,0 +1,132 @@
+//! The probe of each amount, in memory and in a file.
+
+use crate::error::CliError;
+use crate::output::Output;
+use crate::own_numbers::{conditions, options};
+use crate::read_text;
+use locklab_formats::envelope::{EnvelopeState, ProbeKey};
+use locklab_scenarios::envelope::{Probe, ScalableFault};
+use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::scenario::{OwnNumbers, Scenario};
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// After so many runs the file is written: what is lost with a process is about a second's work.
+const EVERY: u64 = 500;
+
+/// The probe of each amount, in memory and in a file.
+pub(super) struct ProbeStore {
+    file: Option<Output>,
+    numbers: OwnNumbers,
+    inside: Mutex<StoreInner>,
+}
+
+struct StoreInner {
+    state: EnvelopeState,
+    /// The number of runs that are not in the file yet.
+    unwritten: u64,
+}
+
+impl ProbeStore {
+    /// The contents of the file, if there is one.
+    pub(super) fn open(
+        path: Option<&Path>,
+        (first_seed, seeds): (u64, u64),
+        numbers: OwnNumbers,
+    ) -> Result<Self, CliError> {
+        let mut state = EnvelopeState::new(first_seed, seeds);
+        state.numbers = options(&numbers);
+        if let Some(path) = path.filter(|path| path.exists()) {
+            let text = read_text(path)?;
+            let known = EnvelopeState::from_json(&text, first_seed, seeds)
+                .map_err(|why| CliError::unfit("a state to go on from", path, &why))?;
+            if known.numbers != state.numbers {
+                let asked = |numbers: &str| match numbers {
+                    "" => "no numbers of your own".to_owned(),
+                    numbers => format!("`{}`", numbers.trim()),
+                };
+                let (was, is) = (asked(&known.numbers), asked(&state.numbers));
+                let why = format!("it was asked with {was}, and now with {is}");
+                return Err(CliError::unfit("a state to go on from", path, &why));
+            }
+            state = known;
+        }
+        let file = path.map(Output::anew).transpose()?;
+        Ok(Self { file, numbers, inside: Mutex::new(StoreInner { state, unwritten: 0 }) })
+    }
+
+    /// Plays again what is known first of each of these locks, so that a state that another build
+    /// made is not gone on from. How many amounts are known.
+    pub(super) fn check(&self, registry: &Registry, stop: &AtomicBool) -> Result<usize, CliError> {
+        let state = self.inside().state.clone();
+        let mut checked: BTreeSet<&str> = BTreeSet::new();
+        for ((protocol, over, amount), known) in &state.probes {
+            let Ok(entry) = registry.entry(protocol) else { continue };
+            // Without the fault little is said of the lock.
+            if *amount == 0 || !checked.insert(protocol) {
+                continue;
+            }
+            let seeds = state.first_seed..state.first_seed + state.seeds;
+            if Probe::of(entry, &self.scenario(*over, *amount), seeds, stop).as_ref() != Some(known)
+            {
+                let what = format!(
+                    "cannot go on: {protocol} does something else with {over} {amount} than the \
+                     state says, so it is another build's; remove it to begin again"
+                );
+                return Err(CliError::File(what));
+            }
+        }
+        Ok(state.probes.len())
+    }
+
+    /// The known probe of an amount, or a new one; and a flag that it is new. `None` if `stop`
+    /// is set.
+    pub(super) fn probe(
+        &self,
+        entry: &RegisteredLock,
+        over: ScalableFault,
+        amount: u64,
+        stop: &AtomicBool,
+    ) -> Option<(Probe, bool)> {
+        let key: ProbeKey = (entry.name().to_owned(), over, amount);
+        let (first, seeds) = {
+            let inside = self.inside();
+            if let Some(known) = inside.state.probes.get(&key) {
+                return Some((known.clone(), false));
+            }
+            (inside.state.first_seed, inside.state.seeds)
+        };
+        let probe = Probe::of(entry, &self.scenario(over, amount), first..first + seeds, stop)?;
+        let mut inside = self.inside();
+        inside.state.probes.insert(key, probe.clone());
+        inside.unwritten += seeds;
+        if inside.unwritten >= EVERY {
+            self.write(&mut inside);
+        }
+        Some((probe, true))
+    }
+
+    /// The scenario of an amount, with somebody's own numbers.
+    fn scenario(&self, over: ScalableFault, amount: u64) -> Scenario {
+        conditions(&self.numbers, over).put_into_worst_case(over.scenario(amount))
+    }
+
+    /// Writes the file, if there is one.
+    pub(super) fn save(&self) {
+        self.write(&mut self.inside());
+    }
+
+    fn write(&self, inside: &mut StoreInner) {
+        if let Some(file) = &self.file {
+            let text = inside.state.to_json();
+            file.write(|to| to.write_all(text.as_bytes()));
+        }
+        inside.unwritten = 0;
+    }
+
+    fn inside(&self) -> MutexGuard<'_, StoreInner> {
+        self.inside.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,113 @@
+//! Errors that keep the command from doing its work: one clear message each.
+
+use locklab_formats::visible::visible_path;
+use locklab_scenarios::scenario::ScenarioError;
+use std::fmt;
+use std::io;
+use std::path::Path;
+
+/// An error that keeps the command from doing its work.
+#[derive(Debug)]
+pub(super) enum CliError {
+    /// Something was asked for that there is not.
+    Asked(String),
+    /// A scenario file is wrong.
+    Scenario(Box<ScenarioError>),
+    /// A file cannot be read or written.
+    File(String),
+}
+
+impl CliError {
+    /// Something was asked for that there is not, as this says.
+    pub(super) fn asked(why: impl fmt::Display) -> Self {
+        Self::Asked(why.to_string())
+    }
+
+    /// A file is not what was asked for.
+    pub(super) fn unfit(what: &str, path: &Path, why: &dyn fmt::Display) -> Self {
+        let why = without_types(&why.to_string());
+        let made_by = match what {
+            "a report" => "compare --json FILE",
+            "a baseline" => "gate --baseline FILE --json REPORT --update",
+            "a check of the model" => "check --json FILE",
+            "the summary of a search" => "search --json FILE",
+            "a state to go on from" => "envelope --state FILE",
+            "a report of locks under load" => "load --json FILE",
+            _ => "",
+        };
+        let name = visible_path(path);
+        Self::File(match made_by {
+            "" => format!("`{name}` is not {what}: {why}"),
+            command => {
+                format!("`{name}` is not {what}: {why}\n  help: `locklab {command}` writes one")
+            }
+        })
+    }
+
+    /// A file cannot be written.
+    pub(super) fn unwritable(path: &Path, error: &io::Error) -> Self {
+        Self::File(format!("cannot write `{}`: {error}", visible_path(path)))
+    }
+}
+
+/// Rewrites a message of the JSON reader in words that say nothing of the types of this program.
+fn without_types(message: &str) -> String {
+    let Some((before, expected)) = message.split_once("expected ") else {
+        return message.to_owned();
+    };
+    let (kind, rest) = expected.split_at(expected.find(" at line").unwrap_or(expected.len()));
+    let size = kind.strip_prefix("a tuple of size ");
+    let kind = match kind.split(' ').next().unwrap_or_default() {
+        "struct" | "map" => "an object".to_owned(),
+        "usize" | "u8" | "u16" | "u32" | "u64" => "a whole number from 0".to_owned(),
+        "i32" | "i64" => "a whole number".to_owned(),
+        "enum" => "a word".to_owned(),
+        _ => size.map_or(kind.to_owned(), |size| format!("a list of {size}")),
+    };
+    format!("{before}expected {kind}{rest}")
+}
+
+impl From<ScenarioError> for CliError {
+    fn from(error: ScenarioError) -> Self {
+        Self::Scenario(Box::new(error))
+    }
+}
+
+impl fmt::Display for CliError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Asked(message) | Self::File(message) => write!(f, "error: {message}"),
+            Self::Scenario(error) => {
+                write!(f, "error: {error}")?;
+                let help = miette::Diagnostic::help(error.as_ref()).map(|help| help.to_string());
+                help.map_or(Ok(()), |help| write!(f, "\n  help: {help}"))
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_types;
+
+    #[test]
+    fn the_types_of_this_program_are_nobodys_business() {
+        let messages = [
+            (
+                "invalid type: integer `1`, expected struct BaselineCell at line 3",
+                "an object at line 3",
+            ),
+            ("invalid length 1, expected a tuple of size 2 at line 1", "a list of 2 at line 1"),
+            (
+                "invalid value: integer `-1`, expected usize at line 1",
+                "a whole number from 0 at line 1",
+            ),
+            ("invalid type: null, expected a string at line 1", "a string at line 1"),
+        ];
+        for (message, expected) in messages {
+            let plain = without_types(message);
+            assert_eq!(plain.split_once("expected ").expect("it is kept").1, expected);
+        }
+        assert_eq!(without_types("it is cut short"), "it is cut short");
+    }
+}

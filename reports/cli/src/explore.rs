@@ -1,0 +1,68 @@
+//! `locklab explore`: a page to look around in the states of a small system.
+
+use super::{check, note};
+use crate::error::CliError;
+use clap::{Args, value_parser};
+use locklab_formats::exit::Exit;
+use locklab_formats::{explorer, html};
+use locklab_protocols::contract::Guarantee;
+use std::net::{Ipv4Addr, SocketAddr};
+use tiny_http::{Header, Method, Request, Response, Server};
+
+/// Opens the explorer.
+#[derive(Args, Debug)]
+pub(super) struct Explore {
+    /// The lock
+    protocol: String,
+    /// The number of the configuration, in the order of `locklab check`
+    #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u16).range(1..))]
+    configuration: u16,
+    #[command(flatten)]
+    size: check::SizeArguments,
+    /// The port on this machine at which a browser finds it; 0 for any that is free
+    #[arg(long, default_value_t = 3000)]
+    port: u16,
+}
+
+impl Explore {
+    pub(super) fn run(&self) -> Result<Exit, CliError> {
+        let subjects = check::chosen(std::slice::from_ref(&self.protocol), self.size.size()?)?;
+        let wanted = usize::from(self.configuration);
+        let Some(subject) = subjects.get(wanted - 1) else {
+            let (protocol, there) = (&self.protocol, subjects.len());
+            let message = format!("`{protocol}` has {there} configurations, not {wanted}");
+            return Err(CliError::Asked(message));
+        };
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.port));
+        let server = Server::http(address).map_err(|error| {
+            CliError::Asked(format!("cannot listen at {address}: {error}; try another --port"))
+        })?;
+        let about = subject.about();
+        let breaks: Vec<&str> = subject.breaks().iter().copied().map(Guarantee::name).collect();
+        let page = html::explorer(subject.protocol(), &format!("{about}."), &breaks);
+        let explorer = subject.explorer();
+        note(false, &format!("{} with {about}", subject.protocol()));
+        note(false, &format!("open http://{}/ in a browser; Ctrl-C ends it", server.server_addr()));
+        for request in server.incoming_requests() {
+            answer(request, &page, &explorer);
+        }
+        Ok(Exit::Fine)
+    }
+}
+
+/// Answers a browser. Who does not wait for the answer gets none.
+fn answer(request: Request, page: &str, model: &locklab_models::Explorer) {
+    let typed = |text: String, kind: &str| {
+        let header = Header::from_bytes("Content-Type", kind).expect("a header");
+        Response::from_string(text).with_header(header)
+    };
+    let response = match (request.method(), request.url()) {
+        (Method::Get, "/") => typed(page.to_owned(), "text/html; charset=utf-8"),
+        (Method::Get, address) => match explorer::answer(model, address) {
+            Some(answer) => typed(answer.to_string(), "application/json"),
+            None => Response::from_string("there is nothing here").with_status_code(404),
+        },
+        _ => Response::from_string("this is only for reading").with_status_code(405),
+    };
+    let _ = request.respond(response);
+}

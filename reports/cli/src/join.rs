@@ -1,0 +1,54 @@
+//! Results of the model checker, on their way into a report.
+
+use super::error::CliError;
+use super::{note, read_text};
+use clap::Args;
+use locklab_formats::checks;
+use locklab_formats::report::{JoinResult, Report};
+use locklab_formats::visible::visible_path;
+use std::path::{Path, PathBuf};
+
+/// Checks that join a report.
+#[derive(Args, Debug)]
+pub(super) struct Join {
+    /// Take in what the model checker found, from a file that `check --json` wrote; may be given
+    /// several times. Locks that the report does not have are left out
+    #[arg(long = "check", value_name = "CHECK.json")]
+    checks: Vec<PathBuf>,
+}
+
+impl Join {
+    /// The checks join this report.
+    pub(super) fn to(&self, report: &mut Report, quiet: bool) -> Result<(), CliError> {
+        for path in &self.checks {
+            let joined = report.join(load(path)?).map_err(|why| {
+                CliError::File(format!("`{}` cannot join the report: {why}", visible_path(path)))
+            })?;
+            let name = visible_path(path);
+            let JoinResult { added, known, left_out } = joined;
+            if !left_out.is_empty() {
+                let left_out = left_out.join(", ");
+                let text =
+                    format!("`{name}`: left out, for the report does not have it: {left_out}");
+                note(quiet, &text);
+            }
+            if known > 0 {
+                note(
+                    quiet,
+                    &format!("`{name}`: {known} of its checks had joined the report before"),
+                );
+            }
+            if added + known == 0 {
+                note(quiet, &format!("`{name}` says nothing of the locks of this report"));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The report of checks in a file.
+fn load(path: &Path) -> Result<checks::ModelReport, CliError> {
+    let text = read_text(path)?;
+    checks::ModelReport::from_json(&text)
+        .map_err(|why| CliError::unfit("a check of the model", path, &why))
+}

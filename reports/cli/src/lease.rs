@@ -1,0 +1,123 @@
+//! `locklab lease`: what a longer lease buys, and what it costs.
+
+use super::error::CliError;
+use super::named;
+use super::output::{self, Output};
+use super::own_numbers::{SystemOptions, fits_envelopes, options};
+use super::stop::stop_runs_on_ctrl_c;
+use clap::{Args, value_parser};
+use locklab_formats::envelope::{LeaseReport, LeaseRow, LeaseTime};
+use locklab_formats::exit::Exit;
+use locklab_formats::html;
+use locklab_formats::terminal::Terminal;
+use locklab_scenarios::envelope::{LeaseTradeOff, ScalableFault};
+use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::sim::text::parse_duration;
+use locklab_scenarios::story::span;
+use rayon::prelude::*;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+/// So long an owner works, if nobody says otherwise.
+const USUAL_HOLD: Duration = Duration::from_secs(1);
+
+/// Finds what a longer lease buys, and what it costs. An owner works for a second, if `--hold` says nothing else.
+#[derive(Args, Debug)]
+pub(super) struct Lease {
+    /// The locks
+    #[arg(value_name = "PROTOCOL", default_value = "ttl")]
+    protocols: Vec<String>,
+    /// The leases
+    #[arg(long, value_name = "TIME", value_delimiter = ',', value_parser = parse_duration, default_value = "2s,5s,10s,20s,30s,60s")]
+    leases: Vec<Duration>,
+    /// The longest pause that you expect; shows which of the leases tolerate it
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pause: Option<Duration>,
+    /// Number of seeds that each amount is run with
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u64).range(1..=100_000))]
+    seeds: u64,
+    /// Write the result for programs to this file
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    /// Write a page with the chart to this file
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// No notes
+    #[arg(long, short)]
+    quiet: bool,
+    #[command(flatten)]
+    system: SystemOptions,
+}
+
+impl Lease {
+    pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        let registry = named::protocols(&self.protocols)?;
+        self.check(registry.entries())?;
+        let json = self.json.as_deref().map(Output::at).transpose()?;
+        let page = self.html.as_deref().map(Output::at).transpose()?;
+        let stop = Arc::new(AtomicBool::new(false));
+        stop_runs_on_ctrl_c(&stop)?;
+        let mut numbers = self.system.with_lease(None);
+        // The work before a pause has used up a part of the lease, so it must be known.
+        numbers.hold.get_or_insert(USUAL_HOLD);
+        let mut leases = self.leases.clone();
+        leases.sort_unstable();
+        leases.dedup();
+        for lease in &leases {
+            fits_envelopes(
+                &self.system.with_lease(Some(*lease)),
+                &[ScalableFault::Pause],
+                &registry,
+            )?;
+        }
+        let pairs: Vec<(&RegisteredLock, Duration)> = registry
+            .entries()
+            .iter()
+            .flat_map(|entry| leases.iter().map(move |lease| (entry, *lease)))
+            .collect();
+        let of_pair = |(entry, lease): &(&RegisteredLock, Duration)| {
+            let found = LeaseTradeOff::of(entry, *lease, &numbers, 1..self.seeds + 1, &stop)?;
+            Some(LeaseRow::of(entry.name(), &found))
+        };
+        let rows: Vec<LeaseRow> = pairs.par_iter().map(of_pair).while_some().collect();
+        if rows.len() < pairs.len() {
+            super::note(self.quiet, "stopped; nothing was written");
+            return Ok(Exit::Stopped);
+        }
+        let report =
+            LeaseReport { rows, ..LeaseReport::new(self.seeds, options(&numbers), self.pause) };
+        if let Some(json) = json {
+            json.write(|file| file.write_all(report.to_json().as_bytes()));
+        }
+        if let Some(page) = page {
+            page.write(|file| file.write_all(html::leases(&report).as_bytes()));
+        }
+        output::print(&report.to_text(terminal));
+        let is_open = |row: &LeaseRow| [row.tolerates, row.wait].contains(&LeaseTime::NotTested);
+        Ok(if report.rows.iter().any(is_open) { Exit::Undecided } else { Exit::Fine })
+    }
+
+    /// Refuses locks without a lease, and leases that no run is long enough for.
+    fn check(&self, locks: &[RegisteredLock]) -> Result<(), CliError> {
+        for lock in locks {
+            if !lock.description().settings.iter().any(|setting| setting.key == "lease") {
+                let name = lock.name();
+                return Err(CliError::Asked(format!(
+                    "`{name}` has no lease: see `locklab about {name}`"
+                )));
+            }
+        }
+        let (least, most) = (Duration::from_millis(100), LeaseTradeOff::LONGEST);
+        match self.leases.iter().find(|lease| !(least..=most).contains(lease)) {
+            Some(lease) => {
+                let (lease, least, most) = (span(*lease), span(least), span(most));
+                Err(CliError::Asked(format!(
+                    "a lease of {lease} is not between {least} and {most}"
+                )))
+            }
+            None => Ok(()),
+        }
+    }
+}

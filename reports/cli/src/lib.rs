@@ -1,0 +1,391 @@
+//! The `locklab` command line.
+//!
+//! Results go to standard output, progress and notes to standard error. The exit code says what
+//! a script needs to know ([`Exit`]). One file for each command; what they share is beside them.
+
+#[cfg(unix)]
+mod about;
+#[cfg(unix)]
+mod adapter;
+mod check;
+mod choose;
+mod compare;
+mod envelope;
+mod error;
+mod examples;
+mod explore;
+mod gate;
+#[cfg(unix)]
+mod interactive;
+mod join;
+mod judge;
+mod lease;
+mod list;
+#[cfg(unix)]
+mod live;
+mod load;
+mod merge;
+mod mutants;
+mod named;
+mod output;
+mod output_files;
+mod own_numbers;
+mod play;
+#[cfg(unix)]
+mod real;
+mod replay;
+mod report;
+mod run;
+mod run_budget;
+mod search;
+mod shell;
+mod shrink;
+mod stop;
+mod trial;
+
+pub use locklab_formats::exit::Exit;
+
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use error::CliError;
+use locklab_formats::terminal::{Terminal, TextStyle};
+use locklab_formats::visible::{visible, visible_path};
+use locklab_scenarios::input::read_input;
+use locklab_scenarios::program;
+use locklab_scenarios::registry::Registry;
+use std::ffi::OsString;
+use std::path::Path;
+use std::process::ExitCode;
+use stop::on_ctrl_c;
+
+/// Puts distributed locks through the faults that break them, and says which guarantees held.
+#[derive(Parser, Debug)]
+#[command(name = "locklab", version, max_term_width = 100, after_help = EXIT_CODES)]
+struct Arguments {
+    #[command(subcommand)]
+    command: Option<Command>,
+}
+
+const EXIT_CODES: &str = "\
+Exit codes:
+  0    everything as promised and expected
+  1    a guarantee broke that should have held, or a break that should be found was not
+  2    bad usage or input, or an output that cannot be written
+  3    something is unknown or was never put to the test, and nothing is worse
+  130  stopped by Ctrl-C, `kill` or the end of the terminal
+  141  the output pipe was closed early, and nothing is worse";
+
+const FIRST_STEPS: &str = "\
+Locklab puts distributed locks through the faults that break them, deterministically, and says
+which guarantees held, which broke, and how.
+
+Try first:
+  locklab choose                                    which lock may I use?
+  locklab compare                                   every lock in every scenario
+  locklab run gc-pause-past-lease --protocol ttl    the story of one run
+  locklab about redisson                            the lock behind a name that you know
+  locklab lease --pause 12s                         how long should a lease be?
+  locklab list scenarios                            what can go wrong
+
+`locklab help` lists all commands.
+";
+
+#[derive(Subcommand, Debug)]
+enum Command {
+    /// Compare locks in the same scenarios, on the same seeds: what held, what broke, what it cost
+    #[command(after_help = examples::COMPARE)]
+    Compare(compare::Compare),
+    /// Find the lock that fits: a few questions, answered by simulated runs
+    #[command(after_help = examples::CHOOSE)]
+    Choose(choose::Choose),
+    /// Play one scenario with one lock and tell what happened
+    #[command(after_help = examples::RUN)]
+    Run(run::Run),
+    /// Show a report that was written before, or make other files of it
+    #[command(after_help = examples::REPORT)]
+    Report(report::Report),
+    /// Search randomly drawn scenarios for broken promises
+    #[command(after_help = examples::SEARCH)]
+    Search(search::Search),
+    /// Replay a recorded failure
+    #[command(after_help = examples::REPLAY)]
+    Replay(replay::Replay),
+    /// Shrink a recorded failure to what matters
+    #[command(after_help = examples::SHRINK)]
+    Shrink(shrink::Shrink),
+    /// Find how much of a fault each lock tolerates, beside what it promises
+    #[command(after_help = examples::ENVELOPE)]
+    Envelope(envelope::Envelope),
+    /// Find what a longer lease buys, and what it costs
+    #[command(after_help = examples::LEASE)]
+    Lease(lease::Lease),
+    /// Find how many locks a second each lock serves, and how long they take, near and far
+    #[command(after_help = examples::LOAD)]
+    Load(load::Load),
+    /// Compare results with a baseline, and fail if anything got worse
+    #[command(after_help = examples::GATE)]
+    Gate(gate::Gate),
+    /// Plant known mistakes in the locks, and see whether they are caught
+    #[command(after_help = examples::MUTANTS)]
+    Mutants(mutants::Mutants),
+    /// Make one trial of a mutation score
+    #[command(hide = true)]
+    Trial,
+    /// Put the parts of a comparison together
+    #[command(after_help = examples::MERGE)]
+    Merge(merge::Merge),
+    /// Check every interleaving of a small system, within bounds
+    #[command(after_help = examples::CHECK)]
+    Check(check::Check),
+    /// Explore the states of a small system in a browser
+    #[command(after_help = examples::EXPLORE)]
+    Explore(explore::Explore),
+    /// Run a lock as processes of this machine, with real sockets, files, stops and kills
+    #[cfg(unix)]
+    #[command(after_help = examples::LIVE)]
+    Live(Box<live::Live>),
+    /// Run somebody's lock library on real servers, in any language, under real faults
+    #[cfg(unix)]
+    #[command(after_help = examples::REAL)]
+    Real(Box<real::Real>),
+    /// Write an adapter for a lock library: check it, copy one, see the protocol
+    #[cfg(unix)]
+    #[command(after_help = examples::ADAPTER)]
+    Adapter(adapter::AdapterCommand),
+    /// Judge a history that was recorded elsewhere
+    #[command(after_help = examples::JUDGE)]
+    Judge(judge::Judge),
+    /// Run one server of a lock service on this machine, to see how it works
+    #[cfg(unix)]
+    #[command(after_help = examples::SERVE)]
+    Serve(interactive::Serve),
+    /// Talk to such a lock service, line by line
+    #[cfg(unix)]
+    #[command(after_help = examples::CLIENT)]
+    Client(interactive::Client),
+    /// Be one node of a live run
+    #[cfg(unix)]
+    #[command(hide = true)]
+    LiveNode,
+    /// Remove the folder of a live run when nobody needs it any more
+    #[cfg(unix)]
+    #[command(hide = true)]
+    LiveJanitor {
+        /// The folder
+        folder: std::path::PathBuf,
+    },
+    /// Describe a lock, the products that behave like it, and when to use it
+    #[cfg(unix)]
+    #[command(after_help = examples::ABOUT)]
+    About(about::About),
+    /// List locks, scenarios, guarantees, faults, goals or settings
+    #[command(after_help = examples::LIST)]
+    List(list::List),
+    /// Print completions for a shell
+    #[command(after_help = examples::COMPLETIONS)]
+    Completions(shell::Completions),
+    /// Print the page for `man`
+    #[command(after_help = examples::MAN)]
+    Man(shell::ManPage),
+}
+
+fn first_steps() -> String {
+    let (name, call) = (program::name(), program::call());
+    let mut text = FIRST_STEPS.replace("locklab ", &format!("{name} "));
+    if call.starts_with("cargo") {
+        text += &format!("Here, `{call}` stands for `{name}`.\n");
+    }
+    text
+}
+
+/// The command line, as this program is called.
+fn command() -> clap::Command {
+    let name = program::name();
+    let command = Arguments::command();
+    if name == "locklab" {
+        return command;
+    }
+    let examples = |text: &str| text.replace("  locklab ", &format!("  {name} "));
+    command.name(name).mut_subcommands(|command| match command.get_after_help() {
+        None => command,
+        Some(help) => {
+            let help = examples(&help.to_string());
+            command.after_help(help)
+        }
+    })
+}
+
+/// The arguments, if they are understood.
+fn parsed(words: impl IntoIterator<Item = OsString>) -> Result<Arguments, clap::Error> {
+    Arguments::from_arg_matches(&command().try_get_matches_from(words)?)
+}
+
+/// The `locklab` command: reads the arguments, does what they say.
+pub fn main() -> ExitCode {
+    main_with(Registry::shelf())
+}
+
+/// All commands of Locklab, for these locks: the `main` of a program of one's own.
+pub fn main_with(locks: Registry) -> ExitCode {
+    program::knows(locks);
+    let done = match parsed(std::env::args_os()) {
+        Ok(arguments) => done(arguments),
+        Err(answer) => Ok(answered(answer)),
+    };
+    let exit = done.unwrap_or_else(|error| {
+        let (message, terminal) = (error.to_string(), Terminal::of_stdout());
+        let broken: Vec<String> = message.lines().map(|line| terminal.wrap(line, 2)).collect();
+        // In a log a message stays one line.
+        output::tell(&if locklab_formats::terminal::is_watched() {
+            broken.join("\n")
+        } else {
+            message
+        });
+        Exit::BadInput
+    });
+    output::exit(exit).into()
+}
+
+/// Shows the help that was asked for, or what is wrong with the arguments.
+fn answered(answer: clap::Error) -> Exit {
+    // An argument may be the name of a file, which may come from anybody.
+    let arguments = std::env::args_os();
+    let arguments = arguments.map(|word| visible(&word.to_string_lossy()).into_owned().into());
+    let answer = parsed(arguments).err().unwrap_or(answer);
+    if answer.use_stderr() {
+        // That nobody hears it changes nothing.
+        let _ = answer.print();
+        return Exit::BadInput;
+    }
+    let help = answer.render();
+    let colours = Terminal::of_stdout().colours;
+    output::print(&if colours { help.ansi().to_string() } else { help.to_string() });
+    Exit::Fine
+}
+
+/// Does what the arguments say.
+fn done(arguments: Arguments) -> Result<Exit, CliError> {
+    let terminal = Terminal::of_stdout();
+    match arguments.command {
+        None => {
+            output::print(&first_steps());
+            Ok(Exit::Fine)
+        }
+        Some(Command::Compare(compare)) => compare.run(&terminal),
+        Some(Command::Choose(choose)) => choose.run(&terminal),
+        Some(Command::Run(run)) => run.run(&terminal),
+        Some(Command::Report(report)) => report.run(&terminal),
+        Some(Command::Search(search)) => search.run(&terminal),
+        Some(Command::Replay(replay)) => replay.run(),
+        Some(Command::Shrink(shrink)) => shrink.run(),
+        Some(Command::Envelope(envelope)) => envelope.run(&terminal),
+        Some(Command::Lease(lease)) => lease.run(&terminal),
+        Some(Command::Load(load)) => load.run(&terminal),
+        Some(Command::Gate(gate)) => gate.run(&terminal),
+        Some(Command::Mutants(mutants)) => mutants.run(&terminal),
+        Some(Command::Trial) => trial::run(),
+        Some(Command::Merge(merge)) => merge.run(&terminal),
+        Some(Command::Check(check)) => check.run(&terminal),
+        Some(Command::Explore(explore)) => explore.run(),
+        #[cfg(unix)]
+        Some(Command::Live(live)) => live.run(&terminal),
+        #[cfg(unix)]
+        Some(Command::Real(real)) => real.run(&terminal),
+        #[cfg(unix)]
+        Some(Command::Adapter(adapter)) => adapter.run(&terminal),
+        Some(Command::Judge(judge)) => judge.run(&terminal),
+        #[cfg(unix)]
+        Some(Command::Serve(serve)) => serve.run(),
+        #[cfg(unix)]
+        Some(Command::Client(client)) => client.run(),
+        #[cfg(unix)]
+        Some(Command::LiveNode) => locklab_scenarios::live::node_main(program::locks())
+            .map(|()| Exit::Fine)
+            .map_err(CliError::asked),
+        #[cfg(unix)]
+        Some(Command::LiveJanitor { folder }) => locklab_scenarios::live::janitor(&folder)
+            .map(|()| Exit::Fine)
+            .map_err(|error| CliError::File(format!("cannot remove the folder: {error}"))),
+        #[cfg(unix)]
+        Some(Command::About(about)) => about.run(&terminal),
+        Some(Command::List(list)) => list.run(&terminal),
+        Some(Command::Completions(completions)) => completions.run(),
+        Some(Command::Man(man)) => man.run(),
+    }
+}
+
+/// The text of a file.
+fn read_text(path: &Path) -> Result<String, CliError> {
+    output::reads(path)?;
+    let name = visible_path(path);
+    if is_pipe(path) {
+        output::tell(&format!(
+            "`{name}` is a pipe: this begins as soon as somebody has written it"
+        ));
+    }
+    let bytes = read_input(path)
+        .map_err(|error| CliError::File(format!("cannot read `{name}`: {error}")))?;
+    String::from_utf8(bytes).map_err(|_| CliError::File(format!("`{name}`: it is no text")))
+}
+
+#[cfg(unix)]
+fn is_pipe(path: &Path) -> bool {
+    use std::os::unix::fs::FileTypeExt;
+    path.metadata().is_ok_and(|data| data.file_type().is_fifo())
+}
+
+#[cfg(not(unix))]
+fn is_pipe(_: &Path) -> bool {
+    false
+}
+
+/// The report in a file.
+fn load_report(path: &Path) -> Result<locklab_formats::report::Report, CliError> {
+    let text = read_text(path)?;
+    locklab_formats::report::Report::from_json(&text)
+        .map_err(|why| CliError::unfit("a report", path, &why))
+}
+
+/// The report in a file, of runs that come out the same on every machine.
+fn load_simulated(path: &Path) -> Result<locklab_formats::report::Report, CliError> {
+    let report = load_report(path)?;
+    if report.is_of_processes() {
+        let why = "real processes were run, and no two runs of them are alike";
+        return Err(CliError::unfit("a report of the simulator", path, &why));
+    }
+    Ok(report)
+}
+
+/// A note on standard error for people who watch.
+fn note(quiet: bool, text: &str) {
+    if !quiet {
+        output::tell(text);
+    }
+}
+
+fn heading(terminal: &Terminal, text: &str) -> String {
+    format!("{}\n\n", terminal.paint(TextStyle::Bold, text))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_command_has_examples_and_each_of_them_is_understood() {
+        let all = Arguments::command();
+        // What is hidden is for the program itself: the nodes of a live run.
+        for command in all.get_subcommands().filter(|command| !command.is_hide_set()) {
+            let help = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+            let examples: Vec<&str> =
+                help.lines().filter(|line| line.starts_with("  locklab ")).collect();
+            assert!(!examples.is_empty(), "{} has no examples", command.get_name());
+            for example in examples {
+                // What is said of it stands on the next line, or far to the right.
+                let command = example.trim().split("   ").next().unwrap_or_default();
+                let words = command.split_whitespace();
+                let read = Arguments::try_parse_from(words);
+                assert!(read.is_ok(), "{example}: {}", read.unwrap_err());
+            }
+        }
+    }
+}

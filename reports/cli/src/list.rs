@@ -1,0 +1,190 @@
+//! `locklab list`: what there is.
+
+use super::error::CliError;
+use super::output;
+use clap::{Args, ValueEnum};
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::{Terminal, TextStyle};
+use locklab_protocols::contract::Guarantee;
+use locklab_protocols::family::{Description, Setting};
+use locklab_protocols::spec::Goal;
+use locklab_scenarios::catalogue;
+use locklab_scenarios::program;
+use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::scenario::{COMMON, DURATIONS, DurationBounds, numbers};
+use locklab_scenarios::sim::bounds::NumberBounds;
+use locklab_scenarios::sim::fault::FaultSpec;
+use serde::Serialize;
+
+/// Lists what there is.
+#[derive(Args, Debug)]
+pub(super) struct List {
+    /// The list to print
+    what: ListKind,
+    /// Of settings: the lock whose settings to list, instead of those of all
+    lock: Option<String>,
+    /// As JSON
+    #[arg(long)]
+    json: bool,
+}
+
+#[derive(Clone, Copy, ValueEnum, Debug)]
+enum ListKind {
+    /// The locks on the shelf
+    #[value(aliases = ["protocol", "locks", "lock"])]
+    Protocols,
+    /// The scenarios of the catalogue
+    #[value(alias = "scenario")]
+    Scenarios,
+    /// The guarantees that a lock may give
+    #[value(alias = "guarantee")]
+    Guarantees,
+    /// The faults that a scenario may have
+    #[value(alias = "fault")]
+    Faults,
+    /// The events that must happen sometimes for a run to count
+    #[value(alias = "goal")]
+    Goals,
+    /// The settings of scenarios and of locks, with meaning, values and default
+    #[value(alias = "setting")]
+    Settings,
+}
+
+#[derive(Serialize)]
+struct Listed {
+    name: String,
+    about: String,
+}
+
+impl List {
+    pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        let listed = match (self.what, &self.lock) {
+            (ListKind::Settings, lock) => settings(lock.as_deref())?,
+            (what, None) => what.listed(),
+            (_, Some(lock)) => {
+                let wrong = format!("`{lock}`: only settings are listed for one lock");
+                return Err(CliError::Asked(wrong));
+            }
+        };
+        let text = if self.json {
+            let mut text =
+                serde_json::to_string_pretty(&listed).expect("names have a form in JSON");
+            text.push('\n');
+            text
+        } else if let (Some(lock), []) = (&self.lock, &listed[..]) {
+            format!("`{lock}` has no settings\n")
+        } else {
+            let widest = listed.iter().map(|one| one.name.len()).max().unwrap_or(0);
+            let line = |one: &Listed| {
+                // Colours are put on afterwards, so that they do not count as width.
+                let line =
+                    terminal.wrap(&format!("{:widest$}  {}", one.name, one.about), widest + 2);
+                let (name, rest) = line.split_at(one.name.len());
+                format!("{}{}\n", terminal.paint(TextStyle::Bold, name), rest.trim_end())
+            };
+            listed.iter().map(line).collect()
+        };
+        output::print(&text);
+        Ok(Exit::Fine)
+    }
+}
+
+impl ListKind {
+    fn listed(self) -> Vec<Listed> {
+        let listed = |name: &str, about: &str| Listed { name: name.into(), about: about.into() };
+        match self {
+            Self::Protocols => {
+                let shelf = program::locks();
+                let entries = shelf.entries().iter();
+                let about = |entry: &RegisteredLock| match &entry.description().also_called[..] {
+                    [] => entry.about().to_owned(),
+                    names => format!("{} (also: {})", entry.about(), names.join(", ")),
+                };
+                entries.map(|entry| listed(entry.name(), &about(entry))).collect()
+            }
+            Self::Scenarios => {
+                let all = catalogue::all();
+                all.iter().map(|scenario| listed(&scenario.name, &scenario.about)).collect()
+            }
+            Self::Guarantees => {
+                let about = |one: &Guarantee| {
+                    format!("{}. With modes or permits: {}", one.about(), one.about_sharing())
+                };
+                Guarantee::ALL.iter().map(|one| listed(one.name(), &about(one))).collect()
+            }
+            Self::Faults => {
+                FaultSpec::ALL.iter().map(|kind| listed(kind.name, kind.about)).collect()
+            }
+            Self::Goals => Goal::ALL.iter().map(|one| listed(one.name(), one.about())).collect(),
+            Self::Settings => settings(None).unwrap_or_default(),
+        }
+    }
+}
+
+/// The settings of one lock; or all that there are: the numbers of a scenario, and what locks have,
+/// each with these.
+fn settings(lock: Option<&str>) -> Result<Vec<Listed>, CliError> {
+    let shelf = program::locks();
+    if let Some(lock) = lock {
+        let entry = shelf.entry(lock).map_err(CliError::asked)?;
+        let settings = entry.description().settings.iter();
+        return Ok(settings.map(|setting| described(setting, &setting.default, "")).collect());
+    }
+    let locks: Vec<&Description> =
+        shelf.entries().iter().map(|entry| entry.description()).collect();
+    let all = locks.iter().flat_map(|lock| lock.settings.iter());
+    let mut keys: Vec<&str> = all.map(|setting| setting.key.as_str()).collect();
+    keys.sort_unstable();
+    keys.dedup();
+    let of_locks = keys.into_iter().flat_map(|key| of_key(key, &locks));
+    let of_scenarios = numbers().map(number).chain(DURATIONS.into_iter().map(duration));
+    Ok(of_scenarios.chain(of_locks).collect())
+}
+
+/// A number that stands outside of `[lock]`.
+fn number(bounds: NumberBounds) -> Listed {
+    let NumberBounds { path, about, least, most } = bounds;
+    let about = format!("{about} Takes a whole number from {least} to {most}.");
+    Listed { name: path.to_owned(), about }
+}
+
+/// A duration that stands outside of `[lock]`.
+fn duration(bounds: DurationBounds) -> Listed {
+    let DurationBounds { path, about, least, most } = bounds;
+    let about = format!("{about} Takes a duration from {least} to {most}.");
+    Listed { name: path.to_owned(), about }
+}
+
+/// The entries that are listed of a key: one for all locks that mean the same by it.
+fn of_key(key: &str, locks: &[&Description]) -> Vec<Listed> {
+    let mut groups: Vec<(&Setting, Vec<&str>, Vec<String>)> = Vec::new();
+    for lock in locks {
+        let Some(setting) = lock.settings.iter().find(|setting| setting.key == key) else {
+            continue;
+        };
+        let same = |(other, _, _): &&mut (&Setting, Vec<&str>, Vec<String>)| {
+            (&other.about, &other.values) == (&setting.about, &setting.values)
+        };
+        match groups.iter_mut().find(same) {
+            Some((_, names, defaults)) => {
+                names.push(lock.name);
+                defaults.push(setting.default.clone());
+            }
+            None => groups.push((setting, vec![lock.name], vec![setting.default.clone()])),
+        }
+    }
+    let common = if COMMON.contains(&key) { ", and `[lock]` may set it for all" } else { "" };
+    let listed = groups.into_iter().map(|(setting, names, mut defaults)| {
+        defaults.dedup();
+        described(setting, &defaults.join(", "), &format!(" Of {}{common}.", names.join(", ")))
+    });
+    listed.collect()
+}
+
+fn described(setting: &Setting, default: &str, rest: &str) -> Listed {
+    let Setting { key, about, values, .. } = setting;
+    Listed {
+        name: key.clone(),
+        about: format!("{about} Takes {values}; default: {default}.{rest}"),
+    }
+}

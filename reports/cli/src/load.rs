@@ -1,0 +1,286 @@
+//! `locklab load`: how many locks a second each lock serves, and how long they take.
+
+use super::error::CliError;
+use super::output::{self, Output};
+use super::stop::stop_runs_on_ctrl_c;
+use super::{named, read_text};
+use clap::{Args, value_parser};
+use locklab_formats::ReplayCommands;
+use locklab_formats::exit::Exit;
+use locklab_formats::load::{LoadReport, ReportCurve, SCHEMA, table, worse};
+use locklab_formats::report::ReportScenario;
+use locklab_formats::terminal::{Terminal, TextStyle};
+use locklab_scenarios::load::{LoadCurve, LoadPoint, one_of_groups, usual_scenario};
+use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::sim::network::Topology;
+use rayon::prelude::*;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// The lightest load, in locks a second, unless somebody says which loads there are to be.
+const LIGHTEST: u32 = 10;
+
+/// Finds how many locks a second each lock serves, and how long they take.
+#[derive(Args, Debug)]
+pub(super) struct Load {
+    /// The locks [default: all]
+    #[arg(value_name = "PROTOCOL")]
+    protocols: Vec<String>,
+    /// The scenario, by name or file, whose clients, locks, network and servers are meant; its faults are left out
+    /// [default: 200 clients in one zone, 10,000 locks, and servers that need 0.1 ms for a message and 1 ms for a sync]
+    #[arg(long, value_name = "SCENARIO")]
+    scenario: Option<String>,
+    /// How many locks are asked for in a second, by all clients together; may be given several times
+    /// [default: from 10 up to more than the lock keeps up with]
+    #[arg(long, value_name = "LOCKS", value_parser = value_parser!(u32).range(1..=1_000_000))]
+    rate: Vec<u32>,
+    /// Put the clients in this place; may be given several times, for one curve each. Servers stay where the
+    /// scenario has them, or are in `zone-1` or `america`
+    #[arg(long, value_name = "PLACE")]
+    clients_in: Vec<String>,
+    /// Put the servers in these places, in turn, such as `america,europe,asia`. Clients stay where the scenario has
+    /// them, or are in `zone-1` or `america`
+    #[arg(long, value_name = "PLACES", value_delimiter = ',')]
+    servers_in: Vec<String>,
+    /// Let servers work on while their disks sync, and sync many writes at once
+    #[arg(long)]
+    group_commit: bool,
+    /// Show each second of the runs, too
+    #[arg(long, requires = "rate")]
+    over_time: bool,
+    /// Divide the locks among so many groups of servers that know nothing of each other; may be given several times, for
+    /// one curve each. One group is played, with its part of the clients and locks, and counts for all
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=4_096))]
+    groups: Vec<u32>,
+    /// Number of seeds that each load is run with
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = value_parser!(u64).range(1..=100_000))]
+    seeds: u64,
+    /// The first of these seeds
+    #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u64).range(..=1 << 62))]
+    first_seed: u64,
+    /// Write the curves for programs to this file
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    /// Write a page with the charts to this file
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// An earlier report of `--json`: exit with 1 if a lock keeps up with less than it did, or takes longer
+    #[arg(long, value_name = "REPORT")]
+    baseline: Option<PathBuf>,
+    /// No notes
+    #[arg(long, short)]
+    quiet: bool,
+}
+
+/// The circumstances of a curve.
+struct Situation<'a> {
+    /// The place of the clients, if one was asked for.
+    place: Option<&'a str>,
+    /// The number of groups of servers.
+    groups: u32,
+    /// The scenario for one of the groups.
+    scenario: Scenario,
+}
+
+impl Load {
+    pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        let registry = named::protocols(&self.protocols)?;
+        let mut calls = ReplayCommands::default();
+        let mut scenario = match &self.scenario {
+            Some(name) => named::scenario(name, &registry, &mut calls)?,
+            None => usual_scenario(),
+        };
+        if scenario.workload.sections.is_some()
+            || scenario.client.values().any(|own| own.sections.is_some())
+        {
+            let why = "clients stop after so many `sections`, and a load goes on: leave that out";
+            return Err(CliError::Asked(format!("in `{}` {why}", scenario.name)));
+        }
+        scenario.group_commit |= self.group_commit;
+        if let Some(place) = self.servers_in.first() {
+            let moved =
+                topology(&scenario, place).and_then(|all| all.with_servers_in(&self.servers_in));
+            scenario.network.topology = Some(moved.map_err(CliError::Asked)?);
+        }
+        let situations = self.situations(&scenario, &registry)?;
+        let mut load = LoadReport {
+            schema: SCHEMA.to_owned(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            hash: ReportScenario::of(&scenario, &ReplayCommands::default()).hash,
+            scenario: scenario.name,
+            rates: self.rate.clone(),
+            first_seed: self.first_seed,
+            seeds: self.seeds,
+            missing: None,
+            curves: Vec::new(),
+        };
+        let baseline = self.baseline.as_deref().map(|path| baseline(path, &load)).transpose()?;
+        let json = self.json.as_deref().map(Output::at).transpose()?;
+        let html = self.html.as_deref().map(Output::at).transpose()?;
+        let stop = Arc::new(AtomicBool::new(false));
+        stop_runs_on_ctrl_c(&stop)?;
+        let (curves, missing) = self.curves(&registry, &situations, &stop)?;
+        if missing > 0 {
+            super::note(self.quiet, "stopped");
+        }
+        load.missing = (missing > 0).then_some(missing);
+        load.curves = curves;
+        if let Some(json) = json {
+            json.write(|file| file.write_all(load.to_json().as_bytes()));
+        }
+        if let Some(html) = html {
+            html.write(|file| file.write_all(locklab_formats::html::load(&load).as_bytes()));
+        }
+        let mut page = table(&load, terminal);
+        let mut exit = if missing > 0 { Exit::Stopped } else { Exit::Fine };
+        let is_open = load.curves.iter().any(|curve| curve.points.iter().all(|point| point.is_cut));
+        exit = exit.max(if is_open { Exit::Undecided } else { Exit::Fine });
+        if let (Some(earlier), 0) = (baseline, missing) {
+            let changes = worse(&earlier, &load);
+            for change in &changes {
+                page += &terminal.paint(TextStyle::Bad, &format!("\nWORSE: {change}"));
+            }
+            page += if changes.is_empty() && !is_open {
+                "\nNothing is worse than before.\n"
+            } else {
+                "\n"
+            };
+            exit = exit.max(if changes.is_empty() { Exit::Fine } else { Exit::Broken });
+        }
+        output::print(&page);
+        Ok(exit)
+    }
+
+    /// The scenario, or the same for each place of clients and each number of groups that was asked for.
+    fn situations(
+        &self,
+        scenario: &Scenario,
+        registry: &Registry,
+    ) -> Result<Vec<Situation<'_>>, CliError> {
+        let places = self.places(scenario, registry)?;
+        let numbers = if self.groups.is_empty() { &[1][..] } else { &self.groups };
+        for (groups, rate) in
+            numbers.iter().flat_map(|one| self.rate.iter().map(move |rate| (one, rate)))
+        {
+            if rate % groups != 0 {
+                let why = format!("`--rate {rate}` cannot be divided among {groups} groups");
+                return Err(CliError::Asked(why));
+            }
+        }
+        let situations = places.iter().flat_map(|(place, scenario)| {
+            numbers.iter().map(|groups| {
+                let scenario = one_of_groups(scenario, *groups).map_err(CliError::Asked)?;
+                Ok(Situation { place: *place, groups: *groups, scenario })
+            })
+        });
+        situations.collect()
+    }
+
+    fn places(
+        &self,
+        scenario: &Scenario,
+        registry: &Registry,
+    ) -> Result<Vec<(Option<&str>, Scenario)>, CliError> {
+        if self.clients_in.is_empty() {
+            return Ok(vec![(None, scenario.clone())]);
+        }
+        let there = self.clients_in.iter().map(|place| {
+            let topology = topology(scenario, place).and_then(|all| all.with_clients_in(place));
+            let mut there = scenario.clone();
+            let mut topology = topology.map_err(CliError::Asked)?;
+            if self.scenario.is_none() {
+                // The way to the data is not what is measured.
+                topology.storage.clone_from(place);
+            }
+            there.network.topology = Some(topology);
+            Ok((Some(place.as_str()), named::checked(there, registry)?))
+        });
+        there.collect()
+    }
+
+    /// The curves in the order of the locks, and the number of those that are missing because somebody stopped it.
+    fn curves(
+        &self,
+        registry: &Registry,
+        situations: &[Situation<'_>],
+        stop: &AtomicBool,
+    ) -> Result<(Vec<ReportCurve>, usize), CliError> {
+        let pairs = registry
+            .entries()
+            .iter()
+            .flat_map(|entry| situations.iter().map(move |situation| (entry, situation)));
+        let meets = |entry: &RegisteredLock, scenario: &Scenario| {
+            named::meets(scenario, entry.build(scenario).as_ref())
+        };
+        let mut wrong = Ok(());
+        let mut left_out = BTreeSet::new();
+        let pairs: Vec<(&RegisteredLock, &Situation<'_>)> = pairs
+            .filter(|(entry, situation)| match meets(entry, &situation.scenario) {
+                Ok(()) => true,
+                Err(why) => {
+                    left_out.insert(entry.name());
+                    wrong = Err(why);
+                    false
+                }
+            })
+            .collect();
+        if pairs.is_empty() {
+            wrong?;
+        }
+        if !left_out.is_empty() {
+            let names: Vec<&str> = left_out.into_iter().collect();
+            super::note(
+                self.quiet,
+                &format!("left out, for the scenario is not for them: {}", names.join(", ")),
+            );
+        }
+        let found = pairs.par_iter().map(|(entry, situation)| {
+            let Situation { place, groups, .. } = **situation;
+            let mut curve = self.curve(entry, situation, stop)?.times(groups);
+            if !self.over_time {
+                curve.points.iter_mut().for_each(|point| point.seconds.clear());
+            }
+            Some(ReportCurve::of(entry.name(), place, groups, &curve))
+        });
+        let found: Vec<Option<ReportCurve>> = found.collect();
+        let missing = found.iter().filter(|curve| curve.is_none()).count();
+        Ok((found.into_iter().flatten().collect(), missing))
+    }
+
+    fn curve(
+        &self,
+        entry: &RegisteredLock,
+        situation: &Situation<'_>,
+        stop: &AtomicBool,
+    ) -> Option<LoadCurve> {
+        let seeds = self.first_seed..self.first_seed + self.seeds;
+        let point = |offered: u32| {
+            let go_on = !stop.load(Ordering::Relaxed);
+            go_on
+                .then(|| LoadPoint::of(entry, &situation.scenario, offered, seeds.clone()))
+                .flatten()
+        };
+        if self.rate.is_empty() {
+            return LoadCurve::find(LIGHTEST, point);
+        }
+        let points = self.rate.iter().map(|offered| point(offered / situation.groups));
+        Some(LoadCurve { points: points.collect::<Option<_>>()?, knee: None })
+    }
+}
+
+/// Returns the topology of a scenario, or else the known one that has this place.
+fn topology(scenario: &Scenario, place: &str) -> Result<Topology, String> {
+    scenario.network.topology.clone().map_or_else(|| Topology::with_place(place), Ok)
+}
+
+/// The earlier report in this file, with which one of the same situation as `now` can be compared.
+fn baseline(path: &Path, now: &LoadReport) -> Result<LoadReport, CliError> {
+    let unfit = |why| CliError::unfit("a report of locks under load", path, &why);
+    let earlier = LoadReport::from_json(&read_text(path)?).map_err(unfit)?;
+    let other = |why| CliError::unfit("a report to compare with", path, &why);
+    now.is_comparable(&earlier).map_err(other)?;
+    Ok(earlier)
+}

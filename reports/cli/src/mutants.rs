@@ -1,0 +1,280 @@
+//! `locklab mutants`: plants known mistakes in the locks, and sees whether they are caught.
+
+mod rows;
+
+use super::error::CliError;
+use super::output::{self, Output};
+use super::{note, on_ctrl_c};
+use clap::{Args, value_parser};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::{Terminal, is_watched};
+use locklab_models::model_checks;
+use locklab_mutation_testing::build_folder::BuildFolder;
+use locklab_mutation_testing::kept;
+use locklab_mutation_testing::patch::{self, Mutant};
+use locklab_mutation_testing::record::{self, Bug};
+use locklab_mutation_testing::score::Score;
+use locklab_mutation_testing::tree;
+use locklab_mutation_testing::trial::{ALL_SEEDS, TrialTask};
+use locklab_protocols::model::ModelSize;
+use locklab_scenarios::program;
+use locklab_scenarios::sim::text::parse_duration;
+use rows::Rows;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// Plants known mistakes in the locks, and sees whether they are caught.
+#[derive(Args, Debug)]
+pub(super) struct Mutants {
+    /// Only this mutant; may be given several times [default: all]
+    #[arg(long, value_name = "ID")]
+    only: Vec<String>,
+    /// List the mutants, and plant none
+    #[arg(long, conflicts_with_all = ["json", "record"])]
+    list: bool,
+    /// With how many seeds each scenario of the catalogue is run
+    #[arg(long, value_name = "N", default_value_t = ALL_SEEDS, value_parser = value_parser!(u64).range(1..=1000))]
+    seeds: u64,
+    /// From how many seeds a search begins
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=1000))]
+    searches: u64,
+    /// Largest number of runs of each search [default: as many as take a few seconds, by lock]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=100_000))]
+    runs: Option<u64>,
+    /// To how many thousand states each model is checked
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = value_parser!(u32).range(1..=3000))]
+    thousand_states: u32,
+    /// Number of trials that are made at once [default: one for each core]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
+    jobs: Option<u16>,
+    /// The longest time for one trial: a mistake that takes longer hangs the lock, and is caught by that
+    #[arg(long, value_name = "TIME", default_value = "15m", value_parser = parse_duration)]
+    time_limit: Duration,
+    /// The most memory for one trial, in MiB: a mistake that takes more is caught by that
+    #[arg(long, value_name = "MIB", default_value_t = 4096, value_parser = value_parser!(u64).range(64..=1 << 24))]
+    memory_limit: u64,
+    /// The source tree of Locklab
+    #[arg(long, value_name = "DIR", default_value = ".")]
+    tree: PathBuf,
+    /// Write the score for programs to this file after each trial, and go on from what is in it already
+    /// if the source tree is still the same
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    /// Write the track record, as Markdown, to this file; what is not tried stays as it is there
+    #[arg(long, value_name = "FILE")]
+    record: Option<PathBuf>,
+    /// No progress and no notes
+    #[arg(long, short)]
+    quiet: bool,
+}
+
+/// Something to try: a mutant, or the tree as it is for one lock or model.
+struct Job<'a> {
+    mutant: Option<&'a Mutant>,
+    name: String,
+    task: TrialTask,
+    /// The [key](kept::key) of its trial.
+    key: String,
+    /// In which batch it is built.
+    batch: usize,
+}
+
+impl Mutants {
+    pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        let all = patch::load(&self.tree).map_err(CliError::asked)?;
+        let chosen = self.chosen(&all)?;
+        if self.list {
+            let lines = chosen.iter().map(|mutant| {
+                terminal.wrap(&format!("{:10}  {}", mutant.id, mutant.what), 12) + "\n"
+            });
+            output::print(&lines.collect::<String>());
+            return Ok(Exit::Fine);
+        }
+        let json = self.json.as_deref().map(Output::anew).transpose()?;
+        let file = self.record.as_deref().map(Output::anew).transpose()?;
+        let bugs: Vec<Bug> = match file {
+            Some(_) => record::bugs(&self.tree).map_err(CliError::asked)?,
+            None => Vec::new(),
+        };
+        let stop = Arc::new(AtomicBool::new(false));
+        on_ctrl_c(&stop)?;
+        let (score, impossible) = self.score(&all, &chosen, json.as_ref(), &stop)?;
+        // First of all, for a file may not be writable any more.
+        output::print(&score.page(terminal));
+        if let Some(json) = json {
+            let text = score.to_json();
+            json.write(|file| file.write_all(text.as_bytes()));
+        }
+        if let Some(file) = file {
+            // A first record has none before it.
+            let before = self.record.as_deref().and_then(|path| fs::read_to_string(path).ok());
+            let text = record::track_record(&all, &score, &bugs, &before.unwrap_or_default());
+            file.write(|file| file.write_all(text.as_bytes()));
+        }
+        if score.missing > 0 && self.json.is_some() {
+            note(self.quiet, "the same command goes on from here");
+        }
+        match (impossible, score.exit()) {
+            (Some(why), _) => Err(CliError::Asked(why)),
+            // Something killed trials, and nobody asked to stop.
+            (None, Exit::Stopped) if !stop.load(Ordering::Relaxed) => Ok(Exit::Undecided),
+            (None, exit) => Ok(exit),
+        }
+    }
+
+    fn chosen<'a>(&self, all: &'a [Mutant]) -> Result<Vec<&'a Mutant>, CliError> {
+        for id in &self.only {
+            if !all.iter().any(|mutant| mutant.id == *id) {
+                let known: Vec<&str> = all.iter().map(|mutant| mutant.id.as_str()).collect();
+                let message = format!("there is no mutant `{id}`; there are: {}", known.join(", "));
+                return Err(CliError::Asked(message));
+            }
+        }
+        let wanted = |mutant: &&Mutant| self.only.is_empty() || self.only.contains(&mutant.id);
+        Ok(all.iter().filter(wanted).collect())
+    }
+
+    /// The score, and the reason why some of it cannot be had, if there is one.
+    fn score(
+        &self,
+        all: &[Mutant],
+        chosen: &[&Mutant],
+        json: Option<&Output>,
+        stop: &AtomicBool,
+    ) -> Result<(Score, Option<String>), CliError> {
+        let build_folder = BuildFolder::of(&self.tree).map_err(CliError::asked)?;
+        // Whichever are chosen, all are built together, so that the next call finds them built.
+        let all: Vec<&Mutant> = all.iter().collect();
+        let mut batches = tree::batches(build_folder.tree(), &all).map_err(CliError::asked)?;
+        let is_chosen = |id: &String| chosen.iter().any(|mutant| mutant.id == *id);
+        batches.retain(|batch| batch.ids.iter().any(is_chosen));
+        let written: Vec<&Path> =
+            [&self.json, &self.record].into_iter().flatten().map(PathBuf::as_path).collect();
+        let source = tree::source_hash(build_folder.tree(), &written).map_err(CliError::asked)?;
+        let mut jobs = self.jobs_of(chosen, &batches, source);
+        let mut score = Score::of(Vec::new(), Vec::new(), jobs.len());
+        let file = self.json.as_deref().filter(|path| kept::can_be_kept(path));
+        if let Some(earlier) = file.and_then(kept::read) {
+            jobs.retain(|job| !score.take_over(&earlier, &job.key));
+        }
+        let known = score.mutants.len() + score.unplanted.len();
+        if known > 0 {
+            note(self.quiet, &format!("going on: {known} trials are known already"));
+        }
+        let rows = Rows::new(score, chosen, json.filter(|_| file.is_some()), self.quiet);
+        let needed = |place: &usize| jobs.iter().any(|job| job.batch == *place);
+        let needed: Vec<usize> = (0..batches.len()).filter(needed).collect();
+        let bar = self.bar(jobs.len() + needed.len());
+        let (mut programs, mut unbuilt) = (BTreeMap::new(), None);
+        for (built, place) in needed.iter().enumerate() {
+            bar.set_message(format!("builds {} of {}", built + 1, needed.len()));
+            match build_folder.build(&batches[*place]) {
+                Ok(program) => drop(programs.insert(*place, program)),
+                Err(_) if stop.load(Ordering::Relaxed) => break,
+                // The mistakes of the other batches can be tried all the same.
+                Err(wrong) => {
+                    unbuilt.get_or_insert(wrong);
+                }
+            }
+            bar.inc(1);
+        }
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let threads = self.jobs.map_or(cores, usize::from);
+        rows.make(&jobs, threads, &programs, (&bar, stop));
+        bar.finish_and_clear();
+        let (score, impossible) = rows.finish();
+        Ok((score, unbuilt.or(impossible)))
+    }
+
+    /// The trials to make, the longest first, so that all cores end together.
+    fn jobs_of<'a>(
+        &self,
+        chosen: &[&'a Mutant],
+        batches: &[tree::Batch],
+        source: u64,
+    ) -> Vec<Job<'a>> {
+        let modelled: BTreeSet<&str> =
+            model_checks(&program::locks().descriptions(), ModelSize::default())
+                .iter()
+                .map(|subject| subject.protocol())
+                .collect();
+        let (mut locks, mut models) = (BTreeSet::new(), BTreeSet::new());
+        let mut jobs = Vec::new();
+        for mutant in chosen {
+            let mut of_it = mutant.models.clone().unwrap_or_else(|| mutant.protocols.clone());
+            of_it.retain(|name| modelled.contains(name.as_str()));
+            locks.extend(mutant.protocols.iter().cloned());
+            models.extend(of_it.iter().cloned());
+            let holds = |batch: &tree::Batch| batch.ids.contains(&mutant.id);
+            let batch = batches.iter().position(holds).unwrap_or_default();
+            let task = self.task((&mutant.protocols, of_it), &mutant.known);
+            let key = kept::key(source, Some(&mutant.id), &task);
+            jobs.push(Job { mutant: Some(mutant), name: mutant.id.clone(), task, key, batch });
+        }
+        for name in locks.union(&models) {
+            let of = |names: &BTreeSet<String>| names.get(name).cloned().into_iter().collect();
+            let (lock, model): (Vec<String>, Vec<String>) = (of(&locks), of(&models));
+            let task = self.task((&lock, model), &[]);
+            let key = kept::key(source, None, &task);
+            jobs.push(Job { mutant: None, name: name.clone(), task, key, batch: 0 });
+        }
+        jobs.sort_by_key(|job| (job.task.runs, job.mutant.is_some()));
+        jobs
+    }
+
+    fn task(&self, (protocols, models): (&[String], Vec<String>), known: &[String]) -> TrialTask {
+        TrialTask {
+            protocols: protocols.to_vec(),
+            models,
+            known: known.to_vec(),
+            seeds: self.seeds,
+            searches: self.searches,
+            runs: self.runs.unwrap_or_else(|| usual_runs(protocols)),
+            states: self.thousand_states as usize * 1000,
+            seconds: self.time_limit.as_secs().max(1),
+            mebibytes: self.memory_limit,
+        }
+    }
+
+    fn bar(&self, steps: usize) -> ProgressBar {
+        let bar = ProgressBar::with_draw_target(Some(steps as u64), ProgressDrawTarget::hidden());
+        if !self.quiet && is_watched() {
+            bar.set_draw_target(ProgressDrawTarget::stderr());
+            let template = "{bar:30} {pos}/{len} in {elapsed}  {wide_msg}";
+            bar.set_style(ProgressStyle::with_template(template).expect("a good template"));
+            bar.enable_steady_tick(Duration::from_millis(200));
+        }
+        bar
+    }
+}
+
+/// So many runs of the slowest lock take a few seconds.
+const RUNS_A_TURN: u64 = 75;
+
+/// So many runs of the slowest of these locks take a few seconds.
+fn usual_runs(protocols: &[String]) -> u64 {
+    let shelf = program::locks();
+    let turns =
+        protocols.iter().filter_map(|name| Some(shelf.entry(name).ok()?.description().turns));
+    turns.min().unwrap_or(1) as u64 * RUNS_A_TURN
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_lock_is_searched_for_as_long_as_the_others_and_not_as_often() {
+        for entry in program::locks().entries() {
+            let runs = usual_runs(&[entry.name().to_owned()]);
+            assert_eq!(runs, entry.description().turns as u64 * RUNS_A_TURN, "{}", entry.name());
+        }
+        let both = ["ttl", "raft"].map(str::to_owned);
+        assert_eq!(usual_runs(&both), usual_runs(&both[1..]), "the slower one decides");
+    }
+}

@@ -1,0 +1,217 @@
+//! Names on the command line, and what they mean.
+
+use super::error::CliError;
+use super::output;
+use locklab_formats::ReplayCommands;
+use locklab_formats::advice::{find_danger, usual_dangers};
+use locklab_formats::terminal::many;
+use locklab_protocols::family::Description;
+use locklab_scenarios::any_lock::AnyLock;
+use locklab_scenarios::catalogue;
+use locklab_scenarios::envelope::ScalableFault;
+use locklab_scenarios::program;
+use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::scenario::{KnownLocks, RunBudget, Scenario, family_of, place_of_setting};
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// So many reasons are named at the most.
+const SHOWN: usize = 8;
+
+/// These protocols in the order of the shelf, or all of them.
+pub(super) fn protocols(names: &[String]) -> Result<Registry, CliError> {
+    let shelf = program::locks();
+    if names.is_empty() {
+        return Ok(shelf.clone());
+    }
+    let meant = names.iter().map(|name| shelf.entry(name).map(RegisteredLock::name));
+    let meant = meant.collect::<Result<Vec<&str>, _>>().map_err(CliError::asked)?;
+    let wanted: Vec<&str> = shelf.names().into_iter().filter(|name| meant.contains(name)).collect();
+    shelf.only(&wanted).map_err(CliError::asked)
+}
+
+/// These scenarios, each once, or the whole catalogue and the dangers; and how they are called.
+pub(super) fn scenarios(
+    names: &[String],
+    registry: &Registry,
+) -> Result<(Vec<Scenario>, ReplayCommands), CliError> {
+    let mut calls = ReplayCommands::default();
+    if names.is_empty() {
+        let dangers = [false, true].into_iter().flat_map(usual_dangers);
+        let all = catalogue::all().into_iter().chain(dangers.map(|danger| danger.scenario));
+        let all = all.map(|scenario| budgeted(scenario, registry));
+        return Ok((all.collect::<Result<_, _>>()?, calls));
+    }
+    let mut chosen: Vec<Scenario> = Vec::new();
+    for name in names {
+        let found = scenario(name, registry, &mut calls)?;
+        match chosen.iter().find(|known| known.name == found.name) {
+            None => chosen.push(found),
+            Some(known) if *known == found => {}
+            Some(_) => {
+                let message = format!("two different scenarios are named `{}`", found.name);
+                return Err(CliError::Asked(message));
+            }
+        }
+    }
+    Ok((chosen, calls))
+}
+
+/// Warns of each setting that a scenario file has for all locks, and that some of these run without. It is no error,
+/// or a run of a comparison could not be played again with its lock alone. But the verdict is then about another system
+/// than the file describes, so this is said even where no notes are wanted.
+pub(super) fn warn_of_lacked_settings<'a>(
+    (file, scenario): (&Path, &Scenario),
+    locks: impl IntoIterator<Item = &'a RegisteredLock>,
+) {
+    let mut lacking: BTreeMap<&str, Vec<&Description>> = BTreeMap::new();
+    for lock in locks.into_iter().map(RegisteredLock::description) {
+        for key in scenario.settings_lacked_by(lock) {
+            lacking.entry(key).or_default().push(lock);
+        }
+    }
+    for (key, locks) in lacking {
+        let is_meant =
+            |table: &str| table == "lock" || locks.iter().any(|lock| table == family_of(lock));
+        let names: Vec<&str> = locks.iter().map(|lock| lock.name).collect();
+        let all = program::locks().entries().iter().map(RegisteredLock::description);
+        let have = all.filter(|lock| lock.has(key) && !names.contains(&lock.name));
+        output::tell(&format!(
+            "warning: {}: `{key}` has no effect on `{}`; locks that have it: {}\n\
+             help: set it in `[lock.NAME]` of a lock that has it or in `[lock.where-possible]`, or name the locks \
+             that the scenario is for with `protocols`",
+            place_of_setting(file, key, &is_meant),
+            names.join("`, `"),
+            have.map(|lock| lock.name).collect::<Vec<_>>().join(", ")
+        ));
+    }
+}
+
+/// Checks that a scenario is for a lock.
+pub(super) fn meets(scenario: &Scenario, lock: &dyn AnyLock) -> Result<(), CliError> {
+    let Some(why) = scenario.why_not_for(lock) else { return Ok(()) };
+    let (scenario, protocol) = (&scenario.name, lock.name());
+    Err(CliError::Asked(format!("scenario `{scenario}` is not for `{protocol}`: {why}")))
+}
+
+/// Locks and scenarios of which each meets somebody, or was asked for by name.
+#[derive(Debug)]
+pub(super) struct Chosen {
+    pub(super) registry: Registry,
+    pub(super) scenarios: Vec<Scenario>,
+    /// The locks and scenarios that are left out, in a sentence.
+    pub(super) left_out: Option<String>,
+}
+
+/// These locks and scenarios, each with whether they were asked for by name. What was not, and meets
+/// nobody, is left out.
+///
+/// # Errors
+///
+/// If nobody meets anybody.
+pub(super) fn those_that_meet(
+    (registry, locks_are_named): (Registry, bool),
+    (mut scenarios, scenarios_are_named): (Vec<Scenario>, bool),
+) -> Result<Chosen, CliError> {
+    let is_for = |scenario: &Scenario, entry: &RegisteredLock| {
+        scenario.is_for(entry.build(scenario).as_ref())
+    };
+    let (all_locks, all_scenarios) = (registry.entries().len(), scenarios.len());
+    let meets_any = |entry: &&RegisteredLock| scenarios.iter().any(|one| is_for(one, entry));
+    let busy: Vec<&str> =
+        registry.entries().iter().filter(meets_any).map(RegisteredLock::name).collect();
+    if busy.is_empty() {
+        let why = scenarios.iter().flat_map(|scenario| {
+            let lock = registry.entries().first().map(|entry| entry.build(scenario));
+            let why = lock.and_then(|lock| scenario.why_not_for(lock.as_ref()));
+            why.map(|why| format!("\n  {}: {why}", scenario.name))
+        });
+        let why: String = why.take(SHOWN).collect();
+        let message = format!("none of these scenarios is for any of these protocols{why}");
+        return Err(CliError::Asked(message));
+    }
+    let locks = if locks_are_named { registry.names() } else { busy };
+    let locks = registry.only(&locks).map_err(CliError::asked)?;
+    if !scenarios_are_named {
+        scenarios.retain(|scenario| locks.entries().iter().any(|entry| is_for(scenario, entry)));
+    }
+    let idle = (all_locks - locks.entries().len(), all_scenarios - scenarios.len());
+    let left_out = match idle {
+        (0, 0) => None,
+        (0, count) => Some(format!(
+            "left out: {} of the catalogue, for none of these locks",
+            many(count, "scenario")
+        )),
+        (count, _) => {
+            Some(format!("left out: {} that none of these scenarios is for", many(count, "lock")))
+        }
+    };
+    Ok(Chosen { registry: locks, scenarios, left_out })
+}
+
+/// A scenario that options have changed, held against the rules of a file again.
+pub(super) fn checked(scenario: Scenario, registry: &Registry) -> Result<Scenario, CliError> {
+    Ok(scenario.checked(&readers(registry))?)
+}
+
+/// A scenario that comes with Locklab, with the budget that somebody asked for.
+fn budgeted(scenario: Scenario, registry: &Registry) -> Result<Scenario, CliError> {
+    if registry.budget() == RunBudget::default() {
+        return Ok(scenario);
+    }
+    checked(scenario, registry)
+}
+
+/// Returns the locks that a scenario is read for.
+fn readers(registry: &Registry) -> KnownLocks<'_> {
+    KnownLocks::of_program().for_these(&registry.names()).within(registry.budget())
+}
+
+/// A scenario of the catalogue or of an envelope by its name, or of a file by its path, which is
+/// read for these locks: it is said if some of them run without one of its settings.
+pub(super) fn scenario(
+    name: &str,
+    registry: &Registry,
+    calls: &mut ReplayCommands,
+) -> Result<Scenario, CliError> {
+    let found = find_scenario(name, registry, calls)?;
+    if calls.path(&found.name) == Some(name) {
+        warn_of_lacked_settings((Path::new(name), &found), registry.entries());
+    }
+    Ok(found)
+}
+
+/// As [`scenario`], for a caller that runs none of the simulated locks.
+#[cfg(unix)]
+pub(super) fn scenario_for_real_locks(
+    name: &str,
+    calls: &mut ReplayCommands,
+) -> Result<Scenario, CliError> {
+    find_scenario(name, &Registry::empty(), calls)
+}
+
+fn find_scenario(
+    name: &str,
+    registry: &Registry,
+    calls: &mut ReplayCommands,
+) -> Result<Scenario, CliError> {
+    let wrong = match catalogue::find(name) {
+        Ok(found) => return budgeted(found, registry),
+        Err(wrong) => wrong,
+    };
+    if let Some(found) = ScalableFault::find(name) {
+        return budgeted(found, registry);
+    }
+    if let Some(found) = find_danger(name) {
+        return budgeted(found, registry);
+    }
+    let path = Path::new(name);
+    let is_path = name.contains(std::path::MAIN_SEPARATOR) || name.ends_with(".toml");
+    if is_path || path.is_file() {
+        output::reads(path)?;
+        let found = Scenario::load(path, &readers(registry))?;
+        calls.by_path(&found.name, name);
+        return Ok(found);
+    }
+    Err(CliError::asked(wrong))
+}

@@ -1,0 +1,82 @@
+//! The places that results go to.
+//!
+//! Results were dear to make, so nothing that happens to one output keeps a command from the others: what
+//! cannot be written is told at once, the command goes on, and in the end its exit code says so
+//! ([`exit`]).
+
+mod claims;
+mod file;
+mod folder;
+mod unfinished;
+
+pub(super) use claims::reads;
+pub(super) use file::Output;
+pub(super) use folder::{folder_at, write_folder};
+pub(super) use unfinished::end_in_the_middle;
+
+use super::error::CliError;
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::Terminal;
+use locklab_formats::visible::visible_page;
+use std::io::{self, ErrorKind, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+/// True as soon as nobody reads what is printed.
+static UNREAD: AtomicBool = AtomicBool::new(false);
+
+/// The errors of outputs that could not be written.
+static LOST: Mutex<Vec<String>> = Mutex::new(Vec::new());
+
+/// Prints results. What no renderer has made visible and a terminal would obey is shown here.
+///
+/// If nobody reads them any more (`| head`), the rest is left out, and the command ends with 141 if it has
+/// nothing worse to say: that is how a shell reports a program that ended by SIGPIPE, as the usual
+/// tools do. It does not end at once, as they do, because there may be files to write. An output
+/// that was closed before the program began (`>&-`) cannot be told from `/dev/null`, which Rust's
+/// runtime puts in its place.
+pub(super) fn print(text: &str) {
+    let mut out = io::stdout();
+    let text = visible_page(text, Terminal::of_stdout().colours);
+    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+        Ok(()) => {}
+        Err(error) if error.kind() == ErrorKind::BrokenPipe => {
+            UNREAD.store(true, Ordering::Relaxed)
+        }
+        Err(error) => lost(&CliError::File(format!("cannot write to standard output: {error}"))),
+    }
+}
+
+/// Tells people something on standard error. That nobody hears it is no reason to end.
+///
+/// Only its first line begins at the edge, so that no text from a file can pass for a message of
+/// its own.
+pub(super) fn tell(text: &str) {
+    let text = visible_page(text, false);
+    let mut told = String::new();
+    for (place, line) in text.lines().enumerate() {
+        let indent = if place == 0 || line.starts_with([' ', '\t']) { "" } else { "  " };
+        told += &format!("{indent}{line}\n");
+    }
+    let _ = io::stderr().write_all(told.as_bytes());
+}
+
+/// Tells that something cannot be written, once, and keeps it in mind for the [`exit`].
+pub(super) fn lost(error: &CliError) {
+    let error = error.to_string();
+    let mut lost = LOST.lock().unwrap_or_else(PoisonError::into_inner);
+    if !lost.contains(&error) {
+        tell(&error);
+        lost.push(error);
+    }
+}
+
+/// The exit of a command that would end with this one, after what became of its outputs.
+pub(super) fn exit(exit: Exit) -> Exit {
+    let is_whole = LOST.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
+    match (is_whole, UNREAD.load(Ordering::Relaxed)) {
+        (false, _) => Exit::BadInput,
+        (true, true) => exit.max(Exit::Unread),
+        (true, false) => exit,
+    }
+}

@@ -1,0 +1,127 @@
+//! The files that a command reads and writes, so that no output destroys another one, or an input.
+
+use crate::error::CliError;
+use locklab_formats::visible::visible_path;
+use std::fs::Metadata;
+use std::path::{Path, PathBuf};
+use std::sync::{LazyLock, Mutex, PoisonError};
+
+/// A file of this command.
+struct Claim {
+    /// Its name on the command line.
+    name: String,
+    /// Its path without links; none of what was open before the command began.
+    path: Option<PathBuf>,
+    /// The number of its device, and its own there: two hard links have the same.
+    node: Option<(u64, u64)>,
+    written: bool,
+}
+
+/// The files so far. A process runs one command.
+static CLAIMS: LazyLock<Mutex<Vec<Claim>>> = LazyLock::new(|| Mutex::new(streams()));
+
+/// Notes that a file is read.
+///
+/// # Errors
+///
+/// If it is to be written, too.
+pub(crate) fn reads(path: &Path) -> Result<(), CliError> {
+    // What is not there cannot be read, and whoever tries says so.
+    path.canonicalize().map_or(Ok(()), |real| claim(path, real, false, false))
+}
+
+/// Notes that files are written into a folder, which need not be there yet.
+///
+/// # Errors
+///
+/// If it is the place of another output.
+pub(super) fn writes_below(folder: &Path) -> Result<(), CliError> {
+    let real = folder.canonicalize().or_else(|_| std::path::absolute(folder));
+    real.map_or(Ok(()), |real| claim(folder, real, true, false))
+}
+
+/// Notes that a file is written, whose path without links is `real`. If it is written `anew`, its
+/// old text may have been read.
+///
+/// # Errors
+///
+/// If something else is written to it, or it is an input.
+pub(super) fn writes(path: &Path, real: &Path, anew: bool) -> Result<(), CliError> {
+    claim(path, real.to_owned(), true, anew)
+}
+
+fn claim(path: &Path, real: PathBuf, written: bool, anew: bool) -> Result<(), CliError> {
+    let data = real.metadata().ok();
+    if data.as_ref().is_some_and(keeps_nothing) {
+        return Ok(());
+    }
+    let node = data.as_ref().and_then(node);
+    let name = format!("`{}`", visible_path(path));
+    let mut claims = CLAIMS.lock().unwrap_or_else(PoisonError::into_inner);
+    let is_same = |claim: &&Claim| {
+        claim.path.as_ref() == Some(&real) || (node.is_some() && claim.node == node)
+    };
+    let in_the_way = |claim: &&Claim| claim.written || (written && !anew);
+    if let Some(other) = claims.iter().filter(is_same).find(in_the_way) {
+        let other_name = &other.name;
+        return Err(CliError::Asked(match written && other.written {
+            true => format!(
+                "{name} and {other_name} lead to one place, and would destroy each other; give each \
+                 output a place of its own"
+            ),
+            false => format!(
+                "{name} and {other_name} lead to one place, which is read and would be written \
+                 over; give the output another name"
+            ),
+        }));
+    }
+    claims.push(Claim { name, path: Some(real), node, written });
+    Ok(())
+}
+
+/// Standard output and standard error, where they go to ordinary files.
+#[cfg(unix)]
+fn streams() -> Vec<Claim> {
+    use std::fs::File;
+    use std::os::fd::{AsFd, BorrowedFd};
+    let claim = |name: &str, stream: BorrowedFd<'_>| {
+        let data = File::from(stream.try_clone_to_owned().ok()?).metadata().ok()?;
+        let node = node(&data).filter(|_| data.is_file());
+        node.map(|node| Claim {
+            name: name.to_owned(),
+            path: None,
+            node: Some(node),
+            written: true,
+        })
+    };
+    let out = claim("standard output", std::io::stdout().as_fd());
+    out.into_iter().chain(claim("standard error", std::io::stderr().as_fd())).collect()
+}
+
+#[cfg(not(unix))]
+fn streams() -> Vec<Claim> {
+    Vec::new()
+}
+
+/// Returns true for a device such as `/dev/null` or a terminal: any number of outputs may go there.
+#[cfg(unix)]
+fn keeps_nothing(data: &Metadata) -> bool {
+    use std::os::unix::fs::FileTypeExt;
+    data.file_type().is_char_device()
+}
+
+#[cfg(not(unix))]
+fn keeps_nothing(_: &Metadata) -> bool {
+    false
+}
+
+#[cfg(unix)]
+fn node(data: &Metadata) -> Option<(u64, u64)> {
+    use std::os::unix::fs::MetadataExt;
+    Some((data.dev(), data.ino()))
+}
+
+#[cfg(not(unix))]
+fn node(_: &Metadata) -> Option<(u64, u64)> {
+    None
+}

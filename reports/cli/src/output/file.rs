@@ -1,0 +1,226 @@
+//! A file that a command writes.
+
+use super::unfinished::Unfinished;
+use super::{UNREAD, claims, lost, tell};
+use crate::error::CliError;
+use crate::is_pipe;
+use locklab_formats::visible::visible_path;
+use std::ffi::OsStr;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+use tempfile::NamedTempFile;
+
+/// As many links may follow on each other as Linux lets.
+const MOST_LINKS: usize = 40;
+
+/// A file that will be written, whole or not at all.
+///
+/// The text goes to a new file beside it, which then takes its place. A symbolic link stays: the file
+/// that it leads to is written. What is no ordinary file (a pipe, a device, `/dev/stdout`) is opened
+/// once, before the work begins, and written as it is.
+#[derive(Debug)]
+pub(crate) struct Output {
+    /// The path on the command line.
+    path: PathBuf,
+    place: Place,
+}
+
+/// The place that a path leads to.
+#[derive(Debug)]
+enum Place {
+    /// An ordinary file, or none yet, by its path without links.
+    File(PathBuf),
+    /// Something else, which is open.
+    Open(File),
+}
+
+impl Output {
+    /// Makes sure before the work begins that the file can be written, and that it is no other
+    /// output and no input.
+    pub(crate) fn at(path: &Path) -> Result<Self, CliError> {
+        Self::made_sure(path, false)
+    }
+
+    /// The same of a file whose old text the command reads, too: it goes on from it.
+    pub(crate) fn anew(path: &Path) -> Result<Self, CliError> {
+        Self::made_sure(path, true)
+    }
+
+    fn made_sure(path: &Path, anew: bool) -> Result<Self, CliError> {
+        if path.as_os_str() == "-" {
+            let text = "`-` would be a file of that name; write `/dev/stdout` for standard output, or \
+                        `./-` for the file";
+            return Err(CliError::Asked(text.to_owned()));
+        }
+        let unwritable = |error| CliError::unwritable(path, &error);
+        let place = match Place::of(path).map_err(unwritable)? {
+            Place::File(real) => {
+                claims::writes(path, &real, anew)?;
+                Place::checked(real).map_err(unwritable)?
+            }
+            open => open,
+        };
+        Ok(Self { path: path.to_owned(), place })
+    }
+
+    /// Writes it. If that fails, it is told, and the command goes on.
+    pub(crate) fn write(&self, fill: impl FnOnce(&mut dyn Write) -> io::Result<()>) {
+        self.write_unless(&|| false, fill);
+    }
+
+    /// The same, but if somebody has stopped the command by the end of it, a file stays as it was.
+    pub(crate) fn write_unless(
+        &self,
+        is_stopped: &dyn Fn() -> bool,
+        fill: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+    ) {
+        let fill = |file: &mut dyn Write| match fill(file) {
+            Ok(()) if is_stopped() => Err(ErrorKind::Interrupted.into()),
+            filled => filled,
+        };
+        let written = match &self.place {
+            Place::File(path) => replace(path, fill),
+            Place::Open(file) => {
+                let mut buffered = io::BufWriter::new(file);
+                fill(&mut buffered).and_then(|()| buffered.flush())
+            }
+        };
+        match written {
+            Ok(()) => {}
+            Err(error) if error.kind() == ErrorKind::Interrupted => {}
+            // As on standard output: nobody wants the rest.
+            Err(error) if error.kind() == ErrorKind::BrokenPipe => {
+                UNREAD.store(true, Ordering::Relaxed);
+            }
+            Err(error) => lost(&CliError::unwritable(&self.path, &error)),
+        }
+    }
+}
+
+impl Place {
+    /// Follows links, also to a file that is not there yet.
+    fn of(path: &Path) -> io::Result<Self> {
+        let mut path = path.to_owned();
+        for _ in 0..MOST_LINKS {
+            let is_folder = path.as_os_str().as_encoded_bytes().ends_with(b"/");
+            let Some(name) = path.file_name().filter(|_| !is_folder) else {
+                path.metadata()?;
+                return Err(ErrorKind::IsADirectory.into());
+            };
+            let folder = folder_of(&path).canonicalize()?;
+            if let Some(file) = open_already(&folder, name) {
+                return file.map(Self::Open);
+            }
+            let real = folder.join(name);
+            match real.read_link() {
+                Ok(link) => path = folder.join(link),
+                Err(_) => return Ok(Self::File(real)),
+            }
+        }
+        Err(io::Error::other("it is a link that leads to itself"))
+    }
+
+    /// Makes sure that something can be written there; opens what is no ordinary file.
+    fn checked(path: PathBuf) -> io::Result<Self> {
+        match path.metadata() {
+            Ok(data) if data.is_dir() => Err(ErrorKind::IsADirectory.into()),
+            Ok(data) => {
+                if is_pipe(&path) {
+                    let name = visible_path(&path);
+                    tell(&format!("`{name}` is a pipe: this begins as soon as somebody reads it"));
+                }
+                let file = File::options().write(true).open(&path)?;
+                Ok(if data.is_file() { Self::File(path) } else { Self::Open(file) })
+            }
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                beside(&path)?;
+                Ok(Self::File(path))
+            }
+            Err(error) => Err(error),
+        }
+    }
+}
+
+/// The file that this process has open under a number, if that is what a path names: `/dev/stdout`
+/// leads to `/proc/self/fd/1`.
+#[cfg(unix)]
+fn open_already(folder: &Path, name: &OsStr) -> Option<io::Result<File>> {
+    use std::os::fd::AsFd;
+    let number: u32 = name.to_str()?.parse().ok()?;
+    let is_here = |files: &str| Path::new(files).canonicalize().is_ok_and(|files| files == folder);
+    if !["/proc/self/fd", "/dev/fd"].into_iter().any(is_here) {
+        return None;
+    }
+    // What is printed goes there, too, and must go on behind it.
+    let shared = match number {
+        1 => io::stdout().as_fd().try_clone_to_owned(),
+        2 => io::stderr().as_fd().try_clone_to_owned(),
+        _ => return Some(File::options().append(true).open(folder.join(name))),
+    };
+    Some(shared.map(File::from))
+}
+
+#[cfg(not(unix))]
+fn open_already(_: &Path, _: &OsStr) -> Option<io::Result<File>> {
+    None
+}
+
+/// The folder of a file.
+pub(super) fn folder_of(path: &Path) -> &Path {
+    match path.parent() {
+        Some(folder) if !folder.as_os_str().is_empty() => folder,
+        _ => Path::new("."),
+    }
+}
+
+/// Writes a new file and puts it in the place of the old one, whose permissions it takes over.
+fn replace(path: &Path, fill: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
+    let file = match beside(path) {
+        Ok(file) => file,
+        // Its folder takes no new files, but the file itself can be written.
+        Err(ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem) if path.exists() => {
+            return fill(&mut emptied(path)?);
+        }
+        Err(kind) => return Err(kind.into()),
+    };
+    let _unfinished = Unfinished::new(file.path());
+    let mut buffered = io::BufWriter::new(file);
+    fill(&mut buffered)?;
+    let file = buffered.into_inner().map_err(io::IntoInnerError::into_error)?;
+    if let Ok(old) = path.metadata() {
+        file.as_file().set_permissions(old.permissions())?;
+    }
+    file.as_file().sync_all()?;
+    match file.persist(path) {
+        Ok(_) => Ok(()),
+        // A file that is mounted by itself, as in a container, keeps its place, and so does one of
+        // somebody else in a folder like `/tmp`.
+        Err(refused) => match refused.error.kind() {
+            ErrorKind::ResourceBusy | ErrorKind::PermissionDenied if path.exists() => {
+                let mut whole = File::open(refused.file.path())?;
+                io::copy(&mut whole, &mut emptied(path)?).map(drop)
+            }
+            _ => Err(refused.error),
+        },
+    }
+}
+
+/// A file that is there, without its text.
+fn emptied(path: &Path) -> io::Result<File> {
+    File::options().write(true).truncate(true).open(path)
+}
+
+/// A new file in the same folder.
+fn beside(path: &Path) -> Result<NamedTempFile, ErrorKind> {
+    let mut builder = tempfile::Builder::new();
+    builder.prefix(".locklab-");
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::PermissionsExt;
+        builder.permissions(fs::Permissions::from_mode(0o666));
+    }
+    // The name of the new file means nothing to anybody.
+    builder.tempfile_in(folder_of(path)).map_err(|error| error.kind())
+}

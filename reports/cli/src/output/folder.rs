@@ -1,0 +1,130 @@
+//! A folder of files that belong together, such as an artifact.
+
+use super::file::folder_of;
+use super::unfinished::Unfinished;
+use super::{claims, lost};
+use crate::error::CliError;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::path::Path;
+use tempfile::TempDir;
+
+/// Makes sure before the work begins that a folder can be made or written anew, and that it is no
+/// other output.
+pub(crate) fn folder_at(folder: &Path) -> Result<(), CliError> {
+    claims::writes_below(folder)?;
+    let there = folder.ancestors().find(|folder| folder.exists());
+    let there = there.unwrap_or_else(|| Path::new("."));
+    let tried = match there.is_dir() {
+        true => tempfile::tempfile_in(there).map(drop),
+        false => Err(ErrorKind::NotADirectory.into()),
+    };
+    tried.map_err(|error| CliError::unwritable(folder, &error))
+}
+
+/// Writes the files of a folder with `fill`, all of them or none: whoever looks sees all the old ones
+/// or all the new ones, whenever the process is killed or the power fails. If that fails, it is told,
+/// and the command goes on.
+pub(crate) fn write_folder(folder: &Path, fill: impl Fn(&Path) -> io::Result<()>) {
+    let written = match folder.canonicalize() {
+        Ok(old) if old.is_dir() => rewritten(&old, &fill),
+        Ok(_) => Err(ErrorKind::NotADirectory.into()),
+        Err(_) => made(folder, &fill),
+    };
+    if let Err(error) = written {
+        lost(&CliError::unwritable(folder, &error));
+    }
+}
+
+type Fill<'a> = &'a dyn Fn(&Path) -> io::Result<()>;
+
+fn made(folder: &Path, fill: Fill<'_>) -> io::Result<()> {
+    let parent = folder_of(folder);
+    fs::create_dir_all(parent)?;
+    let new = filled(parent, fill)?;
+    fs::rename(new.path(), folder)?;
+    let _ = new.keep();
+    File::open(parent)?.sync_all()
+}
+
+fn rewritten(old: &Path, fill: Fill<'_>) -> io::Result<()> {
+    let parent = folder_of(old);
+    let swapped = filled(parent, fill).and_then(|new| swap(new.path(), old).map(|()| new));
+    let new = match swapped {
+        Ok(new) => new,
+        // A folder that is mounted by itself, or whose own folder is not ours, keeps its place.
+        Err(error) if is_refusal(error.kind()) => return fill(old).and_then(|()| synced(old)),
+        Err(error) => return Err(error),
+    };
+    // The new files are there now. The old folder takes them in and comes back: somebody may stand in
+    // it, and what else lies in it is not ours.
+    match taken_in(old, new.path()).and_then(|()| swap(new.path(), old)) {
+        Ok(()) => File::open(parent)?.sync_all(),
+        Err(error) => {
+            let rest = new.keep();
+            let what = format!("{error}; what else was in it is in `{}`", rest.display());
+            Err(io::Error::new(error.kind(), what))
+        }
+    }
+}
+
+/// A new folder in this one, with its files.
+fn filled(parent: &Path, fill: Fill<'_>) -> io::Result<TempDir> {
+    let mut builder = tempfile::Builder::new();
+    builder.prefix(".locklab-");
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::PermissionsExt;
+        builder.permissions(fs::Permissions::from_mode(0o777));
+    }
+    let new = builder.tempdir_in(parent)?;
+    let _unfinished = Unfinished::new(new.path());
+    fill(new.path())?;
+    synced(new.path())?;
+    Ok(new)
+}
+
+/// Makes sure that the files of a folder outlive a power failure.
+fn synced(folder: &Path) -> io::Result<()> {
+    for entry in folder.read_dir()? {
+        File::open(entry?.path())?.sync_all()?;
+    }
+    File::open(folder)?.sync_all()
+}
+
+/// Puts the files of a folder into another one, too, without a copy where that can be.
+fn taken_in(from: &Path, to: &Path) -> io::Result<()> {
+    for entry in from.read_dir()? {
+        let entry = entry?;
+        let passing = to.join(".locklab-new");
+        fs::hard_link(entry.path(), &passing)
+            .or_else(|_| fs::copy(entry.path(), &passing).map(drop))?;
+        fs::rename(&passing, to.join(entry.file_name()))?;
+    }
+    synced(to)
+}
+
+fn is_refusal(kind: ErrorKind) -> bool {
+    use ErrorKind::{CrossesDevices, PermissionDenied, ReadOnlyFilesystem, ResourceBusy};
+    matches!(kind, CrossesDevices | PermissionDenied | ReadOnlyFilesystem | ResourceBusy)
+}
+
+/// Lets two folders change their names, in one step where the file system can do that.
+fn swap(one: &Path, other: &Path) -> io::Result<()> {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::fs::{CWD, RenameFlags, renameat_with};
+        use rustix::io::Errno;
+        match renameat_with(CWD, one, CWD, other, RenameFlags::EXCHANGE) {
+            Err(Errno::INVAL | Errno::NOSYS | Errno::NOTSUP) => {}
+            swapped => return Ok(swapped?),
+        }
+    }
+    let aside = one.with_extension("aside");
+    fs::rename(other, &aside)?;
+    if let Err(error) = fs::rename(one, other) {
+        fs::rename(&aside, other)?;
+        return Err(error);
+    }
+    fs::rename(&aside, one)
+}

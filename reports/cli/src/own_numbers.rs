@@ -1,0 +1,235 @@
+//! Options that put somebody's own numbers in place of those of scenarios.
+
+use super::error::CliError;
+use super::{named, output};
+use clap::{Args, value_parser};
+use locklab_formats::ReplayCommands;
+use locklab_formats::advice::find_danger;
+use locklab_scenarios::envelope::ScalableFault;
+use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::scenario::{OwnNumbers, Scenario};
+use locklab_scenarios::sim::fault::FaultSpec;
+use locklab_scenarios::sim::text::parse_duration;
+use locklab_scenarios::story::span;
+use std::time::Duration;
+
+const HEADING: &str = "Your own numbers, in place of those of the scenarios";
+
+/// The end of the name of a scenario with somebody's own numbers, which is not the one that is known.
+const SUFFIX: &str = "-own-numbers";
+
+/// The numbers of a system, its lock aside.
+#[derive(Args, Clone, Debug)]
+#[command(next_help_heading = HEADING)]
+pub(super) struct SystemOptions {
+    /// How long an owner works
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    hold: Option<Duration>,
+    /// How long a message takes there and back
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    rtt: Option<Duration>,
+    /// By how many percent clocks of servers are fast, and those of clients slow
+    #[arg(long, value_name = "PERCENT", value_parser = value_parser!(u32).range(1..=99))]
+    clock_rate: Option<u32>,
+}
+
+/// The numbers of a system, of its lock, and how long its processes stand still.
+#[derive(Args, Clone, Debug)]
+#[command(next_help_heading = HEADING)]
+pub(super) struct OwnNumberOptions {
+    /// The lease of the locks that have one
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    lease: Option<Duration>,
+    #[command(flatten)]
+    system: SystemOptions,
+    /// How long a process stands still, where one does
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pause: Option<Duration>,
+}
+
+impl SystemOptions {
+    /// The numbers that they say, with this lease.
+    pub(super) fn with_lease(&self, lease: Option<Duration>) -> OwnNumbers {
+        let Self { hold, rtt, clock_rate } = *self;
+        OwnNumbers { lease, hold, round_trip: rtt, pause: None, clock_rate }
+    }
+}
+
+impl OwnNumberOptions {
+    /// The numbers that they say.
+    pub(super) fn numbers(&self) -> OwnNumbers {
+        OwnNumbers { pause: self.pause, ..self.system.with_lease(self.lease) }
+    }
+
+    /// The numbers that hold whatever a fault does.
+    pub(super) fn conditions(&self) -> OwnNumbers {
+        self.system.with_lease(self.lease)
+    }
+
+    /// Puts them into scenarios. One that is changed has another name, so that nobody takes what comes out for what is known.
+    pub(super) fn put_into(
+        &self,
+        scenarios: Vec<Scenario>,
+        registry: &Registry,
+        calls: &mut ReplayCommands,
+    ) -> Result<Vec<Scenario>, CliError> {
+        let numbers = self.numbers();
+        if numbers.is_empty() {
+            return Ok(scenarios);
+        }
+        let pauses = |scenario: &Scenario| {
+            scenario.faults.iter().any(|fault| matches!(fault.kind, FaultSpec::Pause(_)))
+        };
+        if self.pause.is_some() && !scenarios.iter().any(pauses) {
+            let message = "`--pause` says how long a process stands still, and none does here; \
+                           in `gc-pause-past-lease` one does";
+            return Err(CliError::Asked(message.to_owned()));
+        }
+        fits_locks(&numbers, registry)?;
+        let takes_lease =
+            |one: &Scenario| numbers.put_into(one.clone()).lock.lease() == numbers.lease;
+        if numbers.lease.is_some() && !scenarios.iter().any(takes_lease) {
+            return Err(no_lease());
+        }
+        calls.with_options(&options(&numbers));
+        let changed = scenarios.into_iter().map(|scenario| {
+            let call = calls.call(&scenario.name);
+            let mut changed = match ScalableFault::find(&call).or_else(|| find_danger(&call)) {
+                Some(_) => numbers.put_into_worst_case(scenario),
+                None => numbers.put_into(scenario),
+            };
+            if numbers.lease.is_some() && calls.path(&changed.name).is_some() {
+                warn_of_locks_without_lease(&call, &changed, registry);
+            }
+            changed.name += SUFFIX;
+            changed.about = format!("{} With {}.", changed.about, in_words(&numbers));
+            calls.by_path(&changed.name, &call);
+            named::checked(changed, registry).map_err(|wrong| unfit(&numbers, &wrong))
+        });
+        changed.collect()
+    }
+}
+
+/// Warns of the locks that could have a lease, and that a scenario file sets up without one.
+fn warn_of_locks_without_lease(file: &str, scenario: &Scenario, registry: &Registry) {
+    for lock in registry.entries().iter().map(RegisteredLock::description) {
+        if lock.has("lease")
+            && scenario.lists(lock.name)
+            && !scenario.lock.of(lock).contains_key("lease")
+        {
+            output::tell(&format!(
+                "warning: {file}: the lease has no effect on `{}` here",
+                lock.name
+            ));
+        }
+    }
+}
+
+/// Checks that some of these locks can have the numbers, and warns of those that cannot.
+pub(super) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<(), CliError> {
+    let lacking = registry.entries().iter().filter(|lock| !lock.description().has("lease"));
+    let lacking: Vec<&str> = lacking.map(RegisteredLock::name).collect();
+    if numbers.lease.is_none() || lacking.is_empty() {
+        return Ok(());
+    }
+    if lacking.len() == registry.entries().len() {
+        return Err(no_lease());
+    }
+    output::tell(&format!("warning: the lease has no effect on `{}`", lacking.join("`, `")));
+    Ok(())
+}
+
+/// Checks that each number has a part in the envelope over some of these faults, and that the locks can have them.
+pub(super) fn fits_envelopes(
+    numbers: &OwnNumbers,
+    overs: &[ScalableFault],
+    registry: &Registry,
+) -> Result<(), CliError> {
+    fits_locks(numbers, registry)?;
+    if numbers.pause.is_some() && !overs.contains(&ScalableFault::Pause) {
+        let message = "`--pause` says how long a process stands still, and none does here; add `--over pause`";
+        return Err(CliError::Asked(message.to_owned()));
+    }
+    for over in overs.iter().filter(|_| !numbers.is_empty()) {
+        let scenario = over.scenario(over.most_with(numbers.lease));
+        let scenario = conditions(numbers, *over).put_into_worst_case(scenario);
+        named::checked(scenario, registry).map_err(|wrong| unfit(numbers, &wrong))?;
+    }
+    Ok(())
+}
+
+fn no_lease() -> CliError {
+    CliError::Asked("`--lease` has no effect: none of these locks has a lease here".to_owned())
+}
+
+/// Numbers that no scenario can have: what is wrong with them stands in no file.
+fn unfit(numbers: &OwnNumbers, wrong: &CliError) -> CliError {
+    let why = wrong.to_string();
+    let why = why.split_once("`").map_or(&*why, |(place, _)| &why[place.len()..]);
+    CliError::Asked(format!("with `{}`: {why}", options(numbers).trim()))
+}
+
+/// The numbers that hold while so much of a fault is looked for: all but how much of that fault there is.
+pub(super) fn conditions(numbers: &OwnNumbers, over: ScalableFault) -> OwnNumbers {
+    let clock_rate = match over {
+        // Each clock has one rate.
+        ScalableFault::ClockRate
+        | ScalableFault::ClientClockRate
+        | ScalableFault::CutOffClockRate => None,
+        ScalableFault::Pause
+        | ScalableFault::ClockJump
+        | ScalableFault::ClientClockJump
+        | ScalableFault::Delay
+        | ScalableFault::Loss
+        | ScalableFault::Partition
+        | ScalableFault::Load
+        | ScalableFault::Distance => numbers.clock_rate,
+    };
+    let round_trip = numbers.round_trip.filter(|_| over != ScalableFault::Distance);
+    OwnNumbers { pause: None, clock_rate, round_trip, ..numbers.clone() }
+}
+
+/// How much of a fault there is by these numbers.
+pub(super) fn yours(numbers: &OwnNumbers, over: ScalableFault) -> Option<u64> {
+    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+    match over {
+        ScalableFault::Pause => numbers.pause.map(millis),
+        ScalableFault::Distance => numbers.round_trip.map(millis),
+        ScalableFault::ClockRate
+        | ScalableFault::ClientClockRate
+        | ScalableFault::CutOffClockRate => numbers.clock_rate.map(u64::from),
+        ScalableFault::ClockJump
+        | ScalableFault::ClientClockJump
+        | ScalableFault::Delay
+        | ScalableFault::Loss
+        | ScalableFault::Partition
+        | ScalableFault::Load => None,
+    }
+}
+
+/// The options that say these numbers, as on a command line.
+pub(super) fn options(numbers: &OwnNumbers) -> String {
+    let OwnNumbers { lease, hold, round_trip, pause, clock_rate } = numbers;
+    let times = [("lease", lease), ("hold", hold), ("rtt", round_trip), ("pause", pause)];
+    let times = times.into_iter().filter_map(|(name, time)| {
+        let time = (*time)?;
+        let text = humantime::format_duration(time).to_string().replace(' ', "");
+        Some(format!(" --{name} {text}"))
+    });
+    times.chain(clock_rate.map(|percent| format!(" --clock-rate {percent}"))).collect()
+}
+
+/// The numbers as people say them.
+pub(super) fn in_words(numbers: &OwnNumbers) -> String {
+    let OwnNumbers { lease, hold, round_trip, pause, clock_rate } = *numbers;
+    let time =
+        |text: &str, time: Option<Duration>| time.map(|time| format!("{text} {}", span(time)));
+    let all = [
+        time("a lease of", lease),
+        time("work that takes", hold),
+        time("a round trip of", round_trip),
+        time("pauses of", pause),
+        clock_rate.map(|percent| format!("clocks that are {percent} % fast or slow")),
+    ];
+    all.into_iter().flatten().collect::<Vec<_>>().join(", ")
+}

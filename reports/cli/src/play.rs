@@ -1,0 +1,56 @@
+//! Running a suite, with a bar for those who watch and Ctrl-C for those who have seen enough.
+
+use super::error::CliError;
+use super::stop::{runs_are_made, stop_runs_on_ctrl_c};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use locklab_formats::advice::DANGER;
+use locklab_formats::report::Seeds;
+use locklab_formats::terminal::is_watched;
+use locklab_protocols::contract::Guarantee;
+use locklab_scenarios::judge::Cell;
+use locklab_scenarios::registry::Registry;
+use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::suite::{Comparison, Suite, SuiteProgress};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+/// Runs every lock in every scenario on these seeds. If somebody stops it, runs are missing.
+pub(super) fn play(
+    registry: &Registry,
+    scenarios: &[Scenario],
+    seeds: Seeds,
+    quiet: bool,
+) -> Result<Comparison, CliError> {
+    let stop = Arc::new(AtomicBool::new(false));
+    stop_runs_on_ctrl_c(&stop)?;
+    let bar = bar(quiet);
+    let on_progress = |progress: SuiteProgress<'_>| {
+        if !bar.is_hidden() {
+            bar.set_length(progress.total);
+            bar.set_position(bar.position().max(progress.done));
+            bar.set_message(format!("{} in {}", progress.protocol, progress.scenario));
+        }
+    };
+    let suite = Suite::new(registry, scenarios, seeds.first..seeds.first + seeds.count);
+    let suite = suite.while_in_doubt(seeds.at_least).weighty(is_an_answer);
+    let comparison = suite.run(&on_progress, &stop);
+    runs_are_made();
+    bar.finish_and_clear();
+    Ok(comparison)
+}
+
+/// Returns true for the cells of the answer at the top of a comparison: two at once, or something lost, in a danger.
+fn is_an_answer(cell: &Cell) -> bool {
+    cell.scenario.starts_with(DANGER)
+        && matches!(cell.guarantee, Guarantee::MutualExclusion | Guarantee::NoLostUpdate)
+}
+
+fn bar(quiet: bool) -> ProgressBar {
+    let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
+    if !quiet && is_watched() {
+        bar.set_draw_target(ProgressDrawTarget::stderr());
+        let template = "{bar:30} {pos}/{len} runs, {eta} left  {msg}";
+        bar.set_style(ProgressStyle::with_template(template).expect("a good template"));
+    }
+    bar
+}

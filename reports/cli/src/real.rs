@@ -1,0 +1,296 @@
+//! `locklab real`: other people's locks on real servers.
+
+mod against_model;
+mod list;
+mod results;
+
+use super::adapter::{lease, option};
+use super::error::CliError;
+use super::output::{self, Output};
+use super::output_files::OutputFiles;
+use super::{named, note, on_ctrl_c};
+use clap::{Args, value_parser};
+use locklab_formats::ReplayCommands;
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::Terminal;
+use locklab_scenarios::program;
+use locklab_scenarios::real::against_model::ServerProduct;
+use locklab_scenarios::real::series::{MadeRun, RealTask, run_all};
+use locklab_scenarios::real::{self as host, Adapter, RealOptions, Recipe, Site, scaled};
+use locklab_scenarios::scenario::{Scenario, place_of_setting};
+use locklab_scenarios::sim::text::parse_duration;
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// The scenarios of a real lock, unless somebody asks for others: what happens to locks in use.
+const USUAL: [&str; 9] = [
+    "calm",
+    "gc-pause-past-lease",
+    "holder-crash",
+    "server-restart",
+    "cut-both-ways",
+    "clock-jump-forward",
+    "connection-reset",
+    "pause-and-reset",
+    "operator-flush",
+];
+
+/// Those on servers that are not the usual ones of an adapter.
+const ELSEWHERE: [&str; 3] = ["calm", "leader-gone", "leader-gone-unreplicated"];
+
+/// Runs somebody's lock library on real servers, under real faults.
+#[derive(Args, Debug)]
+pub(super) struct Real {
+    /// The adapter: one that comes with Locklab (`--list`), or the path of its folder or program
+    #[arg(required_unless_present_any = ["all", "list", "against_model"])]
+    adapter: Option<String>,
+    /// The servers: a recipe that comes with Locklab, or the path of one [default: as the adapter says]
+    #[arg(long, value_name = "RECIPE")]
+    server: Option<String>,
+    /// A scenario of the catalogue or the path of a scenario file; may be given several times
+    /// [default: those that are common in production]
+    #[arg(long = "scenario", value_name = "SCENARIO")]
+    scenarios: Vec<String>,
+    /// The time until all faults end, instead of what the scenario says at this pace
+    #[arg(long = "for", value_name = "TIME", value_parser = parse_duration)]
+    lasts: Option<Duration>,
+    /// The lease; everything else in a scenario keeps its proportion to it
+    #[arg(long, value_name = "TIME", value_parser = lease)]
+    lease: Option<Duration>,
+    /// Number of runs in each scenario: no two are alike, and what counts is in how many something breaks
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u64).range(1..=100_000))]
+    repeat: u64,
+    /// An option for the adapter, such as `cautious=true`; may be given several times
+    #[arg(long = "option", value_name = "KEY=VALUE", value_parser = option)]
+    options: Vec<(String, Value)>,
+    /// Every adapter that is installed, on each of its servers
+    #[arg(long, conflicts_with_all = ["adapter", "server"])]
+    all: bool,
+    /// List adapters and servers, and what is installed of them
+    #[arg(long, conflicts_with_all = ["adapter", "server", "all"])]
+    list: bool,
+    /// Compare the simulator's model of these servers with the real ones, in random runs
+    #[arg(long, value_name = "SERVERS", value_parser = against_model::products(), conflicts_with_all = ["adapter", "server", "all", "list"])]
+    against_model: Option<ServerProduct>,
+    /// Number of drawn runs of --against-model
+    #[arg(long, value_name = "N", default_value_t = 1000, requires = "against_model")]
+    runs: u64,
+    /// The number of the first of them
+    #[arg(long, value_name = "K", default_value_t = 1, requires = "against_model")]
+    first_run: u64,
+    /// Number of runs that go on at the same time
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = value_parser!(u16).range(1..=64))]
+    jobs: u16,
+    /// Write the report for programs to this file
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    #[command(flatten)]
+    outputs: OutputFiles,
+    /// No notes, and no story: verdicts only
+    #[arg(long, short)]
+    quiet: bool,
+}
+
+impl Real {
+    pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        let program = std::env::current_exe()
+            .map_err(|error| CliError::Asked(format!("cannot find this program: {error}")))?;
+        let site = Site::new(&program).map_err(CliError::asked)?;
+        if self.list {
+            output::print(&list::listed(&site, terminal));
+            return Ok(Exit::Fine);
+        }
+        let drawn = (self.first_run, self.runs);
+        match self.against_model {
+            Some(ServerProduct::Redis) => return against_model::redis(&site, drawn, self.quiet),
+            Some(product) => return against_model::sessions(&site, product, drawn, self.quiet),
+            None => {}
+        }
+        let stop = Arc::new(AtomicBool::new(false));
+        let options = self.options.iter().cloned().collect();
+        let options = RealOptions { traces: true, options, stop };
+        let json = self.json.as_deref().map(Output::at).transpose()?;
+        let outputs = self.outputs.open()?;
+        let (tasks, left_out) = self.tasks(&site)?;
+        left_out.iter().for_each(|one| note(self.quiet, one));
+        if tasks.is_empty() {
+            return Err(CliError::Asked("nothing is installed that could be run".to_owned()));
+        }
+        on_ctrl_c(&options.stop)?;
+        let total = tasks.len();
+        let told = |done: usize, (task, result): &MadeRun| {
+            let name = host::name_of(&task.adapter, &task.recipe);
+            let failed = result.as_ref().err().map_or("", |_| ": failed");
+            note(
+                self.quiet,
+                &format!("{done} of {total}: {name} in {}{failed}", task.scenario.name),
+            );
+        };
+        let runs = run_all(&site, &tasks, usize::from(self.jobs), &options, &told);
+        let missing = total - runs.len();
+        if missing > 0 {
+            note(false, &format!("stopped: {missing} of {total} runs were not made"));
+        }
+        let results = results::Results::of(&runs, &tasks, self);
+        if let Some(json) = json {
+            json.write(|file| file.write_all(results.report.to_json().as_bytes()));
+        }
+        if outputs.wants().0 {
+            outputs.write(&results.report);
+        }
+        output::print(&results.page(terminal, self.quiet));
+        let exit = if options.stop.load(Ordering::Relaxed) { Exit::Stopped } else { Exit::Fine };
+        Ok(exit.max(results.exit()))
+    }
+
+    /// The runs that are to be made, and what is left out because something is missing.
+    fn tasks(&self, site: &Site) -> Result<(Vec<RealTask>, Vec<String>), CliError> {
+        let mut left_out = Vec::new();
+        let mut tasks = Vec::new();
+        let asked = self.scenarios.iter().map(|name| Self::asked_for(name));
+        let asked = asked.collect::<Result<Vec<_>, _>>()?;
+        let adapters = match &self.adapter {
+            Some(name) => vec![host::adapter(name).map_err(CliError::asked)?],
+            None => host::adapters(),
+        };
+        for adapter in adapters {
+            if let Some(why) = site.why_not(&adapter) {
+                left_out.push(format!("left out: {} ({why})", adapter.about.name));
+                continue;
+            }
+            let adapter = Arc::new(adapter);
+            for (recipe, scenarios) in self.servers(&adapter, &asked)? {
+                if let Some(why) = recipe.why_not() {
+                    left_out.push(format!(
+                        "left out: {} on {} ({why})",
+                        adapter.about.name, recipe.name
+                    ));
+                    continue;
+                }
+                for name in
+                    [&adapter.about.simulated_as, &recipe.simulated_as].into_iter().flatten()
+                {
+                    program::locks().entry(name).map_err(CliError::asked)?;
+                }
+                let recipe = Arc::new(recipe);
+                for scenario in scenarios {
+                    let scaled = Arc::new(self.at_its_pace(&scenario, &adapter)?);
+                    let scenario = Arc::new(scenario);
+                    let (adapter, recipe) = (&adapter, &recipe);
+                    tasks.extend((1..=self.repeat).map(|number| RealTask {
+                        adapter: adapter.clone(),
+                        recipe: recipe.clone(),
+                        scenario: scenario.clone(),
+                        scaled: scaled.clone(),
+                        number,
+                    }));
+                }
+            }
+        }
+        if let (true, Some(why)) = (tasks.is_empty() && self.adapter.is_some(), left_out.first()) {
+            return Err(CliError::Asked(why.clone()));
+        }
+        Ok((tasks, left_out))
+    }
+
+    /// The servers of an adapter, each with its scenarios: those that were `asked` for, or else the usual ones.
+    fn servers(
+        &self,
+        adapter: &Adapter,
+        asked: &[Scenario],
+    ) -> Result<Vec<(Recipe, Vec<Scenario>)>, CliError> {
+        let usual = adapter.about.servers.iter().map(String::as_str);
+        let names: Vec<&str> = match &self.server {
+            Some(name) => vec![name],
+            None if self.all => usual.collect(),
+            None => usual.take(1).collect(),
+        };
+        let mut all = Vec::new();
+        for (position, name) in names.into_iter().enumerate() {
+            let recipe = host::recipe(name).map_err(CliError::asked)?;
+            let usual: &[&str] = if position == 0 { &USUAL } else { &ELSEWHERE };
+            let is_known_to = |name: &&str| match *name {
+                "leader-gone" => recipe.fails_over(),
+                "leader-gone-unreplicated" => recipe.fails_over() && recipe.has_links(),
+                "operator-flush" => recipe.can_be_flushed(),
+                _ => true,
+            };
+            let usual = usual.iter().copied().filter(is_known_to).map(|name| self.scenario(name));
+            let scenarios =
+                if asked.is_empty() { usual.collect::<Result<_, _>>()? } else { asked.to_vec() };
+            all.push((recipe, scenarios));
+        }
+        Ok(all)
+    }
+
+    fn scenario(&self, name: &str) -> Result<Scenario, CliError> {
+        match host::scenario(name) {
+            Ok(found) => Ok(found),
+            Err(_) => named::scenario_for_real_locks(name, &mut ReplayCommands::default()),
+        }
+    }
+
+    /// Reads a scenario that was named. Real locks have only a lease, so a file with other settings for all locks is
+    /// refused. Settings of certain simulated locks, and those of a scenario of the catalogue, get a warning.
+    fn asked_for(name: &str) -> Result<Scenario, CliError> {
+        let mut calls = ReplayCommands::default();
+        let scenario =
+            host::scenario(name).or_else(|_| named::scenario_for_real_locks(name, &mut calls))?;
+        let is_file = calls.path(&scenario.name).is_some();
+        let place = |key, tables: &[&str]| match is_file {
+            true => place_of_setting(Path::new(name), key, &|table| tables.contains(&table)),
+            false => name.to_owned(),
+        };
+        let for_all = scenario.lock.keys_for_all().filter(|key| *key != "lease");
+        for key in scenario.servers.map(|_| "servers").into_iter().chain(for_all) {
+            let why =
+                format!("{}: `{key}` has no effect on a real lock", place(key, &["", "lock"]));
+            if is_file {
+                let help = "leave it out: `--server` chooses the servers, and `--option` sets up an adapter";
+                return Err(CliError::Asked(format!("{why}\nhelp: {help}")));
+            }
+            output::tell(&format!("warning: {why}"));
+        }
+        for (table, key) in scenario.lock.keys_for_some() {
+            let place = place(key, &[table]);
+            output::tell(&format!(
+                "warning: {place}: `{key}` of `[lock.{table}]` has no effect on a real lock"
+            ));
+        }
+        Ok(scenario)
+    }
+
+    fn at_its_pace(&self, scenario: &Scenario, adapter: &Adapter) -> Result<Scenario, CliError> {
+        let lease = self.lease.unwrap_or(adapter.about.lease);
+        let mut scenario = scaled(scenario, lease).map_err(CliError::asked)?;
+        if let Some(lasts) = self.lasts {
+            scenario.heal_at = lasts;
+        }
+        Ok(scenario)
+    }
+
+    /// The command that runs a lock in a scenario again.
+    fn command(&self, adapter: &Adapter, recipe: &Recipe, scenario: &str) -> String {
+        let name = self.adapter.as_deref().unwrap_or(&adapter.about.name);
+        let mut command = format!("{} real {name}", program::call());
+        if adapter.about.servers.first() != Some(&recipe.name) {
+            command += &format!(" --server {}", self.server.as_deref().unwrap_or(&recipe.name));
+        }
+        // What was asked for by its path is called so.
+        let is_it = |called: &&String| self.scenario(called).is_ok_and(|one| one.name == scenario);
+        let called = self.scenarios.iter().find(is_it).map_or(scenario, String::as_str);
+        command += &format!(" --scenario {called}");
+        for (key, value) in &self.options {
+            command += &format!(" --option {key}={value}");
+        }
+        for (option, time) in [("lease", self.lease), ("for", self.lasts)] {
+            if let Some(time) = time {
+                command += &format!(" --{option} {}ms", time.as_millis());
+            }
+        }
+        format!("{command} --repeat {}", self.repeat.max(10))
+    }
+}

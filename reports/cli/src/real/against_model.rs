@@ -1,0 +1,100 @@
+//! `locklab real --against-model`: a real server is given what the simulated ones were given.
+
+use crate::error::CliError;
+use crate::{note, on_ctrl_c, output};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::many;
+use locklab_scenarios::real::Site;
+use locklab_scenarios::real::against_model::{
+    ModelComparison, RealRedis, RealSessionServer, ServerProduct,
+};
+use std::fmt::Display;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// So many runs lie between two notes about how far it is.
+const TOLD_EVERY: u64 = 1000;
+
+/// So many differences are shown, at the most.
+const SHOWN: usize = 10;
+
+/// Reads a product by the name of its recipe.
+pub(super) fn products() -> impl TypedValueParser<Value = ServerProduct> {
+    PossibleValuesParser::new(ServerProduct::ALL.map(ServerProduct::recipe))
+        .map(|name| ServerProduct::of_recipe(&name).expect("it is a possible value"))
+}
+
+/// Does the same to sessions of a real server and to those of its model, in so many drawn runs from this number on.
+pub(super) fn sessions(
+    site: &Site,
+    product: ServerProduct,
+    (first, runs): (u64, u64),
+    quiet: bool,
+) -> Result<Exit, CliError> {
+    let stop = Arc::new(AtomicBool::new(false));
+    on_ctrl_c(&stop)?;
+    let mut server = RealSessionServer::start(site, product).map_err(CliError::asked)?;
+    let (mut made, mut differences) = (0_u64, Vec::new());
+    for number in first..first.saturating_add(runs) {
+        if stop.load(Ordering::Relaxed) {
+            break;
+        }
+        let difference = server.play(number).map_err(CliError::asked)?;
+        differences.extend(difference.map(|what| format!("run {number}, {what}")));
+        made += 1;
+        if made.is_multiple_of(TOLD_EVERY) {
+            note(quiet, &format!("{made} of {runs} runs"));
+        }
+    }
+    let (product, steps) = (server.product, server.steps);
+    server.end();
+    let page = format!("{made} drawn runs of five sessions: {steps} steps\n");
+    Ok(tell(product, page, &differences, stop.load(Ordering::Relaxed)))
+}
+
+/// Gives a real Redis what simulated ones were given, in so many drawn runs from this number on.
+pub(super) fn redis(site: &Site, (first, runs): (u64, u64), quiet: bool) -> Result<Exit, CliError> {
+    let stop = Arc::new(AtomicBool::new(false));
+    on_ctrl_c(&stop)?;
+    let mut redis = RealRedis::start(site).map_err(CliError::asked)?;
+    let mut found = ModelComparison::default();
+    for number in first..first.saturating_add(runs) {
+        if stop.load(Ordering::Relaxed) {
+            break;
+        }
+        found.take(&mut redis, number).map_err(CliError::asked)?;
+        if found.runs.is_multiple_of(TOLD_EVERY) {
+            note(quiet, &format!("{} of {runs} runs", found.runs));
+        }
+    }
+    redis.end();
+    let ModelComparison { runs, commands, expired, starts, late, differences } = &found;
+    let mut page = format!(
+        "{runs} drawn runs: {commands} commands, {expired} leases that ran out, {starts} starts of servers\n"
+    );
+    if *late > 0 {
+        let what = many(*late, "simulated server");
+        let why = "had stood still past a lease, and ended it only after the next command, where a real Redis looks \
+                   at its clock first; it was followed until then";
+        page += &format!("{what} {why}\n");
+    }
+    Ok(tell("Redis", page, differences, stop.load(Ordering::Relaxed)))
+}
+
+/// Prints what was done and where the product gave another answer than its model.
+fn tell(product: &str, mut page: String, differences: &[impl Display], is_stopped: bool) -> Exit {
+    match differences.len() {
+        0 => page += &format!("{product} gave every answer that its model gave.\n"),
+        count => page += &format!("{} with another answer:\n", many(count, "run")),
+    }
+    for difference in differences.iter().take(SHOWN) {
+        page += &format!("  {difference}\n");
+    }
+    output::print(&page);
+    match (is_stopped, differences.is_empty()) {
+        (true, _) => Exit::Stopped,
+        (false, true) => Exit::Fine,
+        (false, false) => Exit::Broken,
+    }
+}

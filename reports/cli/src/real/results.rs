@@ -1,0 +1,294 @@
+//! The results of real runs: a report, and a table with what the simulator says beside it.
+
+use super::Real;
+use locklab_formats::ReplayCommands;
+use locklab_formats::exit::Exit;
+use locklab_formats::report::{Report, ReportCell, ReportContext, ReportFailure, Seeds};
+use locklab_formats::tables::{complaints, painted, progress};
+use locklab_formats::terminal::{Terminal, TextStyle, percent};
+use locklab_protocols::spec::{Goal, Verdict};
+use locklab_scenarios::judge::Cell;
+use locklab_scenarios::real::series::{MadeRun, RealTask, pooled, predicted, simulated_as};
+use locklab_scenarios::real::{FENCED, RealError, RealRun, UNFENCED, name_of};
+use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::sim::RunOutcome;
+use locklab_scenarios::story::{self, ALL_TIME};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The nearest lock of the simulator, and what came out for it; `None` if it cannot be simulated.
+type Prediction = (String, Option<Vec<Cell>>);
+
+/// So many commands are shown, at the most.
+const SHOWN: usize = 5;
+
+/// The guarantees that a real lock is compared by with one of the simulator: clients see them break.
+const SEEN_FROM_OUTSIDE: [&str; 3] = ["mutual-exclusion", "no-lost-update", "progress"];
+
+/// The results of real runs.
+pub(super) struct Results {
+    pub(super) report: Report,
+    /// The prediction of the simulator for each lock in each scenario.
+    predicted: BTreeMap<(String, String), Prediction>,
+    /// The versions of each lock and its servers, by its name.
+    versions: BTreeMap<String, String>,
+    notes: BTreeSet<String>,
+    failed: Vec<String>,
+    /// True if an adapter has promises, and ran on other servers than they are for.
+    is_elsewhere: bool,
+}
+
+impl Results {
+    /// The results of these runs, which this command made, of those that it was to make.
+    pub(super) fn of(runs: &[MadeRun], tasks: &[RealTask], command: &Real) -> Self {
+        let results = pooled(tasks, runs);
+        let calls = ReplayCommands::default();
+        let registry = results.registry();
+        let count = tasks.iter().map(|task| task.number).max().unwrap_or(1);
+        let seeds = Seeds::all(1, count);
+        let scenarios = results.scenarios();
+        let ran = ReportContext { registry: &registry, scenarios, seeds, calls: &calls };
+        let mut report = Report::of(&results.comparison(), &ran).of_processes("");
+        let mut all = Self {
+            predicted: BTreeMap::new(),
+            versions: BTreeMap::new(),
+            notes: BTreeSet::new(),
+            failed: Vec::new(),
+            is_elsewhere: false,
+            report: report.clone(),
+        };
+        let mut told = BTreeSet::new();
+        for (task, run) in runs {
+            let name = name_of(&task.adapter, &task.recipe);
+            let again = command.command(&task.adapter, &task.recipe, &task.scenario.name);
+            if !task.adapter.about.promises.is_empty() && !task.adapter.is_for(&task.recipe) {
+                all.is_elsewhere = true;
+                all.notes.insert(format!(
+                    "{name}: nothing is promised on these servers, so nothing that breaks makes this command fail; \
+                     add \"{}\" to `servers` in the adapter's description to change that",
+                    task.recipe.called
+                ));
+            }
+            match run {
+                Err(RealError::Stopped) => {}
+                Err(error) => all.failed.push(format!("{name} in {}: {error}", task.scenario.name)),
+                Ok(run) => {
+                    all.versions.insert(name.to_owned(), versions(run));
+                    all.notes.extend(run.notes.iter().map(|note| format!("{name}: {note}")));
+                    let served = |(_, outcome): &(Scenario, RunOutcome)| {
+                        outcome.goals.contains(&Goal::Granted)
+                    };
+                    if !run.interrupted && !run.outcomes.iter().any(served) {
+                        all.notes.insert(format!(
+                            "{name}: in {} nobody was granted the lock even once; are these its servers?",
+                            task.scenario.name
+                        ));
+                    }
+                    for (scenario, outcome) in &run.outcomes {
+                        let pair = (name.to_owned(), scenario.name.clone());
+                        all.predict(&pair, task, scenario);
+                        let cells = report.cells.iter_mut();
+                        for cell in cells.filter(|cell| is_of(cell, &pair)) {
+                            cell.replay = cell.first_broken_seed.map(|_| again.clone());
+                        }
+                        let broke = outcome.verdicts.values().any(Verdict::is_broken);
+                        if broke && told.insert(pair) {
+                            let story = story::excerpt(outcome, ALL_TIME);
+                            let names = (name, scenario.name.as_str());
+                            let failure = ReportFailure::of(outcome, &story, names, again.clone());
+                            report.failures.push(failure);
+                        }
+                    }
+                }
+            }
+        }
+        all.report = report;
+        all
+    }
+
+    fn predict(&mut self, pair: &(String, String), task: &RealTask, scenario: &Scenario) {
+        // The table has none for the twin with the other kind of storage.
+        if let Some(simulated) = simulated_as(task)
+            && scenario.name == task.scenario.name
+            && !self.predicted.contains_key(pair)
+        {
+            let cells = predicted(task, scenario.fencing);
+            self.predicted.insert(pair.clone(), (simulated.to_owned(), cells));
+        }
+    }
+
+    /// The page for a terminal.
+    pub(super) fn page(&self, terminal: &Terminal, quiet: bool) -> String {
+        let mut page = String::new();
+        if let ([failure], false) = (&self.report.failures[..], quiet)
+            && self.report.measures.len() == 1
+        {
+            page += &failure_in_short(failure, terminal);
+        }
+        for lock in &self.report.protocols {
+            let version = self.versions.get(&lock.name).map_or("", String::as_str);
+            page += &format!("{}  {version}\n\n", terminal.paint(TextStyle::Bold, &lock.name));
+            page += &self.table(&lock.name, terminal);
+            page.push('\n');
+        }
+        if let Some(partial) = self.report.partial {
+            page += &format!("{}\n", terminal.wrap(&progress(partial, &self.report), 0));
+        }
+        let is_whole = self.report.partial.is_none() && self.failed.is_empty();
+        if self.report.asks_nothing() && is_whole && !self.is_elsewhere {
+            page += "note: nothing is promised, so nothing that breaks makes this command fail; `[[promise]]` in the \
+                     adapter's description changes that\n";
+        }
+        for note in &self.notes {
+            page += &format!("note: {note}\n");
+        }
+        for failed in &self.failed {
+            page += &format!("{}: {failed}\n", terminal.paint(TextStyle::Bad, "FAILED"));
+        }
+        let again: BTreeSet<&String> =
+            self.report.cells.iter().filter_map(|cell| cell.replay.as_ref()).collect();
+        if !again.is_empty() && !quiet {
+            page += "\nNo two real runs are alike. To see how often it breaks:\n";
+            let more = again.len().saturating_sub(SHOWN);
+            again.into_iter().take(SHOWN).for_each(|command| page += &format!("  {command}\n"));
+            if more > 0 {
+                page += &format!("  and {more} more, in the files of --json and --html\n");
+            }
+        }
+        page + &complaints(&self.report, terminal)
+    }
+
+    /// A row for each scenario of a lock.
+    fn table(&self, lock: &str, terminal: &Terminal) -> String {
+        let of_lock = self.report.measures.iter().filter(|row| row.protocol == lock);
+        let names: Vec<&str> = of_lock.map(|row| row.scenario.as_str()).collect();
+        // A lock with tokens has two of each, one for each kind of storage.
+        let twin = |name: &str, ending: &str| {
+            names.iter().copied().find(|other| other.strip_suffix(ending) == Some(name))
+        };
+        let is_twin = |name: &str| {
+            let of = |ending: &str| name.strip_suffix(ending).is_some_and(|it| names.contains(&it));
+            of(UNFENCED) || of(FENCED)
+        };
+        let found = |name: &str| found(&self.cells(lock, name));
+        let has_tokens = names.iter().any(|name| is_twin(name));
+        let rows = names.iter().copied().filter(|name| !is_twin(name)).map(|name| {
+            let (plain, fenced) = match (twin(name, UNFENCED), twin(name, FENCED)) {
+                (Some(unfenced), _) => (unfenced, name),
+                (None, Some(fenced)) => (name, fenced),
+                (None, None) => (name, name),
+            };
+            let mut row = vec![(TextStyle::Plain, name.to_owned()), found(plain)];
+            row.extend(has_tokens.then(|| found(fenced)));
+            row.extend(self.prediction(lock, name));
+            row
+        });
+        let rows: Vec<_> = rows.collect();
+        let mut heads = vec!["scenario".to_owned(), "broke".to_owned()];
+        heads.extend(has_tokens.then(|| "with a fence".to_owned()));
+        let simulated = self.predicted.iter().find(|((name, _), _)| name == lock);
+        heads.extend(simulated.map(|(_, (name, _))| format!("beside `{name}` in the simulator")));
+        painted(terminal, heads, rows)
+    }
+
+    fn cells(&self, lock: &str, scenario: &str) -> Vec<&ReportCell> {
+        let cells = self.report.cells.iter();
+        cells.filter(|cell| cell.protocol == lock && cell.scenario == scenario).collect()
+    }
+
+    /// Names the differences from the nearest lock in the simulator. Only what can be seen from
+    /// outside counts.
+    fn prediction(&self, lock: &str, scenario: &str) -> Option<(TextStyle, String)> {
+        let (_, cells) = self.predicted.get(&(lock.to_owned(), scenario.to_owned()))?;
+        let Some(cells) = cells else {
+            return Some((TextStyle::Dim, "cannot be simulated".to_owned()));
+        };
+        let seen = self.cells(lock, scenario);
+        if seen.iter().all(|cell| cell.held_runs + cell.broken_runs == 0) {
+            return Some((TextStyle::Dim, "no telling".to_owned()));
+        }
+        let real =
+            |name: &str| seen.iter().any(|cell| cell.guarantee == name && cell.broken_runs > 0);
+        let simulated = |name: &str| {
+            cells.iter().any(|cell| cell.guarantee.name() == name && cell.broken_runs > 0)
+        };
+        let differs = |name: &&&str| real(name) != simulated(name);
+        let other: Vec<String> = SEEN_FROM_OUTSIDE
+            .iter()
+            .filter(differs)
+            .map(|name| format!("{name} {}", if simulated(name) { "breaks" } else { "holds" }))
+            .collect();
+        Some(match other.is_empty() {
+            true => (TextStyle::Dim, "the same".to_owned()),
+            false => (TextStyle::Notable, other.join(", ")),
+        })
+    }
+
+    /// The exit of the command.
+    pub(super) fn exit(&self) -> Exit {
+        let failed = match (self.failed.is_empty(), self.report.runs()) {
+            (true, _) => Exit::Fine,
+            // No lock was put to the test: its adapter, or its servers, are no input to work with.
+            (false, 0) => Exit::BadInput,
+            (false, _) => Exit::Undecided,
+        };
+        Exit::of(&self.report).max(failed)
+    }
+}
+
+fn is_of(cell: &ReportCell, (protocol, scenario): &(String, String)) -> bool {
+    cell.protocol == *protocol && cell.scenario == *scenario
+}
+
+/// Tells what broke, or that nothing did. Of several runs, in how many, and the shares of runs that this speaks for.
+fn found(cells: &[&ReportCell]) -> (TextStyle, String) {
+    let broken = cells.iter().filter(|cell| cell.broken_runs > 0);
+    let broken: Vec<String> = broken
+        .map(|cell| match cell.runs {
+            1 => cell.guarantee.clone(),
+            runs => format!("{} {}/{runs} ({})", cell.guarantee, cell.broken_runs, rate(cell)),
+        })
+        .collect();
+    if !broken.is_empty() {
+        return (TextStyle::Notable, broken.join(", "));
+    }
+    match cells.iter().find(|cell| cell.guarantee == "mutual-exclusion") {
+        Some(cell) if cell.held_runs == 0 => {
+            (TextStyle::Dim, format!("not put to the test: {}", cell.reason))
+        }
+        Some(cell) if cell.runs > 1 => (
+            TextStyle::Good,
+            format!("nothing in {} of {} ({})", cell.held_runs, cell.runs, rate(cell)),
+        ),
+        _ => (TextStyle::Good, "nothing".to_owned()),
+    }
+}
+
+/// The shares of all runs that fit to what was seen in these.
+fn rate(cell: &ReportCell) -> String {
+    let share = |millionths: u32| f64::from(millionths) / 1e6;
+    let least = percent(share(cell.break_rate.least), 0);
+    format!("{} to {}", least.trim_end_matches(" %"), percent(share(cell.break_rate.most), 0))
+}
+
+fn versions(run: &RealRun) -> String {
+    let (library, version) = (&run.abilities.name, &run.abilities.version);
+    format!("{library} {version} on {}", run.versions.join(", "))
+}
+
+/// The story of the only failure.
+fn failure_in_short(failure: &ReportFailure, terminal: &Terminal) -> String {
+    let title = format!("{} in {}, for real", failure.protocol, failure.scenario);
+    let mut page = format!("{}\n\n", terminal.paint(TextStyle::Bold, &title));
+    for line in &failure.story {
+        let at = locklab_protocols::time::Time(line.at);
+        let node = line.node.as_deref().unwrap_or_default();
+        let paint = match line.mark.as_str() {
+            "break" => TextStyle::Bad,
+            "fault" => TextStyle::Fault,
+            "fold" | "consequence" => TextStyle::Dim,
+            _ => TextStyle::Plain,
+        };
+        page += &format!("{at:>10}  {node:<7} {}\n", terminal.paint(paint, &line.text));
+    }
+    page + "\n"
+}

@@ -1,0 +1,70 @@
+//! `locklab replay`: plays a failure again and says whether it still breaks.
+
+use super::error::CliError;
+use super::named;
+use super::output;
+use super::run_budget::BudgetOptions;
+use super::stop::end_on_ctrl_c;
+use clap::Args;
+use locklab_formats::exit::Exit;
+use locklab_formats::visible::visible;
+use locklab_protocols::spec::Verdict;
+use locklab_scenarios::artifact::{self, Artifact};
+use locklab_scenarios::program;
+use locklab_scenarios::recorded_run::RecordedRun;
+use std::path::PathBuf;
+
+/// Plays a failure again and says whether it still breaks.
+#[derive(Args, Debug)]
+#[command(after_help = "Exit codes: 1 if it still breaks, 0 if it holds, 3 if that cannot be said")]
+pub(super) struct Replay {
+    /// The folder of the failure
+    #[arg(value_name = "DIR")]
+    folder: PathBuf,
+    #[command(flatten)]
+    run_budget: BudgetOptions,
+    /// The verdict only, and no story
+    #[arg(long, short)]
+    quiet: bool,
+}
+
+impl Replay {
+    pub(super) fn run(&self) -> Result<Exit, CliError> {
+        let shelf = program::locks();
+        end_on_ctrl_c()?;
+        let known = shelf.known().within(self.run_budget.budget());
+        let artifact = Artifact::load(&self.folder, &known).map_err(CliError::asked)?;
+        let finding = &artifact.finding;
+        let entry = shelf.entry(&finding.protocol).map_err(CliError::asked)?;
+        let file = self.folder.join("scenario.toml");
+        named::warn_of_lacked_settings((&file, &artifact.scenario), [entry]);
+        let run = artifact.recorded(entry);
+        let mut page = String::new();
+        if !self.quiet {
+            page = format!("{}\n", artifact::story(&run));
+        }
+        let outcome = run.outcome();
+        let name = format!("{}: {}", finding.protocol, finding.guarantee);
+        let (told, exit) = match outcome.verdicts.get(&finding.guarantee) {
+            Some(Verdict::Broken { at, reason }) => {
+                (format!("{name} still breaks, at {at}: {reason}"), Exit::Broken)
+            }
+            Some(Verdict::Held) => (format!("{name} holds now"), Exit::Fine),
+            Some(Verdict::Unknown { reason } | Verdict::NotExercised { reason }) => (
+                format!("{name} does not break, but is not put to the test: {reason}"),
+                Exit::Undecided,
+            ),
+            None => (format!("{name} is not judged"), Exit::Undecided),
+        };
+        page += &format!("{told}\n");
+        let known = visible(&finding.hash);
+        let hash = format!("{:016x}", outcome.hash);
+        if hash != known {
+            page += &format!(
+                "this run differs from the recorded one: its hash is {hash}, not {known}\n"
+            );
+        }
+        output::print(&page);
+        Ok(exit)
+    }
+}

@@ -1,0 +1,347 @@
+//! `locklab run`: one lock in one scenario, with its story.
+
+use super::error::CliError;
+use super::output::{self, Output};
+use super::own_numbers::OwnNumberOptions;
+use super::play::play;
+use super::run_budget::BudgetOptions;
+use super::stop::stop_runs_on_ctrl_c;
+use super::{heading, named, note};
+use clap::builder::PossibleValuesParser;
+use clap::{Args, value_parser};
+use locklab_formats::ReplayCommands;
+use locklab_formats::exit::Exit;
+use locklab_formats::html;
+use locklab_formats::report::{Report, ReportContext, ReportFailure, ReportVerdict, Seeds};
+use locklab_formats::tables::{complaints, once, progress, several};
+use locklab_formats::terminal::{Terminal, TextStyle};
+use locklab_formats::visible::one_line;
+use locklab_protocols::contract::{Fencing, Guarantee};
+use locklab_protocols::time::Time;
+use locklab_scenarios::any_lock::AnyLock;
+use locklab_scenarios::program;
+use locklab_scenarios::recorded_run::{RecordedRun, RepeatableRun};
+use locklab_scenarios::registry::Registry;
+use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::sim::text::parse_duration;
+use locklab_scenarios::story::{self, ALL_TIME, LineKind, StoryDetail, StoryLine};
+use locklab_scenarios::suite::Comparison;
+use locklab_scenarios::trace;
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// Plays one scenario with one lock.
+#[derive(Args, Debug)]
+pub(super) struct Run {
+    /// A scenario of the catalogue, or the path of a scenario file
+    scenario: String,
+    /// The lock
+    #[arg(value_name = "LOCK", required_unless_present = "protocol", conflicts_with = "protocol")]
+    lock: Option<String>,
+    /// The same as the argument LOCK
+    #[arg(long, value_name = "LOCK")]
+    protocol: Option<String>,
+    /// The seed
+    #[arg(long, value_name = "K", default_value_t = 1, conflicts_with = "seeds")]
+    seed: u64,
+    /// Play the seeds from 1 to this one, and tell the first run that breaks something: what should
+    /// hold before what is known to break
+    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
+    seeds: Option<u64>,
+    /// Tell the first run that breaks this guarantee
+    #[arg(long, value_name = "GUARANTEE", requires = "seeds", value_parser = guarantees())]
+    guarantee: Option<String>,
+    /// If the check of a history is inconclusive, retry it with TIMES the usual number of steps
+    #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
+    budget: u32,
+    #[command(flatten)]
+    run_budget: BudgetOptions,
+    /// Write everything that happened to this file, one JSON object a line
+    #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
+    trace: Option<PathBuf>,
+    /// Write the report for programs to this file
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    /// Write a page with the story and a picture of the run to this file
+    #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
+    html: Option<PathBuf>,
+    /// Tell every event, message and timer, not only what matters
+    #[arg(long)]
+    everything: bool,
+    /// Tell only what happens from this simulated time on, in the story, the trace and the page
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    from: Option<Duration>,
+    /// Tell only what happens until this simulated time
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    to: Option<Duration>,
+    /// No notes, and no story: verdicts only
+    #[arg(long, short)]
+    quiet: bool,
+    #[command(flatten)]
+    numbers: OwnNumberOptions,
+}
+
+fn guarantees() -> PossibleValuesParser {
+    PossibleValuesParser::new(Guarantee::ALL.into_iter().map(Guarantee::name))
+}
+
+/// So much of a story is printed at once, in bytes.
+const PRINTED: usize = 1 << 16;
+
+/// The titles of two runs beside each other.
+const UNFENCED: &str = "Without a fence";
+const FENCED: &str = "With a fence: the storage refuses old tokens";
+
+/// The files that are written.
+struct Files {
+    trace: Option<Output>,
+    html: Option<Output>,
+    json: Option<Output>,
+}
+
+impl Files {
+    fn write_json(&self, report: &Report) {
+        if let Some(json) = &self.json {
+            let text = report.to_json();
+            json.write(|file| file.write_all(text.as_bytes()));
+        }
+    }
+}
+
+/// The lock and the scenario of a run.
+struct Pair<'a> {
+    registry: &'a Registry,
+    lock: &'a dyn AnyLock,
+    scenario: &'a Scenario,
+    calls: &'a ReplayCommands,
+    /// The time of which is told.
+    within: RangeInclusive<Time>,
+}
+
+impl Pair<'_> {
+    fn report(&self, found: &Comparison, seeds: Seeds) -> Report {
+        let scenarios = std::slice::from_ref(self.scenario);
+        let (registry, calls) = (self.registry, self.calls);
+        Report::of(found, &ReportContext { registry, scenarios, seeds, calls })
+    }
+}
+
+impl Run {
+    /// Returns the name of the lock, however it was given.
+    fn protocol(&self) -> &str {
+        self.lock.as_deref().or(self.protocol.as_deref()).unwrap_or_default()
+    }
+
+    pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        let mut calls = ReplayCommands::default();
+        let registry = program::locks().only(&[self.protocol()]).map_err(CliError::asked)?;
+        let registry = registry.with_budget(self.budget).within(self.run_budget.budget());
+        let scenario = named::scenario(&self.scenario, &registry, &mut calls)?;
+        let scenario = self.numbers.put_into(vec![scenario], &registry, &mut calls)?.remove(0);
+        self.run_budget.add_to(&mut calls);
+        let lock = registry.build(self.protocol(), &scenario).map_err(CliError::asked)?;
+        named::meets(&scenario, lock.as_ref())?;
+        let within = self.within()?;
+        let json = self.json.as_deref().map(Output::at).transpose()?;
+        let trace = self.trace.as_deref().map(Output::at).transpose()?;
+        let html = self.html.as_deref().map(Output::at).transpose()?;
+        let files = Files { trace, html, json };
+        let (registry, lock, scenario, calls) = (&registry, lock.as_ref(), &scenario, &calls);
+        let pair = Pair { registry, lock, scenario, calls, within };
+        match self.seeds {
+            None => self.once(&pair, &files, terminal),
+            Some(seeds) => self.several(&pair, seeds, &files, terminal),
+        }
+    }
+
+    /// The time of which is told.
+    fn within(&self) -> Result<RangeInclusive<Time>, CliError> {
+        let at = |time: Duration| Time::ZERO + time;
+        let from = self.from.map_or(*ALL_TIME.start(), at);
+        let to = self.to.map_or(*ALL_TIME.end(), at);
+        if from > to {
+            return Err(CliError::Asked(format!("--from is {from}, after --to, which is {to}")));
+        }
+        Ok(from..=to)
+    }
+
+    fn once(&self, pair: &Pair<'_>, files: &Files, terminal: &Terminal) -> Result<Exit, CliError> {
+        let Pair { lock, scenario, calls, within, .. } = pair;
+        let stop = Arc::new(AtomicBool::new(false));
+        stop_runs_on_ctrl_c(&stop)?;
+        let is_stopped = || stop.load(Ordering::Relaxed);
+        let run = RepeatableRun::new(|record| lock.run(scenario, self.seed, record));
+        if let Some(trace) = files.trace.as_ref().filter(|_| !is_stopped()) {
+            trace.write_unless(&is_stopped, |mut file| trace::write(&run, within, &mut file));
+        }
+        let story = self.story(&run, pair, files.html.is_some());
+        if let Some(html) = files.html.as_ref().filter(|_| !is_stopped()) {
+            let replay = calls.replay(&scenario.name, self.protocol(), self.seed);
+            let names = (self.protocol(), scenario.name.as_str());
+            let told = ReportFailure::of(&run, &story, names, replay);
+            let which = format!("seed {}", self.seed);
+            let other = self.with_other_fence(pair, names);
+            let beside = other.as_ref().map(|other| match scenario.fencing {
+                Fencing::None => [(UNFENCED, &told), (FENCED, other)],
+                Fencing::Writes | Fencing::ReadsAndWrites => [(FENCED, &told), (UNFENCED, other)],
+            });
+            let text = html::run(&told, &which, &[&scenario.about, &scenario.source], beside);
+            html.write_unless(&is_stopped, |file| file.write_all(text.as_bytes()));
+        }
+        let outcome = run.outcome();
+        let found = Comparison::of_one_run(*lock, scenario, outcome.clone());
+        let report = pair.report(&found, Seeds::all(self.seed, 1));
+        files.write_json(&report);
+        if is_stopped() {
+            note(
+                false,
+                "stopped: there is no story, and no trace or page that was not written yet",
+            );
+        } else {
+            self.tell(&run, &story, pair, terminal);
+        }
+        let verdicts = once(outcome, &report, (terminal, !self.quiet));
+        output::print(&(verdicts + &complaints(&report, terminal)));
+        Ok(if is_stopped() { Exit::Stopped } else { Exit::of_one_run(&report) })
+    }
+
+    /// The same run with a fence, if it has none, or without; none if the lock gives no token for a fence to check.
+    fn with_other_fence(
+        &self,
+        pair: &Pair<'_>,
+        (protocol, name): (&str, &str),
+    ) -> Option<ReportFailure> {
+        let fencing = match pair.scenario.fencing {
+            Fencing::None => Fencing::ReadsAndWrites,
+            Fencing::Writes | Fencing::ReadsAndWrites => Fencing::None,
+        };
+        let other = pair.scenario.clone().fencing(fencing);
+        let has_tokens = pair.lock.semantics().fenced;
+        has_tokens.then(|| {
+            let run = RepeatableRun::new(|record| pair.lock.run(&other, self.seed, record));
+            let story = story::excerpt(&run, pair.within.clone());
+            ReportFailure::of(&run, &story, (protocol, name), String::new())
+        })
+    }
+
+    fn several(
+        &self,
+        pair: &Pair<'_>,
+        count: u64,
+        files: &Files,
+        terminal: &Terminal,
+    ) -> Result<Exit, CliError> {
+        let Pair { registry, lock, scenario, calls, .. } = pair;
+        let found =
+            play(registry, std::slice::from_ref(scenario), Seeds::all(1, count), self.quiet)?;
+        let report = pair.report(&found, Seeds::all(1, count));
+        files.write_json(&report);
+        let title = format!("{} in {}, seeds 1 to {count}", self.protocol(), scenario.name);
+        let mut page = heading(terminal, &title);
+        if let Some(partial) = report.partial {
+            page += &format!("{}\n\n", terminal.wrap(&progress(partial, &report), 0));
+        }
+        page += &several(&report, terminal);
+        page += &complaints(&report, terminal);
+        output::print(&page);
+        let held = |name| {
+            report
+                .sampled()
+                .any(|cell| cell.guarantee == name && cell.verdict == ReportVerdict::Held)
+        };
+        match self.first_broken(&report) {
+            Some(seed) => {
+                let run = RepeatableRun::new(|record| lock.run(scenario, seed, record));
+                output::print("\n");
+                self.tell(&run, &self.story(&run, pair, false), pair, terminal);
+                let replay = calls.replay(&scenario.name, self.protocol(), seed);
+                output::print(&format!("{replay}\n"));
+            }
+            None if self.guarantee.as_deref().is_some_and(|asked| !held(asked))
+                && report.partial.is_none() =>
+            {
+                note(
+                    false,
+                    "what `--guarantee` names was not put to the test in these runs, or not decided",
+                );
+                return Ok(Exit::of(&report).max(Exit::Undecided));
+            }
+            None => {
+                let what = self.guarantee.as_deref().map_or("nothing broke".to_owned(), |name| {
+                    format!("{name} broke in none of these runs")
+                });
+                note(self.quiet, &format!("{what}, so there is no story to tell"));
+            }
+        }
+        Ok(if report.partial.is_some() { Exit::Stopped } else { Exit::of(&report) })
+    }
+
+    /// The seed of the run to tell: the first that broke what was asked for, or else what should have
+    /// held, or else anything.
+    fn first_broken(&self, report: &Report) -> Option<u64> {
+        let asked = |name: &str| self.guarantee.as_ref().is_none_or(|asked| asked == name);
+        let cells = report.sampled().filter(|cell| asked(&cell.guarantee));
+        let broken = cells.filter_map(|cell| Some((!cell.is_alarm(), cell.first_broken_seed?)));
+        broken.min().map(|(_, seed)| seed)
+    }
+
+    /// The story of a run in brief, if it is printed or a page wants it.
+    fn story(&self, run: &dyn RecordedRun, pair: &Pair<'_>, is_wanted: bool) -> Vec<StoryLine> {
+        if !is_wanted && (self.quiet || self.everything) {
+            return Vec::new();
+        }
+        story::excerpt(run, pair.within.clone())
+    }
+
+    /// Prints the story of a run: this one, or everything.
+    fn tell(
+        &self,
+        run: &dyn RecordedRun,
+        story: &[StoryLine],
+        pair: &Pair<'_>,
+        terminal: &Terminal,
+    ) {
+        if self.quiet {
+            return;
+        }
+        let scenario = pair.scenario;
+        let title =
+            format!("{} in {}, seed {}", self.protocol(), scenario.name, run.outcome().seed);
+        let mut page = format!("{}\n", terminal.paint(TextStyle::Bold, &title));
+        for about in [&scenario.about, &scenario.source] {
+            if !about.trim().is_empty() {
+                page += &format!("{}\n", terminal.wrap(&one_line(about), 0));
+            }
+        }
+        page.push('\n');
+        let mut tell = |line: &StoryLine| {
+            page += &shown(line, terminal);
+            if page.len() > PRINTED {
+                output::print(&std::mem::take(&mut page));
+            }
+        };
+        if self.everything {
+            let (detail, within) = (StoryDetail::Everything, pair.within.clone());
+            story::tell_each(run, detail, within, &mut |line| tell(&line));
+        } else {
+            story.iter().for_each(tell);
+        }
+        output::print(&(page + "\n"));
+    }
+}
+
+/// One line of a story, wrapped below its text.
+pub(super) fn shown(line: &StoryLine, terminal: &Terminal) -> String {
+    let paint = match line.mark {
+        LineKind::Event => TextStyle::Plain,
+        LineKind::Consequence => TextStyle::Notable,
+        LineKind::Fault => TextStyle::Fault,
+        LineKind::Break => TextStyle::Bad,
+        LineKind::Fold => TextStyle::Dim,
+    };
+    let text = terminal.wrap(&line.to_string(), StoryLine::TEXT_COLUMN);
+    format!("{}\n", terminal.paint(paint, &text))
+}

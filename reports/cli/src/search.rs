@@ -1,0 +1,348 @@
+//! `locklab search`: looks for promises that do not hold, in scenarios that nobody wrote.
+
+mod page;
+
+use super::error::CliError;
+use super::output::{self, Output};
+use super::run_budget::BudgetOptions;
+use super::stop::{runs_are_made, stop_runs_on_ctrl_c};
+use super::{named, note};
+use clap::{Args, value_parser};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use locklab_formats::exit::Exit;
+use locklab_formats::merge::Shard;
+use locklab_formats::summary::{CorpusRow, GoneRow, Summary};
+use locklab_formats::terminal::{Terminal, is_watched, many};
+use locklab_formats::visible::visible;
+use locklab_scenarios::artifact::{Artifact, FailureRate, ReplayExpectation};
+use locklab_scenarios::registry::Registry;
+use locklab_scenarios::scenario::KnownLocks;
+use locklab_scenarios::search::{
+    self, BrokenPromise, Corpus, CorpusPlan, SearchFindings, SearchTask, chance_still_there,
+};
+use locklab_scenarios::shrink::{self, ChanceSource, USUAL_RUNS, shrink};
+use locklab_scenarios::sim::Recording;
+use std::ffi::OsStr;
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// The default duration of a search.
+const USUAL_TIME: Duration = Duration::from_secs(60);
+
+/// Looks for promises that do not hold, in scenarios that nobody wrote.
+#[derive(Args, Debug)]
+pub(super) struct Search {
+    /// A lock; may be given several times [default: all]
+    #[arg(long = "protocol", value_name = "PROTOCOL")]
+    protocols: Vec<String>,
+    /// The time to search, such as `60s` or `1h` [default: 60s]
+    #[arg(long, value_name = "TIME", value_parser = locklab_scenarios::sim::text::parse_duration, conflicts_with = "runs")]
+    time: Option<Duration>,
+    /// Number of runs to make, those of all locks together
+    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
+    runs: Option<u64>,
+    /// Number of threads to use [default: one for each core]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
+    jobs: Option<u16>,
+    /// The number of the first scenario
+    #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u64).range(..=1 << 62))]
+    first_seed: u64,
+    /// Keep plans that reach something new in this folder, and mutate those that are there
+    #[arg(long, value_name = "DIR")]
+    corpus: Option<PathBuf>,
+    /// Make one of several parts of the runs, such as `3/8`; `locklab merge` puts their summaries
+    /// together
+    #[arg(long, value_name = "I/N", requires_all = ["runs", "json"], conflicts_with_all = ["corpus", "first"])]
+    shard: Option<Shard>,
+    /// The folder for the folders of findings
+    #[arg(long, value_name = "DIR", default_value = "findings")]
+    out: PathBuf,
+    /// Write the summary for programs to this file
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    /// Write a page for people to this file: one HTML file that needs no network
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// If the check of a history is inconclusive, retry it with TIMES the usual number of steps
+    #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
+    budget: u32,
+    #[command(flatten)]
+    run_budget: BudgetOptions,
+    /// Leave findings as they were found
+    #[arg(long)]
+    no_shrink: bool,
+    /// Stop at the first finding
+    #[arg(long)]
+    first: bool,
+    /// No progress and no notes
+    #[arg(long, short)]
+    quiet: bool,
+}
+
+/// The results of a search, with the files made of them.
+struct Searched {
+    found: SearchFindings,
+    /// For each finding, its folder, and whether it breaks without any fault too.
+    saved: Vec<Saved>,
+    /// The number of plans in the corpus, and the number of new ones among them.
+    corpus: Option<(usize, usize)>,
+    /// The findings of earlier searches that this one did not repeat.
+    gone: Vec<Gone>,
+}
+
+/// A finding in its folder.
+struct Saved {
+    folder: PathBuf,
+    without_faults: bool,
+}
+
+/// A finding of an earlier search that did not come again.
+struct Gone {
+    folder: PathBuf,
+    protocol: String,
+    rate: FailureRate,
+    /// The number of runs of its lock this time.
+    clean: u64,
+}
+
+impl Search {
+    pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        let registry = named::protocols(&self.protocols)?
+            .with_budget(self.budget)
+            .within(self.run_budget.budget());
+        let json = self.json.as_deref().map(Output::at).transpose()?;
+        let html = self.html.as_deref().map(Output::at).transpose()?;
+        output::folder_at(&self.out)?;
+        self.corpus.as_deref().map_or(Ok(()), output::folder_at)?;
+        let corpus = self.corpus.as_deref().map(|folder| opened(folder, &registry));
+        let corpus = corpus.transpose()?;
+        let stop = Arc::new(AtomicBool::new(false));
+        stop_runs_on_ctrl_c(&stop)?;
+        let (found, corpus) = self.searched(&registry, corpus, &stop)?;
+        runs_are_made();
+        let saved = self.saved(&registry, &found, &stop)?;
+        // What a part did not find may be in another.
+        let gone = match self.shard {
+            Some(_) => Vec::new(),
+            None => gone(&self.out, &found, &saved),
+        };
+        let searched = Searched { found, saved, corpus, gone };
+        let summary = self.summary(&searched);
+        if let Some(json) = json {
+            let text = summary.to_json();
+            json.write(|file| file.write_all(text.as_bytes()));
+        }
+        let stopped = stop.load(Ordering::Relaxed);
+        let asked = self.runs.filter(|_| stopped).map(|_| self.share().1);
+        if let Some(html) = html {
+            let note = page::partial(&searched.found, (stopped, asked));
+            let text = locklab_formats::html::search(&summary, note.as_deref());
+            html.write(|file| file.write_all(text.as_bytes()));
+        }
+        output::print(&page::page(&searched, &summary, (stopped, asked), terminal));
+        Ok(match summary.exit() {
+            Exit::Broken => Exit::Broken,
+            _ if stopped => Exit::Stopped,
+            exit => exit,
+        })
+    }
+
+    /// Searches; says how many plans the corpus has in the end, and how many of them are new.
+    fn searched(
+        &self,
+        registry: &Registry,
+        corpus: Option<Corpus>,
+        stop: &AtomicBool,
+    ) -> Result<(SearchFindings, Option<(usize, usize)>), CliError> {
+        let enough = Arc::new(AtomicBool::new(false));
+        if let Some(time) = self.time.or(self.runs.is_none().then_some(USUAL_TIME)) {
+            let enough = Arc::clone(&enough);
+            std::thread::spawn(move || {
+                std::thread::sleep(time);
+                enough.store(true, Ordering::Relaxed);
+            });
+        }
+        let go_on = || !stop.load(Ordering::Relaxed) && !enough.load(Ordering::Relaxed);
+        let bar = self.bar();
+        let before = corpus.as_ref().map(|corpus| corpus.plans().count());
+        let mut added = 0;
+        let mut on_block = |found: &SearchFindings, kept: &[CorpusPlan]| {
+            added += kept.len();
+            if let Some(folder) = &self.corpus
+                && let Err(error) = kept.iter().try_for_each(|kept| kept.save(folder))
+            {
+                output::lost(&CliError::unwritable(folder, &error));
+            }
+            if self.first && !found.findings.is_empty() {
+                enough.store(true, Ordering::Relaxed);
+            }
+            bar.set_position(found.runs);
+            let plans = before.map(|before| format!(", {} plans kept", before + added));
+            let plans = plans.unwrap_or_default();
+            bar.set_message(format!("{} findings{plans}", found.findings.len()));
+        };
+        let mut pool = rayon::ThreadPoolBuilder::new();
+        if let Some(jobs) = self.jobs {
+            pool = pool.num_threads(usize::from(jobs));
+        }
+        let pool = pool
+            .build()
+            .map_err(|error| CliError::Asked(format!("cannot start the threads: {error}")))?;
+        let (skip, runs) = self.share();
+        let (first_seed, runs) = (self.first_seed, skip.saturating_add(runs));
+        let task = SearchTask { registry, first_seed, skip, runs, corpus };
+        let found = pool.install(|| search::search(task, &go_on, &mut on_block));
+        bar.finish_and_clear();
+        Ok((found, before.map(|before| (before + added, added))))
+    }
+
+    /// The number of runs that others make first, and the number to be made here.
+    fn share(&self) -> (u64, u64) {
+        let runs = self.runs.unwrap_or(u64::MAX);
+        self.shard.map_or((0, runs), |shard| shard.share(0, runs))
+    }
+
+    fn summary(&self, searched: &Searched) -> Summary {
+        let Searched { found, saved, corpus, gone } = searched;
+        let without_faults: Vec<bool> = saved.iter().map(|saved| saved.without_faults).collect();
+        let mut summary = Summary::of(found, self.first_seed, &without_faults);
+        summary.gone = gone.iter().map(Gone::row).collect();
+        summary.corpus = corpus.map(|(plans, new)| CorpusRow { plans, new });
+        match (self.shard, self.runs) {
+            (Some(shard), Some(runs)) => summary.part(shard, runs),
+            _ => summary,
+        }
+    }
+
+    fn bar(&self) -> ProgressBar {
+        let bar = ProgressBar::with_draw_target(
+            self.runs.map(|_| self.share().1),
+            ProgressDrawTarget::hidden(),
+        );
+        if !self.quiet && is_watched() {
+            bar.set_draw_target(ProgressDrawTarget::stderr());
+            let template = "{spinner} {pos} runs in {elapsed}, {per_sec}  {msg}";
+            bar.set_style(ProgressStyle::with_template(template).expect("a good template"));
+            bar.enable_steady_tick(Duration::from_millis(200));
+        }
+        bar
+    }
+
+    /// Makes each finding small and writes it into a folder of its own. After Ctrl-C they are
+    /// written as they are by then.
+    fn saved(
+        &self,
+        registry: &Registry,
+        found: &SearchFindings,
+        stop: &AtomicBool,
+    ) -> Result<Vec<Saved>, CliError> {
+        let mut all: Vec<Saved> = Vec::new();
+        for finding in &found.findings {
+            let mut folder = self.out.join(format!("{}-{}", finding.protocol, finding.guarantee));
+            if all.iter().any(|saved| saved.folder == folder) {
+                let name = format!("{}-{}-{}", finding.protocol, finding.guarantee, finding.seed);
+                folder = self.out.join(name);
+            }
+            let runs = found.coverage.runs.get(&finding.protocol).copied().unwrap_or_default();
+            let without_faults = self.save(registry, finding, runs, &folder, stop)?;
+            if !self.no_shrink && !stop.load(Ordering::Relaxed) {
+                note(self.quiet, &format!("made {} small", folder.display()));
+            }
+            all.push(Saved { folder, without_faults });
+        }
+        Ok(all)
+    }
+
+    /// Writes a finding of a lock that had so many runs; says whether it breaks without faults.
+    fn save(
+        &self,
+        registry: &Registry,
+        finding: &BrokenPromise,
+        runs: u64,
+        folder: &Path,
+        stop: &AtomicBool,
+    ) -> Result<bool, CliError> {
+        let entry = registry.entry(&finding.protocol).map_err(CliError::asked)?;
+        let (scenario, guarantee) = (&finding.scenario, finding.guarantee);
+        let source = ChanceSource::Seed(finding.seed);
+        let as_found = self.no_shrink || stop.load(Ordering::Relaxed);
+        let (scenario, schedule, outcome) = if as_found {
+            let lock = entry.build(scenario);
+            let (outcome, schedule) = lock.write_down(scenario, finding.seed, Recording::Nothing);
+            (scenario.clone(), schedule, outcome)
+        } else {
+            let bar = self.bar();
+            let mut on_progress = |progress: shrink::ShrinkProgress| {
+                bar.set_position(progress.runs);
+                let shrink::FailureSize { faults, clients, .. } = progress.size;
+                let name = folder.display().to_string();
+                let name = visible(&name);
+                bar.set_message(format!(
+                    "{name}: {}, {}",
+                    many(faults, "fault"),
+                    many(clients, "client")
+                ));
+                match stop.load(Ordering::Relaxed) {
+                    true => ControlFlow::Break(()),
+                    false => ControlFlow::Continue(()),
+                }
+            };
+            let shrunk = shrink(entry, scenario, &source, guarantee, USUAL_RUNS, &mut on_progress)
+                .map_err(CliError::asked)?;
+            bar.finish_and_clear();
+            (shrunk.scenario, shrunk.schedule, shrunk.outcome)
+        };
+        let mut artifact = Artifact::new(entry, scenario, schedule, guarantee, &outcome);
+        artifact.finding.found = Some(FailureRate { times: finding.times, runs });
+        output::write_folder(folder, |folder| artifact.save(folder, entry));
+        let control = finding.scenario.without_faults();
+        let control = shrink::run(entry, &control, &source, Recording::Nothing);
+        Ok(shrink::breaks(&control, guarantee))
+    }
+}
+
+impl Gone {
+    fn row(&self) -> GoneRow {
+        let rate = self.rate.times as f64 / self.rate.runs as f64;
+        GoneRow {
+            folder: self.folder.display().to_string(),
+            protocol: self.protocol.clone(),
+            clean_runs: self.clean,
+            chance_still_there_permille: (chance_still_there(rate, self.clean) * 1e3).round()
+                as u64,
+        }
+    }
+}
+
+/// The corpus of a folder, which is made if there is none.
+fn opened(folder: &Path, registry: &Registry) -> Result<Corpus, CliError> {
+    std::fs::create_dir_all(folder).map_err(|error| CliError::unwritable(folder, &error))?;
+    Corpus::load(folder, &registry.names()).map_err(CliError::asked)
+}
+
+/// The findings that earlier searches left in the folder for findings, of locks that were searched
+/// now, and did not come again.
+fn gone(out: &Path, found: &SearchFindings, saved: &[Saved]) -> Vec<Gone> {
+    let Ok(entries) = std::fs::read_dir(out) else { return Vec::new() };
+    // What is hidden was left by a process that was killed while it wrote.
+    let is_hidden = |name: &OsStr| name.as_encoded_bytes().starts_with(b".");
+    let seen = entries.flatten().filter(|entry| !is_hidden(&entry.file_name()));
+    let mut folders: Vec<PathBuf> = seen.map(|entry| entry.path()).collect();
+    folders.sort();
+    let known = KnownLocks::of_program();
+    let gone = folders.into_iter().filter_map(|folder| {
+        let artifact = Artifact::load(&folder, &known).ok()?.finding;
+        let again = saved.iter().any(|saved| saved.folder == folder)
+            || found.findings.iter().any(|finding| {
+                finding.protocol == artifact.protocol && finding.guarantee == artifact.guarantee
+            });
+        let rate = artifact.found?;
+        let clean = *found.coverage.runs.get(&artifact.protocol)?;
+        let counts = !again && artifact.verdict == ReplayExpectation::Broken && rate.runs > 0;
+        counts.then_some(Gone { folder, protocol: artifact.protocol, rate, clean })
+    });
+    gone.collect()
+}

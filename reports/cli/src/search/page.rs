@@ -1,0 +1,143 @@
+//! The results of a search as text.
+
+use super::Searched;
+use crate::heading;
+use locklab_formats::summary::{ProtocolRow, Summary};
+use locklab_formats::terminal::{Terminal, percent};
+use locklab_protocols::spec::Goal;
+use locklab_scenarios::program;
+use locklab_scenarios::search::{
+    BrokenPromise, Feature, SearchCoverage, SearchFindings, chance_still_there,
+};
+use locklab_scenarios::sim::fault::FaultSpec;
+use std::fmt::Write as _;
+
+/// The page; `stopped` says whether somebody stopped it, and of how many runs.
+pub(super) fn page(
+    searched: &Searched,
+    summary: &Summary,
+    stopped: (bool, Option<u64>),
+    terminal: &Terminal,
+) -> String {
+    let found = &searched.found;
+    let mut page = heading(terminal, "What was found");
+    page += &findings(searched, terminal);
+    page += &heading(terminal, "What was looked at");
+    page += &reached(&found.coverage, terminal);
+    if let Some((plans, new)) = searched.corpus {
+        let _ = writeln!(page, "corpus: {plans} plans, {new} of them new");
+    }
+    let _ = writeln!(page, "\n{}", heading(terminal, "How sure that is").trim_end());
+    page += &sure(searched, summary, terminal);
+    page.push('\n');
+    if let Some(partial) = partial(found, stopped) {
+        let _ = writeln!(page, "{partial}");
+    }
+    page + &summary.conclusion(terminal)
+}
+
+/// Says how far it came, if somebody stopped it.
+pub(super) fn partial(
+    found: &SearchFindings,
+    (stopped, of): (bool, Option<u64>),
+) -> Option<String> {
+    stopped.then(|| match of {
+        None => "PARTIAL: it was stopped before its time was over.".to_owned(),
+        Some(runs) => format!("PARTIAL: it was stopped after {} of {runs} runs.", found.runs),
+    })
+}
+
+fn findings(searched: &Searched, terminal: &Terminal) -> String {
+    let mut page = String::new();
+    let found = &searched.found;
+    for (finding, saved) in found.findings.iter().zip(&searched.saved) {
+        let BrokenPromise { protocol, guarantee, seed, run, times, reason, .. } = finding;
+        let control = match saved.without_faults {
+            true => "It breaks without any fault, too.",
+            false => "Without the faults, the same seed keeps it.",
+        };
+        let text = format!(
+            "{protocol}: {guarantee} is promised and broke in {times} of {} runs, first in run \
+             {run} (seed {seed}): {reason}. {control}",
+            found.runs
+        );
+        let _ = writeln!(page, "{}", terminal.wrap(&text, 2));
+        let _ = writeln!(page, "  {} replay {}\n", program::call(), saved.folder.display());
+    }
+    if found.findings.is_empty() {
+        page += "Nothing that is promised broke.\n\n";
+    }
+    page
+}
+
+/// The goals and faults that were reached.
+fn reached(coverage: &SearchCoverage, terminal: &Terminal) -> String {
+    let mut page = String::new();
+    let goals = Goal::ALL.into_iter();
+    let reached = goals.filter_map(|goal| Some(format!("{goal} {}", coverage.goals.get(&goal)?)));
+    let reached: Vec<String> = reached.collect();
+    page += &terminal.wrap(&format!("goals, by runs: {}", reached.join(", ")), 2);
+    page.push('\n');
+    page += &faults(coverage);
+    let count = |is: fn(&Feature) -> bool| coverage.features.iter().filter(|one| is(one)).count();
+    let struck = count(|feature| matches!(feature, Feature::Struck(..)));
+    let sequences = count(|feature| matches!(feature, Feature::Sequence(..)));
+    let controls = coverage.controls;
+    let text = format!(
+        "{struck} pairs of a kind of fault and what it met, {sequences} sequences of three \
+         events; {controls} of the runs were controls without faults"
+    );
+    page += &format!("{}\n", terminal.wrap(&text, 2));
+    page
+}
+
+/// One line for each kind of fault that was felt.
+fn faults(coverage: &SearchCoverage) -> String {
+    let mut page = format!("\n  {:<14}", "runs by fault");
+    let _ = writeln!(
+        page,
+        "{:>8} {:>8} {:>10} {:>13}",
+        "in plan", "felt", "while held", "while awaited"
+    );
+    for kind in FaultSpec::NAMES {
+        let faults = coverage.faults.get(kind).copied().unwrap_or_default();
+        if faults.bit == 0 {
+            continue;
+        }
+        let _ = writeln!(
+            page,
+            "  {kind:<14}{:>8} {:>8} {:>10} {:>13}",
+            faults.drawn, faults.bit, faults.while_held, faults.while_awaited
+        );
+    }
+    page.push('\n');
+    page
+}
+
+/// The bounds that clean runs support.
+fn sure(searched: &Searched, summary: &Summary, terminal: &Terminal) -> String {
+    let mut page =
+        "\nWith 95 % confidence, the share of such runs that break a promise is at most:\n"
+            .to_owned();
+    for ProtocolRow { protocol, runs, failure_rate_at_most_per_million } in &summary.protocols {
+        let share = match failure_rate_at_most_per_million {
+            None => "it broke".to_owned(),
+            Some(millionths) => percent(*millionths as f64 / 1e6, 3),
+        };
+        let _ = writeln!(page, "  {protocol:<22} {share:>9}   ({runs} runs)");
+    }
+    for gone in &searched.gone {
+        let rate = gone.rate.times as f64 / gone.rate.runs as f64;
+        let chance = chance_still_there(rate, gone.clean) * 100.0;
+        let text = format!(
+            "{} came in {} of {} runs before, and in none of {} now: if it were still there, that \
+             would have a chance of {chance:.1} %.",
+            gone.folder.display(),
+            gone.rate.times,
+            gone.rate.runs,
+            gone.clean
+        );
+        let _ = writeln!(page, "\n{}", terminal.wrap(&text, 2));
+    }
+    page
+}

@@ -1,0 +1,81 @@
+//! `locklab completions` and `locklab man`: what a shell and `man` need to know of the command.
+
+use super::command;
+use super::error::CliError;
+use super::output;
+use clap::Args;
+use clap::builder::PossibleValuesParser;
+use clap_complete::Shell;
+use locklab_formats::exit::Exit;
+use locklab_scenarios::catalogue;
+use locklab_scenarios::program;
+
+/// Prints completions for a shell.
+#[derive(Args, Debug)]
+pub(super) struct Completions {
+    /// The shell
+    shell: Shell,
+}
+
+/// Prints a page for `man`.
+#[derive(Args, Debug)]
+pub(super) struct ManPage {
+    /// The page of this command; without one, of `locklab` itself
+    command: Option<String>,
+}
+
+/// The command with the names that its arguments may have: locks, as people call them, and scenarios. A path may still be
+/// typed: shells go on to files where no name fits.
+fn with_names(command: clap::Command) -> clap::Command {
+    let locks = program::locks().descriptions().into_iter();
+    let locks = locks.flat_map(|lock| [vec![lock.name], lock.also_called].concat());
+    let locks: Vec<&'static str> = locks.collect();
+    // They are needed until the end, and then nobody counts.
+    let scenarios = catalogue::all().into_iter().map(|scenario| &*scenario.name.leak());
+    let scenarios: Vec<&'static str> = scenarios.collect();
+    command.mut_subcommands(|command| {
+        command.mut_args(|argument| {
+            let called = argument.get_value_names().and_then(<[_]>::first);
+            match called.map(|name| name.to_string()).as_deref() {
+                Some("PROTOCOL" | "LOCK" | "NAMES") => {
+                    argument.value_parser(PossibleValuesParser::new(&locks))
+                }
+                Some("SCENARIO") => argument.value_parser(PossibleValuesParser::new(&scenarios)),
+                _ => argument,
+            }
+        })
+    })
+}
+
+impl Completions {
+    pub(super) fn run(&self) -> Result<Exit, CliError> {
+        let mut text = Vec::new();
+        clap_complete::generate(self.shell, &mut with_names(command()), program::name(), &mut text);
+        output::print(&String::from_utf8_lossy(&text));
+        Ok(Exit::Fine)
+    }
+}
+
+impl ManPage {
+    pub(super) fn run(&self) -> Result<Exit, CliError> {
+        let mut all = command().disable_help_subcommand(true);
+        all.build();
+        let command = match &self.command {
+            None => all,
+            Some(name) => {
+                let found = all.find_subcommand(name).cloned();
+                let found = found.ok_or_else(|| {
+                    CliError::Asked(format!("there is no command `{name}`; see `help`"))
+                })?;
+                let title: &'static str = format!("{}-{name}", program::name()).leak();
+                found.name(title)
+            }
+        };
+        let mut text = Vec::new();
+        let page = clap_mangen::Man::new(command);
+        page.render(&mut text)
+            .map_err(|error| CliError::Asked(format!("cannot make the page: {error}")))?;
+        output::print(&String::from_utf8_lossy(&text));
+        Ok(Exit::Fine)
+    }
+}

@@ -1,0 +1,89 @@
+//! `locklab shrink`: makes a failure small.
+
+use super::error::CliError;
+use super::named;
+use super::on_ctrl_c;
+use super::output;
+use super::run_budget::BudgetOptions;
+use clap::Args;
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::{is_watched, many};
+use locklab_scenarios::artifact::{self, Artifact};
+use locklab_scenarios::program;
+use locklab_scenarios::shrink::{self, ChanceSource, USUAL_RUNS, shrink};
+use std::ops::ControlFlow;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Makes a failure small.
+#[derive(Args, Debug)]
+pub(super) struct Shrink {
+    /// The folder of the failure; it is written anew
+    #[arg(value_name = "DIR")]
+    folder: PathBuf,
+    /// About how many runs to make at the most
+    #[arg(long, value_name = "N", default_value_t = USUAL_RUNS)]
+    runs: u64,
+    #[command(flatten)]
+    run_budget: BudgetOptions,
+    /// No progress
+    #[arg(long, short)]
+    quiet: bool,
+}
+
+impl Shrink {
+    pub(super) fn run(&self) -> Result<Exit, CliError> {
+        output::folder_at(&self.folder)?;
+        let shelf = program::locks();
+        let known = shelf.known().within(self.run_budget.budget());
+        let artifact = Artifact::load(&self.folder, &known).map_err(CliError::asked)?;
+        let stop = Arc::new(AtomicBool::new(false));
+        on_ctrl_c(&stop)?;
+        let entry = shelf.entry(&artifact.finding.protocol).map_err(CliError::asked)?;
+        let file = self.folder.join("scenario.toml");
+        named::warn_of_lacked_settings((&file, &artifact.scenario), [entry]);
+        let bar = ProgressBar::with_draw_target(Some(self.runs), ProgressDrawTarget::hidden());
+        if !self.quiet && is_watched() {
+            bar.set_draw_target(ProgressDrawTarget::stderr());
+            let template = "{bar:30} {pos} of at most {len} runs  {msg}";
+            bar.set_style(ProgressStyle::with_template(template).expect("a good template"));
+        }
+        let mut on_progress = |progress: shrink::ShrinkProgress| {
+            bar.set_position(progress.runs);
+            let shrink::FailureSize { faults, clients, .. } = progress.size;
+            bar.set_message(format!("{}, {}", many(faults, "fault"), many(clients, "client")));
+            match stop.load(Ordering::Relaxed) {
+                true => ControlFlow::Break(()),
+                false => ControlFlow::Continue(()),
+            }
+        };
+        let source = ChanceSource::Schedule(artifact.schedule.clone());
+        let guarantee = artifact.finding.guarantee;
+        let shrunk =
+            shrink(entry, &artifact.scenario, &source, guarantee, self.runs, &mut on_progress)
+                .map_err(CliError::asked)?;
+        bar.finish_and_clear();
+        let outcome = &shrunk.outcome;
+        let mut smaller =
+            Artifact::new(entry, shrunk.scenario.clone(), shrunk.schedule, guarantee, outcome);
+        smaller.finding.found = artifact.finding.found;
+        output::write_folder(&self.folder, |folder| smaller.save(folder, entry));
+        let story = artifact::story(&smaller.recorded(entry));
+        let told = |size: shrink::FailureSize| {
+            let shrink::FailureSize { faults, clients, servers, locks, steps, decisions } = size;
+            let counts = [
+                many(faults, "fault"),
+                many(clients, "client"),
+                many(servers, "server"),
+                many(locks, "lock"),
+                many(steps, "step"),
+            ];
+            format!("{}, {} of chance", counts.join(", "), many(decisions, "decision"))
+        };
+        let (before, after, runs) = (told(shrunk.before), told(shrunk.after), shrunk.runs);
+        output::print(&format!("before  {before}\nafter   {after}\n{runs} runs\n\n{story}"));
+        Ok(if stop.load(Ordering::Relaxed) { Exit::Stopped } else { Exit::Fine })
+    }
+}

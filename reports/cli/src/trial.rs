@@ -1,0 +1,46 @@
+//! `locklab trial`: one trial of a mutation score, asked for and answered in JSON. It is for
+//! `locklab mutants`, which runs it in programs with mistakes in them.
+
+use super::error::CliError;
+use super::output;
+use locklab_formats::exit::Exit;
+use locklab_mutation_testing::trial::TrialTask;
+
+/// Reads a task from standard input, and prints what came out: a line after each part of the trial, with
+/// everything until then.
+pub(super) fn run() -> Result<Exit, CliError> {
+    let task = serde_json::from_reader(std::io::stdin().lock());
+    let task: TrialTask =
+        task.map_err(|error| CliError::Asked(format!("this is no task: {error}")))?;
+    #[cfg(unix)]
+    bound(&task);
+    // A lock that panics is a result like any other.
+    std::panic::set_hook(Box::new(|_| {}));
+    let told = task.run(|trial| {
+        let text = serde_json::to_string(trial).expect("a trial has a form in JSON");
+        output::print(&format!("{text}\n"));
+    });
+    told.map_err(CliError::asked)?;
+    Ok(Exit::Fine)
+}
+
+/// Bounds what this process may use up. It aborts when it asks for more memory, and ends when it has
+/// computed for far longer than anybody waits for it. It leaves no core dump, and dies with whoever
+/// started it.
+#[cfg(unix)]
+fn bound(task: &TrialTask) {
+    use nix::sys::resource::{Resource, setrlimit};
+    let bytes = task.mebibytes.saturating_mul(1024 * 1024);
+    let seconds = task.seconds.saturating_mul(2);
+    let bounds = [
+        (Resource::RLIMIT_DATA, bytes),
+        (Resource::RLIMIT_CPU, seconds),
+        (Resource::RLIMIT_CORE, 0),
+    ];
+    for (resource, most) in bounds {
+        // Where the system has no such bound, whoever started it ends it in time.
+        let _unbounded = setrlimit(resource, most, most);
+    }
+    #[cfg(target_os = "linux")]
+    let _unbounded = nix::sys::prctl::set_pdeathsig(nix::sys::signal::Signal::SIGKILL);
+}

@@ -1,0 +1,337 @@
+//! The results of the model checker, for people and for programs.
+//!
+//! A verdict of a search is worth as much as its bounds, so the two are never apart: *exhausted*
+//! means that no run within these bounds breaks the guarantee, and that some run put it to the test;
+//! what no run put to the test reads *not exercised*, and what a bound left out that would have made
+//! the test harder is said beside the verdict. Nothing in the report for programs
+//! depends on the machine or the threads, unless a search stopped before its end.
+//!
+//! What was written is read back by [`ModelReport::from_json`], and joins the report of a
+//! comparison as cells of its own ([`join`](crate::report::Report::join)): the same
+//! guarantees, looked at in another way.
+
+mod command;
+mod page;
+mod read;
+#[cfg(test)]
+pub(crate) mod sample;
+mod words;
+
+pub use page::page;
+pub use read::ModelReportError;
+
+use crate::exit::Exit;
+use crate::terminal::many;
+use locklab_models::{CheckOutcome, LandmarkResult, ModelCheck, StoryStep};
+use locklab_protocols::contract::Guarantee;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+pub(crate) use command::Commands;
+pub(crate) use read::sound;
+pub use words::moves;
+
+/// The name and the version of the format.
+pub const SCHEMA: &str = "locklab/check/1";
+
+/// The results of all checks.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ModelReport {
+    /// Always [`SCHEMA`].
+    pub schema: String,
+    /// One for each configuration.
+    pub checks: Vec<CheckedConfiguration>,
+}
+
+impl Default for ModelReport {
+    fn default() -> Self {
+        Self { schema: SCHEMA.to_owned(), checks: Vec::new() }
+    }
+}
+
+/// The result of checking one configuration.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CheckedConfiguration {
+    /// The protocol.
+    pub protocol: String,
+    /// Servers, clients, storage, crashes, and where the search begins if that is not the start.
+    pub about: String,
+    /// The bounds of the search.
+    pub bounds: String,
+    /// The bounds that forbade a move, with how often.
+    pub cuts: Vec<BoundHits>,
+    /// The number of different states that the last search has seen.
+    pub states: u64,
+    /// The number of states that it has made.
+    pub generated: u64,
+    /// One for each guarantee that was watched.
+    pub guarantees: Vec<CheckedGuarantee>,
+    /// The goals that the search did not reach: with one of these, it proved nothing.
+    pub missed: Vec<String>,
+    /// States that the search was to find.
+    pub landmarks: Vec<CheckedLandmark>,
+}
+
+/// The number of moves that a bound forbade.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BoundHits {
+    /// The bound.
+    pub bound: String,
+    /// The number of moves that it forbade.
+    pub moves: u64,
+}
+
+/// The verdict of the search on a guarantee.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum CheckVerdict {
+    /// No run within the bounds breaks it, and some run puts it to the test.
+    Exhausted,
+    /// A run breaks it.
+    Broken,
+    /// The search stopped before it had seen everything.
+    Unknown,
+    /// No run within the bounds puts it to the test.
+    NotExercised,
+}
+
+/// The result for one guarantee.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CheckedGuarantee {
+    /// The guarantee.
+    pub guarantee: String,
+    /// The result of the search.
+    pub verdict: CheckVerdict,
+    /// The expected verdict.
+    pub expected: CheckVerdict,
+    /// The events that would have put it to a harder test, if a bound had allowed any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub untried: Vec<String>,
+    /// The reason of the break, or of its never being put to the test, in the words of its monitor.
+    pub reason: Option<String>,
+    /// The moves of a run that breaks it.
+    pub story: Vec<String>,
+}
+
+/// A state that the search was to find.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CheckedLandmark {
+    /// In a few words.
+    pub name: String,
+    /// True if it found it.
+    pub found: bool,
+    /// The moves of a shortest run to it, if the search knows one.
+    pub story: Vec<String>,
+}
+
+impl CheckedLandmark {
+    fn of(passed: &LandmarkResult) -> Self {
+        let story = passed.story.as_deref().map_or_else(Vec::new, moves);
+        Self { name: passed.name.to_owned(), found: passed.found, story }
+    }
+}
+
+impl CheckedGuarantee {
+    fn of(guarantee: Guarantee, finding: &CheckOutcome, breaks: &[Guarantee]) -> Self {
+        let expected = if breaks.contains(&guarantee) {
+            CheckVerdict::Broken
+        } else {
+            CheckVerdict::Exhausted
+        };
+        let quiet = |verdict| Self {
+            guarantee: guarantee.name().to_owned(),
+            verdict,
+            expected,
+            untried: vec![],
+            reason: None,
+            story: vec![],
+        };
+        match finding {
+            CheckOutcome::Exhausted { untried } => Self {
+                untried: untried.iter().map(|&what| what.to_owned()).collect(),
+                ..quiet(CheckVerdict::Exhausted)
+            },
+            CheckOutcome::NotExercised { reason } => {
+                Self { reason: Some(reason.clone()), ..quiet(CheckVerdict::NotExercised) }
+            }
+            CheckOutcome::Stopped => quiet(CheckVerdict::Unknown),
+            CheckOutcome::Broken { reason, story, .. } => Self {
+                reason: Some(reason.clone()),
+                story: moves(story as &[StoryStep]),
+                ..quiet(CheckVerdict::Broken)
+            },
+        }
+    }
+
+    fn exit(&self) -> Exit {
+        match (self.verdict, self.expected) {
+            (verdict, expected) if verdict == expected => Exit::Fine,
+            (CheckVerdict::NotExercised, CheckVerdict::Broken) => Exit::Broken,
+            (CheckVerdict::Unknown | CheckVerdict::NotExercised, _) => Exit::Undecided,
+            (CheckVerdict::Broken | CheckVerdict::Exhausted, _) => Exit::Broken,
+        }
+    }
+}
+
+/// The bounds of the search of a configuration, in words.
+fn bounds(subject: &dyn ModelCheck) -> String {
+    let reach = subject.constraint().map_or_else(String::new, |reach| format!(", {reach}"));
+    format!("{}{reach}", subject.bounds())
+}
+
+impl CheckedConfiguration {
+    /// The result of a check of this configuration.
+    pub fn of(subject: &dyn ModelCheck, report: &locklab_models::CheckReport) -> Self {
+        let count = |states: usize| u64::try_from(states).unwrap_or(u64::MAX);
+        let cuts = report.cuts.iter();
+        let guarantees = report.outcomes.iter();
+        Self {
+            protocol: subject.protocol().to_owned(),
+            about: subject.about(),
+            bounds: bounds(subject),
+            cuts: cuts
+                .map(|(bound, moves)| BoundHits { bound: bound.name().to_owned(), moves: *moves })
+                .collect(),
+            states: count(report.unique),
+            generated: count(report.generated),
+            guarantees: guarantees
+                .map(|(guarantee, finding)| {
+                    CheckedGuarantee::of(*guarantee, finding, subject.breaks())
+                })
+                .collect(),
+            missed: report.missed.iter().map(|goal| goal.name().to_owned()).collect(),
+            landmarks: report.landmarks.iter().map(CheckedLandmark::of).collect(),
+        }
+    }
+
+    /// The name of the configuration where scenarios are named.
+    pub fn scenario(&self) -> String {
+        format!("model: {}", self.about)
+    }
+
+    /// The states that the search was to come by and did not; empty if it looked.
+    pub fn unseen(&self) -> String {
+        let goals = self.missed.iter().map(|goal| format!("goal {goal}"));
+        let landmarks = self.landmarks.iter().filter(|landmark| !landmark.found);
+        let all: Vec<String> = goals.chain(landmarks.map(|one| one.name.clone())).collect();
+        all.join("; ")
+    }
+
+    /// Returns true if the search came by everything that it was to come by.
+    pub fn looked(&self) -> bool {
+        self.missed.is_empty() && self.landmarks.iter().all(|landmark| landmark.found)
+    }
+
+    /// The exit of a command with this result.
+    pub(crate) fn exit(&self) -> Exit {
+        let worst =
+            self.guarantees.iter().map(CheckedGuarantee::exit).max().unwrap_or(Exit::Undecided);
+        if self.looked() { worst } else { worst.max(Exit::Undecided) }
+    }
+}
+
+impl ModelReport {
+    /// The exit of the command: the worst of the checks.
+    pub fn exit(&self) -> Exit {
+        self.checks.iter().map(CheckedConfiguration::exit).max().unwrap_or(Exit::Undecided)
+    }
+
+    /// As text for programs.
+    pub fn to_json(&self) -> String {
+        let mut text = serde_json::to_string_pretty(self).expect("a report has a form in JSON");
+        text.push('\n');
+        text
+    }
+
+    /// In one line.
+    pub fn summary(&self) -> String {
+        summary(&self.checks)
+    }
+}
+
+/// The summary of some checks, in one line.
+pub fn summary(checks: &[CheckedConfiguration]) -> String {
+    let states = checks.iter().fold(0_u64, |sum, check| sum.saturating_add(check.states));
+    let wrong = checks.iter().filter(|check| check.exit() != Exit::Fine).count();
+    let outcome = match wrong {
+        0 => "all is as expected".to_owned(),
+        1 => "1 is NOT as it should be".to_owned(),
+        _ => format!("{wrong} are NOT as they should be"),
+    };
+    let configurations = many(checks.len(), "configuration");
+    format!("{configurations}, {}; {outcome}.", many(states, "state"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const EXHAUSTED: CheckOutcome = CheckOutcome::Exhausted { untried: Vec::new() };
+
+    fn checked(finding: &CheckOutcome, breaks: &[Guarantee]) -> CheckedConfiguration {
+        CheckedConfiguration {
+            protocol: "ttl".to_owned(),
+            about: String::new(),
+            bounds: String::new(),
+            cuts: Vec::new(),
+            states: 1,
+            generated: 1,
+            guarantees: vec![CheckedGuarantee::of(Guarantee::TokenOrder, finding, breaks)],
+            missed: Vec::new(),
+            landmarks: Vec::new(),
+        }
+    }
+
+    #[test]
+    fn a_break_that_nobody_knows_and_a_known_one_that_is_gone_are_both_wrong() {
+        let broken =
+            CheckOutcome::Broken { reason: "so".to_owned(), story: Vec::new(), route: Vec::new() };
+        let known = [Guarantee::TokenOrder];
+        assert_eq!(checked(&broken, &known).exit(), Exit::Fine);
+        assert_eq!(checked(&broken, &[]).exit(), Exit::Broken);
+        assert_eq!(checked(&EXHAUSTED, &[]).exit(), Exit::Fine);
+        assert_eq!(checked(&EXHAUSTED, &known).exit(), Exit::Broken);
+    }
+
+    /// A watched guarantee is demanded: a search that never came to try it has not shown it.
+    #[test]
+    fn what_no_run_put_to_the_test_is_not_exhausted() {
+        let idle = CheckOutcome::NotExercised { reason: "nobody asked".to_owned() };
+        let check = checked(&idle, &[]);
+        assert_eq!(check.exit(), Exit::Undecided);
+        assert_eq!(check.says(&check.guarantees[0]), "not exercised: nobody asked");
+        assert_eq!(checked(&idle, &[Guarantee::TokenOrder]).exit(), Exit::Broken);
+    }
+
+    #[test]
+    fn what_a_bound_left_out_stands_beside_the_verdict() {
+        let untried = vec!["leases that end", "clients that ask again"];
+        let check = checked(&CheckOutcome::Exhausted { untried }, &[]);
+        assert_eq!(check.exit(), Exit::Fine);
+        assert_eq!(
+            check.says(&check.guarantees[0]),
+            "exhausted, but not tried against leases that end or clients that ask again"
+        );
+    }
+
+    #[test]
+    fn what_stopped_or_did_not_look_is_unknown() {
+        assert_eq!(checked(&CheckOutcome::Stopped, &[]).exit(), Exit::Undecided);
+        let mut blind = checked(&EXHAUSTED, &[]);
+        blind.missed.push("granted".to_owned());
+        assert_eq!(blind.exit(), Exit::Undecided);
+        let mut blind = checked(&EXHAUSTED, &[]);
+        blind.landmarks.push(CheckedLandmark {
+            name: "blocked".to_owned(),
+            found: false,
+            story: Vec::new(),
+        });
+        assert_eq!(blind.exit(), Exit::Undecided);
+        assert_eq!(ModelReport::default().exit(), Exit::Undecided, "nothing was checked");
+    }
+}

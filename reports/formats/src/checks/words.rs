@@ -1,0 +1,121 @@
+//! The results of a search in words, and the moves of a run: what was seen of each, or else what it
+//! was.
+
+use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee};
+use crate::terminal::many;
+use locklab_models::{StepKind, StoryStep};
+use locklab_protocols::contract::{
+    Completion, Event, HostEvent, LeaseEvent, LockEvent, Observation, StorageEvent, WorkEvent,
+};
+
+impl CheckedGuarantee {
+    /// The verdict of the search, without the way it breaks.
+    pub fn word(&self) -> String {
+        match self.verdict {
+            CheckVerdict::Exhausted if self.untried.is_empty() => "exhausted".to_owned(),
+            CheckVerdict::Exhausted => {
+                format!("exhausted, but not tried against {}", self.untried.join(" or "))
+            }
+            CheckVerdict::NotExercised => "not exercised".to_owned(),
+            CheckVerdict::Broken => format!("broken{}", after(self.story.len())),
+            CheckVerdict::Unknown => "unknown: the search stopped before its end".to_owned(),
+        }
+    }
+}
+
+impl CheckedConfiguration {
+    /// By which bounds the search was cut, in words.
+    pub fn cut(&self) -> String {
+        if self.cuts.is_empty() {
+            return "no bound cut the search".to_owned();
+        }
+        let cuts = self.cuts.iter().map(|cut| format!("{} {} times", cut.bound, cut.moves));
+        format!("the search was cut by: {}", cuts.collect::<Vec<_>>().join(", "))
+    }
+
+    /// The verdict of the search on a guarantee, in one line: nothing that was not proved reads as
+    /// if it were.
+    pub fn says(&self, judged: &CheckedGuarantee) -> String {
+        let word = judged.word();
+        match (judged.verdict, &judged.reason) {
+            (_, Some(reason)) => format!("{word}: {reason}"),
+            (CheckVerdict::Exhausted, None) if !self.looked() => {
+                format!("not proved: the search did not come by {}", self.unseen())
+            }
+            (_, None) => word,
+        }
+    }
+}
+
+/// After how many moves; nothing if that is not known.
+pub(super) fn after(moves: usize) -> String {
+    if moves == 0 { String::new() } else { format!(" after {}", many(moves, "move")) }
+}
+
+/// One line for each move.
+#[doc(hidden)]
+pub fn moves(story: &[StoryStep]) -> Vec<String> {
+    story.iter().map(told).collect()
+}
+
+fn told(step: &StoryStep) -> String {
+    let seen: Vec<String> = step.seen.iter().filter_map(words).collect();
+    match (&step.kind, seen.is_empty()) {
+        (what @ StepKind::Died { .. }, false) => format!("{what}: {}", seen.join("; ")),
+        (_, false) => seen.join("; "),
+        (what, true) => what.to_string(),
+    }
+}
+
+/// Describes what was seen, in the words of a story; nothing for what follows from the rest.
+fn words(seen: &Observation) -> Option<String> {
+    let node = seen.node;
+    Some(match &seen.event {
+        Event::Lock(LockEvent::Granted { lock, token: Some(token) }) => {
+            format!("{node} is granted {lock} with token {token}")
+        }
+        Event::Lock(LockEvent::Granted { lock, token: None }) => {
+            format!("{node} is granted {lock}")
+        }
+        Event::Lock(LockEvent::Refused { lock, .. }) => format!("{node} is refused {lock}"),
+        Event::Lock(LockEvent::Lost { lock }) => format!("{node} learns that it has lost {lock}"),
+        Event::Lock(LockEvent::Confirmed { lock }) => {
+            format!("{node} hears that {lock} is its own")
+        }
+        Event::Lock(LockEvent::Released { lock, outcome: Completion::Done }) => {
+            format!("{node} has given {lock} back")
+        }
+        Event::Work(WorkEvent::Acquires { lock }) => format!("{node} asks for {lock}"),
+        Event::Work(WorkEvent::Checked { lock }) => {
+            format!("{node} checks that it still holds {lock}, is about to write")
+        }
+        Event::Work(WorkEvent::Releases { lock }) => format!("{node} gives {lock} back"),
+        Event::Lease(LeaseEvent::Expired { lock, owner }) => {
+            format!("{node} ends the lease of {owner} on {lock}")
+        }
+        Event::Lease(LeaseEvent::Granted { lock, owner, .. }) => {
+            format!("{node} gives {lock} to {owner}")
+        }
+        Event::Storage(StorageEvent::Read { lock, owner, version, .. }) => {
+            format!("{node} answers the read of {lock} by {owner}: version {}", version.0)
+        }
+        Event::Storage(StorageEvent::Written { lock, owner, based_on, version, .. }) => {
+            let (version, base) = (version.0, based_on.0);
+            format!("{node} takes the write of {lock} by {owner} on {base} as version {version}")
+        }
+        Event::Host(HostEvent::Crashed) => format!("{node} is gone"),
+        Event::Lock(LockEvent::Released { .. })
+        | Event::Work(_)
+        | Event::Lease(_)
+        | Event::Storage(StorageEvent::Rejected { .. })
+        | Event::Host(_)
+        | Event::Milestone(_)
+        | Event::Queue(_)
+        | Event::Doubts(_)
+        | Event::Owners { .. }
+        | Event::LeaseEnded { .. }
+        | Event::Modes { .. }
+        | Event::Slot(_)
+        | Event::Session(_) => return None,
+    })
+}

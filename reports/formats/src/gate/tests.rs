@@ -1,0 +1,382 @@
+//! Each reason of the gate, with a change planted on either side.
+
+use super::*;
+use crate::ReplayCommands;
+use crate::report::{ReportContext, ReportVerdict, Seeds};
+use locklab_protocols::contract::Guarantee;
+use locklab_scenarios::registry::Registry;
+use locklab_scenarios::{catalogue, suite};
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+use std::sync::atomic::AtomicBool;
+
+pub(super) static REPORT: LazyLock<Report> = LazyLock::new(|| {
+    let registry = Registry::shelf().only(&["ttl", "redlock"]).expect("they are there");
+    let scenarios = ["calm", "gc-pause-past-lease"].map(|name| catalogue::find(name).expect("one"));
+    let seeds = Seeds::all(1, 20);
+    let found = suite::compare(&registry, &scenarios, 1..21, &|_| {}, &AtomicBool::new(false));
+    let calls = ReplayCommands::default();
+    let ran = ReportContext { registry: &registry, scenarios: &scenarios, seeds, calls: &calls };
+    Report::of(&found, &ran)
+});
+
+fn baseline() -> Baseline {
+    Baseline::of(&REPORT, Tolerances::default())
+}
+
+const PLACE: (&str, &str) = ("ttl", "gc-pause-past-lease");
+
+fn pair(baseline: &mut Baseline) -> &mut BaselinePair {
+    baseline.pairs.iter_mut().find(|pair| pair.key() == PLACE).expect("it is there")
+}
+
+fn known(baseline: &mut Baseline, guarantee: Guarantee) -> &mut BaselineCell {
+    pair(baseline).cells.get_mut(&guarantee).expect("it is there")
+}
+
+/// The answer of the gate for this baseline.
+fn told(plant: impl FnOnce(&mut Baseline)) -> Vec<BaselineChange> {
+    let mut baseline = baseline();
+    plant(&mut baseline);
+    // What is planted must be a baseline that can be read.
+    let baseline = Baseline::from_json(&baseline.to_json()).expect("a baseline");
+    changes(&baseline, &REPORT).expect("they can be compared")
+}
+
+/// The only change, which is about this.
+fn only(changes: Vec<BaselineChange>, what: &str) -> BaselineChange {
+    let [change] = changes.as_slice() else { panic!("{changes:?}") };
+    assert_eq!(change.what.as_deref(), Some(what));
+    change.clone()
+}
+
+fn cell(held: u64, broken: u64) -> BaselineCell {
+    let verdict = if broken > 0 { ReportVerdict::Broken } else { ReportVerdict::Held };
+    BaselineCell { verdict, held, broken, seed: (broken > 0).then_some(3), promised: false }
+}
+
+#[test]
+fn without_a_change_nothing_is_told() {
+    assert_eq!(told(|_| {}), []);
+}
+
+/// A comparison gives a pair three runs or twenty, also by what other locks did.
+#[test]
+fn the_same_share_of_more_runs_is_no_other_rate() {
+    let changes = told(|baseline| {
+        pair(baseline).runs = Some(3);
+        for cell in pair(baseline).cells.values_mut() {
+            (cell.held, cell.broken) = (cell.held.min(3), cell.broken.min(3));
+        }
+    });
+    assert!(changes.iter().any(|change| change.was == "broken 3/3"), "{changes:?}");
+    assert!(changes.iter().all(|change| change.why != ChangeReason::RateMoved), "{changes:?}");
+}
+
+#[test]
+fn a_guarantee_that_held_and_breaks() {
+    let changes = told(|known_| *known(known_, Guarantee::MutualExclusion) = cell(20, 0));
+    let change = only(changes, "mutual-exclusion");
+    assert_eq!(change.why, ChangeReason::Breaks);
+    assert_eq!((change.was.as_str(), &change.is[..7]), ("held 20/20", "broken "));
+    let replay = change.replay.expect("it can be seen");
+    assert!(replay.contains("run gc-pause-past-lease --protocol ttl --seed "), "{replay}");
+}
+
+#[test]
+fn every_guarantee_breaks_somewhere_in_the_baseline_of_this_tree() {
+    let text = include_str!("../../../baseline.json");
+    let baseline = Baseline::from_json(text).expect("a baseline");
+    let cells = baseline.pairs.iter().flat_map(|pair| &pair.cells);
+    let broken = cells.filter(|(_, cell)| cell.verdict == ReportVerdict::Broken);
+    let broken: BTreeSet<Guarantee> = broken.map(|(guarantee, _)| *guarantee).collect();
+    assert_eq!(broken, BTreeSet::from(Guarantee::ALL));
+}
+
+#[test]
+fn a_guarantee_that_was_never_put_to_the_test_and_breaks() {
+    let changes = told(|baseline| {
+        pair(baseline).cells.remove(&Guarantee::MutualExclusion).expect("it is known");
+    });
+    assert_eq!(only(changes, "mutual-exclusion").why, ChangeReason::Breaks);
+    let changes = told(|known_| {
+        let verdict = ReportVerdict::NotExercised;
+        let known = known(known_, Guarantee::MutualExclusion);
+        *known = BaselineCell { verdict, held: 0, broken: 0, seed: None, ..*known };
+    });
+    assert_eq!(only(changes, "mutual-exclusion").why, ChangeReason::Breaks);
+}
+
+#[test]
+fn a_break_that_is_no_longer_found() {
+    let changes = told(|known_| {
+        let promised = known(known_, Guarantee::NoLostUpdate).promised;
+        *known(known_, Guarantee::NoLostUpdate) = BaselineCell { promised, ..cell(14, 6) };
+    });
+    let change = only(changes, "no-lost-update");
+    assert_eq!(change.why, ChangeReason::Blind);
+    assert_eq!((change.was.as_str(), &change.is[..5]), ("broken 6/20", "held "));
+    // The seed that used to break it is the one to look at.
+    assert!(change.replay.is_some_and(|replay| replay.ends_with("--protocol ttl --seed 3")));
+}
+
+#[test]
+fn a_rate_that_moved_beyond_its_interval_and_one_that_moved_within() {
+    let broken = |report: &Report| {
+        let mut cells = report.cells.iter();
+        let found = cells.find(|cell| {
+            (cell.protocol.as_str(), cell.scenario.as_str()) == PLACE
+                && cell.guarantee == "mutual-exclusion"
+        });
+        found.expect("it is there").broken_runs
+    };
+    let now = broken(&REPORT);
+    assert!(now >= 15, "the test plants a low rate: {now}");
+    let with = |before: u64| {
+        told(|known_| *known(known_, Guarantee::MutualExclusion) = cell(20 - before, before))
+    };
+    let change = only(with(3), "mutual-exclusion");
+    assert_eq!(change.why, ChangeReason::RateMoved);
+    assert!(change.note.is_some_and(|note| note.starts_with("it breaks more often; 5 to 36 %")));
+    let change = only(with(now - 2), "mutual-exclusion");
+    assert_eq!(change.why, ChangeReason::Moved);
+    assert!(!change.why.is_regression());
+}
+
+#[test]
+fn a_rate_of_tests_that_fell() {
+    let changes = {
+        let mut report = REPORT.clone();
+        let mut cells = report.cells.iter_mut();
+        let cell = cells
+            .find(|cell| {
+                (cell.protocol.as_str(), cell.scenario.as_str()) == PLACE
+                    && cell.guarantee == "progress"
+            })
+            .expect("it is there");
+        (cell.held_runs, cell.not_exercised_runs) = (4, 16);
+        changes(&baseline(), &report).expect("they can be compared")
+    };
+    let change = only(changes, "progress");
+    assert_eq!(change.why, ChangeReason::RateMoved);
+    assert_eq!(change.note.as_deref(), Some("it is put to the test less often"));
+}
+
+#[test]
+fn a_measure_worse_by_more_than_its_tolerance_and_one_within_it() {
+    for gauge in GatedMeasure::ALL {
+        let with = |factor: (u64, u64), within: Option<(u64, u64)>| {
+            told(|baseline| {
+                let measure = pair(baseline).measures.get_mut(&gauge).expect("it is known");
+                measure.value = measure.value * factor.0 / factor.1;
+                measure.within = within;
+            })
+        };
+        // What was known is a third of what is, or three times as much: worse one way, better
+        // the other. A lock is available all the time here, so less than that was better never.
+        let more = only(with((1, 3), None), gauge.name()).why;
+        let less = match gauge {
+            GatedMeasure::Availability => ChangeReason::Worse,
+            _ => only(with((3, 1), None), gauge.name()).why,
+        };
+        let worse = match gauge {
+            GatedMeasure::Grants => (less, more),
+            GatedMeasure::Availability => (less, more),
+            _ => (more, less),
+        };
+        assert_eq!(worse, (ChangeReason::Worse, ChangeReason::Better), "{gauge}");
+        let near = with((99, 100), None);
+        assert!(near.iter().all(|change| change.why == ChangeReason::Moved), "{gauge}: {near:?}");
+        // The runs scatter so much that it says nothing.
+        let scattered = only(with((1, 3), Some((0, u64::MAX))), gauge.name());
+        if gauge != GatedMeasure::Grants {
+            assert_eq!(scattered.why, ChangeReason::Moved, "{gauge}");
+        }
+    }
+}
+
+#[test]
+fn availability_that_falls() {
+    let mut report = REPORT.clone();
+    let row = report.measures.iter_mut().find(|row| (&*row.protocol, &*row.scenario) == PLACE);
+    let row = row.expect("it is there");
+    let amount = row.availability_permille.as_mut().expect("somebody waited");
+    (amount.value, amount.within) = (amount.value - 60, None);
+    let change = only(changes(&baseline(), &report).expect("comparable"), "availability");
+    assert_eq!(change.why, ChangeReason::Worse);
+}
+
+#[test]
+fn a_measure_that_can_no_longer_be_told() {
+    let mut report = REPORT.clone();
+    let row = report.measures.iter_mut().find(|row| (&*row.protocol, &*row.scenario) == PLACE);
+    row.expect("it is there").recovery = None;
+    let change = only(changes(&baseline(), &report).expect("comparable"), "recovery");
+    assert_eq!((change.why, change.is.as_str()), (ChangeReason::Unknown, "unknown"));
+}
+
+#[test]
+fn a_scenario_that_is_no_longer_exercised() {
+    let mut report = REPORT.clone();
+    report.measures.retain(|row| row.scenario != "calm");
+    report.cells.retain(|cell| cell.scenario != "calm");
+    let gone = changes(&baseline(), &report).expect("comparable");
+    let [change] = gone.as_slice() else { panic!("{gone:?}") };
+    assert_eq!(
+        (change.why, change.place().as_str()),
+        (ChangeReason::NotExercised, "scenario calm")
+    );
+
+    let mut report = REPORT.clone();
+    report.measures.retain(|row| (&*row.protocol, &*row.scenario) != PLACE);
+    let gone = changes(&baseline(), &report).expect("comparable");
+    let [change] = gone.as_slice() else { panic!("{gone:?}") };
+    assert_eq!(change.place(), "ttl in gc-pause-past-lease");
+    assert_eq!(change.why, ChangeReason::NotExercised);
+
+    let idle = verdict_now(ReportVerdict::NotExercised, "progress");
+    assert_eq!(only(idle, "progress").why, ChangeReason::NotExercised);
+}
+
+/// The answer of the gate for this result of a guarantee.
+fn verdict_now(verdict: ReportVerdict, guarantee: &str) -> Vec<BaselineChange> {
+    let mut report = REPORT.clone();
+    for cell in &mut report.cells {
+        if (&*cell.protocol, &*cell.scenario) == PLACE && cell.guarantee == guarantee {
+            (cell.verdict, cell.held_runs, cell.broken_runs) = (verdict, 0, 0);
+            cell.reason = "planted".to_owned();
+        }
+    }
+    changes(&baseline(), &report).expect("they can be compared")
+}
+
+#[test]
+fn something_unknown_that_was_known() {
+    for guarantee in ["progress", "mutual-exclusion"] {
+        let change = only(verdict_now(ReportVerdict::Unknown, guarantee), guarantee);
+        assert_eq!((change.why, change.note.as_deref()), (ChangeReason::Unknown, Some("planted")));
+    }
+}
+
+#[test]
+fn what_is_new_or_better_is_news() {
+    let changes = told(|baseline| {
+        pair(baseline).cells.remove(&Guarantee::Progress).expect("it is known");
+    });
+    assert_eq!(only(changes, "progress").why, ChangeReason::New);
+    let changes = told(|baseline| baseline.pairs.retain(|pair| pair.key() != PLACE));
+    let [change] = changes.as_slice() else { panic!("{changes:?}") };
+    assert_eq!(change.why, ChangeReason::New);
+    let changes = told(|known_| {
+        let cell = known(known_, Guarantee::Progress);
+        (cell.verdict, cell.held) = (ReportVerdict::Unknown, 0);
+    });
+    assert_eq!(only(changes, "progress").why, ChangeReason::Better);
+    let changes = told(|known_| {
+        let cell = known(known_, Guarantee::Progress);
+        cell.promised = !cell.promised;
+    });
+    assert_eq!(only(changes, "progress").why, ChangeReason::Promise);
+    let changes = told(|baseline| "0123456789abcdef".clone_into(&mut baseline.scenarios[0].hash));
+    assert_eq!(changes[0].place(), "scenario calm");
+    assert!(changes.iter().all(|change| change.why == ChangeReason::Text));
+    let changes = told(|baseline| "0.0.9".clone_into(&mut baseline.version));
+    assert_eq!(changes[0].to_string(), "Locklab: version 0.0.9 -> version 0.1.0");
+    assert!(changes.iter().all(|change| !change.why.is_regression()));
+}
+
+#[test]
+fn a_new_pair_that_breaks_its_promise_is_no_news() {
+    let mut report = REPORT.clone();
+    for cell in &mut report.cells {
+        if (&*cell.protocol, &*cell.scenario) == PLACE && cell.guarantee == "mutual-exclusion" {
+            cell.standing = CellAssessment::Regression;
+        }
+    }
+    let mut baseline = baseline();
+    baseline.pairs.retain(|pair| pair.key() != PLACE);
+    let changes = changes(&baseline, &report).expect("they can be compared");
+    let whys: Vec<ChangeReason> = changes.iter().map(|change| change.why).collect();
+    assert_eq!(whys, [ChangeReason::New, ChangeReason::Breaks]);
+}
+
+#[test]
+fn other_seeds_are_not_compared() {
+    let mut baseline = baseline();
+    baseline.seeds.first = 2;
+    let why = changes(&baseline, &REPORT).expect_err("they are other runs").to_string();
+    assert_eq!(
+        why,
+        "the report is of seeds 1 to 20, the baseline of seeds 2 to 21; other seeds are other runs"
+    );
+}
+
+#[test]
+fn a_baseline_that_cannot_be_is_refused() {
+    let why = |plant: &dyn Fn(&mut Baseline)| {
+        let mut baseline = baseline();
+        plant(&mut baseline);
+        Baseline::from_json(&baseline.to_json()).expect_err("it cannot be").to_string()
+    };
+    let contradicts = "mutual-exclusion of ttl in gc-pause-past-lease contradicts itself";
+    for wrong in [cell(20, 1), cell(0, 0), cell(u64::MAX, 2)] {
+        let plant = |known_: &mut Baseline| *known(known_, Guarantee::MutualExclusion) = wrong;
+        assert_eq!(why(&plant), contradicts);
+    }
+    let plant = |known_: &mut Baseline| known(known_, Guarantee::MutualExclusion).seed = Some(21);
+    assert_eq!(why(&plant), contradicts);
+    let twice = |baseline: &mut Baseline| baseline.pairs.push(baseline.pairs[0].clone());
+    assert_eq!(why(&twice), "it has ttl in calm twice");
+    let unlisted = |baseline: &mut Baseline| baseline.protocols.clear();
+    assert_eq!(why(&unlisted), "it has ttl in calm, and not both of them in its lists");
+    let text = baseline().to_json();
+    let cut = Baseline::from_json(&text[..text.len() / 2]).expect_err("it is cut").to_string();
+    assert!(cut.starts_with("it is cut short: "), "{cut}");
+}
+
+/// The baseline of this report as one of real processes, in which mutual exclusion came out so.
+fn real(report: &Report, known_as: Option<BaselineCell>) -> Baseline {
+    let mut baseline = Baseline::of(report, Tolerances::default());
+    if let Some(cell) = known_as {
+        *known(&mut baseline, Guarantee::MutualExclusion) = cell;
+    }
+    Baseline::from_json(&baseline.to_json()).expect("a baseline")
+}
+
+#[test]
+fn of_real_processes_only_that_counts_which_chance_does_not_explain() {
+    let live = REPORT.clone().of_processes("locklab real");
+    assert_eq!(changes(&real(&live, None), &live), Ok(Vec::new()));
+    let mut cells =
+        live.sampled().filter(|cell| (cell.protocol.as_str(), cell.scenario.as_str()) == PLACE);
+    let found = cells.find(|cell| cell.guarantee == "mutual-exclusion").expect("it is there");
+    let broken = found.broken_runs;
+    let told = |held, broken| {
+        let baseline = real(&live, Some(cell(held, broken)));
+        only(changes(&baseline, &live).expect("they fit"), "mutual-exclusion").why
+    };
+    assert!(broken > 10, "it breaks in most runs: {broken}");
+    assert_eq!(told(20 - (broken - 1), broken - 1), ChangeReason::Moved);
+    assert_eq!(told(20, 0), ChangeReason::Breaks);
+    let simulated = baseline();
+    assert!(changes(&simulated, &live).is_err(), "the two are not of a kind");
+}
+
+#[test]
+fn a_promise_that_breaks_is_no_chance() {
+    let mut live = REPORT.clone().of_processes("locklab real");
+    let baseline = real(&live, None);
+    let held = |cell: &&mut ReportCell| {
+        (cell.protocol.as_str(), cell.scenario.as_str()) == ("ttl", "calm")
+            && cell.guarantee == "mutual-exclusion"
+    };
+    let cell = live.cells.iter_mut().find(held).expect("it is there");
+    (cell.verdict, cell.held_runs, cell.broken_runs) = (ReportVerdict::Broken, 19, 1);
+    (cell.first_broken_seed, cell.standing) = (Some(4), CellAssessment::Regression);
+    let change = only(changes(&baseline, &live).expect("they fit"), "mutual-exclusion");
+    assert_eq!(change.why, ChangeReason::Breaks);
+    let cell = live.cells.iter_mut().find(held).expect("it is there");
+    cell.standing = CellAssessment::AsExpected;
+    let change = only(changes(&baseline, &live).expect("they fit"), "mutual-exclusion");
+    assert_eq!(change.why, ChangeReason::Moved);
+}

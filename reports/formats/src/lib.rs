@@ -1,0 +1,31 @@
+//! The reports of Locklab: JSON, terminal tables, HTML, JUnit, Markdown, advice and the CI gate.
+//!
+//! Use these modules through the `locklab` crate, which re-exports the stable ones.
+
+pub mod advice;
+pub mod borders;
+#[cfg(test)]
+mod checked_schema;
+pub mod checks;
+pub mod diagram;
+pub mod envelope;
+mod escaped;
+pub mod exit;
+pub mod explorer;
+pub mod gate;
+pub mod html;
+pub mod junit;
+pub mod load;
+pub mod markdown;
+pub mod merge;
+mod replay_commands;
+pub mod report;
+mod report_exit;
+mod sheet;
+pub mod staging;
+pub mod summary;
+pub mod tables;
+pub mod terminal;
+pub mod visible;
+
+pub use replay_commands::ReplayCommands;

@@ -1,0 +1,205 @@
+//! The whole page of a comparison at a terminal.
+
+use super::answers::answers;
+use super::findings::wrong_cells;
+use super::harms::harms;
+use super::{SummaryTable, detail, findings, glance, measures, models};
+use crate::checks;
+use crate::report::{Report, ReportMeasures, ReportNotRun, ReportPartial, ReportVerdict};
+use crate::terminal::{Terminal, TextStyle, many, percent};
+use crate::visible::visible_record;
+use locklab_scenarios::search::failure_rate_at_most;
+use std::collections::BTreeMap;
+
+/// In how many scenarios costs are shown: of few all are of interest.
+const FEW: usize = 4;
+
+/// The page of a report at a terminal. Costs are shown in all scenarios, if they are few, or else in
+/// the first without faults.
+pub fn comparison(report: &Report, terminal: &Terminal) -> String {
+    let report = &*visible_record(report);
+    let heading = |text: &str| format!("{}\n\n", terminal.paint(TextStyle::Bold, text));
+    let table = SummaryTable::of(report);
+    let live = report.is_of_processes();
+    let mut page = String::new();
+    if let Some(partial) = report.partial {
+        let text = terminal.wrap(&progress(partial, report), 0);
+        page += &format!("{}\n\n", terminal.paint(TextStyle::Bad, &text));
+    }
+    page += &answers(report, terminal);
+    if !table.protocols.is_empty() {
+        page += &heading("What holds");
+        page += &glance(&table, terminal);
+        if table.scenarios.len() > 1 {
+            page += &format!("\n{}", heading("What breaks where"));
+            page += &detail(&table, terminal);
+        }
+        let time = if live { "real" } else { "simulated" };
+        page += &format!("\n{}", heading(&format!("What it costs ({time} time)")));
+        page += &measures(&table, terminal, &measured(&table));
+        page += &findings(&table, &report.calls(), terminal);
+        let harms = harms(report);
+        if !harms.is_empty() && table.scenarios.len() <= FEW {
+            page += &format!("\n{}", heading("What it did to the work"));
+            harms.lines().for_each(|line| page += &format!("{}\n", terminal.wrap(line, 4)));
+        }
+    }
+    if !report.checks.is_empty() {
+        page = format!("{}\n\n{}\n", page.trim_end(), models(report, terminal).trim_end());
+    }
+    for line in not_run(report) {
+        page += &format!("\n{}", terminal.wrap(&line, 4));
+    }
+    for line in cut_short(report) {
+        page += &format!("\n{}", terminal.wrap(&line, 4));
+    }
+    if !report.not_run.is_empty() || !cut_short(report).is_empty() {
+        page.push('\n');
+    }
+    page += &format!("\n{}\n", summary(&table));
+    if !report.checks.is_empty() {
+        page += &format!("The model checker: {}\n", checks::summary(&report.checks));
+    }
+    page
+}
+
+/// So many locks a person reads through. The tables of more fill a thousand lines, and scroll the answers away.
+const READABLE: usize = 8;
+
+/// The page of a report at a terminal, as far as people read it: of many locks the answers, and what is not as it should be.
+pub fn in_short(report: &Report, terminal: &Terminal) -> String {
+    let shown = &*visible_record(report);
+    let answers = answers(shown, terminal);
+    if answers.is_empty() || report.protocols.len() <= READABLE || !report.checks.is_empty() {
+        return comparison(report, terminal);
+    }
+    let table = SummaryTable::of(shown);
+    let wrong = wrong_cells(&table, &shown.calls(), terminal);
+    let left_out = not_run(shown).into_iter().chain(cut_short(shown));
+    let left_out: String = left_out.map(|line| terminal.wrap(&line, 4) + "\n").collect();
+    let more = "Each guarantee in each scenario, with costs and the commands that tell each break: `--html FILE`, \
+                `--format details`, or `--protocol LOCK`.";
+    format!("{answers}{left_out}{}\n{wrong}\n{}\n", terminal.wrap(more, 0), summary(&table))
+}
+
+/// The scenarios in which costs are shown.
+fn measured<'a>(table: &SummaryTable<'a>) -> Vec<&'a str> {
+    let mut measured = table.scenarios.clone();
+    if measured.len() > 2 * FEW {
+        let calm = |name: &&str| {
+            let mut scenarios = table.report.scenarios.iter();
+            scenarios.any(|known| known.name == *name && known.faults.is_empty())
+        };
+        measured.retain(calm);
+        measured.truncate(2);
+    }
+    if measured.is_empty() {
+        measured.extend(table.scenarios.first());
+    }
+    measured
+}
+
+/// How far a comparison came that was stopped.
+#[doc(hidden)]
+pub fn progress(partial: ReportPartial, report: &Report) -> String {
+    let ReportPartial { runs, of_runs, of_pairs } = partial;
+    let begun = report.measures.len() as u64;
+    let complete = report.measures.iter().filter(|row| row.missing_runs == 0).count() as u64;
+    // A real run can come to nothing, and then the others go on.
+    let how = match report.is_of_processes() {
+        true => format!("{runs} of {of_runs} runs came to their end"),
+        false => format!("it was stopped after {runs} of {of_runs} runs"),
+    };
+    format!(
+        "PARTIAL: {how}. Of {} of a lock and a scenario \
+         {complete} are complete, {} have some of their runs, and {} have none and are left out.",
+        many(of_pairs, "pair"),
+        begun - complete,
+        of_pairs.saturating_sub(begun)
+    )
+}
+
+/// The locks that scenarios are not for: one line for each scenario, or their number if they are
+/// many.
+pub(crate) fn not_run(report: &Report) -> Vec<String> {
+    if report.not_run.len() > 2 * FEW {
+        let pairs: usize = report.not_run.iter().map(|left_out| left_out.protocols.len()).sum();
+        return vec![format!(
+            "{pairs} pairs of a lock and a scenario were not run, for the scenario is not for that \
+             lock; the record (`--json`) names each with the reason."
+        )];
+    }
+    let line = |left_out: &ReportNotRun| {
+        let ReportNotRun { scenario, protocols, why } = left_out;
+        format!("Not run in {scenario}: {} ({why}).", protocols.join(", "))
+    };
+    report.not_run.iter().map(line).collect()
+}
+
+/// The faults that had less than their time, because the heal came first: one line for each scenario, or their
+/// number if they are many.
+pub(crate) fn cut_short(report: &Report) -> Vec<String> {
+    let mut scenarios: BTreeMap<&str, (&str, u64, u64)> = BTreeMap::new();
+    for row in &report.measures {
+        for (kind, runs) in &row.cut_short {
+            let (_, cut, all) = scenarios.entry(&row.scenario).or_insert((kind, 0, 0));
+            *cut += runs;
+            *all += row.runs;
+        }
+    }
+    if scenarios.len() > 2 * FEW {
+        return vec![format!(
+            "In {} scenarios the heal ended faults before their time was over; the record (`--json`) says in how \
+             many runs (`cut_short`).",
+            scenarios.len()
+        )];
+    }
+    let line = |(scenario, (kind, cut, all)): (&str, (&str, u64, u64))| {
+        format!(
+            "In {scenario} the heal ended a fault ({kind}) before its time was over, in {cut} of {all} runs: a later \
+             `heal_at` leaves it its time."
+        )
+    };
+    scenarios.into_iter().map(line).collect()
+}
+
+/// The last lines: how many runs there were, what came out, and how sure that is.
+fn summary(table: &SummaryTable<'_>) -> String {
+    let report = table.report;
+    let runs = report.runs();
+    let cells = report.sampled().count();
+    let found = report.sampled().filter(|cell| cell.verdict == ReportVerdict::Broken).count();
+    let complaints = report.sampled().filter(|cell| cell.is_complaint()).count();
+    let outcome = match (complaints, report.partial) {
+        (0, None) if report.asks_nothing() => "nothing is promised here".to_owned(),
+        (0, None) => "all is as promised and expected".to_owned(),
+        (0, Some(_)) => "nothing is wrong so far".to_owned(),
+        (1, _) => "1 is NOT as it should be".to_owned(),
+        _ => format!("{complaints} are NOT as they should be"),
+    };
+    let seeds = match (report.is_of_processes(), report.partial) {
+        (true, _) => "live".to_owned(),
+        (false, None) => report.seeds.to_string(),
+        (false, Some(_)) => format!("some of the {}", report.seeds),
+    };
+    let mut text = format!(
+        "{}: {}, {}, {seeds}.\n{found} of {cells} cells broke; {outcome}.",
+        many(runs, "run"),
+        many(table.protocols.len(), "protocol"),
+        many(table.scenarios.len(), "scenario")
+    );
+    if let Some(fewest) = fewest_runs(&report.measures) {
+        let room = percent(failure_rate_at_most(fewest), 1);
+        text += &format!(
+            "\nWhat held in {} may break in up to {room} of such runs (95 % confidence).",
+            many(fewest, "run")
+        );
+    }
+    text
+}
+
+/// The smallest number of runs of a pair, of those that are complete if any is.
+fn fewest_runs(measures: &[ReportMeasures]) -> Option<u64> {
+    let complete = measures.iter().filter(|row| row.missing_runs == 0).map(|row| row.runs).min();
+    complete.or_else(|| measures.iter().map(|row| row.runs).min())
+}

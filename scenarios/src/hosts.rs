@@ -1,0 +1,8 @@
+//! The hosts that run a scenario with operating system processes.
+//!
+//! [`lock_processes`] runs the nodes of a Locklab protocol (`locklab live`). [`real_libraries`] runs
+//! third-party lock libraries against real servers (`locklab real`).
+
+pub mod lock_processes;
+pub mod real_libraries;
+mod supervision;

@@ -1,0 +1,254 @@
+//! The live host: the same locks as operating-system processes, with real sockets, real files and
+//! real stops.
+//!
+//! A simulator is believed when its predictions come true. Here every server, client and storage
+//! node is a process of its own on this machine, driven by tokio. What a scenario says of faults is
+//! made real: a pause is SIGSTOP, a crash is SIGKILL, a partition is a relay that passes nothing
+//! on. What a run did goes through the same monitors, and comes out as the same
+//! [`RunOutcome`].
+//!
+//! # How it hangs together
+//!
+//! ```text
+//!             host process                                  node process (one for each node)
+//!   faults ─── signals, rules, words ──────────────────────▶ node ── disk (fsync)
+//!   cluster ◀── journal: every input, with its moment ─────── │  ▲
+//!      │                                                      ▼  │ frames over TCP
+//!      │                                       relay (in the host): delays, cuts, loses, doubles
+//!      ▼
+//!   replay: the same nodes, stepped again ──▶ observer ──▶ Outcome
+//! ```
+//!
+//! - A [`node`] steps its share of a [`System`](locklab_protocols::system::System) and applies
+//!   the effects itself: frames over TCP or UDP ([`frame`]), an append-only file with checksums
+//!   ([`disk`]), timers on the machine's clocks ([`clocks`]).
+//! - It tells its host not what it observes but its *inputs* ([`journal`]), each before any effect
+//!   of it leaves the process. Nodes are pure, so the host steps them again and knows everything
+//!   that a simulator knows: every event, which client owns a lock by the servers' account, what
+//!   they agree on. While the run goes on it does so to aim faults; when it is over, in the order
+//!   of the machine's monotonic clock, to judge.
+//! - Where a fault waits for an event, the node that comes to it waits too, until the fault has
+//!   struck. So a holder is stopped exactly between its check and its write.
+//! - All of it exists once: a lock comes here without its types, as an [`Erased`] protocol, and what
+//!   is sent and kept is encoded ([`codec`]).
+//! - Nobody outlives the host: nodes die with it, and the last one out
+//!   removes the files.
+//!
+//! # What is real, and what is not
+//!
+//! Processes, their stops and deaths, sockets, files and fsyncs are real, and so is time. Delays,
+//! losses and partitions are a relay's; a clock is wrong in a layer between the node and the
+//! machine's clocks; a power failure is a file cut at its last fsync; a disk that stalls or lies
+//! is the host withholding the call. A run says which of these it used. What needs more processes
+//! than [`MOST_NODES`] is not run, and its verdicts are `not-exercised`.
+
+use locklab_protocols::text::UsageError;
+pub mod bench;
+mod cluster;
+pub mod codec;
+pub mod compared;
+pub mod disk;
+mod faults;
+pub mod frame;
+pub mod interactive;
+pub mod journal;
+mod mailbox;
+pub mod node;
+mod process;
+mod relay;
+mod replay;
+pub mod soak;
+mod verdict;
+mod words;
+
+pub use super::supervision::clocks;
+pub use super::supervision::folder::janitor;
+pub use mailbox::Transport;
+pub(crate) use process::open_many_files;
+
+use crate::registry::Registry;
+use crate::scenario::Scenario;
+use journal::NodeConfig;
+use locklab_protocols::contract::{Erased, Guarantee, Protocol};
+use locklab_protocols::id::NodeId;
+use locklab_protocols::spec::Verdict;
+use locklab_protocols::time::Time;
+use locklab_sim::RunOutcome;
+use locklab_sim::fault::Fault;
+use locklab_sim::measures::Measures;
+use locklab_sim::outcome::{Bites, Coverage};
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, Hasher, RandomState};
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+/// A run of more nodes than this is not made: they would do nothing but wait for a processor.
+pub const MOST_NODES: usize = 40;
+
+/// The options of a run.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// The program that runs a node when its first argument is `live-node`, and a janitor when it
+    /// is `live-janitor`: the one that is running.
+    pub program: PathBuf,
+    /// The seed of the chance of timers, choices and links. It does not make a run repeat itself:
+    /// the machine does not.
+    pub seed: u64,
+    /// True if a trace is recorded.
+    pub traces: bool,
+    /// The way in which frames travel.
+    pub transport: Transport,
+    /// True if nodes talk to each other without the relay: faster, and no fault of links bites.
+    pub direct: bool,
+    /// True if the faults of one kind count as one when it is asked whether all of them were felt:
+    /// of a hundred strikes some find nobody alive.
+    pub pools_bites: bool,
+    /// Set to end the run.
+    pub stop: Arc<AtomicBool>,
+}
+
+/// The outcome of a live run.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LiveRun {
+    /// As of a simulated run. Its times are real, and its hash says nothing.
+    pub outcome: RunOutcome,
+    /// Notes for persons: torn writes that were cut off, frames that were refused.
+    pub notes: Vec<String>,
+    /// The faults that were not made by the machine itself.
+    pub emulated: Vec<&'static str>,
+    /// The faults that the scenario does not have: something else killed nodes or stopped them.
+    pub unplanned: Vec<Fault>,
+    /// For each strike of a fault, by kind, how long after it the next grant came.
+    pub strikes: BTreeMap<&'static str, Vec<Duration>>,
+    /// True if somebody ended it before its time.
+    pub interrupted: bool,
+}
+
+/// The reason that a live run came to nothing.
+#[derive(Debug, thiserror::Error)]
+pub enum LiveError {
+    /// The operating system refuses.
+    #[error("cannot {0}: {1}")]
+    Io(&'static str, io::Error),
+    /// A node ended by itself.
+    #[error("{node} is dead, and nobody killed it: {how}")]
+    Died {
+        /// The node.
+        node: NodeId,
+        /// The way in which it ended, and its last words.
+        how: String,
+    },
+    /// A node cannot start.
+    #[error("something else kills {0} each time that it starts")]
+    Killed(NodeId),
+    /// The nodes do not start.
+    #[error("the nodes did not start within {0:?}")]
+    Slow(Duration),
+}
+
+impl LiveError {
+    fn io(what: &'static str) -> impl Fn(io::Error) -> Self {
+        move |error| Self::Io(what, error)
+    }
+}
+
+/// Runs a scenario with real processes. The nodes die with the calling thread. One that something
+/// else kills is started again.
+///
+/// # Errors
+///
+/// If the operating system refuses something, or a node ends by itself.
+pub fn run(
+    protocol: &Erased,
+    scenario: &Scenario,
+    options: &Options,
+) -> Result<LiveRun, LiveError> {
+    let nodes = protocol.servers() + scenario.clients + 1;
+    if nodes > MOST_NODES {
+        let why = format!("{nodes} processes are more than {MOST_NODES}: not run live");
+        return Ok(LiveRun::not_made(&why, scenario));
+    }
+    if let Some(key) = scenario.key_of_simulated_servers() {
+        let why = format!("servers on this machine take the time that they take, and not `{key}`");
+        return Ok(LiveRun::not_made(&format!("{why}: not run live"), scenario));
+    }
+    open_many_files();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(LiveError::io("start a runtime"))?;
+    let local = tokio::task::LocalSet::new();
+    let played = local.block_on(&runtime, cluster::play(protocol, scenario, options))?;
+    Ok(verdict::judge(played, options))
+}
+
+impl LiveRun {
+    /// A run that was not made: nothing was put to the test.
+    fn not_made(why: &str, scenario: &Scenario) -> Self {
+        let verdict = |guarantee| (guarantee, Verdict::not_exercised(why.to_owned()));
+        let bites = scenario
+            .faults
+            .iter()
+            .map(|fault| Bites { kind: fault.kind.name(), ..Bites::default() });
+        let outcome = RunOutcome {
+            seed: 0,
+            hash: 0,
+            steps: 0,
+            end: Time::ZERO,
+            verdicts: Guarantee::ALL.into_iter().map(verdict).collect(),
+            goals: BTreeSet::new(),
+            measures: Measures::default(),
+            bites: bites.collect(),
+            coverage: Coverage::default(),
+            trace: Vec::new(),
+        };
+        let notes = vec![why.to_owned()];
+        Self {
+            outcome,
+            notes,
+            emulated: Vec::new(),
+            unplanned: Vec::new(),
+            strikes: BTreeMap::new(),
+            interrupted: false,
+        }
+    }
+
+    /// The scenario as it was in this run, with the faults that nobody planned. The promises of a
+    /// lock are held against it.
+    pub fn as_it_was(&self, scenario: &Scenario) -> Scenario {
+        let mut scenario = scenario.clone();
+        if !self.unplanned.is_empty() {
+            scenario.faults.extend(self.unplanned.iter().cloned());
+            scenario.about += " Something else than the run killed or stopped nodes, too.";
+        }
+        scenario
+    }
+}
+
+/// A number that nobody else knows.
+fn fresh_number() -> u64 {
+    // The keys of a hash map: the machine's randomness, without a crate for it.
+    RandomState::new().build_hasher().finish()
+}
+
+/// Runs a process whose first argument is `live-node`: it reads on its standard input which node it
+/// is, and is that node until its host is gone. `registry` has the locks that it knows.
+///
+/// # Errors
+///
+/// One sentence, for the host to show.
+pub fn node_main(registry: &Registry) -> Result<(), UsageError> {
+    let config: NodeConfig =
+        journal::hear(&mut io::stdin().lock()).ok_or("a node is started by its host alone")?;
+    process::die_with(config.host);
+    let run_folder = config.folder.parent().ok_or("a node has a folder in that of its run")?;
+    let _in_use =
+        super::supervision::folder::lock(run_folder).map_err(|error| error.to_string())?;
+    let known = registry.known().among_others();
+    let known = known.for_these(&[&config.protocol]);
+    let scenario = Scenario::from_toml_for("the scenario", &config.scenario, &known);
+    let scenario = scenario.map_err(|error| error.to_string())?;
+    let protocol = registry.erased(&config.protocol, &scenario)?;
+    node::run(protocol, &scenario.plan(), config).map_err(|error| error.to_string().into())
+}

@@ -1,0 +1,115 @@
+//! Processes: how a node is started, stopped, let go on, and killed.
+//!
+//! A node dies with its host: on Linux the kernel sees to it, also while the node is stopped;
+//! elsewhere it reads the end of its input. It is in a process group of its own, so that a Ctrl-C
+//! on the terminal reaches the host alone.
+
+use super::journal::{hear_bytes, say};
+use crate::hosts::supervision::control::{End, ProcessControl};
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use serde::Serialize;
+use std::fs::File;
+use std::io;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{ChildStdin, Command, Stdio};
+
+/// No host needs more open files than this.
+const MOST_FILES: u64 = 1 << 16;
+
+/// A node's process.
+#[derive(Debug)]
+pub(super) struct Process {
+    control: ProcessControl,
+    stdin: ChildStdin,
+}
+
+impl Process {
+    /// Starts a node. `hear` gets each thing that it says, on a thread of its own, and `None` when
+    /// nothing more comes.
+    pub(super) fn start(
+        program: &Path,
+        arguments: &[&str],
+        config: &impl Serialize,
+        errors: File,
+        hear: impl Fn(Option<Vec<u8>>) + Send + 'static,
+    ) -> io::Result<Self> {
+        let mut child = Command::new(program)
+            .args(arguments)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(errors)
+            .process_group(0)
+            .spawn()?;
+        let control = ProcessControl::of_one(child.id())?;
+        let (stdin, stdout) = (child.stdin.take(), child.stdout.take());
+        let (Some(mut stdin), Some(mut stdout)) = (stdin, stdout) else {
+            return Err(io::Error::other("a process has no pipes"));
+        };
+        match say(&mut stdin, config) {
+            // Something killed it at once: the end of its output says so.
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {}
+            said => said?,
+        }
+        std::thread::spawn(move || {
+            while let Some(said) = hear_bytes(&mut stdout) {
+                hear(Some(said));
+            }
+            hear(None);
+        });
+        Ok(Self { control, stdin })
+    }
+
+    /// Says something to it. If it is dead, nobody hears it.
+    pub(super) fn say(&mut self, what: &impl Serialize) {
+        let _dead = say(&mut self.stdin, what);
+    }
+
+    /// Stops it, and returns when it stands still; false if it is dead.
+    pub(super) fn stop(&mut self) -> bool {
+        self.control.stop()
+    }
+
+    /// Lets it go on.
+    pub(super) fn go_on(&mut self) {
+        self.control.go_on();
+    }
+
+    /// Returns true if it stands still, whoever stopped it.
+    pub(super) fn stands(&mut self) -> bool {
+        self.control.stands()
+    }
+
+    /// Kills it, and returns when it is dead.
+    pub(super) fn kill(&mut self) {
+        self.control.kill();
+    }
+
+    /// The way in which it ended, once it has said its last word.
+    pub(super) fn end(&mut self) -> End {
+        self.control.end()
+    }
+}
+
+/// Lets this process have as many open files as the system allows, for each connection is one.
+pub(crate) fn open_many_files() {
+    if let Ok((now, most)) = getrlimit(Resource::RLIMIT_NOFILE)
+        && now < most.min(MOST_FILES)
+    {
+        // With fewer the oldest connections go sooner.
+        let _as_before = setrlimit(Resource::RLIMIT_NOFILE, most.min(MOST_FILES), most);
+    }
+}
+
+/// Does the first duty of a node: makes sure that it does not outlive its host.
+pub(super) fn die_with(host: u32) {
+    #[cfg(target_os = "linux")]
+    {
+        // If this fails the end of its input still ends the node, unless it is stopped then.
+        let _best_effort = nix::sys::prctl::set_pdeathsig(nix::sys::signal::Signal::SIGKILL);
+    }
+    let parent = nix::unistd::getppid().as_raw();
+    if u32::try_from(parent).is_ok_and(|parent| parent != host) {
+        std::process::exit(0);
+    }
+}

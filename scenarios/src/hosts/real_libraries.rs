@@ -1,0 +1,214 @@
+//! Real locks on real servers: somebody else's lock library, in any language, under real faults.
+//!
+//! An *adapter* is a small program around a lock library, which speaks a [line protocol](line_protocol). A
+//! *recipe* says how the servers are started that the library talks to. A run starts both on this machine,
+//! lets the applications of a [`Scenario`] use the lock, lets its faults strike processes, connections and
+//! clocks, and judges what happened with the same monitors as every other run.
+//!
+//! ```text
+//!   applications ── storage            one process: the host
+//!        │  ▲
+//!        ▼  │  JSON lines
+//!     adapters                         a process for each client
+//!        │  ▲
+//!        ▼  │  TCP, through the proxy
+//!      servers                         Redis, PostgreSQL, etcd, ...
+//! ```
+//!
+//! # What is real, and what is not
+//!
+//! Clients, servers, their connections, their stops and deaths are real. The guarded resource is the host's:
+//! it notices every lost update. Wall clocks are wrong through a library that is preloaded, so a program that
+//! reads its clock otherwise feels nothing. Nobody can look into the servers: what only they could tell
+//! (`grant-exclusion`, `lease-kept`, `agreement`) is not exercised. And no run repeats itself: what counts is
+//! in how many of them something broke.
+
+mod adapter;
+mod adapter_process;
+pub mod against_model;
+mod clock;
+mod commands;
+pub mod conformance;
+mod host;
+pub mod line_protocol;
+mod lock;
+mod possible_holds;
+mod promises;
+mod proxy;
+mod recipe;
+mod results;
+mod scaled;
+pub mod series;
+mod servers;
+mod shipped;
+mod shipped_adapters;
+mod site;
+
+pub use adapter::{ADAPTER_FILE, Adapter, AdapterFile};
+pub use lock::{RealLock, RealServer};
+pub use recipe::{ClientTarget, Durability, FailoverCommand, ProcessRecipe, Recipe, ServerCheck};
+pub use results::RealResults;
+pub use scaled::scaled;
+pub use shipped::{recipe, recipe_text, recipes, scenario, scenarios};
+pub use shipped_adapters::{adapter, adapters, copy_adapter};
+pub use site::Site;
+
+use crate::scenario::Scenario;
+use host::{Fence, PlayedRun};
+use line_protocol::AdapterDescription;
+use locklab_protocols::contract::Fencing;
+use locklab_sim::RunOutcome;
+use serde_json::{Map, Value};
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+/// The ending of the name of a scenario whose storage checks no tokens, where that is all that is different.
+pub const UNFENCED: &str = "-unfenced";
+/// The same of one whose storage checks them.
+pub const FENCED: &str = "-fenced";
+
+/// The options of real runs.
+#[derive(Clone, Debug)]
+pub struct RealOptions {
+    /// True if a trace is recorded.
+    pub traces: bool,
+    /// Options for the adapter, beside those of its file.
+    pub options: Map<String, Value>,
+    /// Set to end the run.
+    pub stop: Arc<AtomicBool>,
+}
+
+/// The outcome of a real run.
+#[derive(Clone, Debug)]
+pub struct RealRun {
+    /// The lock, with what its adapter says that it can.
+    pub lock: RealLock,
+    /// The outcomes, each with the scenario that it is of: without a fence, and with one too if grants of the
+    /// lock carry tokens.
+    pub outcomes: Vec<(Scenario, RunOutcome)>,
+    /// The time for which this machine was too busy for the run, if that may matter: everybody stood still.
+    pub stood_still: Option<Duration>,
+    /// The adapter's description of itself.
+    pub abilities: AdapterDescription,
+    /// The programs of the servers, with their versions.
+    pub versions: Vec<String>,
+    /// Notes for persons.
+    pub notes: BTreeSet<String>,
+    /// True if somebody ended it before its time.
+    pub interrupted: bool,
+}
+
+/// The reason that a real run came to nothing.
+#[derive(Debug, thiserror::Error)]
+pub enum RealError {
+    /// Somebody stopped it before it began.
+    #[error("it was stopped before it began")]
+    Stopped,
+    /// The operating system refuses.
+    #[error("cannot {0}: {1}")]
+    Io(&'static str, io::Error),
+    /// A server does not work.
+    #[error("server `{name}` {how}")]
+    Server {
+        /// The server.
+        name: String,
+        /// The problem, and its last words.
+        how: String,
+    },
+    /// A scenario cannot be played for real.
+    #[error("scenario `{name}` {how}")]
+    Scenario {
+        /// The scenario.
+        name: String,
+        /// The reason.
+        how: String,
+    },
+    /// An adapter does not do what an adapter has to.
+    #[error("adapter `{name}`: {how}")]
+    Adapter {
+        /// The adapter.
+        name: String,
+        /// The problem, and its last words.
+        how: String,
+    },
+}
+
+impl RealError {
+    fn io(what: &'static str) -> impl Fn(io::Error) -> Self {
+        move |error| Self::Io(what, error)
+    }
+}
+
+/// Plays a scenario with an adapter on real servers. The scenario has the times of this run: see [`scaled`].
+///
+/// # Errors
+///
+/// If the operating system refuses something, a server does not start or ends by itself, or the adapter does
+/// not keep to the line protocol.
+pub fn run(
+    site: &Site,
+    (adapter, recipe): (&Adapter, &Recipe),
+    (scenario, seed): (&Scenario, u64),
+    options: &RealOptions,
+) -> Result<RealRun, RealError> {
+    crate::hosts::lock_processes::open_many_files();
+    let mut folders = site.folders_for(adapter, scenario)?;
+    folders.stop = options.stop.clone();
+    let played = host::play((adapter, recipe), (scenario, seed), &folders, options);
+    if played.is_ok() {
+        // What is left of a run that failed goes with the site.
+        let _gone_later = std::fs::remove_dir_all(&folders.folder);
+    }
+    let PlayedRun { mut lock, outcomes, abilities, versions, late, notes, interrupted } = played?;
+    lock.name = name_of(adapter, recipe);
+    let mut notes = notes;
+    let lease = scenario.lock.lease().unwrap_or(adapter.about.lease);
+    let stood_still = (late > lease / 10).then(|| {
+        notes.insert(
+            "this machine was too busy at times, which counts as a pause of everybody".to_owned(),
+        );
+        late
+    });
+    let outcomes = outcomes
+        .into_iter()
+        .map(|(fence, outcome)| (with_fence(scenario, fence, lock.semantics.fenced), outcome));
+    let outcomes = outcomes.collect();
+    Ok(RealRun { outcomes, stood_still, lock, abilities, versions, notes, interrupted })
+}
+
+/// The name of a lock in reports: that of its adapter, and of its servers if they are not the usual ones.
+pub fn name_of(adapter: &Adapter, recipe: &Recipe) -> &'static str {
+    let (name, usual) = (&adapter.about.name, adapter.about.servers.first());
+    match usual {
+        Some(usual) if *usual != recipe.called => known_name(&format!("{name}@{}", recipe.name)),
+        _ => known_name(name),
+    }
+}
+
+/// The scenario with this fence.
+fn with_fence(scenario: &Scenario, Fence(fencing): Fence, tokens: bool) -> Scenario {
+    let mut scenario = scenario.clone();
+    if !tokens {
+        // There is nothing to check.
+        scenario.fencing = Fencing::None;
+    } else if scenario.fencing != fencing {
+        scenario.name += if fencing == Fencing::None { UNFENCED } else { FENCED };
+        scenario.fencing = fencing;
+    }
+    scenario
+}
+
+/// The name of a lock that is read at run time, as long as the program runs. Each is kept once.
+fn known_name(name: &str) -> &'static str {
+    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(known) = names.get(name) {
+        return known;
+    }
+    let kept: &'static str = Box::leak(name.to_owned().into_boxed_str());
+    names.insert(kept);
+    kept
+}

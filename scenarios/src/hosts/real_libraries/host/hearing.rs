@@ -1,0 +1,321 @@
+//! The words of adapters, and what the host makes of them.
+
+use super::Host;
+use super::client::{Ask, Next};
+use crate::hosts::real_libraries::RealError;
+use crate::hosts::real_libraries::adapter_process::{ENDS_WITHIN, HeardLines, last_words};
+use crate::hosts::real_libraries::line_protocol::{
+    AdapterAnswer, AdapterDescription, AdapterEvent, AdapterLine, AdapterMessage, AdapterResult,
+    ReleaseOutcome,
+};
+use crate::hosts::supervision::clocks::Epoch;
+use locklab_protocols::contract::{Completion, Event, Input, LockEvent};
+use locklab_protocols::id::{LockId, NodeId, Token, Version};
+use locklab_protocols::storage::{Request, StorageMessage, StorageOperation, StorageReply};
+use locklab_protocols::time::Time;
+use std::time::Duration;
+
+/// The time that adapters may take to get ready.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+impl Host<'_> {
+    /// Waits until every adapter is ready.
+    pub(super) fn all_ready(&mut self) -> Result<(), RealError> {
+        let begun = Epoch::now();
+        while let Some(client) = self.clients.iter().position(|client| client.asked.is_some()) {
+            if begun.elapsed() > PATIENCE {
+                return Err(self.offended(client, "it did not answer `init` within a minute"));
+            }
+            self.sleep();
+            self.hear_all()?;
+        }
+        Ok(())
+    }
+
+    /// Reads what all adapters have said until now. What was lost goes first, though never before its own grant.
+    pub(super) fn hear_all(&mut self) -> Result<(), RealError> {
+        let mut answers = Vec::new();
+        let (mut notices, mut later) = (Vec::new(), Vec::new());
+        for (client, one) in self.clients.iter_mut().enumerate() {
+            if one.stands() {
+                continue;
+            }
+            let Some(adapter) = &mut one.adapter else { continue };
+            let HeardLines { lines, offence, over, .. } = adapter.hear();
+            let mut is_granted = false;
+            for line in lines {
+                match line {
+                    AdapterLine::Notice(notice) if is_granted => later.push((client, notice)),
+                    AdapterLine::Notice(notice) => notices.push((client, notice)),
+                    AdapterLine::Answer(answer) => {
+                        is_granted = matches!(answer.result, AdapterResult::Granted { .. });
+                        answers.push((client, answer));
+                    }
+                }
+            }
+            if let Some(offence) = offence {
+                return Err(self.offended(client, &offence));
+            }
+            if over {
+                let how = adapter.end();
+                return Err(self.offended(client, &how));
+            }
+        }
+        for (client, notice) in notices {
+            self.notice(client, &notice)?;
+        }
+        // A grant that is over already came before those that are not.
+        answers.sort_by_key(|(client, _)| later.iter().all(|(other, _)| other != client));
+        for (client, answer) in answers {
+            self.answer(client, answer)?;
+            for (_, notice) in later.extract_if(.., |(other, _)| *other == client) {
+                self.notice(client, &notice)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Names the adapters that owe an answer for a lease longer than an acquire may wait.
+    pub(super) fn who_hangs(&self) -> Vec<String> {
+        let (now, patience) = (self.time(), self.waits + self.lease);
+        let running = self.clients.iter().filter(|one| one.adapter.is_some() && !one.stands());
+        running
+            .filter(|one| one.asked.is_some_and(|(_, _, at)| now.since(at) > patience))
+            .map(|one| {
+                format!("the adapter of {} hangs: its last request was never answered", one.id)
+            })
+            .collect()
+    }
+
+    /// An adapter did what no adapter may do: what, with its last words.
+    pub(super) fn offended(&self, client: usize, how: &str) -> RealError {
+        let errors = self.folders.folder.join(format!("adapter-{}.log", client + 1));
+        let last: String = last_words(&errors).iter().map(|line| format!("\n  {line}")).collect();
+        let name = self.adapter.about.name.clone();
+        let id = self.clients[client].id;
+        RealError::Adapter { name, how: format!("as {id}, {how}{last}") }
+    }
+
+    fn notice(&mut self, client: usize, notice: &AdapterMessage) -> Result<(), RealError> {
+        let Some(lock) = self.known(&notice.lock) else {
+            let said = format!("it spoke of `{}`, which is none of its locks", notice.lock);
+            return Err(self.offended(client, &said));
+        };
+        match notice.event {
+            AdapterEvent::Lost => self.lost(client, lock),
+            AdapterEvent::Suspect => {
+                let id = self.clients[client].id;
+                self.notes.insert(format!("{id} was told that {lock} is in doubt, and went on"));
+                Ok(())
+            }
+        }
+    }
+
+    fn known(&self, name: &str) -> Option<LockId> {
+        let locks = (0..self.plan.workload.locks as usize).map(LockId::at);
+        locks.into_iter().find(|lock| lock.to_string() == name)
+    }
+
+    /// A client was told that its lock is gone.
+    fn lost(&mut self, client: usize, lock: LockId) -> Result<(), RealError> {
+        let one = &mut self.clients[client];
+        if !one.held.remove(&lock) {
+            return Ok(());
+        }
+        let event = LockEvent::Lost { lock };
+        one.checks = None;
+        one.asks.push_back(Ask::LetGo(lock));
+        one.inputs.push_back(Next::Hear(event));
+        self.possible_holds.let_go(lock, one.owner());
+        self.see(self.slot_of(client), event)?;
+        self.ask_next(client)
+    }
+
+    fn answer(&mut self, client: usize, answer: AdapterAnswer) -> Result<(), RealError> {
+        let one = &mut self.clients[client];
+        let Some((_, ask, at)) = one.asked.filter(|(id, ..)| *id == answer.id) else {
+            let said = format!("it answered request {}, which is not open", answer.id);
+            return Err(self.offended(client, &said));
+        };
+        one.asked = None;
+        self.take(client, ask, at, answer.result)?;
+        self.ask_next(client)
+    }
+
+    fn take(
+        &mut self,
+        client: usize,
+        ask: Ask,
+        asked_at: Time,
+        result: AdapterResult,
+    ) -> Result<(), RealError> {
+        match (ask, result) {
+            (Ask::Init, AdapterResult::Ready(abilities)) => self.ready(client, abilities),
+            (Ask::Acquire(lock), AdapterResult::Granted { token, .. }) => {
+                if token.is_some() != self.abilities.tokens {
+                    let said = "`init` and `acquire` do not agree on whether grants carry tokens";
+                    return Err(self.offended(client, said));
+                }
+                self.granted(client, lock, token.map(Token), asked_at)
+            }
+            (Ask::Acquire(lock), AdapterResult::Refused { definite, why }) => {
+                if let Some(why) = why.filter(|_| !definite) {
+                    self.notes.insert(format!("an acquire failed: {}", in_short(&why)));
+                }
+                self.tell(client, LockEvent::Refused { lock, definite })
+            }
+            (Ask::Check(_), AdapterResult::Held) => {
+                let one = &mut self.clients[client];
+                one.checks = one.checks.map(|left| left.saturating_sub(1));
+                if one.checks == Some(0) {
+                    one.checks = None;
+                    self.checked(client);
+                }
+                Ok(())
+            }
+            (Ask::Check(lock), AdapterResult::Lost | AdapterResult::Unknown { .. }) => {
+                self.lost(client, lock)
+            }
+            (Ask::Release(lock), AdapterResult::Released { outcome, .. }) => {
+                let outcome = match outcome {
+                    ReleaseOutcome::Done => Completion::Done,
+                    ReleaseOutcome::Failed => Completion::Failed,
+                    ReleaseOutcome::Unknown => Completion::Unknown,
+                };
+                self.lease_may_have_ended(client, lock, outcome != Completion::Failed)?;
+                self.tell(client, LockEvent::Released { lock, outcome })
+            }
+            (Ask::LetGo(lock), AdapterResult::Released { outcome, .. }) => {
+                // Nobody gave it back, but it is free from here on, if it was not before.
+                let (now, owner) = (self.time(), self.clients[client].owner());
+                let held = outcome != ReleaseOutcome::Failed;
+                if self.possible_holds.released(lock, owner, held, now) || held {
+                    self.see(0, Event::LeaseEnded { lock, owner })?;
+                }
+                Ok(())
+            }
+            (Ask::Resource(request), AdapterResult::Value { version }) => {
+                self.resource(client, request, StorageReply::Value(Version(version)))
+            }
+            (Ask::Resource(request), AdapterResult::Written { version }) => {
+                self.resource(client, request, StorageReply::Written(Version(version)))
+            }
+            (Ask::Resource(request), AdapterResult::Unknown { .. }) => {
+                self.in_doubt(client, request)
+            }
+            (Ask::Resource(request), AdapterResult::Rejected) => {
+                self.resource(client, request, StorageReply::Stale(Token::default()))
+            }
+            (_, AdapterResult::Failed { why }) => Err(self.offended(client, &why)),
+            (ask, result) => {
+                let result = serde_json::to_string(&result).unwrap_or_default();
+                Err(self.offended(client, &format!("{result} is no answer to {ask:?}")))
+            }
+        }
+    }
+
+    /// An adapter is ready: at first, or in the middle of a run in a new life.
+    fn ready(&mut self, client: usize, abilities: AdapterDescription) -> Result<(), RealError> {
+        self.abilities = abilities;
+        // Before the run begins nobody watches.
+        if self.views.is_empty() { Ok(()) } else { self.begin_application(client) }
+    }
+
+    /// A release is over. If the server did not know the owner any more, its lease ended before, unseen.
+    fn lease_may_have_ended(
+        &mut self,
+        client: usize,
+        lock: LockId,
+        held: bool,
+    ) -> Result<(), RealError> {
+        let (now, owner) = (self.time(), self.clients[client].owner());
+        match self.possible_holds.released(lock, owner, held, now) {
+            true => self.see(0, Event::LeaseEnded { lock, owner }),
+            false => Ok(()),
+        }
+    }
+
+    fn granted(
+        &mut self,
+        client: usize,
+        lock: LockId,
+        token: Option<Token>,
+        asked_at: Time,
+    ) -> Result<(), RealError> {
+        let (now, owner) = (self.time(), self.clients[client].owner());
+        for owner in self.possible_holds.granted(lock, owner, asked_at, now) {
+            // No server tells of it, but it must have ended one.
+            self.see(0, Event::LeaseEnded { lock, owner })?;
+        }
+        self.clients[client].held.insert(lock);
+        self.tell(client, LockEvent::Granted { lock, token })
+    }
+
+    /// A lock client reports to its application.
+    fn tell(&mut self, client: usize, event: LockEvent) -> Result<(), RealError> {
+        let life = self.clients[client].life;
+        self.see(self.slot_of(client), event)?;
+        let one = &mut self.clients[client];
+        // A fault may have struck at this very event.
+        if one.life == life && one.adapter.is_some() {
+            one.inputs.push_back(Next::Hear(event));
+        }
+        Ok(())
+    }
+
+    /// Nobody knows what became of a request to an adapter's own resource. The application asks again for a read; a write
+    /// may have been done, and is not repeated.
+    fn in_doubt(&mut self, client: usize, request: Request) -> Result<(), RealError> {
+        match request.operation {
+            StorageOperation::Read => Ok(()),
+            StorageOperation::Write { .. } => {
+                self.views.iter_mut().for_each(|view| view.in_doubt(request));
+                self.resource(client, request, StorageReply::Stale(Token::default()))
+            }
+        }
+    }
+
+    /// An adapter's own resource answers.
+    fn resource(
+        &mut self,
+        client: usize,
+        request: Request,
+        reply: StorageReply,
+    ) -> Result<(), RealError> {
+        self.own_resource(request, reply)?;
+        let Request { owner, number, .. } = request;
+        let body = StorageMessage::Reply { owner, number, reply };
+        let from = NodeId::Storage;
+        self.clients[client].inputs.push_back(Next::Input(Input::Message { from, body }));
+        Ok(())
+    }
+
+    /// Ends all adapters: they are asked nothing more, and killed if they do not end then.
+    pub(super) fn end_adapters(&mut self) {
+        for client in &mut self.clients {
+            if let Some(adapter) = &mut client.adapter {
+                adapter.control.go_on();
+                adapter.asks_no_more();
+            }
+        }
+        let begun = Epoch::now();
+        for client in &mut self.clients {
+            let Some(mut adapter) = client.adapter.take() else { continue };
+            // One that waits for a lock may take as long as that does.
+            while !adapter.control.is_over() && begun.elapsed() < ENDS_WITHIN / 10 {
+                std::thread::sleep(Duration::from_millis(1));
+            }
+            adapter.control.kill();
+        }
+    }
+}
+
+/// Shortens a library's words on a failure to one line without the numbers of this run.
+fn in_short(why: &str) -> String {
+    let line = why.lines().next().unwrap_or_default();
+    let line: String = line.chars().take(100).collect();
+    line.split(|sign: char| sign.is_ascii_digit())
+        .filter(|part| !part.is_empty())
+        .collect::<Vec<_>>()
+        .join("#")
+}
