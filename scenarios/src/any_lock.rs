@@ -9,8 +9,10 @@ mod simulated;
 pub(crate) use rechecked::RecheckedLock;
 pub(crate) use simulated::SimulatedLock;
 
+use crate::artifact::Programs;
 use crate::scenario::Scenario;
 use locklab_protocols::contract::{Promise, Protocol, Semantics};
+use locklab_sim::fault::Fault;
 use locklab_sim::{Recording, RunOutcome, Schedule};
 use std::fmt::Debug;
 
@@ -41,6 +43,22 @@ pub trait AnyLock: Debug + Send + Sync {
 
     /// Plays the scenario as a schedule has it, without a seed.
     fn play(&self, scenario: &Scenario, schedule: &Schedule, record: Recording<'_>) -> RunOutcome;
+
+    /// Returns why this fault cannot be injected into the lock, if it cannot. Scenarios with such
+    /// a fault are rejected, and a search omits it.
+    fn unsupported_fault(&self, _fault: &Fault) -> Option<String> {
+        None
+    }
+
+    /// Returns why the lock cannot run with this scenario's settings, if it cannot.
+    fn unsupported_setting(&self, _scenario: &Scenario) -> Option<String> {
+        None
+    }
+
+    /// Returns the external programs that the lock's runs depend on, to be recorded in artifacts.
+    fn programs(&self) -> Option<Programs> {
+        None
+    }
 }
 
 impl<P: Protocol> AnyLock for P {
@@ -95,6 +113,10 @@ impl Scenario {
         }
         if self.server.keys().any(|server| server.index() >= lock.servers()) {
             return Some("it sets up a server that the lock does not have".to_owned());
+        }
+        let fault = || self.faults.iter().find_map(|fault| lock.unsupported_fault(fault));
+        if let Some(reason) = lock.unsupported_setting(self).or_else(fault) {
+            return Some(reason);
         }
         let semantics = lock.semantics();
         if self.workload.depth > 1 && !semantics.reentrant {

@@ -9,10 +9,15 @@
 //! | `schedule.json` | what [chance decides](crate::sim::schedule) |
 //! | `trace.jsonl` | everything that happened, one JSON object a line |
 //! | `story.txt` | the story of it |
+//! | `programs.json` | only for a real library: the [`Programs`] that ran |
 //!
 //! The first three are what is played. No generator of scenarios and no seed is asked, so an
 //! artifact means the same when the vocabulary of faults has grown or chance is drawn otherwise.
 //! The last two are for people, and are written anew with it.
+
+mod programs;
+
+pub use programs::Programs;
 
 use crate::input::read_input;
 use crate::recorded_run::{RecordedRun, RepeatableRun};
@@ -160,6 +165,9 @@ impl Artifact {
         write(folder, "schedule.json", |to| pretty(to, &self.schedule))?;
         write(folder, "trace.jsonl", |mut to| trace::write(&run, &ALL_TIME, &mut to))?;
         write(folder, "story.txt", |to| write_story(&run, to))?;
+        if let Some(programs) = entry.build(&self.scenario).programs() {
+            write(folder, programs::FILE, |to| pretty(to, &programs))?;
+        }
         // The last: a folder with it is whole.
         write(folder, "finding.json", |to| pretty(to, &self.finding))
     }

@@ -5,12 +5,15 @@
 
 use crate::registry::Registry;
 use crate::scenario::KnownLocks;
+use std::collections::BTreeMap;
 use std::env;
 use std::ffi::OsStr;
 use std::path::Path;
-use std::sync::{LazyLock, OnceLock};
+use std::sync::{LazyLock, Mutex, OnceLock, PoisonError};
 
 static LOCKS: OnceLock<Registry> = OnceLock::new();
+
+static ARGUMENTS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
 
 static NAME: LazyLock<String> = LazyLock::new(|| {
     let called = env::args().next().unwrap_or_default();
@@ -38,6 +41,17 @@ pub fn knows(locks: Registry) {
 /// The locks that this program knows: those on the shelf, unless it said others.
 pub fn locks() -> &'static Registry {
     LOCKS.get_or_init(Registry::shelf)
+}
+
+/// Records the command-line arguments that select a lock whose name is not enough, such as an
+/// adapter in a directory. They must be quoted for a shell.
+pub fn set_lock_arguments(lock: &str, arguments: String) {
+    ARGUMENTS.lock().unwrap_or_else(PoisonError::into_inner).insert(lock.to_owned(), arguments);
+}
+
+/// Returns the arguments recorded by [`set_lock_arguments`].
+pub fn lock_arguments(lock: &str) -> Option<String> {
+    ARGUMENTS.lock().unwrap_or_else(PoisonError::into_inner).get(lock).cloned()
 }
 
 /// The name of this program, for its help.

@@ -189,8 +189,9 @@ struct SearchedRun {
 }
 
 /// Makes a run; `None` if it was stopped in its middle.
-fn look(entry: &RegisteredLock, seed: u64, scenario: Scenario) -> Option<SearchedRun> {
+fn look(entry: &RegisteredLock, seed: u64, mut scenario: Scenario) -> Option<SearchedRun> {
     let lock = entry.build(&scenario);
+    scenario.faults.retain(|fault| lock.unsupported_fault(fault).is_none());
     let outcome = lock.run(&scenario, seed, Recording::Nothing);
     let promised = promised(lock.as_ref(), &scenario);
     let protocol = entry.name().to_owned();

@@ -21,6 +21,7 @@
 mod clients;
 mod excerpt;
 mod fold;
+mod programs;
 mod run_state;
 mod servers;
 mod settle;

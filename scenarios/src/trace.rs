@@ -5,6 +5,7 @@ use locklab_protocols::contract::Event;
 use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::time::Time;
 use locklab_sim::outcome::{Fate, TraceEntry, TraceEvent};
+use locklab_sim::trace::STDERR_PREFIX;
 use serde::Serialize;
 use std::io::{self, Write};
 use std::ops::RangeInclusive;
@@ -65,7 +66,10 @@ impl From<&TraceEntry> for TraceLine {
             TraceEvent::Delivered { from, to, message, sent } => {
                 line(*to, "delivered", format!("from {from}, sent at {}: {message}", sent.0))
             }
-            TraceEvent::Fired { node, timer } => line(*node, "fired", timer.clone()),
+            TraceEvent::Fired { node, timer } => match timer.strip_prefix(STDERR_PREFIX) {
+                Some(text) => line(*node, "stderr", text.to_owned()),
+                None => line(*node, "fired", timer.clone()),
+            },
             TraceEvent::Lead { leaders } => {
                 let names: Vec<String> = leaders.iter().map(ServerId::to_string).collect();
                 Self { at, node: None, kind: "lead", text: names.join(", ") }

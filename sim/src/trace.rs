@@ -16,6 +16,13 @@ const WAITING: usize = 4;
 /// The field of a message that names its operation, as the program prints it.
 const OPERATION: &str = "operation: ";
 
+/// Maximum length of the gist of a [`wire_message`], in characters.
+const WIRE_GIST_LENGTH: usize = 40;
+
+/// Prefix of a [`Fired`](crate::outcome::TraceEvent::Fired) event that carries a line of a real
+/// program's standard error instead of a timer.
+pub const STDERR_PREFIX: &str = "stderr: ";
+
 /// The trace of a run in the making.
 #[derive(Debug)]
 pub struct Trace {
@@ -61,14 +68,29 @@ impl Trace {
     }
 }
 
+/// Marks the text of a message that was captured on a real program's connection.
+pub fn wire_message(text: &str) -> String {
+    format!("`{text}`")
+}
+
+/// Returns true for a [`wire_message`]. Such messages are traced only when they are delivered.
+pub fn is_wire_message(message: &str) -> bool {
+    message.starts_with('`')
+}
+
 /// The subject of a message: the names that open what the program prints, each once, and the
 /// operation in it if it says one. `Storage(Request(Request { operation: Read, .. }))` is about a
-/// `Request Read`.
+/// `Request Read`. The gist of a [`wire_message`] is its beginning.
 pub fn gist(message: &str) -> String {
     fn name(text: &str) -> &str {
         &text[..text.find(|c: char| !c.is_alphanumeric()).unwrap_or(text.len())]
     }
 
+    if is_wire_message(message) {
+        let text = message.trim_matches('`');
+        let end = text.char_indices().nth(WIRE_GIST_LENGTH);
+        return end.map_or_else(|| text.to_owned(), |(end, _)| format!("{}...", &text[..end]));
+    }
     let mut names: Vec<&str> = Vec::new();
     let opening = message.split('{').next().unwrap_or_default();
     for part in opening.split('(').map(name).filter(|name| !name.is_empty()) {
@@ -95,5 +117,6 @@ mod tests {
         let write = "Storage(Request(Request { operation: Write { based_on: Version(3) } }))";
         assert_eq!(gist(write), "Request Write");
         assert_eq!(gist("Ask"), "Ask");
+        assert_eq!(gist(&wire_message("SET L1 (x)")), "SET L1 (x)");
     }
 }

@@ -49,9 +49,15 @@ impl ReplayCommands {
         if let Some(command) = &self.command {
             return command.clone();
         }
-        let (scenario, protocol) = (quoted(&self.call(scenario)), quoted(protocol));
-        let options = &self.options;
-        format!("{} run {scenario} --protocol {protocol} --seed {seed}{options}", program::call())
+        let lock = program::lock_arguments(protocol)
+            .unwrap_or_else(|| format!("--protocol {}", quoted(protocol)));
+        let (scenario, options) = (quoted(&self.call(scenario)), &self.options);
+        format!("{} run {scenario} {lock} --seed {seed}{options}", program::call())
+    }
+
+    /// Quotes a word for a shell's command line.
+    pub fn quote(word: &str) -> String {
+        quoted(word)
     }
 
     /// The command that runs a scenario with real processes.
@@ -63,7 +69,7 @@ impl ReplayCommands {
 
 /// A word of a shell's command line, all of which can be seen.
 fn quoted(word: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte);
+    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./@".contains(&byte);
     if word.bytes().all(plain) {
         return word.to_owned();
     }

@@ -1,11 +1,13 @@
 //! A lock whose histories are checked with more steps, where the usual number could not decide.
 
 use super::AnyLock;
+use crate::artifact::Programs;
 use crate::scenario::Scenario;
 use locklab_protocols::contract::{Guarantee, Promise, Semantics};
 use locklab_protocols::spec::linearizable::Budget;
 use locklab_protocols::spec::{MonitorSettings, Monitors, Verdict};
 use locklab_protocols::time::Time;
+use locklab_sim::fault::Fault;
 use locklab_sim::outcome::{TraceEntry, TraceEvent, never_felt};
 use locklab_sim::{Recording, RunOutcome, Schedule};
 use std::ops::ControlFlow;
@@ -103,5 +105,17 @@ impl AnyLock for RecheckedLock {
     fn play(&self, scenario: &Scenario, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
         let outcome = self.lock.play(scenario, schedule, record);
         self.decided(outcome, scenario, |record| self.lock.play(scenario, schedule, record))
+    }
+
+    fn unsupported_fault(&self, fault: &Fault) -> Option<String> {
+        self.lock.unsupported_fault(fault)
+    }
+
+    fn unsupported_setting(&self, scenario: &Scenario) -> Option<String> {
+        self.lock.unsupported_setting(scenario)
+    }
+
+    fn programs(&self) -> Option<Programs> {
+        self.lock.programs()
     }
 }

@@ -24,7 +24,7 @@ use serde_json::{Map, Value};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::{LazyLock, OnceLock};
+use std::sync::{LazyLock, PoisonError, RwLock};
 use std::time::Duration;
 use toml::Spanned;
 
@@ -205,7 +205,7 @@ pub struct KnownLocks<'a> {
 static SHELF: LazyLock<Vec<Description>> = LazyLock::new(locks::descriptions);
 
 /// The locks of this program, and those on the shelf that it does not know by another meaning.
-static OF_PROGRAM: OnceLock<Vec<Description>> = OnceLock::new();
+static OF_PROGRAM: RwLock<Option<&'static [Description]>> = RwLock::new(None);
 
 impl KnownLocks<'static> {
     /// The locks on the shelf.
@@ -215,14 +215,17 @@ impl KnownLocks<'static> {
 
     /// The locks that scenario files may name: the program's own, and those on the shelf, which the catalogue names.
     pub fn of_program() -> Self {
-        Self::borrowed(OF_PROGRAM.get_or_init(|| SHELF.clone()))
+        let known = *OF_PROGRAM.read().unwrap_or_else(PoisonError::into_inner);
+        Self::borrowed(known.unwrap_or(&SHELF))
     }
 
-    /// Names the program's own locks.
-    pub(crate) fn add_to_program(own: Vec<Description>) {
-        let others = SHELF.iter().filter(|other| own.iter().all(|lock| lock.name != other.name));
-        let named = OF_PROGRAM.set(own.iter().chain(others).cloned().collect());
-        assert!(named.is_ok(), "the locks of a program are named once, before anything else");
+    /// Adds locks to those [of the program](Self::of_program), replacing any with the same name.
+    /// They stay known until the process exits.
+    pub fn add_to_program(own: Vec<Description>) {
+        let mut known = OF_PROGRAM.write().unwrap_or_else(PoisonError::into_inner);
+        let others = known.unwrap_or(&SHELF).iter();
+        let others = others.filter(|other| own.iter().all(|lock| lock.name != other.name));
+        *known = Some(own.iter().chain(others).cloned().collect::<Vec<_>>().leak());
     }
 }
 

@@ -13,7 +13,7 @@ use locklab_sim::trace::gist;
 use std::time::Duration;
 
 /// A message that was on its way for longer than this is late.
-const LATE: Duration = Duration::from_secs(1);
+pub(super) const LATE: Duration = Duration::from_secs(1);
 
 impl StoryWriter<'_> {
     pub(super) fn hosts(&mut self, at: Time, node: NodeId, event: HostEvent) {

@@ -1,6 +1,7 @@
 //! Hears the trace, event by event, and drafts lines.
 
 use super::fold::{Folded, StoryLines};
+use super::programs::ShownOutput;
 use super::run_state::RunState;
 use super::{LineKind, StoryDetail, StoryLine};
 use locklab_protocols::contract::{Event, Guarantee, Observation};
@@ -9,6 +10,7 @@ use locklab_protocols::spec::Verdict;
 use locklab_protocols::time::Time;
 use locklab_sim::RunOutcome;
 use locklab_sim::outcome::{Bites, TraceEvent};
+use locklab_sim::trace::{STDERR_PREFIX, is_wire_message};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -161,6 +163,7 @@ pub(super) struct StoryWriter<'a> {
     pub(super) faults: BTreeMap<usize, String>,
     /// The messages of each section that did not get through.
     pub(super) lost: BTreeMap<usize, LostMessages>,
+    pub(super) shown_output: ShownOutput,
     pub(super) detail: StoryDetail,
     /// The time of which it tells.
     pub(super) within: RangeInclusive<Time>,
@@ -192,6 +195,7 @@ impl<'a> StoryWriter<'a> {
             bites: &outcome.bites,
             faults: BTreeMap::new(),
             lost: BTreeMap::new(),
+            shown_output: ShownOutput::default(),
             detail,
             within,
             end: outcome.end,
@@ -214,8 +218,14 @@ impl<'a> StoryWriter<'a> {
             TraceEvent::Sent { from, to, message, fate } => {
                 self.sent(at, *from, *to, message, *fate);
             }
+            TraceEvent::Delivered { from, to, message, sent } if is_wire_message(message) => {
+                self.wire_message(at, (*from, *to), message, *sent);
+            }
             TraceEvent::Delivered { from, to, message, sent } => {
                 self.delivered(at, *from, *to, message, *sent);
+            }
+            TraceEvent::Fired { node, timer } if timer.starts_with(STDERR_PREFIX) => {
+                self.stderr(at, *node, timer);
             }
             TraceEvent::Fired { node, timer } => {
                 self.trifle(at, *node, || format!("timer fires: {timer}"));

@@ -9,7 +9,7 @@ use locklab_protocols::contract::{
 use locklab_protocols::id::{ClientId, LockId, NodeId, Owner, ServerId, Token};
 use locklab_protocols::time::Time;
 use locklab_scenarios::sim::outcome::{Bites, Fate, TraceEvent};
-use locklab_scenarios::sim::trace::gist;
+use locklab_scenarios::sim::trace::{gist, is_wire_message};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Follows a run and draws it. Lanes are nodes until the end, when they get their places.
@@ -145,7 +145,7 @@ impl DiagramBuilder {
             }
             None => {
                 // Of what was sent at a moment that is not shown nobody knows if this is a copy.
-                let is_copy = self.shows(sent, sent);
+                let is_copy = self.shows(sent, sent) && !is_wire_message(message);
                 let fate = if is_copy { ArrowFate::Copy } else { ArrowFate::Delivered };
                 self.message(from, to, sent, (Some(at), fate), message);
             }

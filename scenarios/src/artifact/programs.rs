@@ -1,0 +1,62 @@
+//! The external programs behind a failure of a real library.
+
+use locklab_protocols::text::UsageError;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+/// The file of an artifact that holds its [`Programs`].
+pub(super) const FILE: &str = "programs.json";
+
+/// The programs that a run executed. A replay is exact only with the same ones.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Programs {
+    /// The name of a shipped adapter, or an absolute path.
+    pub adapter: String,
+    /// The name of a shipped server recipe, or an absolute path.
+    pub server: String,
+    /// The library and its version, as the adapter reports them.
+    pub library: String,
+    /// The SHA-256 hash of each executable, shared library and script, by path.
+    pub files: BTreeMap<String, String>,
+}
+
+impl Programs {
+    /// Reads the programs of the artifact in this directory. Artifacts of built-in locks have none.
+    ///
+    /// # Errors
+    ///
+    /// If the file exists and is invalid.
+    pub fn load(directory: &Path) -> Result<Option<Self>, UsageError> {
+        let exists = directory.join(FILE).exists();
+        Ok(exists.then(|| super::read_json(directory, FILE)).transpose()?)
+    }
+
+    /// Returns the paths of the files whose content occurs in only one of the two. Files that were
+    /// only moved are not listed.
+    pub fn differences<'a>(&'a self, other: &'a Self) -> BTreeSet<&'a str> {
+        let only_in = |one: &'a Self, other: &'a Self| {
+            let known: BTreeSet<&String> = other.files.values().collect();
+            let files = one.files.iter().filter(move |(_, hash)| !known.contains(hash));
+            files.map(|(path, _)| path.as_str())
+        };
+        only_in(self, other).chain(only_in(other, self)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn programs(files: &[(&str, &str)]) -> Programs {
+        let files = files.iter().map(|(path, hash)| ((*path).to_owned(), (*hash).to_owned()));
+        Programs { files: files.collect(), ..Programs::default() }
+    }
+
+    #[test]
+    fn differences_list_changed_added_and_removed_files_but_not_moved_ones() {
+        let old = programs(&[("/changed", "1"), ("/moved", "2"), ("/removed", "3")]);
+        let new = programs(&[("/changed", "4"), ("/new/moved", "2"), ("/added", "5")]);
+        assert_eq!(old.differences(&new), ["/added", "/changed", "/removed"].into());
+    }
+}
