@@ -66,9 +66,15 @@ impl FaultTests {
                 wrong(format!("`{}` has no scenario file (*.toml)", folder.display()))
             }
             Ok(files) => {
+                let locks = self.locks.entries().iter().map(RegisteredLock::description);
+                let locks: Vec<_> = locks.collect();
                 let read = |file: PathBuf| {
-                    Scenario::load(&file, &known)
-                        .map_err(|error| (name_of(&file), error.to_string()))
+                    let scenario = Scenario::load(&file, &known)
+                        .map_err(|error| (name_of(&file), error.to_string()))?;
+                    for warning in scenario.setting_warnings(&file, &locks) {
+                        eprintln!("warning: {warning}");
+                    }
+                    Ok(scenario)
                 };
                 files.into_iter().map(read).collect()
             }

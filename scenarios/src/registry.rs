@@ -76,9 +76,10 @@ fn set_up(lock: &Description, scenario: &Scenario) -> Erased {
     if !scenario.lists(lock.name) {
         return with(&LockSettings::default(), None);
     }
-    let all = with(&scenario.lock, scenario.servers);
+    let servers = scenario.servers_for(lock);
+    let all = with(&scenario.lock, servers);
     let own = scenario.locks_of_nodes();
-    let own = own.map(|(node, own)| (node, with(&scenario.lock.with(own), scenario.servers)));
+    let own = own.map(|(node, own)| (node, with(&scenario.lock.with(own), servers)));
     // What is said of other locks, or the same once more, makes no difference.
     own.filter(|(_, own)| *own != all)
         .fold(all.clone(), |lock, (node, own)| lock.with_node(node, own))

@@ -56,6 +56,7 @@
 //! | `most_events` | how many events a run may have before it is given up, `unknown` | 50 million |
 //! | `most_memory` | how much memory it may use before that, in MiB | 1024 |
 //! | `protocols` | the only locks that it is for | all |
+//! | `require` | guarantees that must hold for every lock, promised or not | none |
 //! | `[lock]`, `[lock.NAME]` | [`LockSettings`] of all locks, of one lock or family | the lock's
 //! own |
 //! | `[client.N]`, `[server.N]` | what [one client](ClientSettings) does, and how the lock of [one
@@ -89,8 +90,9 @@
 //!
 //! `[lock]` is for all locks, `[lock.ttl-family]` for the family `ttl`, `[lock.ttl]` for the one lock
 //! of that name, and what is said of fewer locks goes before; `locklab list settings` shows what each
-//! has. A setting that a lock does not have is an error, but for `lease`, `drift_percent` and
-//! `acquire_timeout` of several locks; `[lock.where-possible]` is for each lock that can be set so. An unset key
+//! has. A lock never ignores a setting silently. It is an error in `[lock.NAME]`; `servers` and the original
+//! keys of `[lock]` get a [warning](Scenario::setting_warnings) instead, so that older files still run.
+//! `[lock.where-possible]` applies to each lock that accepts the setting, without a warning. An unset key
 //! leaves a lock its own default. A goal of
 //! `[sometimes]` is asked of every protocol that can reach it (a lock without tokens never sees a
 //! stale one refused), one of `[sometimes.ttl]` of that protocol alone.
@@ -107,6 +109,7 @@ mod lock;
 mod nodes;
 mod own_numbers;
 mod placed;
+mod require;
 mod span;
 mod workload;
 
@@ -120,6 +123,7 @@ pub use nodes::{ClientSettings, ServerSettings};
 pub use own_numbers::OwnNumbers;
 
 use crate::input::read_input;
+use check::Strictness;
 use locklab_protocols::application::Workload;
 use locklab_protocols::contract::{Fencing, Guarantee};
 use locklab_protocols::id::{ClientId, ServerId};
@@ -288,12 +292,36 @@ impl Scenario {
         text: &str,
         locks: &KnownLocks<'_>,
     ) -> Result<Self, ScenarioError> {
-        let form: form::Form =
-            toml::from_str(text).map_err(|error| ScenarioError::of_toml(file, text, &error))?;
-        check::check(form, locks).map_err(|wrong| wrong.at(file, text))
+        Self::parse(file, text, locks, Strictness::Strict)
     }
 
-    /// Reads a scenario file that may name these locks.
+    /// Like [`from_toml_for`](Self::from_toml_for), but also accepts what the first release did:
+    /// `servers`, or one of the original `[lock]` keys, for a lock that cannot apply it. Show the
+    /// [`setting_warnings`](Self::setting_warnings) of the result to the user.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message with the line if anything else is invalid.
+    pub fn from_toml_lenient(
+        file: &str,
+        text: &str,
+        locks: &KnownLocks<'_>,
+    ) -> Result<Self, ScenarioError> {
+        Self::parse(file, text, locks, Strictness::Lenient)
+    }
+
+    fn parse(
+        file: &str,
+        text: &str,
+        locks: &KnownLocks<'_>,
+        strictness: Strictness,
+    ) -> Result<Self, ScenarioError> {
+        let form: form::Form =
+            toml::from_str(text).map_err(|error| ScenarioError::of_toml(file, text, &error))?;
+        check::check(form, locks, strictness).map_err(|wrong| wrong.at(file, text))
+    }
+
+    /// Reads a scenario file that may name these locks, [leniently](Self::from_toml_lenient).
     ///
     /// # Errors
     ///
@@ -304,7 +332,7 @@ impl Scenario {
         let help = "give the path of a scenario file, or the name of a scenario of the catalogue";
         let bytes = read_input(file).map_err(|error| ScenarioError::unread(&name, &error, help))?;
         let text = String::from_utf8(bytes).map_err(|_| ScenarioError::not_text(&name))?;
-        Self::from_toml_for(&name, &text, locks)
+        Self::from_toml_lenient(&name, &text, locks)
     }
 
     /// A scenario that was built in Rust, held against the rules that a file must keep.
@@ -357,7 +385,8 @@ impl Scenario {
         let held = |(guarantee, expected): (&Guarantee, &ExpectedVerdict)| {
             (*expected == ExpectedVerdict::Broken).then_some((*guarantee, ExpectedVerdict::Held))
         };
-        let expect = self.expect.iter().map(|(protocol, known)| {
+        let expect = self.expect.iter().filter(|(protocol, _)| *protocol != require::EVERY_LOCK);
+        let expect = expect.map(|(protocol, known)| {
             let guarantees = known.guarantees.iter().filter_map(held).collect();
             (protocol.clone(), Exceptions { guarantees, promised: None })
         });
@@ -374,15 +403,5 @@ impl Scenario {
     /// Returns true if its list of protocols has this one, or is empty.
     pub fn lists(&self, protocol: &str) -> bool {
         self.protocols.is_empty() || self.protocols.contains(protocol)
-    }
-
-    /// The expectation that is written down of a guarantee, which a protocol may promise here.
-    pub fn exception(
-        &self,
-        protocol: &str,
-        guarantee: Guarantee,
-        promised: bool,
-    ) -> Option<ExpectedVerdict> {
-        self.expect.get(protocol)?.of(guarantee, promised)
     }
 }

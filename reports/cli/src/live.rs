@@ -114,6 +114,9 @@ impl Live {
             self.set(soak(servers, self.lasts.unwrap_or(Duration::from_secs(600)), options.seed))
         } else {
             let mut scenario = named::scenario(self.called(), &shelf, &mut calls)?;
+            if let (Some(_), [lock]) = (calls.path(&scenario.name), shelf.entries()) {
+                scenario = scenario.effective_for(lock.description());
+            }
             // The option goes before what a scenario says of one lock, too.
             for lock in shelf.entries().iter().filter(|_| self.servers.is_some()) {
                 scenario.lock.unset_everywhere(lock.description().servers_key);

@@ -196,7 +196,7 @@ impl Load {
                 topology.storage.clone_from(place);
             }
             there.network.topology = Some(topology);
-            Ok((Some(place.as_str()), named::checked(there, registry)?))
+            Ok((Some(place.as_str()), named::checked_leniently(&there, registry)?))
         });
         there.collect()
     }

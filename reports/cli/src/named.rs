@@ -11,8 +11,7 @@ use locklab_scenarios::catalogue;
 use locklab_scenarios::envelope::ScalableFault;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
-use locklab_scenarios::scenario::{KnownLocks, RunBudget, Scenario, family_of, place_of_setting};
-use std::collections::BTreeMap;
+use locklab_scenarios::scenario::{KnownLocks, RunBudget, Scenario};
 use std::path::Path;
 
 /// So many reasons are named at the most.
@@ -57,33 +56,15 @@ pub(super) fn scenarios(
     Ok((chosen, calls))
 }
 
-/// Warns of each setting that a scenario file has for all locks, and that some of these run without. It is no error,
-/// or a run of a comparison could not be played again with its lock alone. But the verdict is then about another system
-/// than the file describes, so this is said even where no notes are wanted.
+/// Warns about each setting of a scenario file that one of these locks ignores or adjusts. The
+/// verdict is then about a different system than the file describes, so `--quiet` does not hide this.
 pub(super) fn warn_of_lacked_settings<'a>(
     (file, scenario): (&Path, &Scenario),
     locks: impl IntoIterator<Item = &'a RegisteredLock>,
 ) {
-    let mut lacking: BTreeMap<&str, Vec<&Description>> = BTreeMap::new();
-    for lock in locks.into_iter().map(RegisteredLock::description) {
-        for key in scenario.settings_lacked_by(lock) {
-            lacking.entry(key).or_default().push(lock);
-        }
-    }
-    for (key, locks) in lacking {
-        let is_meant =
-            |table: &str| table == "lock" || locks.iter().any(|lock| table == family_of(lock));
-        let names: Vec<&str> = locks.iter().map(|lock| lock.name).collect();
-        let all = program::locks().entries().iter().map(RegisteredLock::description);
-        let have = all.filter(|lock| lock.has(key) && !names.contains(&lock.name));
-        output::tell(&format!(
-            "warning: {}: `{key}` has no effect on `{}`; locks that have it: {}\n\
-             help: set it in `[lock.NAME]` of a lock that has it or in `[lock.where-possible]`, or name the locks \
-             that the scenario is for with `protocols`",
-            place_of_setting(file, key, &is_meant),
-            names.join("`, `"),
-            have.map(|lock| lock.name).collect::<Vec<_>>().join(", ")
-        ));
+    let locks: Vec<&Description> = locks.into_iter().map(RegisteredLock::description).collect();
+    for warning in scenario.setting_warnings(file, &locks) {
+        output::tell(&format!("warning: {warning}"));
     }
 }
 
@@ -152,6 +133,15 @@ pub(super) fn those_that_meet(
 /// A scenario that options have changed, held against the rules of a file again.
 pub(super) fn checked(scenario: Scenario, registry: &Registry) -> Result<Scenario, CliError> {
     Ok(scenario.checked(&readers(registry))?)
+}
+
+/// Like [`checked`], for a scenario that may come from a file whose warnings were already printed.
+pub(super) fn checked_leniently(
+    scenario: &Scenario,
+    registry: &Registry,
+) -> Result<Scenario, CliError> {
+    let name = format!("scenario {}", scenario.name);
+    Ok(Scenario::from_toml_lenient(&name, &scenario.to_toml(), &readers(registry))?)
 }
 
 /// A scenario that comes with Locklab, with the budget that somebody asked for.

@@ -104,7 +104,7 @@ impl OwnNumberOptions {
             changed.name += SUFFIX;
             changed.about = format!("{} With {}.", changed.about, in_words(&numbers));
             calls.by_path(&changed.name, &call);
-            named::checked(changed, registry).map_err(|wrong| unfit(&numbers, &wrong))
+            named::checked_leniently(&changed, registry).map_err(|wrong| unfit(&numbers, &wrong))
         });
         changed.collect()
     }

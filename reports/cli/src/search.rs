@@ -320,7 +320,9 @@ impl Gone {
 /// The corpus of a folder, which is made if there is none.
 fn opened(folder: &Path, registry: &Registry) -> Result<Corpus, CliError> {
     std::fs::create_dir_all(folder).map_err(|error| CliError::unwritable(folder, &error))?;
-    Corpus::load(folder, &registry.names()).map_err(CliError::asked)
+    let corpus = Corpus::load(folder, &registry.names()).map_err(CliError::asked)?;
+    corpus.warnings().for_each(|warning| output::tell(&format!("warning: {warning}")));
+    Ok(corpus)
 }
 
 /// The findings that earlier searches left in the folder for findings, of locks that were searched

@@ -61,9 +61,9 @@ impl Shrink {
         };
         let source = ChanceSource::Schedule(artifact.schedule.clone());
         let guarantee = artifact.finding.guarantee;
-        let shrunk =
-            shrink(entry, &artifact.scenario, &source, guarantee, self.runs, &mut on_progress)
-                .map_err(CliError::asked)?;
+        let scenario = artifact.scenario.clone().effective_for(entry.description());
+        let shrunk = shrink(entry, &scenario, &source, guarantee, self.runs, &mut on_progress)
+            .map_err(CliError::asked)?;
         bar.finish_and_clear();
         let outcome = &shrunk.outcome;
         let mut smaller =

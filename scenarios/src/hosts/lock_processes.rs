@@ -247,7 +247,7 @@ pub fn node_main(registry: &Registry) -> Result<(), UsageError> {
         super::supervision::folder::lock(run_folder).map_err(|error| error.to_string())?;
     let known = registry.known().among_others();
     let known = known.for_these(&[&config.protocol]);
-    let scenario = Scenario::from_toml_for("the scenario", &config.scenario, &known);
+    let scenario = Scenario::from_toml_lenient("the scenario", &config.scenario, &known);
     let scenario = scenario.map_err(|error| error.to_string())?;
     let protocol = registry.erased(&config.protocol, &scenario)?;
     node::run(protocol, &scenario.plan(), config).map_err(|error| error.to_string().into())

@@ -4,11 +4,12 @@ use super::bounds::{CLIENTS, MOST_EVENTS, MOST_MEMORY, SERVERS};
 use super::budget::RunBudget;
 use super::error::FormError;
 use super::form::{Form, Sometimes};
-use super::known_names::{goal, protocol};
+use super::known_names::{goal, guarantee, protocol};
 use super::lock::{self, KnownLocks, LockFormValue, WHERE_POSSIBLE, family_of, takes};
 use super::nodes::Others;
 use super::placed::{Lasts, Named, placed, within};
-use super::{Exceptions, Scenario};
+use super::require::EVERY_LOCK;
+use super::{Exceptions, ExpectedVerdict, Scenario};
 use locklab_protocols::spec::Goal;
 use locklab_sim::bounds::{DOUBLED, LOST};
 use locklab_sim::fault::{Fault, FaultDuration, Target};
@@ -18,8 +19,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use toml::Spanned;
 
-/// Makes a scenario of a form.
-pub(super) fn check(mut form: Form, locks: &KnownLocks<'_>) -> Result<Scenario, FormError> {
+/// How to treat a setting for all locks that one of them cannot apply.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Strictness {
+    /// Reject it. For scenarios that are built in or generated.
+    Strict,
+    /// Accept it if the first release did. For users' files, which carry no version.
+    Lenient,
+}
+
+/// Validates a parsed file and converts it into a scenario.
+pub(super) fn check(
+    mut form: Form,
+    locks: &KnownLocks<'_>,
+    strictness: Strictness,
+) -> Result<Scenario, FormError> {
     replace_budget(&mut form, locks.budget());
     if locks.are_among_others() {
         pass_over_others(&mut form, locks);
@@ -36,7 +50,7 @@ pub(super) fn check(mut form: Form, locks: &KnownLocks<'_>) -> Result<Scenario, 
     for listed in form.protocols.iter().filter(|_| !locks.are_among_others()) {
         protocol(listed, protocols)?;
     }
-    let lock = lock::check(form.lock, form.servers.as_ref(), &form.protocols, locks)?;
+    let lock = lock::check(form.lock, form.servers.as_ref(), &form.protocols, locks, strictness)?;
     let others = Others {
         clients: *form.clients.as_ref(),
         servers: form.servers.as_ref().map(|servers| *servers.as_ref()),
@@ -70,7 +84,7 @@ pub(super) fn check(mut form: Form, locks: &KnownLocks<'_>) -> Result<Scenario, 
         most_events: form.most_events.into_inner(),
         most_memory: form.most_memory.into_inner(),
         protocols: form.protocols.into_iter().map(Spanned::into_inner).collect(),
-        expect: exceptions(form.expect, protocols)?,
+        expect: exceptions(form.expect, &form.require, protocols)?,
         sometimes,
         sometimes_of,
     })
@@ -247,9 +261,14 @@ fn names_nodes(fault: &Spanned<Fault>, clients: usize) -> Result<(), FormError> 
 
 fn exceptions(
     expect: Named<Named<String>>,
+    required: &[Spanned<String>],
     protocols: &[&str],
 ) -> Result<BTreeMap<String, Exceptions>, FormError> {
-    let mut known = BTreeMap::new();
+    let mut known: BTreeMap<String, Exceptions> = BTreeMap::new();
+    for name in required {
+        let all = known.entry(EVERY_LOCK.to_owned()).or_default();
+        all.guarantees.insert(guarantee(name)?, ExpectedVerdict::Held);
+    }
     for (name, of_protocol) in expect {
         protocol(&name, protocols)?;
         let mut exceptions = Exceptions::default();

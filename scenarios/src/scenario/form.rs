@@ -7,6 +7,7 @@ use super::exceptions::PROMISED;
 use super::lock::{self, LockForm};
 use super::nodes::{self, ClientForm, Numbered, ServerForm};
 use super::placed::{Lasts, Named, placed, within};
+use super::require::EVERY_LOCK;
 use super::workload::ArrivalsForm;
 use super::{Scenario, span};
 use locklab_protocols::application::{LockDistribution, LockOrder, Purpose, Workload};
@@ -58,6 +59,8 @@ pub(super) struct Form {
     pub(super) most_memory: Spanned<u64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) protocols: Vec<Spanned<String>>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) require: Vec<Spanned<String>>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) lock: LockForm,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -281,7 +284,8 @@ fn is_none(share: &Spanned<u32>) -> bool {
 
 impl From<&Scenario> for Form {
     fn from(scenario: &Scenario) -> Self {
-        let expect = scenario.expect.iter().map(|(protocol, known)| {
+        let expect = scenario.expect.iter().filter(|(protocol, _)| *protocol != EVERY_LOCK);
+        let expect = expect.map(|(protocol, known)| {
             let promised = known.promised.map(|expected| (PROMISED, expected));
             let own = known.guarantees.iter().map(|(guarantee, known)| (guarantee.name(), *known));
             let all = promised.into_iter().chain(own);
@@ -316,6 +320,7 @@ impl From<&Scenario> for Form {
             most_events: placed(scenario.most_events),
             most_memory: placed(scenario.most_memory),
             protocols: scenario.protocols.iter().cloned().map(placed).collect(),
+            require: scenario.required().map(|one| placed(one.name().to_owned())).collect(),
             lock: lock::form(&scenario.lock),
             client,
             server,

@@ -73,7 +73,7 @@ impl OwnNumbers {
         if self.is_empty() {
             return scenario;
         }
-        scenario.expect.clear();
+        scenario.expect.retain(|name, _| name == super::require::EVERY_LOCK);
         scenario.sometimes.clear();
         scenario.sometimes_of.clear();
         // A scenario about locks without a lease stays one.

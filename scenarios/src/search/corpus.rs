@@ -16,7 +16,7 @@ use locklab_protocols::spec::Goal;
 use locklab_protocols::text::UsageError;
 use locklab_sim::chance::Chance;
 use locklab_sim::outcome::Situation;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::Path;
 
@@ -61,6 +61,8 @@ pub struct CorpusPlan {
 pub struct Corpus {
     plans: Vec<CorpusPlan>,
     reached: BTreeSet<Feature>,
+    /// The first warning about each lock and setting in the files that were loaded.
+    warnings: BTreeMap<(String, String), String>,
 }
 
 impl CorpusPlan {
@@ -114,11 +116,21 @@ impl Corpus {
             else {
                 return Err(wrong("its name does not end with the seed of a run").into());
             };
-            if protocols.iter().any(|name| *name == protocol) {
+            if let Some(lock) = known.get(&protocol).filter(|lock| protocols.contains(&lock.name)) {
+                for (key, warning) in scenario.warnings_by_key(&file, &[lock]) {
+                    corpus.warnings.entry((protocol.clone(), key.to_owned())).or_insert(warning);
+                }
+                let scenario = scenario.effective_for(lock);
                 corpus.plans.push(CorpusPlan { protocol, seed, scenario });
             }
         }
         Ok(corpus)
+    }
+
+    /// Warnings about settings in the loaded files that their lock ignores or adjusts, one for
+    /// each lock and setting.
+    pub fn warnings(&self) -> impl Iterator<Item = &str> {
+        self.warnings.values().map(String::as_str)
     }
 
     /// The plans.

@@ -1,7 +1,9 @@
-//! The settings of locks in a file, held against what the locks have: none is dropped in silence.
+//! Validates the lock settings of a file against the settings that each lock has.
 
+use super::lacked::{ORIGINAL_KEYS, usable_servers};
 use super::{COMMON, KnownLocks, LockForm, LockFormValue, LockSettings, WHERE_POSSIBLE};
 use super::{family_of, takes};
+use crate::scenario::check::Strictness;
 use crate::scenario::error::FormError;
 use locklab_protocols::contract::Side;
 use locklab_protocols::family::Description;
@@ -16,13 +18,31 @@ pub(in crate::scenario) fn check(
     servers: Option<&Spanned<usize>>,
     listed: &[Spanned<String>],
     locks: &KnownLocks<'_>,
+    strictness: Strictness,
 ) -> Result<LockSettings, FormError> {
     let readers = locks.readers(listed);
-    let (settings, places) = read(form, listed, locks)?;
-    number_of_servers(servers, &readers, locks)?;
+    let (mut settings, places) = read(form, listed, locks, strictness)?;
+    match strictness {
+        Strictness::Strict => number_of_servers(servers, &readers, locks)?,
+        Strictness::Lenient => {
+            locks.listed(listed).for_each(|lock| prefer_flags(&mut settings, lock))
+        }
+    }
     servers_twice(servers, &readers, &places)?;
-    go_together(&settings, servers, &readers, &places)?;
+    go_together(&settings, servers, &readers, &places, strictness)?;
     Ok(settings)
+}
+
+/// Where `[lock]` has both a flag and a setting that the flag disables (`without_lease` and
+/// `lease`), repeats the flag in the lock's own table, which takes precedence.
+fn prefer_flags(settings: &mut LockSettings, lock: &Description) {
+    for (flag, disabled) in lock.voids.iter().filter(|(flag, _)| ORIGINAL_KEYS.contains(flag)) {
+        let table = settings.of(lock);
+        let conflicts = |key: &&str| table.contains_key(*key) && settings.all.contains_key(*key);
+        if table.get(*flag) == Some(&Value::Bool(true)) && disabled.iter().any(conflicts) {
+            settings.set_of(lock.name, *flag, true);
+        }
+    }
 }
 
 /// The settings of one node, held against the same and against those of `all`.
@@ -35,7 +55,7 @@ pub(in crate::scenario) fn check_of_node(
     locks: &KnownLocks<'_>,
 ) -> Result<LockSettings, FormError> {
     let readers = locks.readers(listed);
-    let (settings, places) = read(form, listed, locks)?;
+    let (settings, places) = read(form, listed, locks, Strictness::Strict)?;
     let counts = |key: &&(String, String)| readers.iter().any(|lock| lock.servers_key == key.1);
     if let Some(key) = places.keys().find(counts) {
         let text = format!("`{}` is one number for all nodes; set it in `[lock]`", key.1);
@@ -43,7 +63,7 @@ pub(in crate::scenario) fn check_of_node(
     }
     read_by(side, &readers, &places)?;
     let servers = servers.map(|servers| Spanned::new(0..0, servers));
-    go_together(&all.with(&settings), servers.as_ref(), &readers, &places)?;
+    go_together(&all.with(&settings), servers.as_ref(), &readers, &places, Strictness::Strict)?;
     Ok(settings)
 }
 
@@ -73,6 +93,7 @@ fn read(
     form: LockForm,
     listed: &[Spanned<String>],
     locks: &KnownLocks<'_>,
+    strictness: Strictness,
 ) -> Result<(LockSettings, Places), FormError> {
     let readers = locks.readers(listed);
     let mut settings = LockSettings::default();
@@ -87,7 +108,9 @@ fn read(
                 // again with its lock alone. `Scenario::settings_lacked_by` says what it does without.
                 let some_have = locks.listed(listed).any(|lock| lock.has(key.as_ref()));
                 let placed = Spanned::new(place, value.clone());
-                for lock in &readers {
+                let may_lack = strictness == Strictness::Lenient
+                    && ORIGINAL_KEYS.contains(&key.as_ref().as_str());
+                for lock in readers.iter().filter(|lock| !may_lack || lock.has(key.as_ref())) {
                     one(&key, &placed, lock, some_have, locks)?;
                 }
                 some_lock_takes(&key, &placed, locks)?;
@@ -263,10 +286,14 @@ fn go_together(
     servers: Option<&Spanned<usize>>,
     readers: &[&Description],
     places: &Places,
+    strictness: Strictness,
 ) -> Result<(), FormError> {
     for lock in readers {
-        let number = servers.map(|servers| *servers.as_ref());
-        if let Err((key, why)) = lock.check(&settings.of(lock), number) {
+        let (table, mut number) = (settings.of(lock), servers.map(|servers| *servers.as_ref()));
+        if strictness == Strictness::Lenient {
+            number = number.map(|number| usable_servers(lock, &table, number));
+        }
+        if let Err((key, why)) = lock.check(&table, number) {
             let tables =
                 [lock.name.to_owned(), family_of(lock), WHERE_POSSIBLE.to_owned(), String::new()];
             let said = tables.into_iter().find_map(|table| places.get(&(table, key.clone())));

@@ -1,13 +1,43 @@
-//! The common settings that a scenario sets for several locks, and that one of them runs without.
+//! Settings that a scenario specifies for several locks, and that one of them cannot apply.
 
-use super::{LockSettings, family_of};
+use super::{KnownLocks, LockSettings, SettingsTable, family_of};
 use crate::input::read_input;
 use crate::scenario::Scenario;
+use crate::scenario::bounds::SERVERS;
 use locklab_protocols::family::Description;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::once;
 use std::path::Path;
 use toml::de::DeTable;
+
+/// The `[lock]` keys of the first release, in which each lock ignored the keys that it lacked.
+pub(super) const ORIGINAL_KEYS: [&str; 17] = [
+    "acquire_timeout",
+    "append_limit",
+    "coordinators",
+    "drift_percent",
+    "expiry",
+    "lease",
+    "lock_delay",
+    "persist",
+    "query_every",
+    "reconfigure_every",
+    "restart_delay",
+    "snapshot_chunk",
+    "snapshot_every",
+    "spread",
+    "transfer_every",
+    "wait_for_replica",
+    "without_lease",
+];
+
+/// Raises `servers` to the lock's minimum, as the first release did. A number that is too large is
+/// returned unchanged, for the lock to reject.
+pub(super) fn usable_servers(lock: &Description, table: &SettingsTable, servers: usize) -> usize {
+    let is_rejected =
+        |number| lock.check(table, Some(number)).is_err_and(|(key, _)| key == "servers");
+    (servers..=SERVERS.most as usize).find(|number| !is_rejected(*number)).unwrap_or(servers)
+}
 
 impl Scenario {
     /// Returns the keys of the settings that are meant for this lock among others, and that it runs without: it has no
@@ -30,6 +60,80 @@ impl Scenario {
             lacked.extend(keys.filter(loses).map(String::as_str));
         }
         lacked
+    }
+
+    /// The value of `servers` that this lock runs with; `None` if it is unset or has no effect.
+    pub(crate) fn servers_for(&self, lock: &Description) -> Option<usize> {
+        let servers = self.servers.filter(|_| lock.chooses_servers)?;
+        Some(usable_servers(lock, &self.lock.of(lock), servers))
+    }
+
+    /// The scenario as this lock runs it: without the `[lock]` settings that the lock ignores, and
+    /// with the number of servers that it uses.
+    #[must_use]
+    pub fn effective_for(mut self, lock: &Description) -> Self {
+        self.servers = self.servers_for(lock);
+        self.lock.all.retain(|key, _| lock.has(key));
+        self
+    }
+
+    /// Returns a warning for each setting that one of these locks ignores or adjusts. `file` is
+    /// the scenario's file, which is read again to find the lines.
+    pub fn setting_warnings(&self, file: &Path, locks: &[&Description]) -> Vec<String> {
+        self.warnings_by_key(file, locks).into_iter().map(|(_, warning)| warning).collect()
+    }
+
+    /// The same warnings, each with the key of its setting.
+    pub(crate) fn warnings_by_key(
+        &self,
+        file: &Path,
+        locks: &[&Description],
+    ) -> Vec<(&str, String)> {
+        let mut lacking: BTreeMap<&str, Vec<&Description>> = BTreeMap::new();
+        for lock in locks {
+            for key in self.settings_lacked_by(lock) {
+                lacking.entry(key).or_default().push(lock);
+            }
+        }
+        let known = KnownLocks::of_program();
+        let warning = |key: &str, locks: &[&Description]| {
+            let is_meant =
+                |table: &str| table == "lock" || locks.iter().any(|lock| table == family_of(lock));
+            let names: Vec<&str> = locks.iter().map(|lock| lock.name).collect();
+            let mut have = known.with_setting(key);
+            have.retain(|name| !names.contains(name));
+            format!(
+                "{}: `{key}` has no effect on `{}`; locks that have it: {}\n\
+                 help: move it to `[lock.NAME]` or `[lock.where-possible]`, or restrict the scenario with `protocols`",
+                place_of_setting(file, key, &is_meant),
+                names.join("`, `"),
+                have.join(", ")
+            )
+        };
+        let servers = self.server_warnings(file, locks).into_iter().map(|text| ("servers", text));
+        lacking.into_iter().map(|(key, locks)| (key, warning(key, &locks))).chain(servers).collect()
+    }
+
+    fn server_warnings(&self, file: &Path, locks: &[&Description]) -> Vec<String> {
+        let Some(asked) = self.servers else { return Vec::new() };
+        let mut by_number: BTreeMap<Option<usize>, Vec<&str>> = BTreeMap::new();
+        for lock in locks.iter().filter(|lock| self.lists(lock.name)) {
+            by_number.entry(self.servers_for(lock)).or_default().push(lock.name);
+        }
+        by_number.remove(&Some(asked));
+        let warning = |(used, names): (Option<usize>, Vec<&str>)| {
+            let (place, names) =
+                (place_of_setting(file, "servers", &str::is_empty), names.join("`, `"));
+            let problem = match used {
+                Some(used) => format!("is {asked}, too few for `{names}`; using {used}"),
+                None => format!("has no effect on `{names}`: the number of servers is fixed"),
+            };
+            format!(
+                "{place}: `servers` {problem}\n\
+                 help: set the number in `[lock.NAME]`, or restrict the scenario with `protocols`"
+            )
+        };
+        by_number.into_iter().map(warning).collect()
     }
 }
 

@@ -1,0 +1,85 @@
+//! Checks that released files still open and released interfaces still work. See `README.md`.
+
+mod interface;
+mod json_keys;
+mod scenario_files;
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use tempfile::TempDir;
+
+/// The first release: its files and its command line are supported.
+const FIRST: &str = "75ce4a1";
+/// The second release: all of its interfaces are supported.
+const SECOND: &str = "9b66d742";
+const RELEASES: [&str; 2] = [FIRST, SECOND];
+
+fn fixture(release: &str, path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("tests/compatibility/fixtures")
+        .join(release)
+        .join(path)
+}
+
+fn read(path: impl AsRef<Path>) -> String {
+    let path = path.as_ref();
+    std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+/// The entries of a directory, sorted.
+fn entries(directory: impl AsRef<Path>) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(directory).expect("the directory exists");
+    let mut paths: Vec<PathBuf> = entries.map(|entry| entry.expect("readable").path()).collect();
+    paths.sort();
+    paths
+}
+
+/// Copies fixtures into a temporary directory, where commands may overwrite them.
+fn scratch(release: &str, paths: &[&str]) -> TempDir {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    for path in paths {
+        copy(&fixture(release, path), &directory.path().join(path));
+    }
+    directory
+}
+
+fn copy(from: &Path, to: &Path) {
+    std::fs::create_dir_all(to.parent().expect("not the root")).expect("writable");
+    if from.is_dir() {
+        for entry in entries(from) {
+            copy(&entry, &to.join(entry.file_name().expect("a name")));
+        }
+    } else {
+        std::fs::copy(from, to).expect("writable");
+    }
+}
+
+/// The result of running `locklab`.
+#[derive(Debug)]
+struct Outcome {
+    code: i32,
+    stdout: String,
+    stderr: String,
+}
+
+impl Outcome {
+    /// Asserts that the command ended with a verdict, and not with an error or a panic.
+    #[track_caller]
+    fn accepted(self) -> Self {
+        assert!([0, 1, 3].contains(&self.code), "exit code {}: {}", self.code, self.stderr);
+        self
+    }
+}
+
+/// Runs `locklab` with arguments that are separated by whitespace.
+fn locklab(directory: impl AsRef<Path>, arguments: &str) -> Outcome {
+    let output = Command::new(env!("CARGO_BIN_EXE_locklab"))
+        .args(arguments.split_whitespace())
+        .current_dir(directory)
+        .env("COLUMNS", "200")
+        .output()
+        .expect("the binary runs");
+    let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
+    let code = output.status.code().expect("not killed by a signal");
+    Outcome { code, stdout: text(output.stdout), stderr: text(output.stderr) }
+}
