@@ -11,6 +11,7 @@ mod backoff;
 mod claims;
 pub mod keys;
 pub mod message;
+mod promises;
 mod server;
 mod settings;
 mod store;

@@ -12,7 +12,7 @@
 //!   old one may still be on its way, and may even set the key. So a client that hears of a key of
 //!   its own that it does not wait for deletes that key.
 //! - When the validity ends, the client reports the lock as lost and does nothing else: the lease
-//!   ends by itself.
+//!   ends by itself. Without [`RedisSettings::reports_loss`], it does not even do that.
 
 #[cfg(test)]
 mod tests;
@@ -218,6 +218,13 @@ impl Claims {
             (RedisAnswer::Taken { .. }, _) if value.owner != self.me => {}
             (RedisAnswer::Taken { .. }, _) if self.lost.get(&lock) == Some(&value.serial) => {}
             (RedisAnswer::Taken { .. }, _) => self.send(lock, value, RedisCommand::DelIfMine, fx),
+            // `SETNX` does not recognize a repeat, and a key that an earlier copy set never expires.
+            (RedisAnswer::Held, Some(Phase::Asking))
+                if self.settings.without_lease && self.claims[&lock].copies > 1 =>
+            {
+                self.abandon(lock, fx);
+                self.wait(lock, fx);
+            }
             (RedisAnswer::Held, Some(Phase::Asking)) => self.wait(lock, fx),
             (RedisAnswer::NoReplicas, Some(Phase::Asking)) => {
                 self.abandon(lock, fx);
@@ -267,12 +274,17 @@ impl Claims {
                 fx.notify(LockEvent::Released { lock, outcome });
             }
             (RedisClientTimer::Validity(_, _, renewal), phase)
-                if current && renewal == claim.renewal =>
+                if current && renewal == claim.renewal && self.has_deadline() =>
             {
                 self.outdated(lock, phase, fx);
             }
             _ => {}
         }
+    }
+
+    /// Returns true if the client stops relying on a lease when its validity ends.
+    fn has_deadline(&self) -> bool {
+        self.settings.reports_loss && !self.settings.without_lease
     }
 
     /// Returns true if half a lease has gone by without an answer. Should the answer still come,
@@ -345,7 +357,7 @@ impl Claims {
         );
         if self.renews {
             let timer = RedisClientTimer::Renew(lock, self.serial);
-            fx.arm(timer, Clock::Monotonic, self.settings.lease / 3);
+            fx.arm(timer, Clock::Monotonic, self.settings.renew_every());
         }
         self.repeat(lock, fx);
     }
@@ -359,7 +371,8 @@ impl Claims {
         let serial = claim.serial;
         let command = match claim.phase {
             Phase::Releasing => RedisCommand::DelIfMine,
-            _ => RedisCommand::SetNxPx { lease: self.settings.lease, fenced: true },
+            _ if self.settings.without_lease => RedisCommand::Setnx,
+            _ => RedisCommand::SetNxPx { lease: self.settings.lease, fenced: self.settings.token },
         };
         self.send(lock, self.value(serial), command, fx);
         fx.arm(
@@ -410,7 +423,7 @@ impl Claims {
     pub(crate) fn drawn<M>(&mut self, draw: u32, fx: &mut Fx<M>) {
         let Some(lock) = self.draws_for.take() else { return };
         let Some(claim) = self.claims.get_mut(&lock) else { return };
-        claim.waited = decorrelated(self.settings.retry, claim.waited, draw);
+        claim.waited = decorrelated(self.settings.first_retry(), claim.waited, draw);
         let timer = RedisClientTimer::Retry(lock, claim.serial);
         fx.arm(timer, Clock::Monotonic, claim.waited);
     }

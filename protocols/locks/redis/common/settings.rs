@@ -1,23 +1,17 @@
-//! The settings that the locks on such servers share, and the promises that follow from them.
+//! The settings that the locks on such servers share.
 
 use super::backoff::{Backoff, Wait};
-use locklab_core::contract::{Assumption, Clock, Fencing, Guarantee, Pace, Promise, Span};
+use locklab_core::contract::{Clock, Span};
 use locklab_core::family::{Draw, DrawnValues};
 use locklab_core::margin::{Margin, check_validity, percent};
 use locklab_core::model::TICK;
-use locklab_core::text::duration;
+use locklab_core::text::{duration, optional_duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// The part of the margin that is the same for every lease: Redis expires keys to the millisecond.
 const ROUNDING: Duration = Duration::from_millis(2);
-
-/// The number of clients that may poll for one lock and still all get it soon enough.
-const CONTENDERS: u32 = 5;
-
-/// The time that a message may take where clients poll at random, and chance picks the next owner.
-const SWIFT: Duration = Duration::from_millis(50);
 
 /// The settings of a lock with a lease.
 #[derive(
@@ -61,6 +55,27 @@ pub struct RedisSettings {
     /// The time that a client waits before it asks again for the first time.
     #[schemars(skip)]
     pub retry: Span,
+    /// The first wait between two attempts, which `backoff` builds on. By default it is random,
+    /// between 50 and 150 ms.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "1ms", "most" = "1h", "read_by" = "clients"))]
+    pub retry_every: Option<Duration>,
+    /// Whether the client tracks its lease and tells the application to stop before it expires.
+    /// Most libraries do not, and their holders keep working.
+    #[schemars(extend("read_by" = "clients"))]
+    pub reports_loss: bool,
+    /// Whether a grant carries a fencing token.
+    #[schemars(extend("read_by" = "clients"))]
+    pub token: bool,
+    /// The percentage of the lease after which a renewing client renews it. By default, a third.
+    #[schemars(range(min = 10, max = 95))]
+    #[schemars(extend("read_by" = "clients"))]
+    pub renew_percent: Option<u32>,
+    /// Whether a client keeps renewing after a renewal got no reply.
+    #[schemars(extend("read_by" = "clients"))]
+    pub retries_renewal: bool,
+    /// Whether keys never expire. A crashed holder then keeps the lock forever.
+    pub without_lease: bool,
 }
 
 /// The moment at which a server's writes become durable.
@@ -102,11 +117,21 @@ impl Default for RedisSettings {
             request_timeout: Duration::from_millis(500),
             backoff: Backoff::DoubledTwice,
             retry: (Duration::from_millis(50)..=Duration::from_millis(150)).into(),
+            retry_every: None,
+            reports_loss: true,
+            token: true,
+            renew_percent: None,
+            retries_renewal: true,
+            without_lease: false,
         }
     }
 }
 
 impl RedisSettings {
+    /// The settings that `without_lease` makes meaningless.
+    pub(crate) const VOIDS: &[(&str, &[&str])] =
+        &[("without_lease", &["lease", "drift_percent", "reports_loss", "token"])];
+
     /// Returns the settings that a search draws for every lock on such servers.
     pub(crate) fn draws() -> Vec<Draw> {
         vec![
@@ -140,9 +165,38 @@ impl RedisSettings {
         usable.saturating_sub(ROUNDING)
     }
 
+    /// Returns the time between two renewals.
+    pub fn renew_every(&self) -> Duration {
+        self.renew_percent.map_or(self.lease / 3, |share| percent(self.lease, share, 100))
+    }
+
+    /// Returns true if renewals follow the schedule that the promises about them assume.
+    pub(crate) fn renews_by_default(&self) -> bool {
+        self.renew_percent.is_none() && self.retries_renewal
+    }
+
+    /// Returns true if grants carry a fencing token.
+    pub(crate) fn has_token(&self) -> bool {
+        self.token && !self.without_lease
+    }
+
+    /// Returns the range of the first wait after a refusal.
+    pub(crate) fn first_retry(&self) -> Span {
+        self.retry_every.map_or(self.retry, Span::from)
+    }
+
     /// Refuses a lease that leaves a client no validity to rely on.
     pub(crate) fn check(&self) -> Result<(), (String, String)> {
         check_validity(self.lease, self.validity())
+    }
+
+    /// Rejects renewal settings for a client that does not renew.
+    pub(crate) fn check_renewal(&self, renews: bool) -> Result<(), (String, String)> {
+        if renews || self.renews_by_default() {
+            return Ok(());
+        }
+        let key = if self.retries_renewal { "renew_percent" } else { "retries_renewal" };
+        Err((key.to_owned(), "has no meaning unless `renews` is true".to_owned()))
     }
 
     /// Returns the true time between the end of the validity and the end of the lease if the
@@ -158,236 +212,24 @@ impl RedisSettings {
         self.margin().rate_bound()
     }
 
-    fn margin(&self) -> Margin {
+    pub(super) fn margin(&self) -> Margin {
         Margin::documented(self.lease, self.drift_percent, ROUNDING)
     }
 
     /// Returns the true time that the lock delay takes at least, if the server's clock is fast by
     /// `rate` percent.
-    fn blocked(&self, rate: u32) -> Duration {
+    pub(super) fn blocked(&self, rate: u32) -> Duration {
         percent(self.lock_delay, 100, 100 + rate)
     }
 
     /// Returns the wait before the next attempt, after so many refusals before this one.
     pub(crate) fn wait(&self, refusals: u32) -> Wait {
-        self.backoff.wait(self.retry, refusals)
+        self.backoff.wait(self.first_retry(), refusals)
     }
 
     /// Returns the range of waits after many refusals.
     pub(crate) fn waits(&self) -> Span {
-        self.backoff.range(self.retry)
-    }
-
-    /// Returns the assumptions under which servers remember their answers.
-    pub(crate) fn memory(&self) -> Vec<Assumption> {
-        match self.persist {
-            SyncPolicy::Always => vec![Assumption::DisksKeepSyncedWrites],
-            SyncPolicy::EverySecond => {
-                vec![Assumption::DisksKeepSyncedWrites, Assumption::DisksKeepUnsyncedWrites]
-            }
-            SyncPolicy::Never => vec![Assumption::ServersStayUp],
-        }
-    }
-
-    /// Returns the assumptions under which leases run for their full length.
-    pub(crate) fn true_clocks(&self, rate: u32) -> Vec<Assumption> {
-        self.clocks(rate, Duration::ZERO)
-    }
-
-    /// Returns the assumption that clock rates are true within `rate` percent and, if leases end by
-    /// wall clocks, that those are set by no more than `jump`.
-    fn clocks(&self, rate: u32, jump: Duration) -> Vec<Assumption> {
-        let mut assumes = vec![Assumption::ClockRateWithinPercent(rate)];
-        if self.expiry == Clock::Wall {
-            assumes.push(Assumption::ClocksJumpAtMost(jump));
-        }
-        assumes
-    }
-
-    /// Promises mutual exclusion while a holder learns of the end of its validity before the next
-    /// client is granted the lock: the better the clocks, the longer a pause may be, and a lock
-    /// delay adds to it. `memory` are the assumptions under which the servers forget nothing.
-    pub(crate) fn mutual_exclusion(&self, memory: &[Assumption]) -> Vec<Promise> {
-        let covered = |(rate, slack)| (rate, slack + self.blocked(rate));
-        self.paused_at_most(Guarantee::MutualExclusion, self.trade(1).map(covered), memory)
-    }
-
-    /// Promises a guarantee while no holder relies on a lease that has ended, at three points of
-    /// the trade between clocks and pauses.
-    pub(crate) fn while_valid(&self, guarantee: Guarantee, others: &[Assumption]) -> Vec<Promise> {
-        self.paused_at_most(guarantee, self.trade(1), others)
-    }
-
-    /// Promises a guarantee while no client pauses for longer than this, for each rate of clocks.
-    fn paused_at_most(
-        &self,
-        guarantee: Guarantee,
-        points: impl Iterator<Item = (u32, Duration)>,
-        others: &[Assumption],
-    ) -> Vec<Promise> {
-        let at = |(rate, pause)| {
-            let mut assumes = vec![Assumption::ClientPauseAtMost(pause)];
-            assumes.extend(self.true_clocks(rate));
-            assumes.extend_from_slice(others);
-            Promise { guarantee, assumes }
-        };
-        points.map(at).collect()
-    }
-
-    /// Promises that no update is lost without a fence: the rest of the lease and the lock delay
-    /// must cover a pause, and also the delay of the last write. A lost write is sent again, so no
-    /// message may be lost.
-    pub(crate) fn unfenced_updates(&self, memory: &[Assumption]) -> Vec<Promise> {
-        let at = |(rate, half)| {
-            let mut assumes = vec![
-                Assumption::ClientPauseAtMost(half),
-                Assumption::DelayAtMost(half + self.blocked(rate)),
-                Assumption::NoLoss,
-                Assumption::NoPartition,
-            ];
-            assumes.extend(self.true_clocks(rate));
-            assumes.extend_from_slice(memory);
-            Promise { guarantee: Guarantee::NoLostUpdate, assumes }
-        };
-        self.trade(2).map(at).collect()
-    }
-
-    /// Returns the promises of a lock on one server that compares owners and counts tokens, and
-    /// whose clients watch their validity; they may renew it.
-    pub(crate) fn one_server(&self, renews: bool) -> Vec<Promise> {
-        let mut promises = vec![Promise::of(Guarantee::GrantExclusion, []), self.linearizable()];
-        // A renewal is sent after a third of the lease, and helps if it is answered before the validity
-        // is over.
-        let renewal = if renews { self.lease / 3 } else { Duration::ZERO };
-        let left = self.validity().saturating_sub(renewal);
-        if !left.is_zero() {
-            promises.push(self.lease_kept(left, renews));
-        }
-        promises.extend(self.progress(Duration::ZERO));
-        promises.extend(self.fenced());
-        promises.extend(self.mutual_exclusion(&self.memory()));
-        promises.extend(self.unfenced_updates(&self.memory()));
-        promises
-    }
-
-    /// Promises that leases are kept. A server whose clock is fast ends them early by true time, so
-    /// its clock must be true; and one that is down or paused while a lease runs out hears no
-    /// renewal. That takes two messages, or four if a replica must hear of it, in the time that is
-    /// `left` for it.
-    pub(crate) fn lease_kept(&self, left: Duration, renews: bool) -> Promise {
-        let pause = (self.lease / 4).min(left / 3);
-        // Each copy of a renewal is synced, too: where copies come faster than that, the line never ends.
-        let sync = if renews { (pause / 4).min(self.request_timeout / 8) } else { pause / 4 };
-        let mut assumes = self.true_clocks(0);
-        assumes.extend([
-            Assumption::ServersStayUp,
-            Assumption::ServerPauseAtMost(pause),
-            // A renewal stands in line behind what others ask for, each with its sync.
-            Assumption::SyncAtMost(sync),
-            Assumption::UsualDelayAtMost((self.lease / 10).min(left / 4)),
-        ]);
-        assumes.extend(self.memory());
-        assumes.sort_unstable();
-        assumes.dedup();
-        Promise { guarantee: Guarantee::LeaseKept, assumes }
-    }
-
-    /// Promises progress, in three ways: while owners may die or lose touch, if there is time for a
-    /// lease to run out; while wall clocks are set as well, for one that was set back prolongs the lease
-    /// of a dead owner by as much; and while nothing of that kind happens, whatever the lease is.
-    /// `more` is the time that servers may take besides.
-    ///
-    /// Clients poll at random, which is fair enough for a few clients and short holds. An answer must
-    /// come while the client waits for it and can use it, after four messages if a replica must hear of
-    /// a grant. A section, with the six messages of a client that has the lock, must be over before the
-    /// validity is: the lock of a client that gave up its work is taken until the lease ends.
-    pub(crate) fn progress(&self, more: Duration) -> Vec<Promise> {
-        let validity = self.validity();
-        let usable = self.acquire_timeout.min(validity);
-        if usable.is_zero() {
-            // No client could use a grant.
-            return Vec::new();
-        }
-        let swift = (self.acquire_timeout / 4).min(validity / 10).min(SWIFT);
-        let fair = [
-            Assumption::ClientsAtMost(CONTENDERS),
-            Assumption::HoldAtMost((self.lease / 10).min(validity / 4)),
-            Assumption::UsualDelayAtMost(swift),
-            Assumption::UsualLossAtMostPercent(self.most_loss()),
-            Assumption::SyncAtMost((usable / 16).min(SWIFT)),
-            Assumption::ServersGoneAtMost(0),
-            Assumption::StorageComesBack,
-        ];
-        let within = |recovery, jump, others: &[Assumption]| {
-            let clocks = self.clocks(self.rate_bound(), jump);
-            Promise::progress(self.pace(recovery), &[&fair, &clocks, others])
-        };
-        let undisturbed = [
-            Assumption::NoLoss,
-            Assumption::NoPartition,
-            Assumption::ClientPauseAtMost(usable / 10),
-            Assumption::ServerPauseAtMost(usable / 10),
-            Assumption::DelayAtMost(usable / 10),
-        ];
-        let leased = self.lease.saturating_add(self.lock_delay).saturating_add(more);
-        let mut promises = vec![within(leased, Duration::ZERO, &[])];
-        if self.expiry == Clock::Wall {
-            promises.push(within(leased.saturating_add(self.lease), self.lease, &[]));
-        }
-        promises.push(within(more, Duration::ZERO, &undisturbed));
-        promises
-    }
-
-    /// Returns how quickly a lock comes free after `recovery`, and changes hands: a client deletes its
-    /// key, and another one asks again.
-    fn pace(&self, recovery: Duration) -> Pace {
-        Pace {
-            recovery,
-            messages: 4,
-            repeat: self.request_timeout,
-            patience: self.acquire_timeout,
-            line: false,
-            poll: Some(self.waits().longest),
-        }
-    }
-
-    /// Returns the number of messages in a hundred that may be lost. If the answer to the last copy
-    /// of a request is lost, and then the deletion of the key, the lock is taken until the lease ends:
-    /// the fewer copies a client sends, the more often.
-    fn most_loss(&self) -> u32 {
-        let copies = self.acquire_timeout.as_nanos() / self.request_timeout.as_nanos().max(1);
-        4 + u32::try_from(copies * 4).unwrap_or(u32::MAX).min(16)
-    }
-
-    /// Promises linearizability while no message is doubled: a client whose release arrives twice
-    /// may hear of its own success as a failure.
-    fn linearizable(&self) -> Promise {
-        let mut assumes = vec![Assumption::NoDuplication];
-        assumes.extend(self.memory());
-        Promise { guarantee: Guarantee::Linearizable, assumes }
-    }
-
-    /// Iterates over pairs of a rate and a share of the slack that it leaves, best clocks first.
-    fn trade(&self, shares: u32) -> impl Iterator<Item = (u32, Duration)> + '_ {
-        self.margin().trade().map(move |(rate, slack)| (rate, slack / shares))
-    }
-
-    /// Returns the promises of a lock with durable tokens about data behind a fence.
-    pub(crate) fn fenced(&self) -> Vec<Promise> {
-        let with = |guarantee, fencing: Option<Fencing>| {
-            let mut assumes = self.memory();
-            if let Some(fencing) = fencing {
-                assumes
-                    .extend([Assumption::FencingAtLeast(fencing), Assumption::StorageKeepsWrites]);
-            }
-            Promise { guarantee, assumes }
-        };
-        vec![
-            with(Guarantee::TokenOrder, None),
-            with(Guarantee::FencedWrites, Some(Fencing::Writes)),
-            with(Guarantee::OwnerServed, Some(Fencing::Writes)),
-            with(Guarantee::NoLostUpdate, Some(Fencing::ReadsAndWrites)),
-        ]
+        self.backoff.range(self.first_retry())
     }
 }
 

@@ -17,7 +17,8 @@ pub struct ReadWriteClient {
 
 impl ReadWriteClient {
     pub(super) fn new(settings: RedisSettings, id: ClientId) -> Self {
-        Self { watchdog: WatchdogClient::new(settings, id, true), modes: BTreeMap::new() }
+        let watchdog = WatchdogClient::new(settings, id, settings.reports_loss);
+        Self { watchdog, modes: BTreeMap::new() }
     }
 
     /// Returns the client of the lease, which knows no modes.

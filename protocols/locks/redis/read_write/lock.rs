@@ -54,10 +54,19 @@ use serde::{Deserialize, Serialize};
     Deserialize,
     JsonSchema,
 )]
+#[schemars(transform = without_periodic_sync)]
 pub struct ReadWrite {
     /// The settings that all locks with a lease on such servers share.
     #[serde(flatten)]
     pub settings: RedisSettings,
+}
+
+/// Restricts the setting `persist`: this server syncs each write, or none.
+fn without_periodic_sync(schema: &mut schemars::Schema) {
+    let persist = schema.pointer_mut("/properties/persist").and_then(|value| value.as_object_mut());
+    let persist = persist.expect("the settings have `persist`");
+    persist.remove("$ref");
+    persist.insert("enum".to_owned(), ["always", "never"].as_slice().into());
 }
 
 /// The messages between clients and the server.
@@ -98,9 +107,8 @@ impl Family for Locks {
         &[("rreadwritelock", "read-write")]
     }
 
-    /// Its server always writes before it answers, and frees a lock as soon as its lease is over.
     fn unused(_: &ReadWrite) -> Vec<&'static str> {
-        vec!["persist", "lock_delay"]
+        vec!["lock_delay", "token", "without_lease"]
     }
 
     fn settled(protocol: ReadWrite) -> Result<ReadWrite, (String, String)> {
@@ -113,7 +121,7 @@ impl Family for Locks {
     }
 
     fn draws() -> Vec<Draw> {
-        RedisSettings::draws()
+        RedisSettings::draws().into_iter().filter(|draw| draw.key != "persist").collect()
     }
 }
 
@@ -127,7 +135,7 @@ impl Protocol for ReadWrite {
     }
 
     fn server(&self, _: ServerId, disk: &SharedLocks) -> ReadWriteServer {
-        ReadWriteServer::new(self.settings.expiry, disk)
+        ReadWriteServer::new(&self.settings, disk)
     }
 
     fn aged_disk(&self, _: ServerId) -> SharedLocks {

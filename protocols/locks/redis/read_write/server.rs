@@ -3,6 +3,7 @@
 use super::ReadWriteMessage;
 use crate::common::keys::KeyExpiry;
 use crate::common::message::{RedisAnswer, RedisCommand, RedisRequest, RedisValue};
+use crate::common::{RedisSettings, SyncPolicy};
 use locklab_core::contract::AGED;
 use locklab_core::prelude::*;
 use serde::{Deserialize, Serialize};
@@ -75,14 +76,16 @@ pub struct HoldExpiry(LockId, u64);
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct ReadWriteServer {
     expiry: Clock,
+    persist: SyncPolicy,
     locks: SharedLocks,
     /// A request that waits for a reading of the wall clock, which is the next input.
     asked: Option<(NodeId, RedisRequest, Mode)>,
 }
 
 impl ReadWriteServer {
-    pub(super) fn new(expiry: Clock, disk: &SharedLocks) -> Self {
-        Self { expiry, locks: disk.clone(), asked: None }
+    pub(super) fn new(settings: &RedisSettings, disk: &SharedLocks) -> Self {
+        let RedisSettings { expiry, persist, .. } = *settings;
+        Self { expiry, persist, locks: disk.clone(), asked: None }
     }
 
     /// Returns the locks that somebody has, as they are in memory.
@@ -239,8 +242,10 @@ impl ReadWriteServer {
 
     fn change(&mut self, lock: LockId, shared: SharedLock, fx: &mut Effects<Self>) {
         self.locks.apply((lock, shared.clone()));
-        fx.write((lock, shared));
-        fx.sync();
+        if self.persist != SyncPolicy::Never {
+            fx.write((lock, shared));
+            fx.sync();
+        }
     }
 }
 

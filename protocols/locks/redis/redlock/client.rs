@@ -5,6 +5,7 @@
 //! validity does not do instead: where the client stood still, the votes that wait for it may be
 //! handed to it before that timer.
 
+mod extension;
 #[cfg(test)]
 mod tests;
 
@@ -13,6 +14,7 @@ use crate::common::message::{
     RedisAnswer, RedisCommand, RedisMessage, RedisReply, RedisRequest, RedisValue,
 };
 use crate::common::{Wait, decorrelated};
+use extension::Extensions;
 use locklab_core::prelude::*;
 use serde::{Deserialize, Serialize};
 
@@ -29,6 +31,10 @@ pub enum RedlockTimer {
     ReleaseOver(LockId, u32),
     /// The validity that counts from this ballot is over.
     Validity(LockId, u32),
+    /// The next extension of a held lock is due.
+    Extend(LockId, u32),
+    /// The validity that counts from this ballot's extension with this number has ended.
+    ExtendedValidity(LockId, u32, u32),
 }
 
 /// A set of servers.
@@ -92,6 +98,7 @@ pub struct Ballot {
     doubtful: bool,
     /// The reading of its clock from which the validity counts; `None` before the first look.
     began: Option<Reading>,
+    extensions: Extensions,
 }
 
 /// The client of [`Redlock`].
@@ -100,6 +107,7 @@ pub struct RedlockClient {
     settings: RedisSettings,
     servers: usize,
     quorum: usize,
+    renews: bool,
     me: Owner,
     serial: u32,
     ballots: BTreeMap<LockId, Ballot>,
@@ -120,6 +128,7 @@ impl RedlockClient {
             settings: redlock.settings,
             servers: redlock.servers,
             quorum: redlock.quorum(),
+            renews: redlock.renews,
             me: Owner::first(id),
             serial: 0,
             ballots: BTreeMap::new(),
@@ -152,6 +161,7 @@ impl RedlockClient {
             again: Votes::default(),
             doubtful: false,
             began: None,
+            extensions: Extensions::default(),
         };
         self.ballots.insert(lock, ballot);
         let patience = self.settings.acquire_timeout;
@@ -240,6 +250,9 @@ impl RedlockClient {
                     self.lose_ballot(lock, fx);
                 }
             }
+            (RedisAnswer::Prolonged { renewal, mine: true }, Some(Stage::Held), _) => {
+                self.extended(lock, server, renewal, fx);
+            }
             (RedisAnswer::Deleted(done), Some(Stage::Releasing), Some(ballot)) => {
                 if done {
                     ballot.yes.insert(server);
@@ -258,6 +271,8 @@ impl RedlockClient {
         | RedlockTimer::Retry(lock, serial)
         | RedlockTimer::GiveUp(lock, serial)
         | RedlockTimer::ReleaseOver(lock, serial)
+        | RedlockTimer::Extend(lock, serial)
+        | RedlockTimer::ExtendedValidity(lock, serial, _)
         | RedlockTimer::Validity(lock, serial)) = timer;
         let Some(ballot) = self.ballots.get(&lock).copied() else {
             return;
@@ -275,10 +290,12 @@ impl RedlockClient {
                 self.give_up(lock, fx);
             }
             (RedlockTimer::Validity(..), Stage::Held) if current => {
-                self.ballots.remove(&lock);
-                self.lost.insert(lock, serial);
-                fx.notify(LockEvent::Lost { lock });
+                self.validity_ended(lock, 0, fx)
             }
+            (RedlockTimer::ExtendedValidity(_, _, number), Stage::Held) if current => {
+                self.validity_ended(lock, number, fx);
+            }
+            (RedlockTimer::Extend(..), Stage::Held) if current => self.extend(lock, fx),
             (RedlockTimer::Answers(..), Stage::Releasing) if current => {
                 self.delete_again(lock, fx);
             }
@@ -295,7 +312,9 @@ impl RedlockClient {
             fx.disarm(RedlockTimer::Answers(lock, ballot.serial));
             fx.disarm(RedlockTimer::GiveUp(lock, ballot.first));
             let token = None;
+            let serial = ballot.serial;
             fx.notify(LockEvent::Granted { lock, token });
+            self.schedule_extension(lock, serial, fx);
         }
     }
 
@@ -326,7 +345,7 @@ impl RedlockClient {
     fn drawn(&mut self, draw: u32, fx: &mut Fx) {
         let Some(lock) = self.draws_for.take() else { return };
         let Some(ballot) = self.ballots.get_mut(&lock) else { return };
-        ballot.waited = decorrelated(self.settings.retry, ballot.waited, draw);
+        ballot.waited = decorrelated(self.settings.first_retry(), ballot.waited, draw);
         fx.arm(RedlockTimer::Retry(lock, ballot.serial), Clock::Monotonic, ballot.waited);
     }
 

@@ -25,7 +25,7 @@ impl Conformance for Redlock {
             [(1, 0), (2, 0), (5, 3), (5, 10), (5, 30)].map(|(servers, seconds)| {
                 let restart_delay = Duration::from_secs(seconds);
                 let set = format!("{set}, back after {seconds} s");
-                (set, Self { settings, servers, restart_delay })
+                (set, Self { settings, servers, restart_delay, ..*self })
             })
         };
         variants(usual).into_iter().flat_map(of).collect()

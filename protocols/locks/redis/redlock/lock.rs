@@ -68,6 +68,9 @@ pub struct Redlock {
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "servers"))]
     pub restart_delay: Duration,
+    /// Whether the client extends the lock at a majority of the servers while it holds it.
+    #[schemars(extend("read_by" = "clients"))]
+    pub renews: bool,
 }
 
 impl Default for Redlock {
@@ -80,6 +83,7 @@ impl Default for Redlock {
             },
             servers: 5,
             restart_delay: Duration::ZERO,
+            renews: false,
         }
     }
 }
@@ -149,7 +153,12 @@ impl Family for Locks {
         Some(if right { Ok(Redlock { servers, ..*protocol }) } else { Err(wrong) })
     }
 
+    fn unused(_: &Redlock) -> Vec<&'static str> {
+        vec!["token", "retries_renewal", "without_lease"]
+    }
+
     fn settled(protocol: Redlock) -> Result<Redlock, (String, String)> {
+        protocol.settings.check_renewal(protocol.renews)?;
         protocol.settings.check().map(|()| protocol)
     }
 
@@ -236,10 +245,21 @@ impl Protocol for Redlock {
             ],
         );
         linearizable.assumes.extend(settings.true_clocks(0));
-        let mut promises = vec![Promise::of(Guarantee::GrantExclusion, []), linearizable];
+        let mut promises = vec![Promise::of(Guarantee::GrantExclusion, [])];
+        if settings.reports_loss && !self.renews {
+            promises.push(linearizable);
+        }
         promises.extend(progress);
         promises.extend(settings.mutual_exclusion(&self.memory()));
         promises.extend(settings.unfenced_updates(&self.memory()));
         promises
+    }
+
+    fn semantics(&self) -> Semantics {
+        Semantics { renews: self.renews, ..Semantics::default() }
+    }
+
+    fn is_renewal(&self, message: &RedisMessage) -> bool {
+        matches!(message, RedisMessage::Request(request) if request.is_renewal())
     }
 }

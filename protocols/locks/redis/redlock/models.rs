@@ -56,7 +56,7 @@ pub fn redlock(servers: usize, clients: usize, crashes: u8) -> ModelConfig<Redlo
         request_timeout,
         ..RedisSettings::default()
     };
-    let protocol = Redlock { settings, servers, restart_delay: Duration::ZERO };
+    let protocol = Redlock { settings, servers, ..Redlock::default() };
     let config = ModelConfig::new(protocol, clients, 1, Fencing::None);
     let mut config = config.with_alike_nodes(1);
     config.bounds =
@@ -90,7 +90,7 @@ pub fn redlock_border() -> TimedBorder<Redlock> {
         chooses_servers: true,
         lock: |lease, margin_percent, servers| {
             let settings = RedisSettings::of_ticks(lease, margin_percent);
-            Redlock { settings, servers, restart_delay: Duration::ZERO }
+            Redlock { settings, servers, ..Redlock::default() }
         },
         is_measured: |timer| match timer {
             SystemTimer::Server(timer) => timer.ends_lease(),

@@ -134,9 +134,21 @@ impl Family for Locks {
         ]
     }
 
-    /// Returns what the copied code does not know: a margin, for its clients count no validity, and other waits.
     fn unused(protocol: &Ttl) -> Vec<&'static str> {
-        if protocol.policy == Policy::Naive { vec!["drift_percent", "backoff"] } else { Vec::new() }
+        let renewal = ["renew_percent", "retries_renewal"];
+        let deadline = ["reports_loss", "without_lease"];
+        match protocol.policy {
+            Policy::Naive => {
+                [&["drift_percent", "backoff", "retry_every", "token"][..], &renewal, &deadline]
+                    .concat()
+            }
+            Policy::Plain => renewal.to_vec(),
+            Policy::Watchdog | Policy::WatchdogSilent => deadline.to_vec(),
+        }
+    }
+
+    fn voids() -> &'static [(&'static str, &'static [&'static str])] {
+        RedisSettings::VOIDS
     }
 
     fn settled(protocol: Ttl) -> Result<Ttl, (String, String)> {
@@ -196,7 +208,8 @@ impl Protocol for Ttl {
     fn semantics(&self) -> Semantics {
         let renews = matches!(self.policy, Policy::Watchdog | Policy::WatchdogSilent);
         Semantics {
-            fenced: self.policy != Policy::Naive,
+            fenced: self.policy != Policy::Naive && self.settings.has_token(),
+            keeps_until_released: self.settings.without_lease,
             reentrant: renews,
             renews,
             ..Semantics::default()

@@ -37,11 +37,11 @@ use locklab_core::prelude::*;
 /// A client that relies on a lock only for as long as the lease surely runs.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct PlainClient {
-    pub(super) claims: Claims,
+    pub(crate) claims: Claims,
 }
 
 impl PlainClient {
-    pub(super) fn new(settings: RedisSettings, id: ClientId) -> Self {
+    pub(crate) fn new(settings: RedisSettings, id: ClientId) -> Self {
         Self { claims: Claims::new(settings, id) }
     }
 
@@ -51,7 +51,7 @@ impl PlainClient {
     }
 
     #[inline]
-    pub(super) fn step(&mut self, input: InputOf<TtlClient>, fx: &mut Effects<TtlClient>) {
+    pub(crate) fn step(&mut self, input: InputOf<TtlClient>, fx: &mut Effects<TtlClient>) {
         match input {
             Input::Started(incarnation) => self.claims.start(incarnation),
             Input::Command(Command::Acquire { locks }) => self.claims.acquire(locks.only(), fx),

@@ -53,11 +53,16 @@ fn renewals_arrive(settings: &RedisSettings) -> Vec<Assumption> {
 
 /// Returns the promises of the lock. The drift counts for requests only: a holder has no validity.
 pub(super) fn promises(settings: &RedisSettings) -> Vec<Promise> {
-    let mut promises =
-        vec![Promise::of(Guarantee::GrantExclusion, []), settings.lease_kept(settings.lease, true)];
+    let mut promises = vec![Promise::of(Guarantee::GrantExclusion, [])];
+    if settings.renews_by_default() {
+        promises.push(settings.lease_kept(settings.lease, true));
+    }
     promises.extend(settings.progress(Duration::ZERO));
     promises.extend(settings.fenced());
-    let while_renewed = |guarantee| Promise { guarantee, assumes: renewals_arrive(settings) };
+    let while_renewed = |guarantee| match settings.renews_by_default() {
+        true => Promise { guarantee, assumes: renewals_arrive(settings) },
+        false => settings.while_sections_are_short(guarantee, &[]),
+    };
     promises.extend([
         while_renewed(Guarantee::MutualExclusion),
         while_renewed(Guarantee::NoLostUpdate),

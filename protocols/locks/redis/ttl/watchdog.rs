@@ -58,6 +58,10 @@ impl WatchdogClient {
         Self { claims, own_deadline, watches: BTreeMap::new() }
     }
 
+    pub(crate) fn claims_mut(&mut self) -> &mut Claims {
+        &mut self.claims
+    }
+
     /// Iterates over its claims, in the order of their locks.
     pub fn claims(&self) -> impl Iterator<Item = (LockId, &Claim)> {
         self.claims.iter()
@@ -137,6 +141,9 @@ impl WatchdogClient {
             RedisClientTimer::Renew(lock, serial) if self.watches_over(lock, serial) => {
                 self.renew(lock, serial, fx);
             }
+            RedisClientTimer::Repeat(lock, serial) if self.renewal_failed(lock, serial) => {
+                self.renewing_ends(lock, fx);
+            }
             RedisClientTimer::Repeat(lock, serial) if self.watches_over(lock, serial) => {
                 if self.watches[&lock].pending {
                     self.send_renewal(lock, serial, fx);
@@ -166,6 +173,13 @@ impl WatchdogClient {
         {
             watch.pending = false;
         }
+    }
+
+    /// Returns true if a renewal is unanswered and the client does not retry renewals.
+    fn renewal_failed(&self, lock: LockId, serial: u32) -> bool {
+        !self.claims.settings.retries_renewal
+            && self.watches_over(lock, serial)
+            && self.watches[&lock].pending
     }
 
     fn watches_over(&self, lock: LockId, serial: u32) -> bool {
@@ -203,7 +217,7 @@ impl WatchdogClient {
             fx.arm(timer, Clock::Monotonic, settings.validity());
         }
         let timer = RedisClientTimer::Renew(lock, serial);
-        fx.arm(timer, Clock::Monotonic, settings.lease / 3);
+        fx.arm(timer, Clock::Monotonic, settings.renew_every());
         self.send_renewal(lock, serial, fx);
     }
 
@@ -242,6 +256,9 @@ impl WatchdogClient {
 
 /// Returns the promises of the lock.
 pub(crate) fn promises(settings: &RedisSettings) -> Vec<Promise> {
+    if !settings.reports_loss {
+        return super::silent::promises(settings);
+    }
     let mut promises = settings.one_server(true);
     promises.retain(|promise| promise.guarantee != Guarantee::Linearizable);
     // Holds are counted at the client: an inner release is answered there, and the answer is right

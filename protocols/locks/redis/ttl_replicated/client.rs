@@ -1,51 +1,108 @@
-//! The client: like that of [`Ttl`](crate::ttl::Ttl), but it also looks for the primary.
+//! The client: that of `ttl` or `ttl-watchdog`, which also looks for the primary.
 
 #[cfg(test)]
 mod tests;
 
-use super::{Claims, RedisAnswer, RedisClientTimer, RedisMessage, RedisReply, ReplicatedMessage};
-use crate::common::{Claim, Fx};
+use super::{
+    RedisAnswer, RedisClientTimer, RedisMessage, RedisReply, ReplicatedMessage, TtlReplicated,
+};
+use crate::common::{Claim, Claims, Fx};
+use crate::ttl::TtlClient;
+use crate::ttl::plain::PlainClient;
+use crate::ttl::watchdog::WatchdogClient;
 use locklab_core::prelude::*;
 
-/// The client of [`TtlReplicated`](super::TtlReplicated).
+/// The client of [`TtlReplicated`].
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct ReplicatedClient {
-    claims: Claims,
-    /// Set if it has followed a redirection since its last request that timed out. It follows only
-    /// one at once, and then waits: between two failovers, both servers may be replicas.
+    inner: SingleServerClient,
+    /// Whether it has followed a redirection since its last timeout. It follows only one and then
+    /// waits, because between two failovers both servers may be replicas.
     redirected: bool,
 }
 
+/// The client that talks to whichever server is believed to be the primary.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+enum SingleServerClient {
+    Plain(PlainClient),
+    Renewing(WatchdogClient),
+}
+
 impl ReplicatedClient {
-    pub(super) fn new(claims: Claims) -> Self {
-        Self { claims, redirected: false }
+    pub(super) fn new(lock: &TtlReplicated, id: ClientId) -> Self {
+        let settings = lock.settings;
+        let inner = if lock.renews {
+            SingleServerClient::Renewing(WatchdogClient::new(settings, id, settings.reports_loss))
+        } else {
+            SingleServerClient::Plain(PlainClient::new(settings, id))
+        };
+        Self { inner, redirected: false }
     }
 
     /// Iterates over its claims, in the order of their locks.
     pub fn claims(&self) -> impl Iterator<Item = (LockId, &Claim)> {
-        self.claims.iter()
+        let claims: Vec<_> = match &self.inner {
+            SingleServerClient::Plain(client) => client.claims().collect(),
+            SingleServerClient::Renewing(client) => client.claims().collect(),
+        };
+        claims.into_iter()
     }
 
-    /// Makes the other server the one that gets the next request.
-    fn turn(&mut self) {
-        self.claims.server = other(self.claims.server);
+    fn claims_mut(&mut self) -> &mut Claims {
+        match &mut self.inner {
+            SingleServerClient::Plain(client) => &mut client.claims,
+            SingleServerClient::Renewing(client) => client.claims_mut(),
+        }
     }
 
-    fn hear(&mut self, from: ServerId, reply: &RedisReply, fx: &mut Fx<ReplicatedMessage>) {
-        match reply.answer {
-            RedisAnswer::ReadOnly if self.claims.waits(reply.lock, reply.value) => {
-                if from == self.claims.server && !self.redirected {
-                    self.redirected = true;
-                    self.turn();
-                    self.claims.repeat(reply.lock, fx);
-                }
-            }
-            RedisAnswer::ReadOnly => {}
-            _ => {
-                // A server that executes a command is the primary, or believes to be.
-                self.claims.server = from;
-                self.claims.hear(reply, fx);
-            }
+    /// Passes an input to the inner client, and wraps the messages that it sends.
+    fn forward(&mut self, input: InputOf<TtlClient>, fx: &mut Fx<ReplicatedMessage>) {
+        let mut effects = Effects::<TtlClient>::default();
+        match &mut self.inner {
+            SingleServerClient::Plain(client) => client.step(input, &mut effects),
+            SingleServerClient::Renewing(client) => client.step(input, &mut effects),
+        }
+        for effect in effects.drain() {
+            fx.push(effect.lift(ReplicatedMessage::Client, |timer| timer, |never| never));
+        }
+    }
+
+    /// Sends the next request to the other server.
+    fn switch_server(&mut self) {
+        let claims = self.claims_mut();
+        claims.server = other(claims.server);
+    }
+
+    fn on_reply(&mut self, from: ServerId, reply: RedisReply, fx: &mut Fx<ReplicatedMessage>) {
+        let claims = self.claims_mut();
+        if reply.answer != RedisAnswer::ReadOnly {
+            // A server that executes a command is the primary, or believes that it is.
+            claims.server = from;
+            let body = RedisMessage::Reply(reply);
+            return self.forward(Input::Message { from: from.into(), body }, fx);
+        }
+        if claims.waits(reply.lock, reply.value) && from == claims.server && !self.redirected {
+            self.redirected = true;
+            self.switch_server();
+            self.claims_mut().repeat(reply.lock, fx);
+        }
+    }
+
+    /// After a timeout, a repeated request goes to the other server. A deletion that undoes an
+    /// abandoned request still goes to the server that got the request.
+    fn on_timer(&mut self, timer: RedisClientTimer, fx: &mut Fx<ReplicatedMessage>) {
+        let repeats = matches!(timer, RedisClientTimer::Repeat(..));
+        let gives_up =
+            matches!(timer, RedisClientTimer::GiveUp(lock, _) if self.claims_mut().asks(lock));
+        if repeats || gives_up {
+            self.redirected = false;
+        }
+        if repeats {
+            self.switch_server();
+        }
+        self.forward(Input::Fired(timer), fx);
+        if gives_up {
+            self.switch_server();
         }
     }
 }
@@ -62,31 +119,14 @@ impl Node for ReplicatedClient {
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
         match input {
-            Input::Started(incarnation) => self.claims.start(incarnation),
-            Input::Command(Command::Acquire { locks }) => self.claims.acquire(locks.only(), fx),
-            Input::Command(Command::Release { lock }) => self.claims.release(lock, fx),
+            Input::Started(incarnation) => self.forward(Input::Started(incarnation), fx),
+            Input::Command(command) => self.forward(Input::Command(command), fx),
             Input::Message {
                 from: NodeId::Server(server),
                 body: ReplicatedMessage::Client(RedisMessage::Reply(reply)),
-            } => self.hear(server, &reply, fx),
-            Input::Fired(timer) => {
-                // A client whose request timed out turns to the other server. A repeated request
-                // goes there; a deletion goes to the server that got the request.
-                let asks_again = matches!(timer, RedisClientTimer::Repeat(..));
-                let gives_up =
-                    matches!(timer, RedisClientTimer::GiveUp(lock, _) if self.claims.asks(lock));
-                if asks_again || gives_up {
-                    self.redirected = false;
-                }
-                if asks_again {
-                    self.turn();
-                }
-                self.claims.fire(timer, fx);
-                if gives_up {
-                    self.turn();
-                }
-            }
-            Input::Drawn(draw) => self.claims.drawn(draw, fx),
+            } => self.on_reply(server, reply, fx),
+            Input::Fired(timer) => self.on_timer(timer, fx),
+            Input::Drawn(draw) => self.forward(Input::Drawn(draw), fx),
             _ => {}
         }
     }

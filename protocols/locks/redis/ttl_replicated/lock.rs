@@ -32,10 +32,11 @@
 //! - `WAIT` closes the first of these gaps, at the price that no lock is granted while the replica
 //!   is away. The lease is still judged by two clocks.
 
+use crate::common::RedisClientTimer;
 use crate::common::RedisSettings;
 use crate::common::keys::{Keys, KeysChange};
 use crate::common::message::{RedisAnswer, RedisMessage, RedisReply, RedisRequest};
-use crate::common::{Claims, RedisClientTimer};
+use crate::ttl::watchdog;
 use locklab_core::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
 use locklab_core::prelude::*;
 use schemars::JsonSchema;
@@ -61,6 +62,10 @@ pub struct TtlReplicated {
     /// True if a grant is answered only when the replica has it.
     #[schemars(extend("read_by" = "servers"))]
     pub wait_for_replica: bool,
+    /// Whether the client renews its lease while it holds the lock, and is reentrant, like that of
+    /// `ttl-watchdog`.
+    #[schemars(extend("read_by" = "clients"))]
+    pub renews: bool,
     /// The time without an acknowledgement after which a grant that waits for one is refused.
     #[schemars(skip)]
     pub wait_timeout: Duration,
@@ -77,6 +82,7 @@ impl Default for TtlReplicated {
         Self {
             settings: RedisSettings::default(),
             wait_for_replica: false,
+            renews: false,
             wait_timeout: Duration::from_millis(300),
             ping_every: Duration::from_millis(200),
             failover_timeout: Duration::from_secs(2),
@@ -110,7 +116,15 @@ impl Family for Locks {
         &[("sentinel", "ttl-replicated"), ("redis-sentinel", "ttl-replicated")]
     }
 
+    fn voids() -> &'static [(&'static str, &'static [&'static str])] {
+        RedisSettings::VOIDS
+    }
+
     fn settled(protocol: TtlReplicated) -> Result<TtlReplicated, (String, String)> {
+        if protocol.renews && protocol.settings.without_lease {
+            return Err(("renews".to_owned(), "has no meaning with `without_lease`".to_owned()));
+        }
+        protocol.settings.check_renewal(protocol.renews)?;
         protocol.settings.check().map(|()| protocol)
     }
 
@@ -280,7 +294,7 @@ impl Protocol for TtlReplicated {
     }
 
     fn client(&self, id: ClientId, (): &()) -> ReplicatedClient {
-        ReplicatedClient::new(Claims::new(self.settings, id))
+        ReplicatedClient::new(self, id)
     }
 
     /// Returns the owners by the accounts of all servers that believe to be the primary.
@@ -294,7 +308,10 @@ impl Protocol for TtlReplicated {
     }
 
     fn promises(&self) -> Vec<Promise> {
-        let mut promises = self.settings.one_server(false);
+        let mut promises = match self.renews {
+            true => watchdog::promises(&self.settings),
+            false => self.settings.one_server(false),
+        };
         promises.retain(|promise| promise.guarantee != Guarantee::Progress);
         for promise in &mut promises {
             promise.assumes.extend(self.no_failover());
@@ -304,12 +321,25 @@ impl Protocol for TtlReplicated {
         for promise in &mut progress {
             promise.assumes.push(Assumption::UsualLossAtMostPercent(MOST_LOSS));
         }
-        promises.extend(progress);
+        promises.extend(progress.into_iter().filter(|_| !self.settings.without_lease));
         promises
     }
 
     fn semantics(&self) -> Semantics {
-        Semantics { fenced: true, ..Semantics::default() }
+        Semantics {
+            fenced: self.settings.has_token(),
+            reentrant: self.renews,
+            renews: self.renews,
+            keeps_until_released: self.settings.without_lease,
+            ..Semantics::default()
+        }
+    }
+
+    fn is_renewal(&self, message: &ReplicatedMessage) -> bool {
+        matches!(
+            message,
+            ReplicatedMessage::Client(RedisMessage::Request(request)) if request.is_renewal()
+        )
     }
 
     fn in_role(&self, role: Role, servers: Servers<'_, Self>) -> Vec<ServerId> {
