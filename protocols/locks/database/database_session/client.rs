@@ -40,6 +40,17 @@ struct Hold {
     times: u32,
 }
 
+/// The client timeout of the statement in flight.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Deadline {
+    /// It has none.
+    None,
+    /// This much is left after the next repeat.
+    Remaining(Duration),
+    /// It has passed. The application was refused, and the result is discarded.
+    Passed,
+}
+
 /// A client of a database.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct DatabaseClient {
@@ -56,6 +67,7 @@ pub struct DatabaseClient {
     repeats: u32,
     /// The statements that are to be executed; the first one is on its way.
     waiting: VecDeque<Statement>,
+    deadline: Deadline,
     held: BTreeMap<LockId, Hold>,
 }
 
@@ -70,6 +82,7 @@ impl DatabaseClient {
             statements: 0,
             repeats: 0,
             waiting: VecDeque::new(),
+            deadline: Deadline::None,
             held: BTreeMap::new(),
         }
     }
@@ -137,10 +150,22 @@ impl DatabaseClient {
                 self.link = Link::Connecting;
             }
             Link::Connecting => {}
-            Link::Open(_) => self.statements += 1,
+            Link::Open(_) => {
+                self.statements += 1;
+                let timeout = self.awaited_lock().and(self.settings.client_timeout);
+                self.deadline = timeout.map_or(Deadline::None, Deadline::Remaining);
+            }
         }
         self.repeats = 0;
         self.say(fx);
+    }
+
+    /// Returns the lock that the statement in flight requests.
+    fn awaited_lock(&self) -> Option<LockId> {
+        match self.waiting.front()? {
+            Statement::Lock(lock) | Statement::Share(lock) => Some(*lock),
+            Statement::Unlock(_) | Statement::Commit(_) => None,
+        }
     }
 
     /// Says what has no answer yet.
@@ -152,13 +177,23 @@ impl DatabaseClient {
             Link::Open(id) => DatabaseMessage::Execute(id, self.statements, statement),
         };
         fx.send(self.server, message);
-        let after = (REPEAT * (1 << self.repeats)).min(MOST_PATIENT_REPEAT);
+        let mut after = (REPEAT * (1 << self.repeats)).min(MOST_PATIENT_REPEAT);
+        if let Deadline::Remaining(remaining) = &mut self.deadline {
+            after = after.min(*remaining);
+            *remaining -= after;
+        }
         fx.arm(RepeatStatement, Clock::Monotonic, after);
     }
 
     /// Says it again. A client of two servers asks the other one if this one gives no connection, and gives up a connection
     /// on which it has heard nothing for a while (`tcp_user_timeout`).
     fn repeat(&mut self, fx: &mut Effects<Self>) {
+        if let (Deadline::Remaining(Duration::ZERO), Some(lock)) =
+            (self.deadline, self.awaited_lock())
+        {
+            self.deadline = Deadline::Passed;
+            fx.notify(LockEvent::Refused { lock, definite: false });
+        }
         if self.settings.is_pair() {
             match self.link {
                 Link::Open(connection) if self.repeats == MOST_REPEATS => {
@@ -236,6 +271,11 @@ impl DatabaseClient {
         }
         let Some(statement) = self.waiting.pop_front() else { return };
         match (statement, result) {
+            _ if self.deadline == Deadline::Passed => {
+                if self.settings.rolls_back(result) {
+                    self.lose_all(connection, fx);
+                }
+            }
             (Statement::Lock(lock) | Statement::Share(lock), StatementResult::Locked(token)) => {
                 self.granted(lock, connection, token, fx);
             }
@@ -253,6 +293,7 @@ impl DatabaseClient {
                 fx.notify(LockEvent::Released { lock, outcome: Completion::Done });
             }
         }
+        self.deadline = Deadline::None;
         self.begin(fx);
     }
 
@@ -291,6 +332,9 @@ impl DatabaseClient {
         fx.disarm(RepeatStatement);
         if self.settings.watches_connection {
             self.lose_all(connection, fx);
+        }
+        if std::mem::replace(&mut self.deadline, Deadline::None) == Deadline::Passed {
+            self.waiting.pop_front();
         }
         let definite = is_sure && !self.settings.is_pooled();
         let outcome = if is_sure { Completion::Failed } else { Completion::Unknown };

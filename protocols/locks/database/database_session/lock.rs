@@ -74,11 +74,22 @@ pub struct DatabaseLock {
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
     pub keepalive: Option<Duration>,
+    /// The time without a statement after which the server ends a session, and with it its locks:
+    /// `idle_session_timeout`, `idle_in_transaction_session_timeout` or `wait_timeout`.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
+    pub idle_timeout: Option<Duration>,
+    /// The time after which a client stops waiting for a lock statement but keeps its connection.
+    /// If the server grants the lock anyway, nothing releases it.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "10ms", "most" = "365days", "read_by" = "clients"))]
+    pub client_timeout: Option<Duration>,
     /// True if the client looks at its connection while it holds a lock, and tells the application when that was closed.
     /// Drivers do not by themselves.
     #[schemars(extend("read_by" = "clients"))]
     pub watches_connection: bool,
-    /// True if a table has a counter that grows with each grant, in the same transaction: the fencing token.
+    /// Whether each grant increments a counter in a table, which is the fencing token. For a row
+    /// lock, the counter stands for data that is written in the locking transaction.
     #[schemars(extend("read_by" = "servers"))]
     pub counter: bool,
     /// The pooler in transaction mode through which clients come.
@@ -204,6 +215,12 @@ pub(crate) enum DeadlockCheck {
     After(Duration),
 }
 
+impl Default for DatabaseLock {
+    fn default() -> Self {
+        Self::with(DatabaseLockKind::default())
+    }
+}
+
 impl DatabaseLock {
     /// Returns the lock that this statement takes, with the usual settings.
     pub fn with(kind: DatabaseLockKind) -> Self {
@@ -211,6 +228,8 @@ impl DatabaseLock {
             kind,
             acquire_timeout: Duration::from_secs(10),
             keepalive: None,
+            idle_timeout: None,
+            client_timeout: None,
             watches_connection: false,
             counter: kind == DatabaseLockKind::SelectForUpdate,
             transaction_pooler: TransactionPooler::None,
@@ -336,17 +355,16 @@ impl Family for Locks {
         ]
     }
 
-    /// The row that is locked is where the counter is.
     fn unused(protocol: &DatabaseLock) -> Vec<&'static str> {
         match protocol.kind {
             DatabaseLockKind::Postgres => vec!["engine", "nodes"],
             DatabaseLockKind::SelectForUpdate => {
-                vec!["counter", "until_commit", "shared", "standby", "nodes"]
+                vec!["until_commit", "shared", "nodes"]
             }
             DatabaseLockKind::MySql => {
-                vec!["transaction_pooler", "until_commit", "shared", "engine", "standby"]
+                vec!["transaction_pooler", "until_commit", "shared", "engine"]
             }
-            DatabaseLockKind::SqlServer => vec!["transaction_pooler", "engine", "standby", "nodes"],
+            DatabaseLockKind::SqlServer => vec!["transaction_pooler", "engine", "nodes"],
         }
     }
 
@@ -361,6 +379,9 @@ impl Family for Locks {
                 "standby",
                 "is for clients that connect themselves, and not for a pooler",
             );
+        }
+        if protocol.nodes > 1 && protocol.is_pair() {
+            return wrong("standby", "cannot be combined with a cluster of several `nodes`");
         }
         if protocol.shared && (protocol.is_pooled() || protocol.until_commit) {
             return wrong("shared", "is modelled for locks of a client's own session alone");

@@ -26,6 +26,20 @@ impl DatabaseLock {
                 Assumption::NoLoss,
             ]);
         }
+        if let Some(timeout) = self.idle_timeout {
+            // The session is idle for the whole critical section.
+            assumes.extend([
+                Assumption::HoldAtMost(timeout / 4),
+                Assumption::ClientPauseAtMost(timeout / 100),
+                Assumption::ServerPauseAtMost(timeout / 100),
+                Assumption::DelayAtMost(timeout / 40),
+                Assumption::ClockRateWithinPercent(10),
+                Assumption::NoPartition,
+                Assumption::NoLoss,
+                Assumption::StorageComesBack,
+                Assumption::StorageKeepsWrites,
+            ]);
+        }
         assumes
     }
 
@@ -120,7 +134,12 @@ impl DatabaseLock {
                 with(Guarantee::NoLostUpdate, &fenced(Fencing::ReadsAndWrites)),
             ]);
         }
-        promises.extend(self.progress());
+        if self.client_timeout.is_some() {
+            // A lock that is granted after the timeout is never released.
+            promises.retain(|promise| promise.guarantee != Guarantee::Linearizable);
+        } else if self.idle_timeout.is_none() {
+            promises.extend(self.progress());
+        }
         promises
     }
 }

@@ -37,6 +37,7 @@ impl DatabaseServer {
             };
             self.connections.insert(self.accepted, connection);
             self.watch(self.accepted, fx);
+            self.restart_idle_timer(self.accepted, fx);
             self.accepted
         });
         fx.send(request.owner.client, DatabaseMessage::Accepted(request, self.id(number)));
@@ -46,6 +47,20 @@ impl DatabaseServer {
     fn watch(&self, number: u64, fx: &mut Effects<Self>) {
         if let Some(keepalive) = self.settings.keepalive {
             fx.arm(SessionTimer::Probe(number), Clock::Monotonic, keepalive / PROBES);
+        }
+    }
+
+    fn restart_idle_timer(&self, number: u64, fx: &mut Effects<Self>) {
+        if let Some(timeout) = self.settings.idle_timeout {
+            fx.arm(SessionTimer::Idle(number), Clock::Monotonic, timeout);
+        }
+    }
+
+    /// Ends a session, unless a statement is running; its result restarts the timer.
+    fn end_if_idle(&mut self, number: u64, fx: &mut Effects<Self>) {
+        let is_idle = |one: &ServedConnection| one.statement == 0 || one.result.is_some();
+        if self.connections.get(&number).is_some_and(is_idle) {
+            self.terminate(self.id(number), fx);
         }
     }
 
@@ -206,6 +221,7 @@ impl DatabaseServer {
         fx.disarm(SessionTimer::LockTimeout(number));
         fx.disarm(SessionTimer::DeadlockCheck(number));
         fx.send(to, DatabaseMessage::Result(id, connection.statement, result));
+        self.restart_idle_timer(number, fx);
     }
 
     /// Gives a lock that is free to the next statement that waits for it. MySQL says of no order that it keeps it.
@@ -328,6 +344,7 @@ impl Node for DatabaseServer {
                 }
             }
             Input::Fired(SessionTimer::Probe(number)) => self.probe(number, fx),
+            Input::Fired(SessionTimer::Idle(number)) => self.end_if_idle(number, fx),
             Input::Fired(SessionTimer::Heartbeat) => self.beat(fx),
             Input::Fired(SessionTimer::Silence(heard)) => self.take_over(heard, fx),
             Input::Drawn(place) => {

@@ -21,6 +21,8 @@ pub enum SessionTimer {
     Heartbeat,
     /// The standby has heard nothing since the sign of life with this number.
     Silence(u64),
+    /// The session has executed no statement for its idle timeout.
+    Idle(u64),
 }
 
 /// A connection of a client, as the server sees it.

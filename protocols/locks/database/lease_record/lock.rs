@@ -80,6 +80,15 @@ pub struct RecordLock {
     /// Otherwise the next one waits for a whole lease.
     #[schemars(extend("read_by" = "clients"))]
     pub release_on_cancel: bool,
+    /// Whether the record never expires, as with Terraform's state lock. There are no heartbeats,
+    /// and a crashed holder keeps the lock until an operator deletes it.
+    pub without_lease: bool,
+}
+
+impl Default for RecordLock {
+    fn default() -> Self {
+        Self::with(LeaseRecipe::default())
+    }
 }
 
 /// The libraries that lock by records.
@@ -105,6 +114,7 @@ impl RecordLock {
             renew_deadline: None,
             retry_period: None,
             release_on_cancel: true,
+            without_lease: false,
         }
     }
 
@@ -160,6 +170,10 @@ impl RecordLock {
     /// Returns the promises that no two clients believe in the lock at a time: one with true clocks, and one with the
     /// worst clocks that the lease covers. There are none where a holder believes for longer than the lease.
     fn exclusion(&self) -> Vec<Promise> {
+        if self.without_lease {
+            let kept = [Assumption::NoLockDeleted, Assumption::DisksKeepSyncedWrites];
+            return vec![Promise::of(Guarantee::MutualExclusion, kept)];
+        }
         let Some(bound) = (0..50).take_while(|rate| self.slack(*rate).is_some()).last() else {
             return Vec::new();
         };
@@ -250,12 +264,16 @@ impl Family for Locks {
         ]
     }
 
-    /// A `Lease` object always counts its holders, and the times of Amazon's client follow from its lease.
+    /// The times of Amazon's client follow from its lease.
     fn unused(protocol: &RecordLock) -> Vec<&'static str> {
         match protocol.recipe {
-            LeaseRecipe::KubernetesLease => vec!["counter"],
+            LeaseRecipe::KubernetesLease => vec!["without_lease"],
             LeaseRecipe::DynamoDb => vec!["renew_deadline", "retry_period", "release_on_cancel"],
         }
+    }
+
+    fn voids() -> &'static [(&'static str, &'static [&'static str])] {
+        &[("without_lease", &["lease"])]
     }
 
     /// Refuses the times that client-go refuses (`NewLeaderElector`).
@@ -364,7 +382,7 @@ impl Protocol for RecordLock {
         }
         // Whoever reads late may find each time that another one was quicker, and a leader that leaves its name in the
         // record is the first to have it again.
-        if self.read_lag.is_zero() && self.release_on_cancel {
+        if self.read_lag.is_zero() && self.release_on_cancel && !self.without_lease {
             promises.push(Promise { guarantee: Guarantee::Progress, assumes: served });
         }
         promises
@@ -373,8 +391,9 @@ impl Protocol for RecordLock {
     fn semantics(&self) -> Semantics {
         Semantics {
             fenced: self.counter,
-            renews: true,
-            waiters_end_leases: true,
+            renews: !self.without_lease,
+            waiters_end_leases: !self.without_lease,
+            keeps_until_released: self.without_lease,
             ..Semantics::default()
         }
     }
@@ -382,6 +401,7 @@ impl Protocol for RecordLock {
     /// Returns true for every write that names a holder: only the record shows whether it takes the lease or renews it, and
     /// client-go has one function for both.
     fn is_renewal(&self, message: &RecordMessage) -> bool {
-        matches!(message, RecordMessage::Write(_, ConditionalWrite { holder: Some(_), .. }))
+        !self.without_lease
+            && matches!(message, RecordMessage::Write(_, ConditionalWrite { holder: Some(_), .. }))
     }
 }

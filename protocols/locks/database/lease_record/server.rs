@@ -68,8 +68,9 @@ pub struct RecordServer {
 
 impl RecordServer {
     pub(super) fn new(settings: &RecordLock, disk: &LeaseRecords) -> Self {
-        let RecordLock { lease, read_lag, .. } = *settings;
-        Self { records: disk.clone(), lease: Some(lease), read_lag, replica: BTreeMap::new() }
+        let RecordLock { lease, read_lag, without_lease, .. } = *settings;
+        let lease = (!without_lease).then_some(lease);
+        Self { records: disk.clone(), lease, read_lag, replica: BTreeMap::new() }
     }
 
     /// Returns the record of a lock; that of one which nobody ever held is empty.

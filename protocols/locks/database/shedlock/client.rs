@@ -1,6 +1,6 @@
 //! The instance of a service: tries to lock the row of a job, runs it, and frees the row.
 
-use super::{JobMessage, JobRun};
+use super::{JobMessage, JobRun, ShedLock};
 use locklab_core::prelude::*;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
@@ -11,7 +11,7 @@ const TABLE: ServerId = ServerId(1);
 /// The time after which a statement without an answer has failed.
 pub(super) const PATIENCE: Duration = Duration::from_secs(2);
 
-/// The statement about this run has failed.
+/// The statement about this run has timed out; while the job runs, its next extension is due.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct JobTimeout(pub LockId, pub u64);
 
@@ -32,6 +32,8 @@ pub struct JobClient {
     me: Owner,
     /// True if the clock of the database says which time it is.
     database_time: bool,
+    /// The interval between extensions of a running job's lock, if it extends it.
+    extend_every: Option<Duration>,
     /// The number of runs that it has tried to begin.
     runs: u64,
     jobs: BTreeMap<LockId, (u64, JobStage)>,
@@ -40,9 +42,11 @@ pub struct JobClient {
 }
 
 impl JobClient {
-    pub(super) fn new(id: ClientId, database_time: bool) -> Self {
+    pub(super) fn new(id: ClientId, settings: &ShedLock) -> Self {
         let (me, jobs) = (Owner::first(id), BTreeMap::new());
-        Self { me, database_time, runs: 0, jobs, asks_the_time: VecDeque::new() }
+        let ShedLock { database_time, keep_alive, lease, .. } = *settings;
+        let extend_every = keep_alive.then_some(lease / 2);
+        Self { me, database_time, extend_every, runs: 0, jobs, asks_the_time: VecDeque::new() }
     }
 
     /// Returns the jobs that it runs, or is about to run or done with.
@@ -83,7 +87,8 @@ impl JobClient {
             TABLE,
             match stage {
                 JobStage::Locks => JobMessage::Lock(lock, run, now),
-                JobStage::Runs => return,
+                // Without a reply there is no further extension, so no timeout is needed.
+                JobStage::Runs => return fx.send(TABLE, JobMessage::Extend(lock, run, now)),
                 JobStage::Unlocks => JobMessage::Unlock(lock, run, now),
             },
         );
@@ -103,9 +108,17 @@ impl JobClient {
         if done {
             self.jobs.insert(lock, (run.number, JobStage::Runs));
             fx.notify(LockEvent::Granted { lock, token: None });
+            self.schedule_extension(lock, run, fx);
         } else {
             self.jobs.remove(&lock);
             fx.notify(LockEvent::Refused { lock, definite: true });
+        }
+    }
+
+    fn schedule_extension(&self, lock: LockId, run: JobRun, fx: &mut Effects<Self>) {
+        if let Some(interval) = self.extend_every.filter(|_| self.is_at(lock, run, JobStage::Runs))
+        {
+            fx.arm(JobTimeout(lock, run.number), Clock::Monotonic, interval);
         }
     }
 
@@ -125,6 +138,7 @@ impl JobClient {
         };
         let event = match stage {
             JobStage::Locks => LockEvent::Refused { lock, definite: false },
+            JobStage::Runs if self.extend_every.is_some() => return self.ask_the_time(lock, fx),
             JobStage::Runs => return,
             JobStage::Unlocks => LockEvent::Released { lock, outcome: Completion::Unknown },
         };
@@ -153,6 +167,9 @@ impl Node for JobClient {
             }
             Input::Message { body: JobMessage::Unlocked(lock, run, done), .. } => {
                 self.unlocked(lock, run, done, fx);
+            }
+            Input::Message { body: JobMessage::Extended(lock, run, true), .. } => {
+                self.schedule_extension(lock, run, fx);
             }
             Input::Fired(JobTimeout(lock, number)) => self.fail(lock, number, fx),
             _ => {}

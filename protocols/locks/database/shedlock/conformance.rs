@@ -66,6 +66,9 @@ impl fmt::Display for JobMessage {
             Self::Unlock(lock, run, now) => write!(f, "unlock {lock} for {run} {}", at(*now)),
             Self::Unlocked(lock, run, true) => write!(f, "unlocked {lock} for {run}"),
             Self::Unlocked(lock, run, false) => write!(f, "{lock} was not locked for {run}"),
+            Self::Extend(lock, run, now) => write!(f, "extend {lock} for {run} {}", at(*now)),
+            Self::Extended(lock, run, true) => write!(f, "extended {lock} for {run}"),
+            Self::Extended(lock, run, false) => write!(f, "did not extend {lock} for {run}"),
         }
     }
 }

@@ -2,7 +2,8 @@
 //!
 //! Every instance of a service has the same job due at the same time. Each tries to take the row of the job; one succeeds
 //! and runs it, and the others skip it. The row is locked until a time of day, `lockAtMostFor` after it was taken, whatever
-//! becomes of the job: nobody renews it, and nobody stops a job that takes longer (lukas-krecan/ShedLock, README and
+//! becomes of the job: unless [`keep_alive`](ShedLock::keep_alive) is set, nothing renews it, and nothing
+//! stops a job that takes longer (lukas-krecan/ShedLock, README and
 //! `JdbcTemplateLockProvider`).
 //!
 //! # What is modelled
@@ -47,11 +48,20 @@ pub struct ShedLock {
     pub lock_at_least: Duration,
     /// True if the clock of the database says which time it is, and not those of the applications.
     pub database_time: bool,
+    /// Whether a running job extends its lock every half lease, until an extension fails
+    /// (`KeepAliveLockProvider`).
+    #[schemars(extend("read_by" = "clients"))]
+    pub keep_alive: bool,
 }
 
 impl Default for ShedLock {
     fn default() -> Self {
-        Self { lease: Duration::from_secs(10), lock_at_least: Duration::ZERO, database_time: false }
+        Self {
+            lease: Duration::from_secs(10),
+            lock_at_least: Duration::ZERO,
+            database_time: false,
+            keep_alive: false,
+        }
     }
 }
 
@@ -135,6 +145,10 @@ pub enum JobMessage {
     Unlock(LockId, JobRun, Option<Reading>),
     /// The row was freed, or was not locked for this run.
     Unlocked(LockId, JobRun, bool),
+    /// Restarts the lease at this time of day, if the row is still locked for this run.
+    Extend(LockId, JobRun, Option<Reading>),
+    /// Whether the lease was restarted.
+    Extended(LockId, JobRun, bool),
 }
 
 /// The family: one lock.
@@ -191,7 +205,7 @@ impl Protocol for ShedLock {
     }
 
     fn client(&self, id: ClientId, (): &()) -> JobClient {
-        JobClient::new(id, self.database_time)
+        JobClient::new(id, self)
     }
 
     fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
@@ -232,6 +246,10 @@ impl Protocol for ShedLock {
     }
 
     fn semantics(&self) -> Semantics {
-        Semantics { waiters_end_leases: true, ..Semantics::default() }
+        Semantics { waiters_end_leases: true, renews: self.keep_alive, ..Semantics::default() }
+    }
+
+    fn is_renewal(&self, message: &JobMessage) -> bool {
+        matches!(message, JobMessage::Extend(..))
     }
 }

@@ -85,12 +85,25 @@ impl JobTableServer {
         fx.send(run.owner.client, JobMessage::Unlocked(lock, run, before.is_some()));
     }
 
+    /// Restarts a lease that has not expired: `UPDATE ... WHERE locked_by = :me AND lock_until > :now`.
+    fn extend(&mut self, lock: LockId, run: JobRun, now: Reading, fx: &mut Effects<Self>) {
+        let held = self.row(lock).filter(|row| row.run == Some(run) && row.until > now);
+        if let Some(row) = held {
+            let lease = self.settings.lease;
+            // A reordered extension must not shorten the lease.
+            self.write(lock, JobRow { until: row.until.max(now + lease), ..row }, fx);
+            fx.notify(LeaseEvent::Renewed { lock, owner: run.owner, lease: Some(lease) });
+        }
+        fx.send(run.owner.client, JobMessage::Extended(lock, run, held.is_some()));
+    }
+
     /// Executes a statement: at the time that it says, or at that of the database.
     fn execute(&mut self, statement: JobMessage, own: Reading, fx: &mut Effects<Self>) {
         match statement {
             JobMessage::Lock(lock, run, now) => self.lock(lock, run, now.unwrap_or(own), fx),
             JobMessage::Unlock(lock, run, now) => self.unlock(lock, run, now.unwrap_or(own), fx),
-            JobMessage::Locked(..) | JobMessage::Unlocked(..) => {}
+            JobMessage::Extend(lock, run, now) => self.extend(lock, run, now.unwrap_or(own), fx),
+            JobMessage::Locked(..) | JobMessage::Unlocked(..) | JobMessage::Extended(..) => {}
         }
     }
 }
