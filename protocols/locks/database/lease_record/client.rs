@@ -142,7 +142,7 @@ impl RecordClient {
     /// Writes itself as the holder over this version.
     fn take(&mut self, lock: LockId, version: u64, fx: &mut Effects<Self>) {
         self.locks.insert(lock, RecordStage::Takes(version));
-        if self.settings.recipe == LeaseRecipe::DynamoDb && !self.settings.without_lease {
+        if self.settings.recipe == LeaseRecipe::DynamoDb && !self.settings.never_expires {
             self.count(lock, version, version, fx);
         }
         self.next(lock, fx);
@@ -152,7 +152,7 @@ impl RecordClient {
     fn hold(&mut self, lock: LockId, version: u64, fx: &mut Effects<Self>) {
         let stage = RecordStage::Holds { version, rests_on: version, renews: false };
         self.locks.insert(lock, stage);
-        if self.settings.without_lease {
+        if self.settings.never_expires {
             return fx.disarm(RecordTimer::Next(lock));
         }
         fx.arm(RecordTimer::Next(lock), Clock::Monotonic, self.settings.heartbeat());
@@ -175,7 +175,7 @@ impl RecordClient {
         let is_mine = holder == Some(self.holder(lock));
         // Without a lease, a record that an earlier copy of this write created would stay forever.
         let is_done = is_done
-            || (self.settings.without_lease && is_mine && matches!(stage, RecordStage::Takes(_)));
+            || (self.settings.never_expires && is_mine && matches!(stage, RecordStage::Takes(_)));
         match stage {
             RecordStage::Watches { seen, stale } => self.see(lock, record, (seen, stale), fx),
             RecordStage::Takes(over) if is_done => {
@@ -276,7 +276,7 @@ impl RecordClient {
             }
             RecordTimer::Stale(lock, version) => {
                 if let Some(RecordStage::Watches { seen, stale }) = self.locks.get_mut(&lock)
-                    && !self.settings.without_lease
+                    && !self.settings.never_expires
                     && *seen == Some(version)
                 {
                     *stale = true;

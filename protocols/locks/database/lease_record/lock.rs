@@ -82,7 +82,7 @@ pub struct RecordLock {
     pub release_on_cancel: bool,
     /// Whether the record never expires, as with Terraform's state lock. There are no heartbeats,
     /// and a crashed holder keeps the lock until an operator deletes it.
-    pub without_lease: bool,
+    pub never_expires: bool,
 }
 
 impl Default for RecordLock {
@@ -114,7 +114,7 @@ impl RecordLock {
             renew_deadline: None,
             retry_period: None,
             release_on_cancel: true,
-            without_lease: false,
+            never_expires: false,
         }
     }
 
@@ -170,7 +170,7 @@ impl RecordLock {
     /// Returns the promises that no two clients believe in the lock at a time: one with true clocks, and one with the
     /// worst clocks that the lease covers. There are none where a holder believes for longer than the lease.
     fn exclusion(&self) -> Vec<Promise> {
-        if self.without_lease {
+        if self.never_expires {
             let kept = [Assumption::NoLockDeleted, Assumption::DisksKeepSyncedWrites];
             return vec![Promise::of(Guarantee::MutualExclusion, kept)];
         }
@@ -267,13 +267,13 @@ impl Family for Locks {
     /// The times of Amazon's client follow from its lease.
     fn unused(protocol: &RecordLock) -> Vec<&'static str> {
         match protocol.recipe {
-            LeaseRecipe::KubernetesLease => vec!["without_lease"],
+            LeaseRecipe::KubernetesLease => vec!["never_expires"],
             LeaseRecipe::DynamoDb => vec!["renew_deadline", "retry_period", "release_on_cancel"],
         }
     }
 
     fn voids() -> &'static [(&'static str, &'static [&'static str])] {
-        &[("without_lease", &["lease"])]
+        &[("never_expires", &["lease"])]
     }
 
     /// Refuses the times that client-go refuses (`NewLeaderElector`).
@@ -382,7 +382,7 @@ impl Protocol for RecordLock {
         }
         // Whoever reads late may find each time that another one was quicker, and a leader that leaves its name in the
         // record is the first to have it again.
-        if self.read_lag.is_zero() && self.release_on_cancel && !self.without_lease {
+        if self.read_lag.is_zero() && self.release_on_cancel && !self.never_expires {
             promises.push(Promise { guarantee: Guarantee::Progress, assumes: served });
         }
         promises
@@ -391,9 +391,9 @@ impl Protocol for RecordLock {
     fn semantics(&self) -> Semantics {
         Semantics {
             fenced: self.counter,
-            renews: !self.without_lease,
-            waiters_end_leases: !self.without_lease,
-            keeps_until_released: self.without_lease,
+            renews: !self.never_expires,
+            waiters_end_leases: !self.never_expires,
+            keeps_until_released: self.never_expires,
             ..Semantics::default()
         }
     }
@@ -401,7 +401,7 @@ impl Protocol for RecordLock {
     /// Returns true for every write that names a holder: only the record shows whether it takes the lease or renews it, and
     /// client-go has one function for both.
     fn is_renewal(&self, message: &RecordMessage) -> bool {
-        !self.without_lease
+        !self.never_expires
             && matches!(message, RecordMessage::Write(_, ConditionalWrite { holder: Some(_), .. }))
     }
 }

@@ -68,8 +68,8 @@ pub struct RecordServer {
 
 impl RecordServer {
     pub(super) fn new(settings: &RecordLock, disk: &LeaseRecords) -> Self {
-        let RecordLock { lease, read_lag, without_lease, .. } = *settings;
-        let lease = (!without_lease).then_some(lease);
+        let RecordLock { lease, read_lag, never_expires, .. } = *settings;
+        let lease = (!never_expires).then_some(lease);
         Self { records: disk.clone(), lease, read_lag, replica: BTreeMap::new() }
     }
 

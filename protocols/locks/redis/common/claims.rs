@@ -220,7 +220,7 @@ impl Claims {
             (RedisAnswer::Taken { .. }, _) => self.send(lock, value, RedisCommand::DelIfMine, fx),
             // `SETNX` does not recognize a repeat, and a key that an earlier copy set never expires.
             (RedisAnswer::Held, Some(Phase::Asking))
-                if self.settings.without_lease && self.claims[&lock].copies > 1 =>
+                if self.settings.never_expires && self.claims[&lock].copies > 1 =>
             {
                 self.abandon(lock, fx);
                 self.wait(lock, fx);
@@ -284,7 +284,7 @@ impl Claims {
 
     /// Returns true if the client stops relying on a lease when its validity ends.
     fn has_deadline(&self) -> bool {
-        self.settings.reports_loss && !self.settings.without_lease
+        self.settings.reports_loss && !self.settings.never_expires
     }
 
     /// Returns true if half a lease has gone by without an answer. Should the answer still come,
@@ -371,7 +371,7 @@ impl Claims {
         let serial = claim.serial;
         let command = match claim.phase {
             Phase::Releasing => RedisCommand::DelIfMine,
-            _ if self.settings.without_lease => RedisCommand::Setnx,
+            _ if self.settings.never_expires => RedisCommand::Setnx,
             _ => RedisCommand::SetNxPx { lease: self.settings.lease, fenced: self.settings.token },
         };
         self.send(lock, self.value(serial), command, fx);

@@ -119,7 +119,7 @@ impl RedisSettings {
     /// Returns the promises of a lock on one server that compares owners and counts tokens, and
     /// whose clients watch their validity; they may renew it.
     pub(crate) fn one_server(&self, renews: bool) -> Vec<Promise> {
-        if self.without_lease {
+        if self.never_expires {
             let exclusion =
                 Promise { guarantee: Guarantee::MutualExclusion, assumes: self.memory() };
             return vec![Promise::of(Guarantee::GrantExclusion, []), exclusion];

@@ -75,7 +75,7 @@ pub struct RedisSettings {
     #[schemars(extend("read_by" = "clients"))]
     pub retries_renewal: bool,
     /// Whether keys never expire. A crashed holder then keeps the lock forever.
-    pub without_lease: bool,
+    pub never_expires: bool,
 }
 
 /// The moment at which a server's writes become durable.
@@ -122,15 +122,15 @@ impl Default for RedisSettings {
             token: true,
             renew_percent: None,
             retries_renewal: true,
-            without_lease: false,
+            never_expires: false,
         }
     }
 }
 
 impl RedisSettings {
-    /// The settings that `without_lease` makes meaningless.
+    /// The settings that `never_expires` makes meaningless.
     pub(crate) const VOIDS: &[(&str, &[&str])] =
-        &[("without_lease", &["lease", "drift_percent", "reports_loss", "token"])];
+        &[("never_expires", &["lease", "drift_percent", "reports_loss", "token"])];
 
     /// Returns the settings that a search draws for every lock on such servers.
     pub(crate) fn draws() -> Vec<Draw> {
@@ -177,7 +177,7 @@ impl RedisSettings {
 
     /// Returns true if grants carry a fencing token.
     pub(crate) fn has_token(&self) -> bool {
-        self.token && !self.without_lease
+        self.token && !self.never_expires
     }
 
     /// Returns the range of the first wait after a refusal.

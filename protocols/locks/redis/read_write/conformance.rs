@@ -27,7 +27,7 @@ impl Conformance for ReadWrite {
 
     fn variants(&self) -> Vec<(String, Self)> {
         let [usual, quick, ..] = variants(self.settings);
-        [usual, quick].map(|(set, settings)| (set.to_owned(), Self { settings })).into()
+        [usual, quick].map(|(set, settings)| (set.to_owned(), Self { settings, ..*self })).into()
     }
 }
 

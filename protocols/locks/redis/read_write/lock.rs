@@ -30,8 +30,8 @@ mod server;
 pub use client::ReadWriteClient;
 pub use server::{HoldExpiry, ReadWriteServer, SharedHold, SharedLock, SharedLocks};
 
-use crate::common::RedisSettings;
 use crate::common::message::{RedisReply, RedisRequest};
+use crate::common::{RedisSettings, SyncPolicy};
 use crate::ttl::watchdog;
 use locklab_core::family::{CompiledFamily, Draw, Family, ListedLock};
 use locklab_core::model::{ModelConfig, ModelSize};
@@ -54,19 +54,14 @@ use serde::{Deserialize, Serialize};
     Deserialize,
     JsonSchema,
 )]
-#[schemars(transform = without_periodic_sync)]
 pub struct ReadWrite {
     /// The settings that all locks with a lease on such servers share.
     #[serde(flatten)]
     pub settings: RedisSettings,
-}
-
-/// Restricts the setting `persist`: this server syncs each write, or none.
-fn without_periodic_sync(schema: &mut schemars::Schema) {
-    let persist = schema.pointer_mut("/properties/persist").and_then(|value| value.as_object_mut());
-    let persist = persist.expect("the settings have `persist`");
-    persist.remove("$ref");
-    persist.insert("enum".to_owned(), ["always", "never"].as_slice().into());
+    /// Whether the server keeps its locks only in memory, so that a crash loses them. Otherwise it
+    /// syncs every write.
+    #[schemars(extend("read_by" = "servers"))]
+    pub in_memory: bool,
 }
 
 /// The messages between clients and the server.
@@ -108,7 +103,7 @@ impl Family for Locks {
     }
 
     fn unused(_: &ReadWrite) -> Vec<&'static str> {
-        vec!["lock_delay", "token", "without_lease"]
+        vec!["persist", "lock_delay", "token", "never_expires"]
     }
 
     fn settled(protocol: ReadWrite) -> Result<ReadWrite, (String, String)> {
@@ -121,7 +116,7 @@ impl Family for Locks {
     }
 
     fn draws() -> Vec<Draw> {
-        RedisSettings::draws().into_iter().filter(|draw| draw.key != "persist").collect()
+        RedisSettings::draws()
     }
 }
 
@@ -135,7 +130,7 @@ impl Protocol for ReadWrite {
     }
 
     fn server(&self, _: ServerId, disk: &SharedLocks) -> ReadWriteServer {
-        ReadWriteServer::new(&self.settings, disk)
+        ReadWriteServer::new(self, disk)
     }
 
     fn aged_disk(&self, _: ServerId) -> SharedLocks {
@@ -157,7 +152,8 @@ impl Protocol for ReadWrite {
     }
 
     fn promises(&self) -> Vec<Promise> {
-        let mut promises = watchdog::promises(&self.settings);
+        let persist = if self.in_memory { SyncPolicy::Never } else { self.settings.persist };
+        let mut promises = watchdog::promises(&RedisSettings { persist, ..self.settings });
         promises.retain(|promise| {
             let fences =
                 |assumption: &Assumption| matches!(assumption, Assumption::FencingAtLeast(_));

@@ -19,7 +19,8 @@ pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<ReadWrite>> {
 fn contention(clients: usize) -> ModelConfig<ReadWrite> {
     // In a model any timer may fire at any moment, so the kind of clock makes no difference.
     let settings = RedisSettings { expiry: Clock::Monotonic, ..RedisSettings::default() };
-    let mut config = ModelConfig::new(ReadWrite { settings }, clients, 1, Fencing::None);
+    let lock = ReadWrite { settings, ..ReadWrite::default() };
+    let mut config = ModelConfig::new(lock, clients, 1, Fencing::None);
     // Clients are not alike: the server goes through the holders of a lock in the order of their names.
     config = config.on_connections();
     config.setting.workload = std::sync::Arc::new(locklab_core::application::Workload {

@@ -1,9 +1,8 @@
 //! The server: a hash for each lock that somebody has, behind Redisson's scripts.
 
-use super::ReadWriteMessage;
+use super::{ReadWrite, ReadWriteMessage};
 use crate::common::keys::KeyExpiry;
 use crate::common::message::{RedisAnswer, RedisCommand, RedisRequest, RedisValue};
-use crate::common::{RedisSettings, SyncPolicy};
 use locklab_core::contract::AGED;
 use locklab_core::prelude::*;
 use serde::{Deserialize, Serialize};
@@ -76,16 +75,16 @@ pub struct HoldExpiry(LockId, u64);
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct ReadWriteServer {
     expiry: Clock,
-    persist: SyncPolicy,
+    in_memory: bool,
     locks: SharedLocks,
     /// A request that waits for a reading of the wall clock, which is the next input.
     asked: Option<(NodeId, RedisRequest, Mode)>,
 }
 
 impl ReadWriteServer {
-    pub(super) fn new(settings: &RedisSettings, disk: &SharedLocks) -> Self {
-        let RedisSettings { expiry, persist, .. } = *settings;
-        Self { expiry, persist, locks: disk.clone(), asked: None }
+    pub(super) fn new(lock: &ReadWrite, disk: &SharedLocks) -> Self {
+        let (expiry, in_memory) = (lock.settings.expiry, lock.in_memory);
+        Self { expiry, in_memory, locks: disk.clone(), asked: None }
     }
 
     /// Returns the locks that somebody has, as they are in memory.
@@ -242,7 +241,7 @@ impl ReadWriteServer {
 
     fn change(&mut self, lock: LockId, shared: SharedLock, fx: &mut Effects<Self>) {
         self.locks.apply((lock, shared.clone()));
-        if self.persist != SyncPolicy::Never {
+        if !self.in_memory {
             fx.write((lock, shared));
             fx.sync();
         }

@@ -154,7 +154,7 @@ impl Family for Locks {
     }
 
     fn unused(_: &Redlock) -> Vec<&'static str> {
-        vec!["token", "retries_renewal", "without_lease"]
+        vec!["token", "retries_renewal", "never_expires"]
     }
 
     fn settled(protocol: Redlock) -> Result<Redlock, (String, String)> {

@@ -8,7 +8,6 @@ use locklab_core::model::{
 };
 use locklab_core::spec::Goal;
 use locklab_core::system::SystemTimer;
-use std::time::Duration;
 
 /// Returns the configurations of `redlock` that are checked in this size.
 pub fn redlock_configs(size: ModelSize) -> Vec<ModelConfig<Redlock>> {

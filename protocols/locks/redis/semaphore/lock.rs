@@ -89,7 +89,7 @@ impl Family for Locks {
 
     /// Its server always writes before it answers, and knows no other clocks than those of clients.
     fn unused(_: &Semaphore) -> Vec<&'static str> {
-        let server = ["persist", "lock_delay", "expiry", "token", "without_lease"];
+        let server = ["persist", "lock_delay", "expiry", "token", "never_expires"];
         let client = ["reports_loss", "renew_percent", "retries_renewal", "retry_every"];
         [&server[..], &client].concat()
     }

@@ -136,7 +136,7 @@ impl Family for Locks {
 
     fn unused(protocol: &Ttl) -> Vec<&'static str> {
         let renewal = ["renew_percent", "retries_renewal"];
-        let deadline = ["reports_loss", "without_lease"];
+        let deadline = ["reports_loss", "never_expires"];
         match protocol.policy {
             Policy::Naive => {
                 [&["drift_percent", "backoff", "retry_every", "token"][..], &renewal, &deadline]
@@ -209,7 +209,7 @@ impl Protocol for Ttl {
         let renews = matches!(self.policy, Policy::Watchdog | Policy::WatchdogSilent);
         Semantics {
             fenced: self.policy != Policy::Naive && self.settings.has_token(),
-            keeps_until_released: self.settings.without_lease,
+            keeps_until_released: self.settings.never_expires,
             reentrant: renews,
             renews,
             ..Semantics::default()

@@ -121,8 +121,8 @@ impl Family for Locks {
     }
 
     fn settled(protocol: TtlReplicated) -> Result<TtlReplicated, (String, String)> {
-        if protocol.renews && protocol.settings.without_lease {
-            return Err(("renews".to_owned(), "has no meaning with `without_lease`".to_owned()));
+        if protocol.renews && protocol.settings.never_expires {
+            return Err(("renews".to_owned(), "has no meaning with `never_expires`".to_owned()));
         }
         protocol.settings.check_renewal(protocol.renews)?;
         protocol.settings.check().map(|()| protocol)
@@ -321,7 +321,7 @@ impl Protocol for TtlReplicated {
         for promise in &mut progress {
             promise.assumes.push(Assumption::UsualLossAtMostPercent(MOST_LOSS));
         }
-        promises.extend(progress.into_iter().filter(|_| !self.settings.without_lease));
+        promises.extend(progress.into_iter().filter(|_| !self.settings.never_expires));
         promises
     }
 
@@ -330,7 +330,7 @@ impl Protocol for TtlReplicated {
             fenced: self.settings.has_token(),
             reentrant: self.renews,
             renews: self.renews,
-            keeps_until_released: self.settings.without_lease,
+            keeps_until_released: self.settings.never_expires,
             ..Semantics::default()
         }
     }
