@@ -1,9 +1,9 @@
-//! A report's page and a run's page in a real browser: the details open, the diagram zooms and
-//! tells what one points at, nothing is written to the console, and nothing is asked of a network.
+//! Tests the HTML pages in a real browser: details open, diagrams zoom and show tooltips, nothing is
+//! logged to the console, and nothing is requested from a network.
 //!
-//! The page gets a script that uses it as a person would and writes down what it saw; a headless
-//! Chromium runs it and prints the page that it came to. Where there is no Chromium the tests say
-//! so on standard error and pass: set `LOCKLAB_BROWSER` to the path of one to make sure.
+//! Each page gets a script that operates it and records the results, and headless Chromium runs it.
+//! These tests are ignored by default. `cargo thorough -- --include-ignored` runs them with the
+//! Chromium on the `PATH` or in `LOCKLAB_BROWSER`, and fails if there is none.
 
 use crate::comparison::comparison;
 use crate::program::{command, locklab};
@@ -17,23 +17,17 @@ use std::time::Duration;
 /// other.
 const VISITOR: &str = include_str!("browser/visitor.js");
 
-/// The browser, if there is one.
-pub(crate) fn browser() -> Option<PathBuf> {
+/// Returns the path of Chromium.
+pub(crate) fn browser() -> PathBuf {
     if let Some(path) = std::env::var_os("LOCKLAB_BROWSER") {
-        return Some(path.into());
+        return path.into();
     }
-    let folders = std::env::var_os("PATH")?;
+    let path = std::env::var_os("PATH").unwrap_or_default();
     let names = ["chromium", "chromium-browser", "google-chrome"];
-    let mut paths =
-        std::env::split_paths(&folders).flat_map(|folder| names.map(|name| folder.join(name)));
-    let found = paths.find(|path| path.is_file());
-    if found.is_none() {
-        // Whatever is printed the harness keeps to itself while tests pass.
-        let text = "SKIPPED: there is no chromium, chromium-browser or google-chrome on the PATH, so \
-                    nobody looked at the page\n";
-        let _ = std::io::stderr().write_all(text.as_bytes());
-    }
-    found
+    std::env::split_paths(&path)
+        .flat_map(|directory| names.map(|name| directory.join(name)))
+        .find(|path| path.is_file())
+        .expect("Chromium is not on the PATH: install it, or set LOCKLAB_BROWSER")
 }
 
 fn makes_a_page(arguments: &[&str]) {
@@ -148,8 +142,9 @@ pub(crate) fn all_well(browser: &Path, page: &Path, kind: &str) {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_report_opens_its_details_and_a_diagram_zooms_and_tells() {
-    let Some(browser) = browser() else { return };
+    let browser = browser();
     let folder = tempfile::tempdir().expect("a folder");
     let page = folder.path().join("report.html");
     let name = page.display().to_string();
@@ -172,8 +167,9 @@ fn a_report_opens_its_details_and_a_diagram_zooms_and_tells() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_report_answers_on_its_first_screen() {
-    let Some(browser) = browser() else { return };
+    let browser = browser();
     let folder = tempfile::tempdir().expect("a folder");
     let page = folder.path().join("report.html");
     let name = page.display().to_string();
@@ -187,6 +183,7 @@ fn a_report_answers_on_its_first_screen() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_page_of_everything_is_small_and_answers_too() {
     let folder = tempfile::tempdir().expect("a folder");
     let page = folder.path().join("report.html");
@@ -194,14 +191,15 @@ fn the_page_of_everything_is_small_and_answers_too() {
     makes_a_page(&["report", &report, "--html", &page.display().to_string()]);
     let size = std::fs::metadata(&page).expect("a page").len();
     assert!(size < 5_000_000, "{size} bytes");
-    let Some(browser) = browser() else { return };
+    let browser = browser();
     all_well(&browser, &page, "answers");
 }
 
 /// Pages without a script of their own.
 #[test]
+#[ignore = "needs Chromium"]
 fn charts_are_for_everybody() {
-    let Some(browser) = browser() else { return };
+    let browser = browser();
     let folder = tempfile::tempdir().expect("a folder");
     let page = folder.path().join("charts.html");
     let name = page.display().to_string();
@@ -219,8 +217,9 @@ fn charts_are_for_everybody() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_run_has_its_diagram() {
-    let Some(browser) = browser() else { return };
+    let browser = browser();
     let folder = tempfile::tempdir().expect("a folder");
     let page = folder.path().join("run.html");
     let name = page.display().to_string();
@@ -229,8 +228,9 @@ fn a_run_has_its_diagram() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_run_can_be_played_beside_itself_with_a_fence() {
-    let Some(browser) = browser() else { return };
+    let browser = browser();
     let folder = tempfile::tempdir().expect("a folder");
     let page = folder.path().join("run.html");
     let name = page.display().to_string();
@@ -243,8 +243,9 @@ fn a_run_can_be_played_beside_itself_with_a_fence() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_fail_over_can_be_seen() {
-    let Some(browser) = browser() else { return };
+    let browser = browser();
     let folder = tempfile::tempdir().expect("a folder");
     let page = folder.path().join("run.html");
     let name = page.display().to_string();
@@ -264,8 +265,9 @@ impl Drop for Running {
 /// The page of the explorer asks its program. Here it is a file like any other page, so it is told where that is, and the
 /// browser lets it ask.
 #[test]
+#[ignore = "needs Chromium"]
 fn the_states_of_a_model_can_be_walked_through() {
-    let Some(browser) = browser() else { return };
+    let browser = browser();
     let mut explore = command(&["explore", "ttl-naive", "--port", "0"]);
     let mut program = Running(explore.stderr(Stdio::piped()).spawn().expect("the binary runs"));
     let said = BufReader::new(program.0.stderr.take().expect("it is piped")).lines();
@@ -287,8 +289,9 @@ fn the_states_of_a_model_can_be_walked_through() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_visitor_sees_what_is_wrong() {
-    let Some(browser) = browser() else { return };
+    let browser = browser();
     let folder = tempfile::tempdir().expect("a folder");
     let page = folder.path().join("run.html");
     let name = page.display().to_string();

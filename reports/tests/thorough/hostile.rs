@@ -99,6 +99,7 @@ fn a_crafted_report_is_shown_as_text_everywhere() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_report_of_absurd_numbers_is_shown() {
     let folder = tempfile::tempdir().expect("a folder");
     let compare = ["compare", "--seeds", "2", "--quiet", "--json", "report.json"];
@@ -110,13 +111,14 @@ fn a_report_of_absurd_numbers_is_shown() {
     let files = ["--html", "page.html", "--junit", "tests.xml", "--markdown", "comment.md"];
     let output = locklab_in(folder.path(), &[&["report", "report.json"], &files[..]].concat());
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-    let Some(browser) = browser() else { return };
+    let browser = browser();
     all_well(&browser, &folder.path().join("page.html"), "details");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn no_text_of_a_report_becomes_a_script() {
-    let Some(browser) = browser() else { return };
+    let browser = browser();
     let folder = tempfile::tempdir().expect("a folder");
     let page = folder.path().join("page.html");
     crafted_report(folder.path(), &[]);
@@ -131,8 +133,9 @@ fn no_text_of_a_report_becomes_a_script() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn no_text_of_an_envelope_becomes_a_script() {
-    let Some(browser) = browser() else { return };
+    let browser = browser();
     let folder = tempfile::tempdir().expect("a folder");
     let small =
         ["envelope", "ttl", "--over", "pause", "--seeds", "1", "--quiet", "--json", "e.json"];

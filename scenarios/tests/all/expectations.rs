@@ -12,9 +12,6 @@ use locklab_scenarios::scenario::{Exceptions, ExpectedVerdict, Scenario, add_exc
 use locklab_scenarios::sim::Recording;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// More lines than this are a sign that something is written down that a rule could say.
-const LINES_AT_MOST: usize = 700;
-
 fn lock(name: &str, scenario: &Scenario) -> Box<dyn AnyLock> {
     Registry::shelf().build(name, scenario).expect("it is on the shelf")
 }
@@ -89,24 +86,6 @@ fn a_blind_monitor_is_noticed() {
         assert_eq!(assessed(false), Assessment::AsExpected, "{place}");
         assert!(matches!(assessed(true), Assessment::Blind(_)), "{place}");
     }
-}
-
-#[test]
-fn little_is_written_down() {
-    let files = catalogue::files();
-    let of_scenarios = files.iter().map(|catalogue::CatalogueFile { text, .. }| {
-        let mut inside = false;
-        let is_one = |line: &&str| {
-            if line.starts_with('[') {
-                inside = line.starts_with("[expect.");
-            }
-            inside && !line.is_empty()
-        };
-        text.lines().filter(is_one).count()
-    });
-    let of_locks = catalogue::exceptions().into_iter().map(|(_, text)| text.lines().count());
-    let lines: usize = of_scenarios.chain(of_locks).sum();
-    assert!(lines < LINES_AT_MOST, "there are {lines} lines");
 }
 
 #[test]

@@ -98,7 +98,7 @@ fn the_check_sees_what_is_wrong() {
     assert!(wrong(&readme, "../README.md").is_some());
     let deep = page("docs/how-to/ci.md");
     assert_eq!(wrong(&deep, "../../LICENSE"), None);
-    assert!(wrong(&deep, "../../../ci/gate.yml").is_some_and(|wrong| wrong.contains("leaves")));
+    assert!(wrong(&deep, "../../docs/../LICENSE").is_some_and(|wrong| wrong.contains("leaves")));
     assert!(wrong(&deep, "../SUMMARY.md").is_some_and(|wrong| wrong.contains("no page")));
     assert_eq!(named("`sim/a.rs` and `a/b`, `sim/*/x`"), ["sim/a.rs"]);
 }

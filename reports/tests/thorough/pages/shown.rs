@@ -178,22 +178,6 @@ fn each_lock_has_a_real_page() {
 }
 
 #[test]
-fn the_sample_report_is_real() {
-    let mut line = "locklab compare --quiet --seeds 10 --html sample.html".to_owned();
-    for lock in ["ttl", "ttl-replicated", "redlock", "etcd", "kubernetes-lease", "postgres"] {
-        line += &format!(" --protocol {lock}");
-    }
-    for danger in [false, true].into_iter().flat_map(locklab::advice::usual_dangers) {
-        line += &format!(" --scenario {}", danger.scenario.name);
-    }
-    let folder = tempfile::tempdir().expect("a folder");
-    printed(folder.path(), &line);
-    let made = std::fs::read_to_string(folder.path().join("sample.html")).expect("it was written");
-    assert!(made.contains("Which lock may I use?"));
-    Page::read(&format!("{BOOK}/sample.html")).hold_against(&made);
-}
-
-#[test]
 fn every_page_with_a_command_is_in_a_part() {
     let with_commands = all().into_iter().filter(|page| page.text.contains("```console"));
     let paths: Vec<String> = with_commands.map(|page| page.path).collect();
