@@ -1,0 +1,110 @@
+//! What a world reports to its caller.
+
+use locklab_core::time::Time;
+use std::fmt;
+
+/// A machine. Nodes are numbered from 0 in order of creation.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct NodeId(pub usize);
+
+/// A spawned command, including its descendants. Not the process id that guests see.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct ProcessId(pub u32);
+
+/// A TCP connection that the caller opened.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct RequestId(pub u64);
+
+/// A TCP connection.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct ConnectionId(pub u64);
+
+/// Something that happened in a world.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Event {
+    /// A command wrote to stdout.
+    Stdout {
+        /// The command.
+        process: ProcessId,
+        /// The bytes of one write, which need not be a whole line.
+        bytes: Vec<u8>,
+    },
+    /// A command wrote to stderr.
+    Stderr {
+        /// The command.
+        process: ProcessId,
+        /// The bytes of one write, which need not be a whole line.
+        bytes: Vec<u8>,
+    },
+    /// The first process of a command ended, and the caller had not killed it.
+    Exited {
+        /// The command.
+        process: ProcessId,
+        /// How it ended.
+        status: ExitStatus,
+    },
+    /// A request's connection was established.
+    Connected {
+        /// The request.
+        request: RequestId,
+    },
+    /// A request received bytes.
+    Reply {
+        /// The request.
+        request: RequestId,
+        /// The bytes.
+        bytes: Vec<u8>,
+    },
+    /// A request's connection was closed, refused or reset, or it timed out.
+    Closed {
+        /// The request.
+        request: RequestId,
+    },
+    /// Bytes from one guest reached another guest's socket.
+    Delivered(Delivery),
+}
+
+/// Bytes that reached a socket. Each byte of a connection is reported once, in order.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Delivery {
+    /// The connection.
+    pub connection: ConnectionId,
+    /// The sender.
+    pub from: NodeId,
+    /// The receiver.
+    pub to: NodeId,
+    /// The port on which the server accepted the connection.
+    pub server_port: u16,
+    /// Whether the client is the sender.
+    pub to_server: bool,
+    /// When the sender wrote the bytes.
+    pub sent: Time,
+    /// The bytes.
+    pub bytes: Vec<u8>,
+}
+
+/// How a process ended.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum ExitStatus {
+    /// It exited with this code.
+    Code(i32),
+    /// This signal killed it.
+    Signal(i32),
+}
+
+impl ExitStatus {
+    /// Whether it exited with code 0.
+    pub fn success(self) -> bool {
+        self == Self::Code(0)
+    }
+}
+
+impl fmt::Display for ExitStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Code(code) => write!(f, "exit code {code}"),
+            Self::Signal(signal) => write!(f, "signal {signal}"),
+        }
+    }
+}

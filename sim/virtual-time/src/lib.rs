@@ -1,0 +1,48 @@
+//! Runs unmodified Linux programs deterministically, in virtual time.
+//!
+//! A [`World`] holds nodes, each with its own clocks and processes. The processes are real, but
+//! only one thread runs at a time, and the world answers every system call that involves time,
+//! randomness, scheduling or communication. When all threads are waiting, time jumps to the next
+//! deadline. The same seed and the same programs give the same run.
+//!
+//! ```no_run
+//! use locklab_virtual_time::{Command, Config, Event, Packet, Time, World};
+//! use std::time::Duration;
+//!
+//! let mut world = World::new(Config { seed: 1, ..Config::default() })?;
+//! let node = world.add_node("client");
+//! world.spawn(node, &Command::new("sh", ["-c", "sleep 3600; date"]))?;
+//!
+//! let mut network = |_: Packet| Some(Duration::from_millis(1));
+//! while let Some(event) = world.run_until(Time(7_200_000_000_000), &mut network)? {
+//!     if let Event::Stdout { bytes, .. } = event {
+//!         print!("{}", String::from_utf8_lossy(&bytes));
+//!     }
+//! }
+//! # Ok::<(), locklab_virtual_time::Error>(())
+//! ```
+//!
+//! The engine needs Linux 5.11 or later on x86-64. The crate builds everywhere, and [`probe`]
+//! explains what is missing. It is not a sandbox: run only programs that you trust.
+
+mod config;
+mod error;
+mod event;
+mod network;
+mod trace;
+
+#[cfg(supported)]
+#[path = "linux/mod.rs"]
+mod platform;
+#[cfg(not(supported))]
+#[path = "unsupported.rs"]
+mod platform;
+
+pub use config::{Command, Config, GUEST_ROOT};
+pub use error::Error;
+pub use event::{ConnectionId, Delivery, Event, ExitStatus, NodeId, ProcessId, RequestId};
+pub use locklab_core::time::Time;
+pub use locklab_sim::clock::Clocks;
+pub use network::{Network, Packet, PacketKind};
+pub use platform::{Snapshot, World, probe};
+pub use trace::{Call, Difference, first_difference};

@@ -1,0 +1,180 @@
+//! A world's private directory, and the paths that guests see instead of real ones.
+
+use crate::GUEST_ROOT;
+use nix::errno::Errno;
+use nix::unistd::{Whence, geteuid, lseek};
+use std::fs::{self, File, Permissions};
+use std::io::{self, Read, Seek, SeekFrom};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown, symlink};
+use std::path::{Path, PathBuf};
+use std::sync::Once;
+
+const PREFIX: &str = "locklab-world-";
+
+/// Files that replace the machine's own, so that name lookup knows `localhost` and nothing else.
+const ETC_FILES: [(&str, &str); 4] = [
+    ("hosts", "127.0.0.1 localhost\n"),
+    ("host.conf", "multi on\n"),
+    ("resolv.conf", ""),
+    ("nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\nservices: files\n"),
+];
+
+/// A directory that is removed on drop or, if the host is killed, by the next host.
+#[derive(Debug)]
+pub(super) struct Directory {
+    root: PathBuf,
+    /// Held open with an exclusive lock, which marks the directory as in use.
+    _lock: File,
+    created: u64,
+}
+
+impl Directory {
+    /// Creates a directory with the files that every world has.
+    pub(super) fn new() -> io::Result<Self> {
+        let directory = Self::empty()?;
+        for (name, mode) in [("tmp", 0o1777), (".shm", 0o1777), (".etc", 0o755)] {
+            fs::create_dir(directory.root.join(name))?;
+            fs::set_permissions(directory.root.join(name), Permissions::from_mode(mode))?;
+        }
+        for (name, text) in ETC_FILES {
+            let path = directory.root.join(".etc").join(name);
+            fs::write(&path, text)?;
+            fs::set_permissions(path, Permissions::from_mode(0o644))?;
+        }
+        Ok(directory)
+    }
+
+    /// Creates a copy of this directory.
+    pub(super) fn duplicate(&self) -> io::Result<Self> {
+        let copy = Self::empty()?;
+        copy_entries(&self.root, &copy.root, (&self.root, &copy.root))?;
+        Ok(copy)
+    }
+
+    fn empty() -> io::Result<Self> {
+        static SWEEP: Once = Once::new();
+        let parent = std::env::temp_dir().canonicalize()?;
+        SWEEP.call_once(|| remove_abandoned(&parent));
+        loop {
+            let root = tempfile::Builder::new().prefix(PREFIX).tempdir_in(&parent)?.keep();
+            // Another host may sweep the directory away before it is locked.
+            let lock = match File::open(&root) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                opened => opened?,
+            };
+            lock.lock()?;
+            if root.exists() {
+                // The guests of root may run as other users.
+                let mode = if geteuid().is_root() { 0o755 } else { 0o700 };
+                lock.set_permissions(Permissions::from_mode(mode))?;
+                let status = lock.metadata()?;
+                let created = (status.mtime() * 1_000_000_000 + status.mtime_nsec()) as u64;
+                return Ok(Self { root, _lock: lock, created });
+            }
+        }
+    }
+
+    /// When it was created, in nanoseconds on the file system's own clock.
+    pub(super) fn created(&self) -> u64 {
+        self.created
+    }
+
+    pub(super) fn host_path(&self, guest: &Path) -> PathBuf {
+        guest.strip_prefix(GUEST_ROOT).map_or_else(|_| guest.into(), |rest| self.root.join(rest))
+    }
+
+    pub(super) fn guest_path(&self, host: &Path) -> PathBuf {
+        match host.strip_prefix(&self.root) {
+            Ok(rest) => Path::new(GUEST_ROOT).components().chain(rest.components()).collect(),
+            Err(_) => host.into(),
+        }
+    }
+
+    /// The rules by which the shim translates paths, encoded for `PATH_RULES`.
+    pub(super) fn path_rules(&self) -> Vec<u8> {
+        let mut rules = Vec::new();
+        let mut add = |prefix: &str, replacement: &Path| {
+            for text in [prefix.as_bytes(), replacement.as_os_str().as_bytes()] {
+                rules.extend(text.iter().chain(b"\0"));
+            }
+        };
+        add(GUEST_ROOT, &self.root);
+        add("/dev/shm", &self.root.join(".shm"));
+        for (name, _) in ETC_FILES {
+            add(&format!("/etc/{name}"), &self.root.join(".etc").join(name));
+        }
+        // glibc finds the main thread's stack in `maps`.
+        for visible in ["/proc/self/maps", "/proc/self/fd"] {
+            add(visible, Path::new(visible));
+        }
+        // The JVM names its files in /tmp by process id, which would collide between worlds.
+        for hidden in ["/proc", "/sys", "/tmp/hsperfdata_*", "/tmp/.java_pid*"] {
+            add(hidden, &self.root.join(".missing/"));
+        }
+        rules.push(0);
+        rules
+    }
+}
+
+impl Drop for Directory {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.root);
+    }
+}
+
+/// Removes this user's world directories that no running host has locked.
+fn remove_abandoned(parent: &Path) {
+    for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
+        if entry.file_name().as_bytes().starts_with(PREFIX.as_bytes())
+            && entry.metadata().is_ok_and(|it| it.is_dir() && it.uid() == geteuid().as_raw())
+            && let Ok(directory) = File::open(entry.path())
+            && directory.try_lock().is_ok()
+        {
+            let _ = fs::remove_dir_all(entry.path());
+        }
+    }
+}
+
+/// Copies the contents of a directory with their owners and modes, in a fixed order. Symbolic
+/// links into the first of `roots` are redirected to the second.
+fn copy_entries(from: &Path, to: &Path, roots: (&Path, &Path)) -> io::Result<()> {
+    let mut entries = fs::read_dir(from)?.collect::<io::Result<Vec<_>>>()?;
+    entries.sort_by_key(fs::DirEntry::file_name);
+    for entry in entries {
+        let (source, target, status) =
+            (entry.path(), to.join(entry.file_name()), entry.metadata()?);
+        if status.is_symlink() {
+            let link = fs::read_link(&source)?;
+            let inside = link.strip_prefix(roots.0);
+            symlink(inside.map_or(link.clone(), |rest| roots.1.join(rest)), &target)?;
+            continue;
+        } else if status.is_dir() {
+            fs::create_dir(&target)?;
+            copy_entries(&source, &target, roots)?;
+        } else {
+            copy_sparse(&File::open(&source)?, &File::create(&target)?, status.len())?;
+        }
+        if status.uid() != geteuid().as_raw() {
+            lchown(&target, Some(status.uid()), Some(status.gid()))?;
+        }
+        fs::set_permissions(&target, status.permissions())?;
+    }
+    Ok(())
+}
+
+/// Copies a file without its holes. Servers preallocate large logs and shared memory.
+fn copy_sparse(mut from: &File, mut to: &File, length: u64) -> io::Result<()> {
+    let mut position = 0;
+    while position < length as i64 {
+        let start = match lseek(from, position, Whence::SeekData) {
+            Err(Errno::ENXIO) => return to.set_len(length),
+            start => start?,
+        };
+        position = lseek(from, start, Whence::SeekHole)?;
+        from.seek(SeekFrom::Start(start as u64))?;
+        to.seek(SeekFrom::Start(start as u64))?;
+        io::copy(&mut from.take((position - start) as u64), &mut to)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,112 @@
+//! Starts real guest processes.
+
+use super::abi::{self, HOST_PID, SHIM_FD, SLOT, TURN};
+use super::channel::Channel;
+use super::cpu::CpuPin;
+use super::directory::Directory;
+use super::{os, routes};
+use crate::{Command, GUEST_ROOT};
+use nix::sys::memfd::{MFdFlags, memfd_create};
+use nix::unistd::Pid;
+use std::ffi::OsString;
+use std::fs::File;
+use std::io::{self, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::rc::Rc;
+
+const SHIM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/shim"));
+
+const DEFAULT_ENVIRONMENT: [(&str, &str); 5] = [
+    ("TZ", "UTC"),
+    ("LC_ALL", "C.UTF-8"),
+    ("HOME", "/virtual/tmp"),
+    ("TMPDIR", "/virtual/tmp"),
+    // A run that writes a cache would differ from the next one, which reads it.
+    ("PYTHONDONTWRITEBYTECODE", "1"),
+];
+
+/// What the guests of a world inherit. A snapshot shares it with its forks.
+#[derive(Debug)]
+pub(super) struct Launcher {
+    pub(super) channel: Channel,
+    shim: File,
+    null: File,
+    _pin: Option<Rc<CpuPin>>,
+}
+
+impl Launcher {
+    pub(super) fn new() -> io::Result<Self> {
+        let mut shim = File::from(memfd_create("locklab-shim", MFdFlags::MFD_CLOEXEC)?);
+        shim.write_all(SHIM)?;
+        let null = File::options().read(true).write(true).open("/dev/null")?;
+        let channel = Channel::new()?;
+        channel.set(HOST_PID, std::process::id().into());
+        routes::publish(&channel);
+        Ok(Self { channel, shim, null, _pin: CpuPin::acquire() })
+    }
+
+    /// Makes guests see `directory` as their private one.
+    pub(super) fn use_directory(&self, directory: &Directory) -> io::Result<()> {
+        let rules = directory.path_rules();
+        if rules.len() as u64 > (abi::SCRATCH - abi::PATH_RULES) * 8 {
+            return Err(io::Error::other("its path is too long; set TMPDIR to a shorter one"));
+        }
+        self.channel.set_bytes(abi::PATH_RULES, &rules);
+        Ok(())
+    }
+
+    /// Starts the shim for `program`. The new process has the turn, and will wait in `slot`.
+    pub(super) fn launch(
+        &self,
+        program: &Path,
+        command: &Command,
+        working_directory: &Path,
+        slot: u64,
+    ) -> io::Result<Pid> {
+        let mut real = std::process::Command::new(format!("/proc/self/fd/{SHIM_FD}"));
+        real.arg0(program).arg(program).args(&command.args).current_dir(working_directory);
+        real.env_clear().envs(DEFAULT_ENVIRONMENT).env("PATH", search_path(command));
+        real.envs(&command.env).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        if let Some((user, group)) = command.user {
+            real.uid(user).gid(group);
+        }
+        os::prepare_guest(&mut real, &self.channel.file, &self.shim, &self.null);
+        self.channel.set(abi::WAKE + slot, 0);
+        self.channel.set(SLOT, slot);
+        self.channel.set(TURN, 1);
+        Ok(Pid::from_raw(real.spawn()?.id() as i32))
+    }
+}
+
+fn search_path(command: &Command) -> OsString {
+    let own = command.env.get("PATH").map(OsString::from);
+    own.or_else(|| std::env::var_os("PATH")).unwrap_or_else(|| "/usr/bin:/bin".into())
+}
+
+/// A command's working directory, as the guest sees it.
+pub(super) fn working_directory(command: &Command) -> &Path {
+    command.directory.as_deref().unwrap_or(Path::new(GUEST_ROOT))
+}
+
+/// Finds a command's program, and returns the path by which the guest reaches it.
+pub(super) fn find_program(command: &Command, directory: &Directory) -> Result<PathBuf, String> {
+    let start = working_directory(command);
+    if !directory.host_path(start).is_dir() {
+        return Err(format!("its working directory {} does not exist", start.display()));
+    }
+    let is_executable = |path: &PathBuf| {
+        let status = directory.host_path(&start.join(path)).metadata();
+        status.is_ok_and(|status| status.is_file() && status.permissions().mode() & 0o111 != 0)
+    };
+    if command.program.components().count() > 1 {
+        let found = Some(command.program.clone()).filter(is_executable);
+        return found.ok_or_else(|| "it does not exist or is not executable".to_owned());
+    }
+    let path = search_path(command);
+    let found =
+        std::env::split_paths(&path).map(|it| it.join(&command.program)).find(is_executable);
+    found.ok_or_else(|| format!("it is not in PATH ({})", path.display()))
+}

@@ -1,0 +1,36 @@
+//! The engine.
+//!
+//! The modules form three layers:
+//!
+//! - The real machine: `os`, `channel`, `children`, `cpu` and `directory`.
+//! - An emulated kernel, which is plain data and can be cloned: `kernel`, `process`, `signal`,
+//!   `timer`, `file` and `tcp`.
+//! - What connects them: `scheduler` runs one thread at a time, `syscall` answers its requests,
+//!   and `world` and `snapshot` are the public interface.
+
+#![allow(non_upper_case_globals, reason = "libc names system calls `SYS_read` and so on")]
+
+mod abi;
+mod channel;
+mod children;
+mod cpu;
+mod directory;
+mod file;
+mod kernel;
+mod launch;
+mod os;
+mod probe;
+mod process;
+mod recorder;
+mod routes;
+mod scheduler;
+mod signal;
+mod snapshot;
+mod syscall;
+mod tcp;
+mod timer;
+mod world;
+
+pub use probe::probe;
+pub use snapshot::Snapshot;
+pub use world::World;

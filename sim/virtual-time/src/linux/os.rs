@@ -1,0 +1,114 @@
+//! All unsafe code of the crate: shared memory, futexes, and the setup of a new guest process.
+#![allow(unsafe_code, reason = "the standard library has no safe form of these operations")]
+
+use super::abi::{MAX_FDS, NULL_FD, SHARED_FD, SHIM_FD};
+use std::fs::File;
+use std::io;
+use std::os::fd::{AsRawFd, RawFd};
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+use std::ptr;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+/// A mapping of a file that guests map too.
+///
+/// Guests can change any word at any time, so it is only ever accessed through atomics, for which
+/// every bit pattern is valid.
+#[derive(Debug)]
+pub(super) struct SharedMemory {
+    start: *const AtomicU64,
+    words: usize,
+}
+
+impl SharedMemory {
+    /// Maps the first `words` words of `file`, which must be sealed against shrinking.
+    pub(super) fn map(file: &File, words: usize) -> io::Result<Self> {
+        let (protection, fd) = (libc::PROT_READ | libc::PROT_WRITE, file.as_raw_fd());
+        // SAFETY: the kernel chooses the address, so no existing mapping is affected.
+        let start =
+            unsafe { libc::mmap(ptr::null_mut(), words * 8, protection, libc::MAP_SHARED, fd, 0) };
+        if start == libc::MAP_FAILED {
+            return Err(io::Error::last_os_error());
+        }
+        Ok(Self { start: start.cast(), words })
+    }
+
+    pub(super) fn words(&self) -> &[AtomicU64] {
+        // SAFETY: the mapping is page-aligned, has this length, and lives as long as `self`.
+        unsafe { std::slice::from_raw_parts(self.start, self.words) }
+    }
+}
+
+impl Drop for SharedMemory {
+    fn drop(&mut self) {
+        // SAFETY: this is the mapping made in `map`, and no borrow of it outlives `self`.
+        unsafe { libc::munmap(self.start.cast_mut().cast(), self.words * 8) };
+    }
+}
+
+/// Sleeps while the low half of `word` is `value`. Returns false on a timeout.
+pub(super) fn futex_wait(word: &AtomicU64, value: u32, timeout: Duration) -> bool {
+    let timeout =
+        libc::timespec { tv_sec: timeout.as_secs() as _, tv_nsec: timeout.subsec_nanos().into() };
+    // SAFETY: the kernel only reads `word` and `timeout`, which outlive the call.
+    let result = unsafe {
+        libc::syscall(libc::SYS_futex, word.as_ptr(), libc::FUTEX_WAIT, value, &raw const timeout)
+    };
+    result == 0 || io::Error::last_os_error().raw_os_error() != Some(libc::ETIMEDOUT)
+}
+
+/// Wakes one thread that sleeps on `word`.
+pub(super) fn futex_wake(word: &AtomicU64) {
+    // SAFETY: the kernel uses the address only as a key.
+    unsafe { libc::syscall(libc::SYS_futex, word.as_ptr(), libc::FUTEX_WAKE, 1) };
+}
+
+/// Makes `command` start with the shim's descriptors, and with none of the host's settings that
+/// could differ between invocations.
+pub(super) fn prepare_guest(command: &mut Command, shared: &File, shim: &File, null: &File) {
+    let descriptors = [(shared, SHARED_FD), (shim, SHIM_FD), (null, NULL_FD)]
+        .map(|(file, number)| (file.as_raw_fd(), number as RawFd));
+    // SAFETY: the closure runs between fork and exec. It makes only system calls, which are
+    // async-signal-safe, and neither allocates nor takes a lock.
+    unsafe { command.pre_exec(move || reset_process(descriptors)) };
+}
+
+fn reset_process(descriptors: [(RawFd, RawFd); 3]) -> io::Result<()> {
+    const STACK_SIZE: u64 = 8 << 20;
+    const CLOSE_RANGE_CLOEXEC: u32 = 4;
+    let check = |result: i32| if result < 0 { Err(io::Error::last_os_error()) } else { Ok(()) };
+    let limits = [
+        (libc::RLIMIT_NOFILE, NULL_FD + 1, MAX_FDS),
+        (libc::RLIMIT_STACK, STACK_SIZE, STACK_SIZE),
+        (libc::RLIMIT_CORE, 0, 0),
+    ];
+    let default_action = [0_u64; 4];
+    // SAFETY: these calls change only the state of the new process, and read only locals.
+    unsafe {
+        check(libc::setsid())?;
+        check(libc::personality(libc::ADDR_NO_RANDOMIZE as _))?;
+        libc::umask(0o022);
+        for (resource, soft, hard) in limits {
+            let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
+            check(libc::getrlimit(resource, &raw mut limit))?;
+            limit.rlim_max = limit.rlim_max.min(hard);
+            limit.rlim_cur = limit.rlim_max.min(soft);
+            check(libc::setrlimit(resource, &raw const limit))?;
+        }
+        for signal in 1..=64 {
+            libc::syscall(
+                libc::SYS_rt_sigaction,
+                signal,
+                default_action.as_ptr(),
+                0_usize,
+                8_usize,
+            );
+        }
+        libc::syscall(libc::SYS_close_range, 3, u32::MAX, CLOSE_RANGE_CLOEXEC);
+        for (from, to) in descriptors {
+            check(libc::dup2(from, to))?;
+        }
+    }
+    Ok(())
+}

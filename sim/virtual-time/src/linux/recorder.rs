@@ -1,0 +1,52 @@
+//! The trace hash and the call log.
+
+use super::abi::{
+    REQUEST_LOAD_FAILED, REQUEST_LOADED, REQUEST_SIGNAL, REQUEST_START, REQUEST_YIELD,
+};
+use super::process::Tid;
+use crate::{Call, NodeId, Time};
+use locklab_core::stable_hash::StableHasher;
+use std::hash::Hasher;
+
+/// Hashes every completed system call, and keeps them if asked to.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Recorder {
+    hasher: StableHasher,
+    pub(super) keeps_calls: bool,
+    pub(super) calls: Vec<Call>,
+}
+
+impl Recorder {
+    pub(super) fn record(
+        &mut self,
+        (time, node, thread): (Time, NodeId, Tid),
+        number: u64,
+        result: i64,
+        data: &[u8],
+    ) {
+        for word in [time.0, u64::from(thread) << 32 ^ number, result as u64] {
+            self.hasher.write_u64(word);
+        }
+        if !data.is_empty() {
+            self.hasher.write(data);
+        }
+        if self.keeps_calls {
+            let name = call_name(number);
+            self.calls.push(Call { time, node, thread, name, result, data: data.to_vec() });
+        }
+    }
+
+    pub(super) fn hash(&self) -> u64 {
+        self.hasher.finish()
+    }
+}
+
+pub(super) fn call_name(number: u64) -> &'static str {
+    match number {
+        REQUEST_START => "<start>",
+        REQUEST_LOADED | REQUEST_LOAD_FAILED => "<load>",
+        REQUEST_YIELD => "<yield>",
+        REQUEST_SIGNAL => "<signal>",
+        _ => syscalls::Sysno::new(number as usize).map_or("<unknown>", |call| call.name()),
+    }
+}

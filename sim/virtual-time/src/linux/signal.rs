@@ -1,0 +1,153 @@
+//! Virtual signals.
+//!
+//! A signal stays pending in the host until a thread that does not block it returns from a system
+//! call. Only then is it raised for real, so handlers run at deterministic points.
+
+use super::kernel::Kernel;
+use super::process::{Pid, Tid};
+use crate::ExitStatus;
+use libc::{SIGCHLD, SIGCONT, SIGKILL, SIGURG, SIGWINCH};
+
+/// One bit for each signal, as in the kernel's `sigset_t`.
+pub(super) type SignalSet = u64;
+
+/// The set with one signal, which must be from 1 to 64.
+pub(super) const fn bit(signal: i32) -> SignalSet {
+    1 << (signal - 1)
+}
+
+/// The lowest signal in a set.
+pub(super) fn lowest(set: SignalSet) -> Option<i32> {
+    (set != 0).then(|| set.trailing_zeros() as i32 + 1)
+}
+
+const IGNORED_BY_DEFAULT: SignalSet = bit(SIGCHLD) | bit(SIGCONT) | bit(SIGURG) | bit(SIGWINCH);
+
+/// What a process has set with `sigaction`.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Dispositions {
+    handled: SignalSet,
+    ignored: SignalSet,
+    restarting: SignalSet,
+    one_shot: SignalSet,
+}
+
+impl Dispositions {
+    pub(super) fn set(&mut self, signal: i32, handler: u64, flags: i32) {
+        let assign = |set: &mut SignalSet, is_member: bool| {
+            *set = *set & !bit(signal) | if is_member { bit(signal) } else { 0 };
+        };
+        assign(&mut self.handled, handler > libc::SIG_IGN as u64);
+        assign(&mut self.ignored, handler == libc::SIG_IGN as u64);
+        assign(&mut self.restarting, flags & libc::SA_RESTART != 0);
+        assign(&mut self.one_shot, flags & libc::SA_RESETHAND != 0);
+    }
+
+    /// The dispositions after an `execve`.
+    pub(super) fn without_handlers(self) -> Self {
+        Self { ignored: self.ignored, ..Self::default() }
+    }
+
+    pub(super) fn restarts_calls(self, signal: i32) -> bool {
+        self.restarting & bit(signal) != 0
+    }
+
+    pub(super) fn reaps_children(self) -> bool {
+        self.ignored & bit(SIGCHLD) != 0
+    }
+
+    fn without_effect(self) -> SignalSet {
+        self.ignored | IGNORED_BY_DEFAULT & !self.handled
+    }
+}
+
+/// What a thread must do about a signal.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Delivery {
+    RunHandler { signal: i32, is_for_thread: bool },
+    Die(i32),
+}
+
+impl Kernel {
+    pub(super) fn signal_process(&mut self, pid: Pid, signal: i32, sender: Pid) {
+        if signal == SIGKILL {
+            return self.exit_process(pid, ExitStatus::Signal(SIGKILL));
+        }
+        let threads = self.threads_of(pid);
+        let Some(process) = self.processes.get_mut(&pid) else { return };
+        process.pending_signals |= bit(signal);
+        process.last_signal_sender = sender;
+        let node = process.node;
+        let accepts = |tid: &Tid| {
+            let thread = &self.threads[tid];
+            thread.request.signal_mask.unwrap_or(thread.signal_mask) & bit(signal) == 0
+        };
+        if let Some(tid) = threads.into_iter().find(accepts) {
+            self.interrupt(tid);
+        }
+        // Somebody may be waiting for it with `sigwait` or a signal descriptor.
+        self.notify(node);
+    }
+
+    pub(super) fn signal_thread(&mut self, tid: Tid, signal: i32) {
+        let thread = self.thread(tid);
+        let (pid, node) = (thread.pid, thread.node);
+        if signal == SIGKILL {
+            return self.exit_process(pid, ExitStatus::Signal(SIGKILL));
+        }
+        thread.pending_signals |= bit(signal);
+        self.interrupt(tid);
+        self.notify(node);
+    }
+
+    /// Wakes a thread if a pending signal affects it.
+    fn interrupt(&mut self, tid: Tid) {
+        let thread = &self.threads[&tid];
+        let mask = thread.request.signal_mask.unwrap_or(thread.signal_mask);
+        if self.next_signal(tid, mask).is_some() {
+            self.wake(tid);
+        }
+    }
+
+    /// The signals that are pending for a thread or its process.
+    pub(super) fn pending_signals(&self, tid: Tid) -> SignalSet {
+        let thread = &self.threads[&tid];
+        thread.pending_signals | self.processes[&thread.pid].pending_signals
+    }
+
+    /// Returns the next signal that affects a thread under `mask`, and discards ignored ones.
+    pub(super) fn next_signal(&mut self, tid: Tid, mask: SignalSet) -> Option<i32> {
+        if self.pending_signals(tid) & !mask == 0 {
+            return None;
+        }
+        let pid = self.thread(tid).pid;
+        let discarded = self.process(pid).dispositions.without_effect() & !mask;
+        self.process(pid).pending_signals &= !discarded;
+        self.thread(tid).pending_signals &= !discarded;
+        lowest(self.pending_signals(tid) & !mask)
+    }
+
+    /// Removes a pending signal. Returns whether it was sent to the thread itself.
+    pub(super) fn consume_signal(&mut self, tid: Tid, signal: i32) -> bool {
+        let thread = self.thread(tid);
+        let (pid, is_for_thread) = (thread.pid, thread.pending_signals & bit(signal) != 0);
+        thread.pending_signals &= !bit(signal);
+        if !is_for_thread {
+            self.process(pid).pending_signals &= !bit(signal);
+        }
+        is_for_thread
+    }
+
+    /// Removes the next signal that affects a thread under `mask`.
+    pub(super) fn take_signal(&mut self, tid: Tid, mask: SignalSet) -> Option<Delivery> {
+        let signal = self.next_signal(tid, mask)?;
+        let is_for_thread = self.consume_signal(tid, signal);
+        let pid = self.thread(tid).pid;
+        let dispositions = &mut self.process(pid).dispositions;
+        if dispositions.handled & bit(signal) == 0 {
+            return Some(Delivery::Die(signal));
+        }
+        dispositions.handled &= !(dispositions.one_shot & bit(signal));
+        Some(Delivery::RunHandler { signal, is_for_thread })
+    }
+}

@@ -1,0 +1,281 @@
+//! The fork server: freezes a world and makes copies of it.
+//!
+//! Everything that guests wait on is emulated, so cloning the kernel copies it. What remains is
+//! real: the directory is copied, each process forks and recreates its threads, and each copy
+//! reopens its files and shared mappings in the new directory.
+
+use super::abi::*;
+use super::channel::SCRATCH_BYTES;
+use super::children::Children;
+use super::process::{Pid, Tid};
+use super::scheduler::Turn;
+use super::syscall::{Outcome, Stop};
+use super::world::World;
+use crate::{Config, Error, GUEST_ROOT};
+use libc::*;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+/// How the kernel marks the path of a file that has no name any more.
+const DELETED: &str = " (deleted)";
+
+/// A frozen world, from which any number of runs can start, one at a time.
+#[derive(Debug)]
+pub struct Snapshot {
+    template: World,
+    processes: Vec<FrozenProcess>,
+}
+
+/// What a fork of a process would share with the original, and so must replace.
+#[derive(Debug, Default)]
+struct FrozenProcess {
+    pid: Pid,
+    /// The first of these does the forking.
+    threads: Vec<Tid>,
+    working_directory: PathBuf,
+    files: Vec<OpenFile>,
+    mappings: Vec<SharedMapping>,
+}
+
+#[derive(Debug)]
+struct OpenFile {
+    fd: u64,
+    /// `None` if it is deleted.
+    path: Option<PathBuf>,
+    flags: c_int,
+    closes_on_exec: bool,
+    offset: u64,
+}
+
+#[derive(Debug)]
+struct SharedMapping {
+    address: u64,
+    length: u64,
+    is_writable: bool,
+    path: PathBuf,
+    offset: u64,
+}
+
+impl World {
+    /// Freezes the world, for example once its servers are ready, so that runs can start from this
+    /// point without paying for the start of each program.
+    ///
+    /// Copies do not hold the file locks that guests hold now. Random generators that guests have
+    /// already seeded continue in the same way in every copy.
+    ///
+    /// # Errors
+    ///
+    /// If this world is itself a copy, or a guest shares memory that cannot be copied.
+    pub fn snapshot(mut self) -> Result<Snapshot, Error> {
+        if self.first_slot != 0 || self.has_failed {
+            return Err(refusal("it has failed or is itself a fork"));
+        }
+        let mut processes = Vec::new();
+        for pid in self.kernel.find_processes(|_, process| process.exit_status.is_none()) {
+            let threads = self.kernel.threads_of(pid);
+            let mut frozen = FrozenProcess { pid, threads: threads.clone(), ..Default::default() };
+            self.operate(threads[0], |turn| turn.inspect(&mut frozen))?;
+            for tid in threads {
+                self.operate(tid, |turn| {
+                    Ok(turn.guest.order(ORDER_SAVE_THREAD, &[]).map(drop)?)
+                })?;
+            }
+            processes.push(frozen);
+        }
+        Ok(Snapshot { template: self, processes })
+    }
+
+    /// Gives orders to a thread without changing the state of its current call.
+    fn operate(
+        &mut self,
+        tid: Tid,
+        action: impl FnOnce(&mut Turn<'_>) -> Outcome<()>,
+    ) -> Result<(), Error> {
+        let guest = self.kernel.describe(self.kernel.threads[&tid].pid);
+        self.take_turn(tid, |turn| {
+            let outputs = std::mem::take(&mut turn.guest.writes);
+            let outcome = action(turn);
+            turn.guest.writes = outputs;
+            outcome.map_err(|stop| match stop {
+                Stop::Errno(errno) => {
+                    let error = std::io::Error::from_raw_os_error(errno);
+                    refusal(format!("{guest} cannot be copied: {error}")).into()
+                }
+                other => other,
+            })
+        })?;
+        let is_alive = self.kernel.threads.contains_key(&tid);
+        if is_alive { Ok(()) } else { Err(refusal(format!("{guest} has died"))) }
+    }
+}
+
+impl Snapshot {
+    /// Returns a copy of the frozen world, with random streams from the new seed. Its ids, time and
+    /// trace hash continue from those of the original.
+    ///
+    /// # Errors
+    ///
+    /// If the previous copy has not been dropped, or the system refuses a file or a process.
+    pub fn fork(&mut self, config: Config) -> Result<World, Error> {
+        let template = &mut self.template;
+        if template.has_failed {
+            return Err(refusal("an earlier fork has failed"));
+        } else if Rc::strong_count(&template.launcher) > 1 {
+            return Err(refusal("the previous fork is still running; drop it first"));
+        }
+        let directory =
+            template.directory.duplicate().map_err(Error::io("copy the world's files"))?;
+        template.launcher.use_directory(&directory).map_err(Error::io("use the copied files"))?;
+        // The previous copy may have been killed in the middle of a turn.
+        let channel = &template.launcher.channel;
+        let stale = (WAKE + MAX_THREADS..ROUTES).chain([NATIVE_CALLS, CLOCK_READS]);
+        stale.for_each(|index| channel.set(index, 0));
+
+        let mut world = World {
+            kernel: template.kernel.clone(),
+            children: Children::default(),
+            directory,
+            launcher: Rc::clone(&template.launcher),
+            first_slot: MAX_THREADS,
+            has_failed: false,
+        };
+        world.kernel.configure(config);
+        for frozen in &self.processes {
+            let leader = frozen.threads[0];
+            template.operate(leader, |turn| {
+                let real_pid = turn.fork_for_real(&[0, 0, 1], Some(&mut world.children))?;
+                world.kernel.process(frozen.pid).real_pid = real_pid;
+                world.kernel.thread(leader).real_tid = real_pid.as_raw() as u64;
+                Ok(())
+            })?;
+            world.operate(leader, |turn| turn.restore(frozen))?;
+        }
+        Ok(world)
+    }
+}
+
+fn refusal(reason: impl Into<String>) -> Error {
+    Error::Fork { reason: reason.into() }
+}
+
+impl Turn<'_> {
+    fn inspect(&mut self, frozen: &mut FrozenProcess) -> Outcome<()> {
+        frozen.working_directory = self.working_directory()?;
+        for fd in self.list_descriptors()? {
+            let is_emulated = self.kernel.process(self.pid).fds.contains_key(&(fd as i32));
+            if !is_emulated && !(SHARED_FD..=NULL_FD).contains(&fd) {
+                frozen.files.extend(self.inspect_file(fd)?);
+            }
+        }
+        let (_, maps) = self.read_real_file("/proc/self/maps", SYS_read)?;
+        for mut mapping in String::from_utf8_lossy(&maps).lines().filter_map(parse_shared_mapping) {
+            mapping.path = self.directory.guest_path(&mapping.path);
+            if mapping.path.starts_with(GUEST_ROOT) && !is_deleted(&mapping.path) {
+                frozen.mappings.push(mapping);
+            } else if mapping.is_writable && mapping.address != SHARED_ADDRESS {
+                let (guest, path) = (self.kernel.describe(self.pid), mapping.path.display());
+                return Err(refusal(format!("{guest} has a writable mapping of {path}")).into());
+            }
+        }
+        Ok(())
+    }
+
+    fn inspect_file(&mut self, fd: u64) -> Outcome<Option<OpenFile>> {
+        let path = self.read_link(AT_FDCWD, Path::new(&format!("/proc/self/fd/{fd}")))?;
+        if !path.is_absolute() || path.starts_with("/dev") || path.starts_with("/proc") {
+            return Ok(None);
+        }
+        Ok(Some(OpenFile {
+            fd,
+            path: Some(path).filter(|path| !is_deleted(path)),
+            flags: self.execute(SYS_fcntl, &[fd, F_GETFL as u64])? as c_int,
+            closes_on_exec: self.execute(SYS_fcntl, &[fd, F_GETFD as u64])? != 0,
+            offset: self.guest.execute(SYS_lseek, &[fd, 0, SEEK_CUR as u64])?.max(0) as u64,
+        }))
+    }
+
+    fn list_descriptors(&mut self) -> Outcome<Vec<u64>> {
+        const LENGTH_AT: usize = 16;
+        const NAME_AT: usize = 19;
+        let (own, entries) = self.read_real_file("/proc/self/fd", SYS_getdents64)?;
+        let (mut rest, mut fds) = (entries.as_slice(), Vec::new());
+        while let Some(&[low, high]) = rest.get(LENGTH_AT..LENGTH_AT + 2)
+            && let Some(name) = rest.get(NAME_AT..u16::from_le_bytes([low, high]).into())
+        {
+            let digits = name.split(|&byte| byte == 0).next().unwrap_or_default();
+            fds.extend(String::from_utf8_lossy(digits).parse().ok().filter(|&fd: &u64| fd != own));
+            rest = &rest[NAME_AT + name.len()..];
+        }
+        Ok(fds)
+    }
+
+    /// Has the guest read a whole file with `call`, since the host may lack the permission. Returns
+    /// the descriptor that it used, and the bytes.
+    fn read_real_file(&mut self, path: &str, call: c_long) -> Outcome<(u64, Vec<u8>)> {
+        let (fd, mut bytes) = (self.open_for_real(Path::new(path), O_RDONLY)?, Vec::new());
+        loop {
+            match self.execute(call, &[fd, self.guest.scratch(&[]), SCRATCH_BYTES as u64])? {
+                0 => return self.execute(SYS_close, &[fd]).map(|_| (fd, bytes)),
+                length => bytes.extend(self.guest.read_scratch(length as usize)),
+            }
+        }
+    }
+
+    fn restore(&mut self, frozen: &FrozenProcess) -> Outcome<()> {
+        for &tid in &frozen.threads[1..] {
+            let real_tid =
+                self.guest.order(ORDER_RESTORE_THREAD, &[self.kernel.thread(tid).slot])?;
+            self.kernel.thread(tid).real_tid = Stop::check(real_tid)? as u64;
+        }
+        self.execute(SYS_chdir, &[self.scratch_path(&frozen.working_directory)])?;
+        frozen.files.iter().try_for_each(|file| self.reopen(file))?;
+        for mapping in &frozen.mappings {
+            let (access, protection) =
+                if mapping.is_writable { (O_RDWR, PROT_WRITE) } else { (O_RDONLY, 0) };
+            let fd = self.open_for_real(&mapping.path, access)?;
+            let (protection, flags) =
+                ((PROT_READ | protection) as u64, (MAP_SHARED | MAP_FIXED) as u64);
+            let SharedMapping { address, length, offset, .. } = *mapping;
+            self.execute(SYS_mmap, &[address, length, protection, flags, fd, offset])?;
+            self.execute(SYS_close, &[fd])?;
+        }
+        Ok(())
+    }
+
+    fn reopen(&mut self, file: &OpenFile) -> Outcome<()> {
+        let new = match &file.path {
+            Some(path) => self.open_for_real(path, file.flags)?,
+            None => {
+                let copy =
+                    self.open_for_real(&Path::new(GUEST_ROOT).join("tmp"), O_TMPFILE | O_RDWR)?;
+                let position = self.guest.scratch(&[0; 8]);
+                while self.execute(SYS_sendfile, &[copy, file.fd, position, 1 << 30])? > 0 {}
+                copy
+            }
+        };
+        self.guest.execute(SYS_lseek, &[new, file.offset, SEEK_SET as u64])?;
+        let flags = if file.closes_on_exec { O_CLOEXEC } else { 0 };
+        self.execute(SYS_dup3, &[new, file.fd, flags as u64])?;
+        self.execute(SYS_close, &[new]).map(drop)
+    }
+}
+
+fn is_deleted(path: &Path) -> bool {
+    path.to_string_lossy().ends_with(DELETED)
+}
+
+/// Parses a line of `/proc/self/maps` if it describes a shared mapping.
+fn parse_shared_mapping(line: &str) -> Option<SharedMapping> {
+    let hex = |text| u64::from_str_radix(text, 16).ok();
+    let [range, mode, offset, _, _, path] = line.splitn(6, ' ').collect::<Vec<_>>()[..] else {
+        return None;
+    };
+    let (start, end) = range.split_once('-').filter(|_| mode.ends_with('s'))?;
+    Some(SharedMapping {
+        address: hex(start)?,
+        length: hex(end)?.checked_sub(hex(start)?)?,
+        is_writable: mode.contains('w'),
+        path: path.trim_start().into(),
+        offset: hex(offset)?,
+    })
+}

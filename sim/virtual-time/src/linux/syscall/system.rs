@@ -1,0 +1,116 @@
+//! Facts about the machine, randomness, and the calls that have a fixed answer.
+
+use super::super::abi::MAX_TRANSFER;
+use super::super::timer::SECOND;
+use super::{Outcome, Stop, Turn, fail};
+use libc::*;
+use locklab_core::contract::Clock;
+
+/// Calls that succeed without an effect. A crash loses nothing that was written, so syncs are here.
+#[rustfmt::skip]
+const IGNORED: &[c_long] = &[
+    SYS_fsync, SYS_fdatasync, SYS_sync_file_range, SYS_syncfs, SYS_sync, SYS_msync, SYS_fadvise64,
+    SYS_readahead, SYS_mlock, SYS_munlock, SYS_mlockall, SYS_munlockall, SYS_set_robust_list,
+    SYS_sched_setaffinity, SYS_sched_setscheduler, SYS_sched_setparam, SYS_sched_getscheduler,
+    SYS_setpriority, SYS_ioprio_set,
+];
+
+/// Calls that fail with `ENOSYS`, as on a kernel without them. Runtimes fall back to others.
+#[rustfmt::skip]
+const ABSENT: &[c_long] = &[
+    SYS_clone3, SYS_rseq, SYS_statx, SYS_openat2, SYS_pidfd_open, SYS_membarrier, SYS_pkey_alloc,
+    SYS_io_uring_setup, SYS_io_setup, SYS_copy_file_range, SYS_timer_create, SYS_fchmodat2,
+    SYS_inotify_init, SYS_inotify_init1, SYS_get_mempolicy, SYS_set_mempolicy, SYS_mbind,
+    SYS_preadv2, SYS_pwritev2, SYS_sched_getattr, SYS_perf_event_open, SYS_mseal,
+];
+
+/// Calls that fail with `EOPNOTSUPP`, as on a file system without extended attributes.
+#[rustfmt::skip]
+const EXTENDED_ATTRIBUTES: &[c_long] = &[
+    SYS_getxattr, SYS_lgetxattr, SYS_fgetxattr, SYS_setxattr, SYS_lsetxattr, SYS_fsetxattr,
+    SYS_listxattr, SYS_llistxattr, SYS_flistxattr, SYS_removexattr, SYS_fremovexattr,
+];
+
+#[rustfmt::skip]
+const CREDENTIAL_CHANGES: &[c_long] = &[
+    SYS_setuid, SYS_setgid, SYS_setreuid, SYS_setregid, SYS_setresuid, SYS_setresgid, SYS_setgroups,
+];
+
+/// The fields of `utsname`. Redis puts the kernel version on the wire.
+const UNAME: [&str; 6] = ["Linux", "localhost", "6.1.0", "#1", "x86_64", ""];
+
+const MEMORY_BYTES: u64 = 4 << 30;
+
+impl Turn<'_> {
+    pub(super) fn system_call(&mut self, number: c_long) -> Option<Outcome> {
+        Some(match number {
+            SYS_getrandom => {
+                let bytes = self.random_bytes(self.arg(1).min(MAX_TRANSFER) as usize);
+                self.answer(0, &bytes, bytes.len() as i64)
+            }
+            SYS_uname => {
+                self.answer(0, UNAME.map(|it| format!("{it:\0<65}")).concat().as_bytes(), 0)
+            }
+            SYS_sysinfo => {
+                let (uptime, unit) = (self.uptime() / SECOND, 1);
+                let info =
+                    [uptime, 0, 0, 0, MEMORY_BYTES, MEMORY_BYTES / 2, 0, 0, 0, 0, 1, 0, 0, unit];
+                self.write_words(self.arg(0), &info);
+                Ok(0)
+            }
+            // Computation takes no virtual time.
+            SYS_getrusage => self.answer(1, &[0; size_of::<rusage>()], 0),
+            SYS_times => {
+                self.answer(0, &[0; size_of::<tms>()], (self.uptime() / (SECOND / 100)) as i64)
+            }
+            // There is one CPU.
+            SYS_sched_getaffinity if self.int(1) < 8 => fail(EINVAL),
+            SYS_sched_getaffinity => self.answer(2, &1_u64.to_le_bytes(), 8),
+            SYS_getcpu => self.answer(0, &[0; 4], 0).and(self.answer(1, &[0; 4], 0)),
+            SYS_sched_getparam => self.answer(1, &[0; 4], 0),
+            // The raw call returns 20 minus the nice value.
+            SYS_getpriority => Ok(20),
+            SYS_prlimit64 if self.int(0) != 0 && self.int(0) as u32 != self.pid => fail(EPERM),
+            SYS_prlimit64 => {
+                self.request.args[0] = 0;
+                Err(Stop::Native)
+            }
+            SYS_prctl => match self.int(0) {
+                PR_SET_NAME | PR_GET_NAME | PR_GET_DUMPABLE | PR_CAPBSET_READ => Err(Stop::Native),
+                PR_SET_PDEATHSIG | PR_SET_DUMPABLE | PR_SET_TIMERSLACK | PR_SET_THP_DISABLE => {
+                    Ok(0)
+                }
+                _ => fail(EINVAL),
+            },
+            // Callers then copy with `read` and `write`.
+            SYS_sendfile | SYS_splice => fail(EINVAL),
+            _ if CREDENTIAL_CHANGES.contains(&number) => self.change_credentials(),
+            _ if IGNORED.contains(&number) => Ok(0),
+            _ if ABSENT.contains(&number) => fail(ENOSYS),
+            _ if EXTENDED_ATTRIBUTES.contains(&number) => fail(EOPNOTSUPP),
+            _ => return None,
+        })
+    }
+
+    /// Stores `bytes` through the pointer in argument `index`, and returns `result`.
+    fn answer(&mut self, index: usize, bytes: &[u8], result: i64) -> Outcome {
+        self.write(self.arg(index), bytes);
+        Ok(result)
+    }
+
+    fn uptime(&self) -> u64 {
+        self.kernel.read_clock(self.node, Clock::Monotonic)
+    }
+
+    pub(super) fn random_bytes(&mut self, count: usize) -> Vec<u8> {
+        let entropy = &mut self.kernel.nodes[self.node.0].entropy;
+        std::iter::repeat_with(|| entropy.number().to_le_bytes()).flatten().take(count).collect()
+    }
+
+    /// The kernel forgets on such a change that the guest must die with the host.
+    fn change_credentials(&mut self) -> Outcome {
+        let result = self.execute_request()?;
+        self.execute(SYS_prctl, &[PR_SET_PDEATHSIG as u64, SIGKILL as u64])?;
+        Ok(result)
+    }
+}

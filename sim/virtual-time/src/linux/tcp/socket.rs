@@ -1,0 +1,205 @@
+//! The operations of the socket API. Errors are errno values; `EAGAIN` means "would block".
+
+use super::super::file::{Events, events_where};
+use super::end::{BUFFER_SIZE, End, Options, Owner, State};
+use super::{Body, EndId, Listener, Tcp};
+use crate::{ConnectionId, NodeId, RequestId, Time};
+use libc::{EAGAIN, EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
+use std::collections::VecDeque;
+
+/// Linux's default `ip_local_port_range`.
+const EPHEMERAL_PORTS: (u16, u16) = (32768, 60999);
+
+impl Tcp {
+    pub(crate) fn ephemeral_port(&mut self) -> u16 {
+        let (first, last) = EPHEMERAL_PORTS;
+        self.ephemeral_ports += 1;
+        first + (self.ephemeral_ports % u64::from(last - first + 1)) as u16
+    }
+
+    pub(crate) fn is_listening(&self, port: u16) -> bool {
+        self.listeners.contains_key(&port)
+    }
+
+    pub(crate) fn listen(&mut self, node: NodeId, port: u16, backlog: usize, options: Options) {
+        let queue = VecDeque::new();
+        self.listeners.insert(port, Listener { node, options, backlog, queue, changes: 0 });
+        self.port_owners.insert(port, node);
+    }
+
+    pub(crate) fn close_listener(&mut self, port: u16) {
+        for id in self.listeners.remove(&port).into_iter().flat_map(|listener| listener.queue) {
+            self.update(id, |end, effects| {
+                end.owner = Owner::Nobody;
+                end.abort(libc::ECONNRESET, effects);
+            });
+        }
+    }
+
+    pub(crate) fn accept(&mut self, port: u16) -> Option<EndId> {
+        self.listeners.get_mut(&port)?.queue.pop_front()
+    }
+
+    /// Starts a handshake from `ports.0` to `ports.1`.
+    pub(crate) fn connect(
+        &mut self,
+        node: NodeId,
+        ports: (u16, u16),
+        options: Options,
+        now: Time,
+    ) -> EndId {
+        let id = EndId { connection: ConnectionId(self.connections), is_server: false };
+        self.connections += 1;
+        let server_port = self.forwarded_ports.get(&ports.1).copied().unwrap_or(ports.1);
+        let server = self.port_owners.get(&server_port).copied().unwrap_or(node);
+        self.ends
+            .insert(id, End { server_port, options, ..End::new(id, (node, server), ports, now) });
+        self.update(id, |end, effects| end.send(Body::Syn, false, effects));
+        id
+    }
+
+    /// Connects on behalf of the caller, who gets what arrives as events.
+    pub(crate) fn request(
+        &mut self,
+        node: NodeId,
+        port: u16,
+        bytes: &[u8],
+        now: Time,
+    ) -> RequestId {
+        let ports = (self.ephemeral_port(), port);
+        let id = self.connect(node, ports, Options::default(), now);
+        let request = RequestId(id.connection.0);
+        self.update(id, |end, effects| {
+            (end.owner, end.is_between_guests) = (Owner::Caller(request), false);
+            end.write(bytes, now, effects);
+        });
+        request
+    }
+
+    pub(crate) fn close_request(&mut self, request: RequestId, now: Time) {
+        let id = EndId { connection: ConnectionId(request.0), is_server: false };
+        if self.ends.get(&id).is_some_and(|end| end.owner == Owner::Caller(request)) {
+            self.close(id, now);
+        }
+    }
+
+    pub(crate) fn close(&mut self, id: EndId, now: Time) {
+        self.update(id, |end, effects| {
+            end.owner = Owner::Nobody;
+            if end.is_established() && end.inbox.is_empty() && !end.options.resets_on_close {
+                end.close_write(now, effects);
+            } else {
+                end.abort(libc::ECONNRESET, effects);
+            }
+        });
+    }
+
+    /// The end behind an open socket, which exists until the socket is closed.
+    fn end(&self, id: EndId) -> &End {
+        &self.ends[&id]
+    }
+
+    /// The local and the remote port.
+    pub(crate) fn ports(&self, id: EndId) -> (u16, u16) {
+        (self.end(id).port, self.end(id).peer_port)
+    }
+
+    pub(crate) fn is_connecting(&self, id: EndId) -> bool {
+        self.end(id).state == State::SynSent
+    }
+
+    pub(crate) fn is_connected(&self, id: EndId) -> bool {
+        self.end(id).is_established()
+    }
+
+    pub(crate) fn unread_bytes(&self, id: EndId) -> usize {
+        self.end(id).inbox.len()
+    }
+
+    pub(crate) fn take_error(&mut self, id: EndId) -> Option<i32> {
+        self.ends.get_mut(&id)?.error.take()
+    }
+
+    pub(crate) fn options(&self, id: EndId) -> Options {
+        self.end(id).options
+    }
+
+    pub(crate) fn set_options(&mut self, id: EndId, options: Options) {
+        self.update(id, |end, _| end.options = options);
+    }
+
+    pub(crate) fn listener_options(&mut self, port: u16) -> &mut Options {
+        &mut self.listeners.get_mut(&port).expect("an open socket is listening").options
+    }
+
+    /// Returns up to `limit` bytes, or none at the end of the stream.
+    pub(crate) fn read(&mut self, id: EndId, limit: usize, peek: bool) -> Result<Vec<u8>, i32> {
+        let read = self.update(id, |end, effects| {
+            if end.inbox.is_empty() && !end.has_received_fin {
+                if let Some(errno) = end.error.take() {
+                    return Err(errno);
+                } else if end.state != State::Failed && !end.is_read_closed {
+                    return Err(EAGAIN);
+                }
+            }
+            let count = limit.min(end.inbox.len());
+            let bytes = end.inbox.make_contiguous()[..count].to_vec();
+            if !peek {
+                end.inbox.drain(..count);
+            }
+            let opened = end.window_end().saturating_sub(end.advertised_window_end);
+            if end.is_established() && opened >= BUFFER_SIZE as u64 / 4 {
+                end.acknowledge(effects);
+            }
+            Ok(bytes)
+        });
+        read.unwrap_or(Err(libc::ENOTCONN))
+    }
+
+    /// Returns how many of the bytes fit in the send buffer.
+    pub(crate) fn write(&mut self, id: EndId, bytes: &[u8], now: Time) -> Result<usize, i32> {
+        let written = self.update(id, |end, effects| {
+            if let Some(errno) = end.error.take() {
+                return Err(errno);
+            } else if end.state == State::Failed || end.is_write_closed {
+                return Err(libc::EPIPE);
+            } else if !end.is_established() || end.send_room() == 0 {
+                return Err(EAGAIN);
+            }
+            let count = bytes.len().min(end.send_room());
+            end.write(&bytes[..count], now, effects);
+            Ok(count)
+        });
+        written.unwrap_or(Err(libc::ENOTCONN))
+    }
+
+    pub(crate) fn shut_down(&mut self, id: EndId, read: bool, write: bool, now: Time) {
+        self.update(id, |end, effects| {
+            end.is_read_closed |= read;
+            if write {
+                end.close_write(now, effects);
+            }
+            end.notify(effects);
+        });
+    }
+
+    pub(crate) fn readiness(&self, id: EndId) -> (Events, u64) {
+        let end = self.end(id);
+        let has_failed = end.state == State::Failed;
+        let is_read_over = has_failed || end.has_received_fin || end.is_read_closed;
+        let is_write_over = has_failed || end.is_write_closed;
+        let events = events_where([
+            (!end.inbox.is_empty(), EPOLLIN),
+            (is_read_over, EPOLLIN | EPOLLRDHUP),
+            (is_write_over || end.is_established() && end.send_room() > 0, EPOLLOUT),
+            (is_read_over && is_write_over, EPOLLHUP),
+            (end.error.is_some(), EPOLLERR),
+        ]);
+        (events, end.changes)
+    }
+
+    pub(crate) fn listener_readiness(&self, port: u16) -> (Events, u64) {
+        let listener = &self.listeners[&port];
+        (events_where([(!listener.queue.is_empty(), EPOLLIN)]), listener.changes)
+    }
+}

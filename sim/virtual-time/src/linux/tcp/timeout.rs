@@ -1,0 +1,135 @@
+//! Retransmission, keep-alive and the timeouts that end a connection. The values are Linux's
+//! defaults, from tcp(7) and the kernel's `ip-sysctl` documentation.
+
+use super::end::{End, Owner, State};
+use super::{Body, Effect, EndId, Tcp};
+use crate::Time;
+use std::collections::VecDeque;
+
+const MILLISECOND: u64 = 1_000_000;
+const SECOND: u64 = 1_000 * MILLISECOND;
+
+const HANDSHAKE_RTO: u64 = SECOND;
+const MIN_RTO: u64 = 200 * MILLISECOND;
+const MAX_RTO: u64 = 120 * SECOND;
+/// `tcp_syn_retries` = 6.
+const CONNECT_TIMEOUT: u64 = 127 * SECOND;
+/// `tcp_synack_retries` = 5.
+const ACCEPT_TIMEOUT: u64 = 63 * SECOND;
+/// `tcp_retries2` = 15.
+const SEND_TIMEOUT: u64 = 924_600 * MILLISECOND;
+/// `tcp_fin_timeout`.
+const FIN_TIMEOUT: u64 = 60 * SECOND;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Action {
+    GiveUp,
+    /// Give up and send RST.
+    Abort,
+    Retransmit,
+    Probe,
+}
+
+impl Tcp {
+    pub(crate) fn on_timer(&mut self, id: EndId, now: Time) {
+        self.update(id, |end, effects| {
+            end.timer = end.timer.filter(|&at| at > now);
+            match end.next_action().filter(|(at, _)| *at <= now.0).map(|(_, action)| action) {
+                Some(Action::GiveUp) => end.fail(libc::ETIMEDOUT, effects),
+                Some(Action::Abort) => end.abort(libc::ETIMEDOUT, effects),
+                Some(Action::Retransmit) => {
+                    end.retransmissions += 1;
+                    end.retransmit(now, effects);
+                }
+                Some(Action::Probe) => {
+                    end.keep_alive_probes += 1;
+                    end.last_transmission = now;
+                    end.send(Body::Probe, false, effects);
+                }
+                None => {}
+            }
+        });
+    }
+
+    /// Retransmits whatever has not been acknowledged, without waiting for its timer.
+    pub(crate) fn retransmit_now(&mut self, now: Time) {
+        for id in self.find(End::awaits_ack) {
+            self.update(id, |end, effects| end.retransmit(now, effects));
+        }
+    }
+}
+
+impl End {
+    /// Asks for a timer call, unless an earlier one is coming anyway.
+    pub(super) fn arm_timer(&mut self, effects: &mut VecDeque<Effect>) {
+        if let Some((at, _)) = self.next_action()
+            && self.timer.is_none_or(|timer| at < timer.0)
+        {
+            self.timer = Some(Time(at));
+            effects.push_back(Effect::SetTimer(self.id, Time(at)));
+        }
+    }
+
+    fn awaits_ack(&self) -> bool {
+        matches!(self.state, State::SynSent | State::SynReceived) || !self.outbox.is_empty()
+    }
+
+    fn user_timeout(&self) -> Option<u64> {
+        let millis = self.options.user_timeout_millis;
+        (millis > 0).then(|| u64::from(millis) * MILLISECOND)
+    }
+
+    /// What happens next if nothing arrives, and when.
+    fn next_action(&self) -> Option<(u64, Action)> {
+        if self.awaits_ack() {
+            let since = self.waiting_since.0;
+            let (rto, give_up) = match (self.state, self.user_timeout()) {
+                (State::SynReceived, _) => (HANDSHAKE_RTO, since + ACCEPT_TIMEOUT),
+                (State::SynSent, user) => (HANDSHAKE_RTO, since + user.unwrap_or(CONNECT_TIMEOUT)),
+                (_, Some(user)) => (MIN_RTO, since + user),
+                // A peer that answers window probes may keep its window closed for ever.
+                (_, None) if self.in_flight == 0 => {
+                    (MIN_RTO, since.max(self.last_heard.0) + SEND_TIMEOUT)
+                }
+                (_, None) => (MIN_RTO, since + SEND_TIMEOUT),
+            };
+            let backoff = (rto << self.retransmissions.min(10)).min(MAX_RTO);
+            let retransmit = (self.last_transmission.0 + backoff, Action::Retransmit);
+            Some(retransmit.min((give_up, Action::GiveUp)))
+        } else if self.state == State::Failed {
+            None
+        } else if self.owner == Owner::Nobody {
+            Some((self.last_heard.0 + FIN_TIMEOUT, Action::GiveUp))
+        } else {
+            self.options.keep_alive.then(|| self.next_keep_alive())
+        }
+    }
+
+    fn next_keep_alive(&self) -> (u64, Action) {
+        let (options, heard) = (self.options, self.last_heard.0);
+        if self.keep_alive_probes == 0 {
+            return (heard + u64::from(options.keep_idle_seconds) * SECOND, Action::Probe);
+        }
+        let at = self.last_transmission.0 + u64::from(options.keep_interval_seconds) * SECOND;
+        // A user timeout replaces the limit on the number of probes.
+        let is_dead = match self.user_timeout() {
+            Some(timeout) => at >= heard + timeout,
+            None => self.keep_alive_probes >= options.keep_count,
+        };
+        (at, if is_dead { Action::Abort } else { Action::Probe })
+    }
+
+    fn retransmit(&mut self, now: Time, effects: &mut VecDeque<Effect>) {
+        self.last_transmission = now;
+        match self.state {
+            State::SynSent => self.send(Body::Syn, true, effects),
+            State::SynReceived => self.send(Body::SynAck, true, effects),
+            _ if self.in_flight == 0 => self.send(Body::Probe, true, effects),
+            _ => {
+                for chunk in self.outbox.iter().take(self.in_flight) {
+                    self.send(Body::Data(chunk.clone()), true, effects);
+                }
+            }
+        }
+    }
+}

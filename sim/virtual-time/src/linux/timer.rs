@@ -1,0 +1,110 @@
+//! Deadlines on a node's clocks, alarms, and timer descriptors.
+
+use super::abi::EPOCH_SECONDS;
+use super::file::FileKind;
+use super::kernel::{Kernel, Task};
+use super::process::INIT;
+use crate::{Clocks, NodeId, Time};
+use locklab_core::contract::{Clock, Reading};
+
+pub(super) const SECOND: u64 = 1_000_000_000;
+
+/// What a guest's monotonic clock shows at the start. Programs treat 0 as "not set".
+const UPTIME: u64 = 1_000 * SECOND;
+
+/// What guests see in addition to the reading of the simulator's clock.
+fn offset(clock: Clock) -> u64 {
+    match clock {
+        Clock::Monotonic => UPTIME,
+        Clock::Wall => EPOCH_SECONDS * SECOND - Clocks::default().read(clock, Time::ZERO).0,
+    }
+}
+
+/// A reading of one of a node's clocks, as guests see it. When that is depends on later faults.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Deadline {
+    pub(super) clock: Clock,
+    pub(super) reading: u64,
+}
+
+/// A one-shot or periodic timer.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Timer {
+    pub(super) deadline: Option<Deadline>,
+    /// The period in nanoseconds, or 0.
+    pub(super) interval: u64,
+}
+
+impl Timer {
+    /// Returns how often it has expired, and moves it past those times.
+    fn expire(&mut self, clocks: &Clocks, now: Time) -> u64 {
+        let Some(deadline) = &mut self.deadline else { return 0 };
+        let reading = read(clocks, deadline.clock, now);
+        let Some(late) = reading.checked_sub(deadline.reading) else { return 0 };
+        let Some(missed) = late.checked_div(self.interval) else {
+            self.deadline = None;
+            return 1;
+        };
+        deadline.reading = (reading - late % self.interval).saturating_add(self.interval);
+        missed + 1
+    }
+}
+
+fn read(clocks: &Clocks, clock: Clock, now: Time) -> u64 {
+    clocks.read(clock, now).0.saturating_add(offset(clock))
+}
+
+impl Kernel {
+    pub(super) fn read_clock(&self, node: NodeId, clock: Clock) -> u64 {
+        read(&self.nodes[node.0].clocks, clock, self.now)
+    }
+
+    /// The deadline so many nanoseconds from now. Relative timeouts ignore wall clock jumps.
+    pub(super) fn deadline_in(&self, node: NodeId, nanos: u64) -> Deadline {
+        let clock = Clock::Monotonic;
+        Deadline { clock, reading: self.read_clock(node, clock).saturating_add(nanos) }
+    }
+
+    /// The nanoseconds until a deadline, on its own clock.
+    pub(super) fn remaining(&self, node: NodeId, deadline: Deadline) -> u64 {
+        deadline.reading.saturating_sub(self.read_clock(node, deadline.clock))
+    }
+
+    /// When a deadline is reached if the clocks keep their rate, or `None` for never.
+    pub(super) fn due(&self, node: NodeId, deadline: Deadline) -> Option<Time> {
+        let reading = Reading(deadline.reading.saturating_sub(offset(deadline.clock)));
+        self.nodes[node.0].clocks.due(deadline.clock, reading)
+    }
+
+    /// Fires a node's expired timers and schedules the next check.
+    pub(super) fn check_timers(&mut self, node: NodeId) {
+        let (clocks, now) = (self.nodes[node.0].clocks, self.now);
+        let (mut deadlines, mut alarmed, mut has_fired) = (Vec::new(), Vec::new(), false);
+        for (&pid, process) in self.processes.iter_mut().filter(|(_, it)| it.node == node) {
+            if process.alarm.expire(&clocks, now) > 0 {
+                alarmed.push(pid);
+            }
+            deadlines.extend(process.alarm.deadline);
+        }
+        for file in self.files.values_mut().filter(|file| file.node == node) {
+            if let FileKind::Timer { timer, expirations, .. } = &mut file.kind {
+                let count = timer.expire(&clocks, now);
+                *expirations += count;
+                file.changes += count;
+                has_fired |= count > 0;
+                deadlines.extend(timer.deadline);
+            }
+        }
+        alarmed.into_iter().for_each(|pid| self.signal_process(pid, libc::SIGALRM, INIT));
+        if has_fired {
+            self.notify(node);
+        }
+        let scheduled = self.nodes[node.0].timer_check.filter(|&at| at > now);
+        if let Some(next) = deadlines.into_iter().filter_map(|it| self.due(node, it)).min()
+            && scheduled.is_none_or(|at| next < at)
+        {
+            self.nodes[node.0].timer_check = Some(next);
+            self.schedule(next, Task::CheckTimers(node));
+        }
+    }
+}

@@ -1,0 +1,320 @@
+//! The public interface of a running world.
+
+use super::abi::FRESH_SINCE;
+use super::channel::Guest;
+use super::children::Children;
+use super::directory::Directory;
+use super::file::FileKind;
+use super::kernel::{Kernel, Task};
+use super::launch::{Launcher, find_program, working_directory};
+use super::process::{INIT, Process, Spawned, Thread, ThreadState, Tid};
+use super::scheduler::Turn;
+use super::syscall::Outcome;
+use crate::{
+    Call, Clocks, Command, Config, Error, Event, Network, NodeId, ProcessId, RequestId, Time,
+};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+/// Nodes with real processes, which run deterministically in virtual time.
+///
+/// A world stays on the thread that created it, and its guests die with that thread. Worlds on
+/// different threads run in parallel. Dropping a world kills its guests and removes its directory.
+///
+/// Methods panic if they are given an id from another world.
+#[derive(Debug)]
+pub struct World {
+    pub(super) kernel: Kernel,
+    // Fields drop in order: the processes end before their directory is removed.
+    pub(super) children: Children,
+    pub(super) directory: Directory,
+    pub(super) launcher: Rc<Launcher>,
+    /// Where its threads begin in `WAKE`.
+    pub(super) first_slot: u64,
+    /// Set after an error, when a guest may still have the turn.
+    pub(super) has_failed: bool,
+}
+
+impl World {
+    /// Creates a world without nodes.
+    ///
+    /// # Errors
+    ///
+    /// If [`probe`](crate::probe) fails, or the temporary directory is not writable.
+    pub fn new(config: Config) -> Result<Self, Error> {
+        super::probe()?;
+        let launcher = Launcher::new().map_err(Error::io("create shared memory"))?;
+        let create = || {
+            let directory = Directory::new()?;
+            launcher.use_directory(&directory)?;
+            launcher.channel.set(FRESH_SINCE, directory.created());
+            std::io::Result::Ok(directory)
+        };
+        let action = format!("create a directory in {}", std::env::temp_dir().display());
+        Ok(Self {
+            kernel: Kernel::new(config),
+            children: Children::default(),
+            directory: create().map_err(Error::io(action))?,
+            launcher: Rc::new(launcher),
+            first_slot: 0,
+            has_failed: false,
+        })
+    }
+
+    /// The true virtual time, which faults of the nodes' clocks do not affect.
+    pub fn now(&self) -> Time {
+        self.kernel.now
+    }
+
+    /// The real location of a path under [`GUEST_ROOT`](crate::GUEST_ROOT). Other paths are real.
+    pub fn host_path(&self, guest: impl AsRef<Path>) -> PathBuf {
+        self.directory.host_path(guest.as_ref())
+    }
+
+    /// Adds a machine with its own clocks, and random streams derived from the seed and `name`.
+    ///
+    /// All nodes share the address 127.0.0.1 and one port space. Give each server its own ports,
+    /// below 32768. No real port is opened.
+    pub fn add_node(&mut self, name: &str) -> NodeId {
+        self.kernel.add_node(name)
+    }
+
+    /// Starts a command, which runs during the following calls of [`run_until`](Self::run_until).
+    /// This also turns on a node that was powered off.
+    ///
+    /// # Errors
+    ///
+    /// If the program or its working directory does not exist, or the system refuses a process.
+    pub fn spawn(&mut self, node: NodeId, command: &Command) -> Result<ProcessId, Error> {
+        let failed = |reason: String| Error::Spawn {
+            program: command.program.display().to_string(),
+            node: self.kernel.nodes[node.0].name.clone(),
+            reason,
+        };
+        let program = find_program(command, &self.directory).map_err(failed)?;
+        let slot = self.kernel.free_slot().ok_or_else(|| failed("too many threads".to_owned()))?;
+        let directory = self.host_path(working_directory(command));
+        let launched = self.launcher.launch(&program, command, &directory, self.first_slot + slot);
+        let real_pid = launched.map_err(|error| failed(error.to_string()))?;
+        self.children.adopt(real_pid);
+
+        let kernel = &mut self.kernel;
+        let (id, pid) = (ProcessId(kernel.commands.len() as u32), kernel.next_pid());
+        let stdin = kernel.create_pipe(node);
+        let streams = [
+            FileKind::Stream { input: Some(stdin), output: None, is_socket: false },
+            FileKind::Output { command: id, is_stderr: false },
+            FileKind::Output { command: id, is_stderr: true },
+        ];
+        let fds: BTreeMap<_, _> =
+            (0..).zip(streams.map(|it| kernel.create_file(node, it))).collect();
+        kernel.commands.push(Spawned { pid, stdin: Some(stdin), output_bytes: 0 });
+        kernel.processes.insert(pid, Process::spawned(pid, real_pid, node, id, program, fds));
+        let thread = Thread::new(pid, node, real_pid.as_raw() as u64, slot);
+        kernel.threads.insert(pid, Thread { state: ThreadState::New, ..thread });
+        kernel.tcp.powered_off.remove(&node);
+        kernel.wake(pid);
+        self.take_turn(pid, |turn| {
+            turn.guest.await_turn()?;
+            turn.receive()
+        })?;
+        Ok(id)
+    }
+
+    /// Appends to a command's stdin, without a limit. Does nothing once stdin is closed.
+    pub fn write_stdin(&mut self, process: ProcessId, bytes: &[u8]) {
+        if let Some(pipe) = self.kernel.commands[process.0 as usize].stdin {
+            self.kernel.change_pipe(pipe, |pipe| pipe.bytes.extend(bytes));
+        }
+    }
+
+    /// Closes a command's stdin.
+    pub fn close_stdin(&mut self, process: ProcessId) {
+        if let Some(pipe) = self.kernel.commands[process.0 as usize].stdin.take() {
+            self.kernel.change_pipe(pipe, |pipe| pipe.has_writer = false);
+        }
+    }
+
+    /// Sends a signal to a command's first process. To stop it, use [`pause`](Self::pause).
+    ///
+    /// # Panics
+    ///
+    /// If `signal` is not from 1 to 64.
+    pub fn signal(&mut self, process: ProcessId, signal: i32) {
+        assert!((1..=64).contains(&signal), "{signal} is not a signal");
+        self.kernel.signal_process(self.kernel.commands[process.0 as usize].pid, signal, INIT);
+        self.kill_doomed();
+    }
+
+    /// Kills a command and its descendants. There is no [`Event::Exited`].
+    pub fn kill(&mut self, process: ProcessId) {
+        self.close_stdin(process);
+        self.kernel.destroy_processes(|it| it.command == process);
+        self.kill_doomed();
+    }
+
+    /// Runs until the next event, or returns `None` at `limit`.
+    ///
+    /// The guest that causes an event does not continue before the next call, so a fault that is
+    /// injected in response takes effect at once.
+    ///
+    /// # Errors
+    ///
+    /// If a guest spins, floods its output or makes an unsupported call, or the run is
+    /// interrupted. The world cannot continue after an error.
+    pub fn run_until(
+        &mut self,
+        limit: Time,
+        network: &mut dyn Network,
+    ) -> Result<Option<Event>, Error> {
+        loop {
+            if self.has_failed || locklab_sim::runs_are_stopped() {
+                return Err(Error::Interrupted);
+            }
+            self.kernel.apply_tcp_effects(network);
+            if let Some(event) = self.kernel.events.pop_front() {
+                return Ok(Some(event));
+            }
+            let Some(task) = self.kernel.next_task(limit) else { return Ok(None) };
+            match task {
+                Task::Run { tid, token } => self.run_thread(tid, token)?,
+                Task::CheckTimers(node) => self.kernel.check_timers(node),
+                Task::Arrive(segment) => self.kernel.tcp.arrive(segment, self.kernel.now),
+                Task::TcpTimer(end) => self.kernel.tcp.on_timer(end, self.kernel.now),
+            }
+        }
+    }
+
+    /// Stops all processes of a node, as `SIGSTOP` does. Its clocks keep running, and its TCP stack
+    /// still accepts connections and acknowledges data.
+    pub fn pause(&mut self, node: NodeId) {
+        self.kernel.nodes[node.0].paused = true;
+    }
+
+    /// Ends a pause.
+    pub fn resume(&mut self, node: NodeId) {
+        if std::mem::take(&mut self.kernel.nodes[node.0].paused) {
+            self.kernel.wake_all(node, |_| true);
+        }
+    }
+
+    /// Kills all processes of a node and ends its pause. Peers get FIN or RST. There is no
+    /// [`Event::Exited`]. To restart a process, spawn it again.
+    pub fn crash(&mut self, node: NodeId) {
+        self.kernel.destroy_processes(|process| process.node == node);
+        self.kernel.nodes[node.0].paused = false;
+        self.kill_doomed();
+    }
+
+    /// Like [`crash`](Self::crash), but peers are not told, and the node drops all packets until
+    /// the next [`spawn`](Self::spawn) on it. Files keep everything that was written.
+    pub fn power_off(&mut self, node: NodeId) {
+        self.kernel.tcp.power_off(node);
+        self.crash(node);
+    }
+
+    /// Changes a node's clocks. The closure also gets the current time. Timeouts follow the clocks.
+    pub fn change_clocks(&mut self, node: NodeId, change: impl FnOnce(&mut Clocks, Time)) {
+        change(&mut self.kernel.nodes[node.0].clocks, self.kernel.now);
+        self.kernel.check_timers(node);
+        self.kernel.wake_all(node, |thread| thread.request.deadline.is_some());
+    }
+
+    /// Resets `node`'s ends of its connections with `peer`, and returns how many there were. The
+    /// peer's ends stay half-open until they send something.
+    pub fn reset_connections(&mut self, node: NodeId, peer: NodeId) -> usize {
+        self.kernel.tcp.reset_connections(node, peer)
+    }
+
+    /// Retransmits all unacknowledged packets now. Without this, a connection recovers from a
+    /// partition at its next retransmission timeout, up to two minutes later.
+    pub fn retransmit_now(&mut self) {
+        self.kernel.tcp.retransmit_now(self.kernel.now);
+    }
+
+    /// Sends new connections to `port` to the listener on `target`.
+    pub fn forward_port(&mut self, port: u16, target: u16) {
+        self.kernel.tcp.forwarded_ports.insert(port, target);
+    }
+
+    /// Connects from `node` to a port and sends `bytes`. The outcome arrives as
+    /// [`Event::Connected`], [`Event::Reply`] and [`Event::Closed`].
+    pub fn request(&mut self, node: NodeId, port: u16, bytes: &[u8]) -> RequestId {
+        self.kernel.tcp.request(node, port, bytes, self.kernel.now)
+    }
+
+    /// Closes a request's connection. There are no more events for it.
+    pub fn close_request(&mut self, closed: RequestId) {
+        self.kernel.tcp.close_request(closed, self.kernel.now);
+        self.kernel.events.retain(|event| match event {
+            Event::Connected { request }
+            | Event::Reply { request, .. }
+            | Event::Closed { request } => *request != closed,
+            _ => true,
+        });
+    }
+
+    /// A hash of every system call so far: its time, thread and result, and the bytes that it sent.
+    pub fn trace_hash(&self) -> u64 {
+        self.kernel.recorder.hash()
+    }
+
+    /// Every system call so far, if [`Config::log_calls`] is set.
+    pub fn calls(&self) -> &[Call] {
+        &self.kernel.recorder.calls
+    }
+
+    /// The programs, libraries and other files outside the private directory that guests have
+    /// opened for reading, sorted. A replay needs the same ones.
+    pub fn files_read(&self) -> Vec<PathBuf> {
+        self.kernel.files_read.iter().filter(|path| path.is_file()).cloned().collect()
+    }
+
+    /// How often the guests on a node have read a clock.
+    pub fn clock_reads(&self, node: NodeId) -> u64 {
+        self.kernel.nodes[node.0].clock_reads
+    }
+
+    /// How many turns threads have had, as a deterministic measure of work.
+    pub fn steps(&self) -> u64 {
+        self.kernel.steps
+    }
+
+    fn run_thread(&mut self, tid: Tid, token: u64) -> Result<(), Error> {
+        let thread = self.kernel.threads.get_mut(&tid);
+        let Some(thread) = thread.filter(|thread| thread.token == token) else { return Ok(()) };
+        thread.is_woken = false;
+        if self.kernel.nodes[thread.node.0].paused {
+            return Ok(());
+        }
+        self.take_turn(tid, |turn| turn.serve())
+    }
+
+    /// Gives `action` control of a thread.
+    pub(super) fn take_turn(
+        &mut self,
+        tid: Tid,
+        action: impl FnOnce(&mut Turn<'_>) -> Outcome<()>,
+    ) -> Result<(), Error> {
+        let thread = &self.kernel.threads[&tid];
+        let guest = Guest {
+            channel: &self.launcher.channel,
+            children: &mut self.children,
+            spin_timeout: self.kernel.config.spin_timeout,
+            real_pid: self.kernel.processes[&thread.pid].real_pid,
+            slot: self.first_slot + thread.slot,
+            writes: Vec::new(),
+        };
+        let result = Turn::new(&mut self.kernel, &self.directory, guest, tid).run(action);
+        self.has_failed |= result.is_err();
+        self.kill_doomed();
+        result
+    }
+
+    fn kill_doomed(&mut self) {
+        for real_pid in std::mem::take(&mut self.kernel.doomed) {
+            self.children.kill(real_pid);
+        }
+    }
+}

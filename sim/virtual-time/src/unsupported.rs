@@ -1,0 +1,80 @@
+//! The API on platforms without the engine. No world can be created, so no method can be called.
+#![allow(missing_docs, reason = "the items are documented in the Linux implementation")]
+
+use crate::{
+    Call, Clocks, Command, Config, Error, Event, Network, NodeId, ProcessId, RequestId, Time,
+};
+use std::convert::Infallible;
+use std::env::consts::{ARCH, OS};
+use std::path::{Path, PathBuf};
+
+fn unavailable() -> Error {
+    let reason = if (OS, ARCH) == ("linux", "x86_64") {
+        "this program was cross-compiled without it; rebuild with CC set to a C cross compiler"
+            .to_owned()
+    } else {
+        format!(
+            "it needs Linux on x86-64, and this is {OS} on {ARCH}; use an x86-64 Linux machine \
+             or virtual machine"
+        )
+    };
+    Error::Unavailable { reason }
+}
+
+pub fn probe() -> Result<(), Error> {
+    Err(unavailable())
+}
+
+macro_rules! unreachable_methods {
+    ($(fn $name:ident($this:ty $(, $argument:ty)*) $(-> $result:ty)?;)*) => {
+        $(pub fn $name(self: $this $(, _: $argument)*) $(-> $result)? {
+            match self.0 {}
+        })*
+    };
+}
+
+#[derive(Debug)]
+pub struct World(Infallible);
+
+impl World {
+    pub fn new(_: Config) -> Result<Self, Error> {
+        Err(unavailable())
+    }
+
+    unreachable_methods! {
+        fn now(&Self) -> Time;
+        fn host_path(&Self, impl AsRef<Path>) -> PathBuf;
+        fn add_node(&mut Self, &str) -> NodeId;
+        fn spawn(&mut Self, NodeId, &Command) -> Result<ProcessId, Error>;
+        fn write_stdin(&mut Self, ProcessId, &[u8]);
+        fn close_stdin(&mut Self, ProcessId);
+        fn signal(&mut Self, ProcessId, i32);
+        fn kill(&mut Self, ProcessId);
+        fn run_until(&mut Self, Time, &mut dyn Network) -> Result<Option<Event>, Error>;
+        fn pause(&mut Self, NodeId);
+        fn resume(&mut Self, NodeId);
+        fn crash(&mut Self, NodeId);
+        fn power_off(&mut Self, NodeId);
+        fn change_clocks(&mut Self, NodeId, impl FnOnce(&mut Clocks, Time));
+        fn reset_connections(&mut Self, NodeId, NodeId) -> usize;
+        fn retransmit_now(&mut Self);
+        fn forward_port(&mut Self, u16, u16);
+        fn request(&mut Self, NodeId, u16, &[u8]) -> RequestId;
+        fn close_request(&mut Self, RequestId);
+        fn trace_hash(&Self) -> u64;
+        fn calls(&Self) -> &[Call];
+        fn files_read(&Self) -> Vec<PathBuf>;
+        fn clock_reads(&Self, NodeId) -> u64;
+        fn steps(&Self) -> u64;
+        fn snapshot(Self) -> Result<Snapshot, Error>;
+    }
+}
+
+#[derive(Debug)]
+pub struct Snapshot(Infallible);
+
+impl Snapshot {
+    unreachable_methods! {
+        fn fork(&mut Self, Config) -> Result<World, Error>;
+    }
+}
