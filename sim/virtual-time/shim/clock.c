@@ -45,16 +45,23 @@ static long virtual_getcpu(unsigned *cpu, unsigned *node) {
 
 enum { SYMBOLS = 5 }; /* Symbol 0 is reserved. */
 
+/* The symbol version that callers ask for, and its ELF hash. */
+#define VERSION_NAME "LINUX_2.6"
+enum { VERSION_HASH = 0x3ae75f6, VERSION_INDEX = 2 };
+
 /* The least ELF image that glibc, musl and Go accept as a vDSO. */
 struct vdso {
     Elf64_Ehdr header;
     Elf64_Phdr segments[2];
-    Elf64_Dyn dynamic[6];
+    Elf64_Dyn dynamic[8];
     Elf64_Sym symbols[SYMBOLS];
     struct {
         Elf64_Word bucket_count, chain_count, bucket, chain[SYMBOLS];
     } hash;
-    char names[SYMBOLS][32];
+    Elf64_Verdef version;
+    Elf64_Verdaux version_name;
+    Elf64_Versym symbol_versions[SYMBOLS];
+    char names[SYMBOLS][32]; /* The first is the empty name, followed by that of the version. */
     unsigned char code[SYMBOLS][16];
 };
 
@@ -63,6 +70,7 @@ static void export(struct vdso *image, int index, const char *name, void *functi
     memcpy(jump + 2, &function, sizeof function);
     memcpy(image->code[index], jump, sizeof jump);
     memcpy(image->names[index], name, string_length(name));
+    image->symbol_versions[index] = VERSION_INDEX;
     image->hash.chain[index] = index - 1;
     image->symbols[index] = (Elf64_Sym){
         .st_name = index * sizeof image->names[0],
@@ -95,6 +103,12 @@ void *build_vdso(void) {
     image->dynamic[2] = (Elf64_Dyn){DT_SYMENT, {sizeof(Elf64_Sym)}};
     image->dynamic[3] = (Elf64_Dyn){DT_STRTAB, {offsetof(struct vdso, names)}};
     image->dynamic[4] = (Elf64_Dyn){DT_STRSZ, {sizeof image->names}};
+    image->dynamic[5] = (Elf64_Dyn){DT_VERDEF, {offsetof(struct vdso, version)}};
+    image->dynamic[6] = (Elf64_Dyn){DT_VERSYM, {offsetof(struct vdso, symbol_versions)}};
+    image->version =
+        (Elf64_Verdef){VER_DEF_CURRENT, 0, VERSION_INDEX, 1, VERSION_HASH, sizeof(Elf64_Verdef), 0};
+    image->version_name.vda_name = 1;
+    memcpy(image->names[0] + 1, VERSION_NAME, sizeof VERSION_NAME);
     image->hash.bucket_count = 1;
     image->hash.chain_count = SYMBOLS;
     image->hash.bucket = SYMBOLS - 1;

@@ -75,6 +75,9 @@ pub enum Error {
     /// [`locklab_sim::stop_all_runs`] was called.
     #[error("the run was interrupted")]
     Interrupted,
+    /// The world was used after it had returned another error.
+    #[error("the run cannot continue after an earlier error")]
+    AlreadyFailed,
     /// An operation of the host failed.
     #[error("cannot {action}: {source}")]
     Io {

@@ -67,8 +67,9 @@ impl World {
     ///
     /// If this world is itself a copy, or a guest shares memory that cannot be copied.
     pub fn snapshot(mut self) -> Result<Snapshot, Error> {
-        if self.first_slot != 0 || self.has_failed {
-            return Err(refusal("it has failed or is itself a fork"));
+        self.check_not_failed()?;
+        if self.first_slot != 0 {
+            return Err(refusal("it is itself a fork"));
         }
         let mut processes = Vec::new();
         for pid in self.kernel.find_processes(|_, process| process.exit_status.is_none()) {
@@ -118,9 +119,8 @@ impl Snapshot {
     /// If the previous copy has not been dropped, or the system refuses a file or a process.
     pub fn fork(&mut self, config: Config) -> Result<World, Error> {
         let template = &mut self.template;
-        if template.has_failed {
-            return Err(refusal("an earlier fork has failed"));
-        } else if Rc::strong_count(&template.launcher) > 1 {
+        template.check_not_failed()?;
+        if Rc::strong_count(&template.launcher) > 1 {
             return Err(refusal("the previous fork is still running; drop it first"));
         }
         let directory =

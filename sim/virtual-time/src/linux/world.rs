@@ -87,6 +87,7 @@ impl World {
     ///
     /// If the program or its working directory does not exist, or the system refuses a process.
     pub fn spawn(&mut self, node: NodeId, command: &Command) -> Result<ProcessId, Error> {
+        self.check_not_failed()?;
         let failed = |reason: String| Error::Spawn {
             program: command.program.display().to_string(),
             node: self.kernel.nodes[node.0].name.clone(),
@@ -168,8 +169,9 @@ impl World {
         limit: Time,
         network: &mut dyn Network,
     ) -> Result<Option<Event>, Error> {
+        self.check_not_failed()?;
         loop {
-            if self.has_failed || locklab_sim::runs_are_stopped() {
+            if locklab_sim::runs_are_stopped() {
                 return Err(Error::Interrupted);
             }
             self.kernel.apply_tcp_effects(network);
@@ -279,6 +281,10 @@ impl World {
     /// How many turns threads have had, as a deterministic measure of work.
     pub fn steps(&self) -> u64 {
         self.kernel.steps
+    }
+
+    pub(super) fn check_not_failed(&self) -> Result<(), Error> {
+        if self.has_failed { Err(Error::AlreadyFailed) } else { Ok(()) }
     }
 
     fn run_thread(&mut self, tid: Tid, token: u64) -> Result<(), Error> {

@@ -61,8 +61,13 @@ impl Turn<'_> {
     }
 
     /// What a descriptor is ready for. A real file is always ready.
-    fn events(&self, fd: i32) -> Events {
-        self.lookup(fd).map_or(EPOLLIN | EPOLLOUT, |file| self.kernel.readiness(file, self.tid).0)
+    fn events(&mut self, fd: i32) -> Outcome<Events> {
+        match self.lookup(fd) {
+            Some(file) => Ok(self.kernel.readiness(file, self.tid).0),
+            None => {
+                self.execute(SYS_fcntl, &[fd as u64, F_GETFD as u64]).map(|_| EPOLLIN | EPOLLOUT)
+            }
+        }
     }
 
     fn poll(&mut self) -> Outcome {
@@ -72,10 +77,13 @@ impl Turn<'_> {
         for entry in entries.chunks_mut(size_of::<pollfd>()) {
             let (fd, wanted) =
                 (i32::from_le_bytes(field(entry, 0)), u16::from_le_bytes(field(entry, 4)));
-            let mut events = if fd < 0 { 0 } else { self.events(fd) };
+            let mut events = match if fd < 0 { Ok(0) } else { self.events(fd) } {
+                Err(Stop::Errno(EBADF)) => POLLNVAL.into(),
+                events => events?,
+            };
             events |= if events & EPOLLIN != 0 { EPOLLRDNORM } else { 0 };
             events |= if events & EPOLLOUT != 0 { EPOLLWRNORM } else { 0 };
-            events &= Events::from(wanted) | ALWAYS;
+            events &= Events::from(wanted) | ALWAYS | Events::from(POLLNVAL);
             entry[6..].copy_from_slice(&(events as u16).to_le_bytes());
             ready += usize::from(events != 0);
         }
@@ -91,7 +99,7 @@ impl Turn<'_> {
                 self.read(address, if address == 0 { 0 } else { count.div_ceil(64) * 8 })?;
             let mut set = vec![0; asked.len()];
             for fd in 0..count.min(asked.len() * 8) {
-                if asked[fd / 8] & 1 << (fd % 8) != 0 && self.events(fd as i32) & wanted != 0 {
+                if asked[fd / 8] & 1 << (fd % 8) != 0 && self.events(fd as i32)? & wanted != 0 {
                     set[fd / 8] |= 1 << (fd % 8);
                     ready += 1;
                 }
