@@ -39,8 +39,8 @@ pub(crate) fn inputs_of(kind: &str) -> Vec<Vec<u8>> {
         "mutation_score" => vec![mutation_score().into()],
         "finding" => kept().iter().map(|folder| read(&folder.join("finding.json"))).collect(),
         "schedule" => vec![read(&kept()[0].join("schedule.json"))],
-        "history" => files("protocols/tests/histories", "jsonl"),
-        "edn" => files("protocols/tests/histories", "edn"),
+        "history" => files("protocols/core/tests/histories", "jsonl"),
+        "edn" => files("protocols/core/tests/histories", "edn"),
         "frame" | "disk" => of_nodes(kind),
         other => panic!("nobody knows what a valid {other} is"),
     }
