@@ -1,0 +1,62 @@
+//! A guest that misbehaves is named, and never hangs the host.
+
+use crate::support::{Lab, guest, lab_with, seeded};
+use locklab_virtual_time::{Command, Config, Error, Event, ExitStatus};
+use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
+
+fn error_of(case: &str) -> Error {
+    let spin_timeout = Duration::from_millis(200);
+    let mut lab = Lab::new(Config { spin_timeout, output_limit: 1000, ..seeded(1) });
+    lab.start("culprit", &guest(&format!("behavior {case}")));
+    let error = lab.try_run(1.0).unwrap_err();
+    assert!(error.to_string().contains("behavior` on culprit"), "{error}");
+    assert!(matches!(lab.try_run(2.0), Err(Error::AlreadyFailed)));
+    error
+}
+
+#[test]
+fn a_spin_loop_ends_the_run() {
+    assert!(matches!(error_of("spin"), Error::Spin { .. }));
+}
+
+#[test]
+fn a_flood_ends_the_run() {
+    assert!(matches!(error_of("flood"), Error::Flood { limit: 1000, .. }));
+}
+
+#[test]
+fn an_unsupported_call_is_named() {
+    let error = error_of("unsupported");
+    assert!(
+        matches!(&error, Error::UnsupportedCall { call, .. } if call.contains("msgctl")),
+        "{error}"
+    );
+}
+
+#[test]
+fn corrupt_shared_memory_is_detected() {
+    assert!(matches!(error_of("corrupt"), Error::Protocol { .. }));
+}
+
+#[test]
+fn a_segmentation_fault_is_an_exit() {
+    let (mut lab, _, process) = lab_with(&guest("behavior segfault"));
+    lab.text(1.0);
+    assert_eq!(lab.events, [Event::Exited { process, status: ExitStatus::Signal(11) }]);
+}
+
+#[test]
+fn a_program_that_cannot_start_is_explained() {
+    let mut lab = Lab::new(seeded(1));
+    let node = lab.world.add_node("n1");
+    let error = lab.world.spawn(node, &Command::new("no-such-program", ["x"])).unwrap_err();
+    assert!(error.to_string().contains("`no-such-program` on n1: it is not in PATH"), "{error}");
+
+    let script = lab.world.host_path("/virtual/script");
+    std::fs::write(&script, "#!/no/such/interpreter\n").unwrap();
+    std::fs::set_permissions(script, PermissionsExt::from_mode(0o755)).unwrap();
+    lab.world.spawn(node, &Command::new("/virtual/script", ["x"])).unwrap();
+    let error = lab.try_run(1.0).unwrap_err();
+    assert!(error.to_string().contains("cannot load /no/such/interpreter"), "{error}");
+}

@@ -1,0 +1,12 @@
+//! Tests of the engine with small guest programs, which are in `tests/guests`.
+#![cfg(supported)]
+
+mod cleanup;
+mod clocks;
+mod conformance;
+mod determinism;
+mod failures;
+mod fork;
+mod network;
+mod processes;
+mod support;

@@ -1,0 +1,162 @@
+//! TCP under faults.
+
+use crate::support::{Lab, guest, seconds, seeded};
+use locklab_sim::chance::Chance;
+use locklab_virtual_time::{Config, Event, NodeId, Packet};
+use std::time::Duration;
+
+const SERVER: NodeId = NodeId(0);
+const CLIENT: NodeId = NodeId(1);
+const PARTITION: [(NodeId, NodeId); 2] = [(CLIENT, SERVER), (SERVER, CLIENT)];
+
+/// An echo server on port 7000 that is ready at 0.01 s.
+fn with_server() -> Lab {
+    let mut lab = Lab::new(Config { report_traffic: true, ..seeded(1) });
+    lab.start("server", &guest("network echo 7000"));
+    lab.text(0.01);
+    lab
+}
+
+/// The server and a client that has connected by 1 s, and performs `steps`.
+fn connected(steps: &str) -> Lab {
+    let mut lab = with_server();
+    lab.start("client", &guest(&format!("network client 7000 {steps}")));
+    assert_eq!(lab.timed(1.0), ["0.0 connected"]);
+    lab
+}
+
+/// The direction and bytes of each delivery so far.
+fn deliveries(lab: &Lab) -> Vec<(bool, &[u8])> {
+    let each = lab.events.iter().filter_map(|event| match event {
+        Event::Delivered(delivery) => Some((delivery.to_server, delivery.bytes.as_slice())),
+        _ => None,
+    });
+    each.collect()
+}
+
+#[test]
+fn a_stalled_connection_recovers_at_its_next_retransmission() {
+    let mut lab = connected("sleep=2 send read");
+    lab.cuts = PARTITION.into();
+    assert_eq!(lab.text(6.0), "");
+    lab.cuts.clear();
+    // Retransmissions are 0.2, 0.6, 1.4, 3.0 and 6.2 s after the send.
+    assert_eq!(lab.timed(20.0), ["8.2 read: ping", "8.2 server: end of stream"]);
+}
+
+#[test]
+fn a_one_way_cut_delivers_the_request_once_and_holds_the_reply() {
+    let mut lab = connected("sleep=2 send read");
+    lab.cuts = vec![(SERVER, CLIENT)];
+    assert_eq!(lab.text(6.0), "");
+    assert_eq!(deliveries(&lab), [(true, &b"ping"[..])]);
+    lab.cuts.clear();
+    lab.world.retransmit_now();
+    assert_eq!(lab.timed(20.0)[0], "6.0 read: ping");
+    assert_eq!(deliveries(&lab), [(true, &b"ping"[..]), (false, &b"ping"[..])]);
+}
+
+#[test]
+fn timeouts_end_a_partitioned_connection() {
+    for (steps, expected) in [
+        ("sleep=2 send read", "926.6"),
+        ("user-timeout=5 sleep=2 send read", "7.0"),
+        ("keep-alive read", "16.0"),
+        ("keep-alive user-timeout=30 read", "30.0"),
+    ] {
+        let mut lab = connected(steps);
+        lab.cuts = PARTITION.into();
+        assert_eq!(
+            lab.timed(2000.0),
+            [format!("{expected} read: Connection timed out")],
+            "{steps}"
+        );
+    }
+}
+
+#[test]
+fn a_connect_hangs_in_a_partition_and_times_out() {
+    let mut lab = with_server();
+    lab.cuts = PARTITION.into();
+    lab.start("client", &guest("network client 7000"));
+    assert_eq!(lab.timed(200.0), ["127.0 connect: Connection timed out"]);
+}
+
+#[test]
+fn a_paused_server_still_answers_keep_alive_probes() {
+    let mut lab = connected("keep-alive user-timeout=5 sleep=2 send read");
+    lab.world.pause(SERVER);
+    assert_eq!(lab.text(2000.0), "");
+    lab.world.resume(SERVER);
+    assert_eq!(lab.timed(2001.0)[0], "2000.0 read: ping");
+}
+
+#[test]
+fn a_crash_closes_connections_and_refuses_new_ones() {
+    let mut lab = connected("read");
+    lab.world.crash(SERVER);
+    assert_eq!(lab.timed(2.0), ["1.0 read: end of stream"]);
+    lab.world.spawn(CLIENT, &guest("network client 7000")).unwrap();
+    assert_eq!(lab.timed(3.0), ["2.0 connect: Connection refused"]);
+}
+
+#[test]
+fn a_power_failure_leaves_the_connection_half_open() {
+    let mut lab = connected("sleep=20 send read");
+    lab.world.power_off(SERVER);
+    assert_eq!(lab.text(21.0), "");
+    lab.world.spawn(SERVER, &guest("network echo 7000")).unwrap();
+    assert_eq!(lab.timed(30.0), ["21.4 read: Connection reset by peer"]);
+}
+
+#[test]
+fn a_reset_tells_only_one_end() {
+    let mut lab = connected("keep-alive read");
+    assert_eq!(lab.world.reset_connections(SERVER, CLIENT), 1);
+    assert_eq!(
+        lab.timed(30.0),
+        ["1.0 server: Connection reset by peer", "10.0 read: Connection reset by peer"]
+    );
+}
+
+#[test]
+fn a_large_transfer_survives_loss_and_reordering() {
+    let mut lab = with_server();
+    lab.start("client", &guest("network bulk 7000"));
+    let mut chance = Chance::new(1, &"network");
+    let mut network =
+        |_: Packet| (!chance.percent(10)).then(|| Duration::from_micros(chance.below(50_000)));
+    let mut output = Vec::new();
+    while let Some(event) = lab.world.run_until(seconds(500.0), &mut network).unwrap() {
+        if let Event::Stdout { bytes, .. } = event {
+            output.extend(bytes);
+        }
+    }
+    let output = String::from_utf8(output).unwrap();
+    assert!(output.contains(": 2000000\nintact\n"), "{output}");
+}
+
+#[test]
+fn the_caller_can_send_requests_through_a_forwarded_port() {
+    let mut lab = with_server();
+    let operator = lab.world.add_node("operator");
+    let refused = lab.world.request(operator, 7001, b"");
+    lab.world.forward_port(7001, 7000);
+    let request = lab.world.request(operator, 7001, b"hello");
+    lab.text(1.0);
+    let reply = Event::Reply { request, bytes: b"hello".into() };
+    assert_eq!(
+        lab.events,
+        [Event::Closed { request: refused }, Event::Connected { request }, reply]
+    );
+    lab.world.close_request(request);
+    assert_eq!(lab.text(2.0), "server: end of stream\n");
+}
+
+#[test]
+fn guests_cannot_reach_a_real_port() {
+    let real = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut lab = Lab::new(seeded(1));
+    lab.start("client", &guest(&format!("network client {}", real.local_addr().unwrap().port())));
+    assert_eq!(lab.text(1.0), "connect: Connection refused\n");
+}

@@ -1,0 +1,106 @@
+/* Guests that use clocks, randomness, threads and files, and guests that misbehave. */
+#include "guest.h"
+
+#include <sys/auxv.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <x86intrin.h>
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static char order[64];
+
+static void *take_turns(void *name) {
+    for (int i = 0; i < 8; i++) {
+        pthread_mutex_lock(&mutex);
+        strcat(order, name);
+        sched_yield();
+        pthread_mutex_unlock(&mutex);
+        usleep(100);
+    }
+    return NULL;
+}
+
+/* Prints one line for each thing that differs between real runs. The seed decides the first six. */
+static void entropy(char **) {
+    unsigned long random = 0, device = 0;
+    struct stat status;
+    pthread_t threads[3];
+    if (getrandom(&random, 8, 0) + read(open("/dev/urandom", O_RDONLY), &device, 8) != 16) abort();
+    for (int i = 0; i < 3; i++) pthread_create(&threads[i], NULL, take_turns, &"a\0b\0c"[2 * i]);
+    for (int i = 0; i < 3; i++) pthread_join(threads[i], NULL);
+    fstat(creat("file", 0600), &status);
+    printf("%lx\n%lx\n%lx\n", random, device, *(unsigned long *)getauxval(AT_RANDOM));
+    printf("%d\n%s\n%llu\n", getpid(), order, __rdtsc());
+    printf("%p %p\n%s\n", (void *)&status, malloc(1), getcwd(NULL, 0));
+    printf("%ld.%ld\n", status.st_mtim.tv_sec, status.st_mtim.tv_nsec);
+}
+
+/* Sleeps for 10 s, then until the wall clock shows 100 s after the start. */
+static void sleeper(char **) {
+    double wall = now(CLOCK_REALTIME), monotonic = now(CLOCK_MONOTONIC);
+    sleep(10);
+    printf("wall %.0f monotonic %.0f\n", now(CLOCK_REALTIME) - wall, now(CLOCK_MONOTONIC) - monotonic);
+    clock_nanosleep(CLOCK_REALTIME, TIMER_ABSTIME, &(struct timespec){.tv_sec = wall + 100}, NULL);
+    printf("wall %.0f monotonic %.0f\n", now(CLOCK_REALTIME) - wall, now(CLOCK_MONOTONIC) - monotonic);
+}
+
+static void watch_clock(char **) {
+    for (double end = now(CLOCK_MONOTONIC) + 1; now(CLOCK_MONOTONIC) < end;) {}
+    puts("done");
+}
+
+static int *shared_count, log_fd;
+
+static void *count_seconds(void *) {
+    for (;; sleep(1))
+        if (write(log_fd, "x", 1) == 1) ++*shared_count;
+    return NULL;
+}
+
+/* A thread in a child process counts seconds in shared memory and in a file. The parent prints both
+ * and a random number for each byte on stdin. */
+static void counter(char **) {
+    shared_count = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    log_fd = creat("log", 0600);
+    if (!fork()) {
+        pthread_t thread;
+        pthread_create(&thread, NULL, count_seconds, NULL);
+        pthread_join(thread, NULL);
+    }
+    struct stat status;
+    for (unsigned random; getchar() != EOF && !stat("log", &status) && getrandom(&random, 4, 0);)
+        printf("%d %ld %x\n", *shared_count, status.st_size, random);
+}
+
+static void spin(char **) {
+    for (volatile int forever = 1; forever;) {}
+}
+
+static void flood(char **) {
+    for (;;) puts("again and again");
+}
+
+static void segfault(char **args) { **args = 0; }
+
+static void unsupported(char **) { syscall(SYS_msgctl, -1, 0, 0); }
+
+/* Overwrites a count in the memory that it shares with the host. */
+static void corrupt(char **) {
+    enum { NATIVE_CALLS = 12 };
+    ((volatile long *)0x200000000000)[NATIVE_CALLS] = 1L << 40;
+    getppid();
+}
+
+int main(int, char **argv) {
+    RUN_CASE(entropy);
+    RUN_CASE(sleeper);
+    RUN_CASE(watch_clock);
+    RUN_CASE(counter);
+    RUN_CASE(spin);
+    RUN_CASE(flood);
+    RUN_CASE(segfault);
+    RUN_CASE(unsupported);
+    RUN_CASE(corrupt);
+    return 2;
+}
