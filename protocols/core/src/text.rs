@@ -1,4 +1,6 @@
-//! Durations, shares and rates as people write them in scenario files.
+//! Durations and percentages as users write them in files and on the command line.
+
+pub mod percent;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
@@ -95,6 +97,9 @@ pub fn parse_duration(text: &str) -> Result<Duration, UsageError> {
     if text.trim_start().starts_with('-') {
         return Err(format!("the duration `{text}` is negative; write one such as `15s`").into());
     }
+    if let Some(problem) = ambiguity(text) {
+        return Err(format!("the duration `{text}` is ambiguous: {problem}").into());
+    }
     let parsed = humantime::parse_duration(text.trim());
     let duration = parsed.map_err(|error| {
         format!(
@@ -108,6 +113,19 @@ pub fn parse_duration(text: &str) -> Result<Duration, UsageError> {
         );
     }
     Ok(duration)
+}
+
+/// Finds spellings that `humantime` accepts with a meaning that the user is unlikely to intend.
+fn ambiguity(text: &str) -> Option<&'static str> {
+    if text.split(|letter: char| !letter.is_alphabetic()).any(|unit| unit == "M") {
+        return Some("`M` could be minutes or months; write `m` or `min` for minutes");
+    }
+    let words = || text.split_whitespace();
+    let is_digit = |letter: char| letter.is_ascii_digit();
+    let mut pairs = words().zip(words().skip(1));
+    pairs
+        .any(|(word, next)| word.ends_with(is_digit) && next.starts_with(is_digit))
+        .then_some("a number has no unit; give each number one, as in `1m 30s`")
 }
 
 /// A duration with a sign, written `+11s` or `-11s`.
@@ -149,5 +167,21 @@ impl<'de> Deserialize<'de> for SignedDuration {
         };
         let by = parse_duration(rest).map_err(serde::de::Error::custom)?;
         Ok(Self { back, by })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ambiguous_durations_are_rejected() {
+        for text in ["1M", "1 M", "1h30M", "2M 5s", "1.5M", "1 30s"] {
+            let error = parse_duration(text).expect_err(text).to_string();
+            assert!(error.contains("ambiguous"), "{error}");
+        }
+        for text in ["90s", "1m 30s", "1 min 30 s", "1m30s", "1.5m", " 90000ms "] {
+            assert_eq!(parse_duration(text), Ok(Duration::from_secs(90)), "{text}");
+        }
     }
 }
