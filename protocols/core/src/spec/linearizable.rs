@@ -59,23 +59,28 @@ mod edn;
 mod explain;
 mod history;
 mod json;
+mod json_records;
 mod log;
 mod mutex;
+mod observations;
 mod porcupine;
 mod recorder;
 mod search;
 mod semantics;
+mod source;
 #[cfg(test)]
 mod tests;
 
-pub use edn::{EdnError, EdnProblem, read_edn};
+pub use edn::{EdnError, EdnProblem, parse_edn, read_edn};
 pub use history::{History, LockAction, LockOperation, OperationOutcome};
 pub use json::{JsonError, JsonProblem, read_json_lines, write_json_lines};
+pub use json_records::{JsonFields, JsonRecords};
 pub use log::HistoryLog;
 pub use mutex::MutexSemantics;
-pub use porcupine::read_porcupine;
+pub use porcupine::{parse_porcupine, read_porcupine};
 pub use recorder::Recorder;
 pub use semantics::{LockSemantics, UnknownSemantics};
+pub use source::{SourceError, SourceEvent, SourceHistory, SourceOperation, TimeParser};
 
 use crate::id::LockId;
 use depth_first::{BudgetExceeded, DepthFirst};

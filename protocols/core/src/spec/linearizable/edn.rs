@@ -5,40 +5,49 @@
 //! {:index 1, :type :ok,     :f :acquire, :process 0, :time 9312, :value nil}
 //! ```
 //!
-//! Operations stand one after another or in one vector, as maps or as records
-//! (`#jepsen.history.Op{...}`). `:lock` and `:try-lock` stand for `:acquire`, `:unlock` for
-//! `:release`, and `:read-lock` for the acquire of a reader. Operations of the nemesis are skipped, as
-//! are unknown keys. The order of the operations counts: times that do not grow are moved on by a
-//! nanosecond.
+//! Events follow one another or are the elements of one vector, as maps or as records
+//! (`#jepsen.history.Op{...}`). `:lock` and `:try-lock` mean `:acquire`, `:unlock` means
+//! `:release`, and `:read-lock` is a reader's acquire. Nemesis events are skipped. The `timing`
+//! module defines the order of events.
 //!
-//! What Jepsen means is kept:
+//! The reader keeps Jepsen's meanings:
 //!
-//! - `:fail` says that the operation did not happen, and nothing more, whatever its `:error`. So it
-//!   is left out: a release that was never sent says nothing about who holds the lock.
-//! - `:info` says that its outcome is unknown, as is that of an operation that never ends.
-//! - A value `[k v]` belongs to lock *k* (`jepsen.independent`), and *k* can be anything; so does an
-//!   operation with `:key k` or `:lock k`. Otherwise all operations are on one lock: a value that
-//!   stands alone names none, for Jepsen's tests put the id of the call there.
-//! - An operation that is `:ok` with the value `false`, as a `tryLock` that did not get the lock, did
-//!   not happen either.
-//! - The owner of a lock is the client that the operations name as `:client` in their `:value` or
-//!   their `:debug`, as in Jepsen's tests of Hazelcast, where clients outlive processes. If they name
-//!   none, it is the process (`owners`). Process *n* is client *n* + 1; if not all processes have
-//!   such numbers, clients are numbered in the order in which they come.
-//! - The `:fence` or `:token` in the value of an acquire that is `:ok` is its fencing token, as is a
-//!   number that stands there alone and was not there when the acquire was called.
-//! - An acquire that is called with a number and returns with it, or that is granted the fence 0,
-//!   which no lock of Hazelcast gives out, may be one of a semaphore ([`History::semaphore`]).
+//! - `:fail` means that the operation did not happen, whatever its `:error`, so it is dropped. A
+//!   release that was never sent says nothing about who holds the lock.
+//! - An `:ok` with the value `false`, as from a `tryLock` that failed, is dropped too.
+//! - `:info` is an unknown outcome, and so is an operation that never completes.
+//! - A value `[k v]` belongs to lock *k* (`jepsen.independent`), as does an operation with `:key k`
+//!   or `:lock k`. All other operations share one lock. A value on its own does not name a lock,
+//!   because Jepsen's tests put the id of the call there.
+//! - The owner is the `:client` in an event, its `:value` or its `:debug`, as in Jepsen's Hazelcast
+//!   tests, where clients outlive processes. Without one, the owner is the process (see `owners`).
+//!   Process *n* is client *n* + 1, unless some processes are not numbers; then clients are
+//!   numbered in order of appearance.
+//! - The fencing token of a successful acquire is the `:fence` or `:token` in the event or its
+//!   value, or a value that is a number and differs from the value of the invocation.
+//! - An acquire that returns the number it was invoked with, or the fence 0, which Hazelcast's
+//!   locks never issue, may belong to a semaphore ([`History::semaphore`]).
 
-use super::history::{History, LockAction, LockOperation, OperationOutcome};
+use super::history::{History, LockAction, OperationOutcome};
+use super::source::{SourceHistory, SourceOperation, TimeParser, parse_nanos};
 use crate::id::{LockId, Token};
 use owners::Owners;
 use reader::{Form, Reader};
+use std::collections::BTreeMap;
+use timing::Timing;
 
 mod owners;
 mod reader;
 #[cfg(test)]
 mod tests;
+mod timing;
+
+/// The keys of an event or its value that are used, or that cannot affect a verdict.
+const KNOWN_KEYS: &[&str] =
+    &["client", "fence", "token", "uid", "debug", "error", "exception", "node"];
+
+/// The keys that are used only in the event itself.
+const EVENT_KEYS: &[&str] = &["type", "f", "process", "time", "index", "value", "key", "lock"];
 
 /// The error for a text that is not a Jepsen history of a lock.
 #[derive(Debug, thiserror::Error)]
@@ -57,7 +66,7 @@ pub enum EdnProblem {
     #[error("not EDN: {0}")]
     Syntax(&'static str),
     /// The form is EDN, but not an operation.
-    #[error("not an operation: {0}")]
+    #[error("invalid operation: {0}")]
     Operation(&'static str),
     /// A process calls an operation while it has one open.
     #[error("process {0} invokes an operation before its last one ended")]
@@ -70,8 +79,13 @@ pub enum EdnProblem {
     ComesBack(u64),
 }
 
-/// Reads a history.
+/// Reads a history whose times are nanoseconds.
 pub fn read_edn(text: &str) -> Result<History, EdnError> {
+    Ok(parse_edn(text, &mut parse_nanos)?.to_history_in_nanos())
+}
+
+/// Reads a history with its names and line numbers.
+pub fn parse_edn(text: &str, times: TimeParser<'_>) -> Result<SourceHistory, EdnError> {
     let syntax = |(line, problem)| EdnError { line, problem: EdnProblem::Syntax(problem) };
     let mut reader = Reader::new(text);
     let mut events = Events::default();
@@ -88,139 +102,152 @@ pub fn read_edn(text: &str) -> Result<History, EdnError> {
         let Some((line, form)) = reader.next().map_err(syntax)? else {
             break;
         };
-        events.event(&form).map_err(|problem| EdnError { line, problem })?;
+        events.event(line, &form, times).map_err(|problem| EdnError { line, problem })?;
     }
     if inside {
         return Err(syntax((reader.line(), "the text ends before a closing bracket")));
     }
-    Ok(events.history())
+    events.finish()
 }
 
-/// The operations that were read so far.
+/// The events read so far.
 #[derive(Default)]
 struct Events {
     calls: Vec<Call>,
     owners: Owners,
-    locks: Vec<Form>,
-    /// The time of the last event.
-    now: Option<u64>,
-    semaphore: bool,
+    locks: BTreeMap<Form, LockId>,
+    timing: Timing,
+    source: SourceHistory,
 }
 
-/// An operation as it was called, and its end as far as it is known.
+/// An invocation, with its completion if that was read.
 struct Call {
-    /// The number of its process.
+    /// The index of its process.
     process: usize,
     lock: LockId,
     action: LockAction,
-    /// The number that it was called with.
-    with: Option<u64>,
-    called: u64,
-    returned: Option<u64>,
+    /// The value of the invocation, if it is a number.
+    argument: Option<u64>,
+    /// The positions of its events.
+    invoked: usize,
+    completed: Option<usize>,
     outcome: OperationOutcome,
 }
 
 impl Events {
-    fn event(&mut self, form: &Form) -> Result<(), EdnProblem> {
+    fn event(&mut self, line: usize, form: &Form, times: TimeParser<'_>) -> Result<(), EdnProblem> {
         if !matches!(form, Form::Map(_)) {
             return Err(EdnProblem::Operation("a map was expected"));
         }
-        let process = form.get("process");
-        if process.keyword() == Some("nemesis") {
+        let name = form.get("process");
+        if name.keyword() == Some("nemesis") {
             return Ok(());
         }
-        if !matches!(process, Form::Keyword(_) | Form::Text(_)) && process.number().is_none() {
+        if !matches!(name, Form::Keyword(_) | Form::Text(_)) && name.number().is_none() {
             let problem = ":process is not a natural number, a string or a keyword";
             return Err(EdnProblem::Operation(problem));
         }
-        let action = form.get("f").keyword().and_then(LockAction::of_word);
-        let problem =
-            ":f is neither :acquire nor :release (or :lock, :unlock, or :read-lock of a reader)";
+        let action = form.get("f").keyword().and_then(LockAction::from_word);
+        let problem = ":f is neither :acquire nor :release (or :lock, :unlock or :read-lock)";
         let action = action.ok_or(EdnProblem::Operation(problem))?;
-        let soonest = self.now.map_or(0, |now| now.saturating_add(1));
-        let at = form.get("time").number().map_or(soonest, |time| time.max(soonest));
-        self.now = Some(at);
         let (key, value) = match form.get("value") {
-            Form::Vector(pair) if pair.len() == 2 => (Some(&pair[0]), &pair[1]),
-            value => (
-                ["key", "lock"].map(|key| form.get(key)).into_iter().find(|key| **key != Form::Nil),
-                value,
-            ),
+            Form::Vector(pair) if pair.len() == 2 => (&pair[0], &pair[1]),
+            value => (form.get("key").or(form.get("lock")), value),
         };
-        let is_token = |key| *value.get(key) == Form::Nil || value.get(key).number().is_some();
-        if form.get("type").keyword() == Some("ok") && !["fence", "token"].into_iter().all(is_token)
-        {
-            return Err(EdnProblem::Operation("its :fence or :token is not a natural number"));
-        }
-        let number = self.owners.process(process);
-        let named = [value, form.get("debug"), form].map(|map| map.get("client"));
-        self.owners.name(number, named.into_iter().find(|name| **name != Form::Nil));
+        self.note_ignored_keys(form, value);
+        let process = self.owners.process(name);
+        let client = value.get("client").or(form.get("debug").get("client")).or(form.get("client"));
+        self.owners.name(process, client.present());
+        let time = form.get("time").present().map(|time| times(&time.plain_text()));
+        let time = time.transpose().map_err(EdnProblem::Operation)?;
+        let position = self.timing.push(line, process, time, form.get("index").number())?;
         match form.get("type").keyword() {
             Some("invoke") => {
-                self.owners.invoke(number, self.calls.len())?;
-                let lock = self.lock(key.unwrap_or(&Form::Nil));
+                self.owners.invoke(process, self.calls.len())?;
+                let lock = self.lock(key);
                 self.calls.push(Call {
-                    process: number,
+                    process,
                     lock,
                     action,
-                    with: value.number(),
-                    called: at,
-                    returned: None,
+                    argument: value.number(),
+                    invoked: position,
+                    completed: None,
                     outcome: OperationOutcome::Unknown,
                 });
-                Ok(())
             }
             Some(end @ ("ok" | "fail" | "info")) => {
-                let call = self.owners.end(number, end == "info");
+                let call = self.owners.end(process, end == "info");
                 let call = call.filter(|call| self.calls[*call].action == action);
-                let call = call.ok_or_else(|| EdnProblem::NotInvoked(process.to_string()))?;
-                self.end(call, end, value, at);
-                Ok(())
+                let call = call.ok_or_else(|| EdnProblem::NotInvoked(name.to_string()))?;
+                self.calls[call].completed = Some(position);
+                self.calls[call].outcome = match end {
+                    "ok" => self.success(call, form, value)?,
+                    "fail" => OperationOutcome::Fail,
+                    _ => OperationOutcome::Unknown,
+                };
             }
-            _ => Err(EdnProblem::Operation(":type is none of :invoke, :ok, :fail, :info")),
+            _ => return Err(EdnProblem::Operation(":type is none of :invoke, :ok, :fail, :info")),
+        }
+        Ok(())
+    }
+
+    fn note_ignored_keys(&mut self, form: &Form, value: &Form) {
+        let of_event = form.keys().filter(|key| !EVENT_KEYS.contains(key));
+        for key in of_event.chain(value.keys()).filter(|key| !KNOWN_KEYS.contains(key)) {
+            self.source.ignore_field(key);
         }
     }
 
-    /// Returns the lock that a key stands for.
     fn lock(&mut self, key: &Form) -> LockId {
-        let known = self.locks.iter().position(|lock| lock == key);
-        LockId::at(known.unwrap_or_else(|| {
-            self.locks.push(key.clone());
-            self.locks.len() - 1
-        }))
+        if let Some(lock) = self.locks.get(key) {
+            return *lock;
+        }
+        let lock = LockId::at(self.locks.len());
+        self.locks.insert(key.clone(), lock);
+        self.source.locks.insert(lock, key.present().map(Form::plain_text).unwrap_or_default());
+        lock
     }
 
-    fn end(&mut self, call: usize, end: &str, value: &Form, at: u64) {
-        let call = &mut self.calls[call];
-        call.returned = Some(at);
-        call.outcome = match end {
-            "ok" if matches!(value, Form::Other(word) if word == "false") => OperationOutcome::Fail,
-            "ok" if call.action.acquires() => {
-                let fence = value.get("fence").number();
-                let echo = value.number().is_some() && value.number() == call.with;
-                self.semaphore |= echo || fence == Some(0);
-                let token = fence.filter(|fence| *fence > 0);
-                let token = token.or_else(|| value.get("token").number());
-                OperationOutcome::Ok(token.or(value.number().filter(|_| !echo)).map(Token))
-            }
-            "ok" => OperationOutcome::Ok(None),
-            "fail" => OperationOutcome::Fail,
-            _ => OperationOutcome::Unknown,
+    /// Returns the outcome of a call that completed with `:ok`.
+    fn success(
+        &mut self,
+        call: usize,
+        form: &Form,
+        value: &Form,
+    ) -> Result<OperationOutcome, EdnProblem> {
+        let number = |key| {
+            let problem = EdnProblem::Operation("its :fence or :token is not a natural number");
+            let field = value.get(key).or(form.get(key)).present();
+            field.map(|field| field.number().ok_or(problem)).transpose()
         };
+        let (fence, token) = (number("fence")?, number("token")?);
+        let call = &self.calls[call];
+        if matches!(value, Form::Other(word) if word == "false") {
+            return Ok(OperationOutcome::Fail);
+        }
+        if !call.action.acquires() {
+            return Ok(OperationOutcome::Ok(None));
+        }
+        let echo = value.number().is_some() && value.number() == call.argument;
+        self.source.semaphore |= echo || fence == Some(0);
+        let token = fence.filter(|fence| *fence > 0).or(token);
+        Ok(OperationOutcome::Ok(token.or(value.number().filter(|_| !echo)).map(Token)))
     }
 
-    /// Returns the history of all that happened, or may have.
-    fn history(self) -> History {
-        let owners = self.owners.resolve();
-        let happened = |call: &Call| call.outcome != OperationOutcome::Fail;
-        let operations = self.calls.into_iter().filter(happened).map(|call| LockOperation {
+    /// Returns the operations that happened or may have happened.
+    fn finish(self) -> Result<SourceHistory, EdnError> {
+        let Self { calls, owners, timing, mut source, .. } = self;
+        let events = timing.events(&mut source.notes)?;
+        let owners = owners.resolve(&mut source);
+        let happened = calls.into_iter().filter(|call| call.outcome != OperationOutcome::Fail);
+        source.operations.extend(happened.map(|call| SourceOperation {
             process: owners[call.process],
             lock: call.lock,
             action: call.action,
-            called: call.called,
-            returned: call.returned,
             outcome: call.outcome,
-        });
-        History { operations: operations.collect(), semaphore: self.semaphore }
+            call: events[call.invoked],
+            end: call.completed.map(|position| events[position]),
+        }));
+        Ok(source)
     }
 }

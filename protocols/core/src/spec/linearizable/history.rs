@@ -29,9 +29,9 @@ impl LockAction {
         if mode == Mode::Exclusive { Self::Acquire } else { Self::AcquireIn(mode) }
     }
 
-    /// Returns the action that other checkers and libraries call so, such as `lock`, `try-lock`, `RLock` for
-    /// readers, or `unlock`. Capitals, `-` and `_` make no difference.
-    pub(super) fn of_word(word: &str) -> Option<Self> {
+    /// Returns the action for a name that checkers and libraries use, such as `lock`, `try-lock`,
+    /// `RLock` or `unlock`. Letter case, `-` and `_` are ignored.
+    pub fn from_word(word: &str) -> Option<Self> {
         let letters = word.chars().filter(char::is_ascii_alphanumeric);
         let word: String = letters.map(|letter| letter.to_ascii_lowercase()).collect();
         Some(match word.as_str() {
@@ -140,20 +140,18 @@ impl History {
         let returns = returns.filter_map(|(index, one)| Some((one.returned?, true, index)));
         let mut events: Vec<(u64, bool, usize)> = calls.chain(returns).collect();
         events.sort_unstable();
-        events.truncate(count);
-        let mut first = Self { operations: Vec::new(), semaphore: self.semaphore };
-        for (index, operation) in self.operations.iter().enumerate() {
-            let has =
-                |returns: bool| events.iter().any(|(_, is, of)| (*is, *of) == (returns, index));
-            if has(false) {
-                let mut operation = *operation;
-                if !has(true) {
-                    (operation.returned, operation.outcome) = (None, OperationOutcome::Unknown);
-                }
-                first.operations.push(operation);
-            }
+        let mut included = vec![[false; 2]; self.operations.len()];
+        for (_, returns, index) in events.into_iter().take(count) {
+            included[index][usize::from(returns)] = true;
         }
-        first
+        let called = self.operations.iter().zip(included).filter(|(_, [called, _])| *called);
+        let operations = called.map(|(operation, [_, returned])| match returned {
+            true => *operation,
+            false => {
+                LockOperation { returned: None, outcome: OperationOutcome::Unknown, ..*operation }
+            }
+        });
+        Self { operations: operations.collect(), semaphore: self.semaphore }
     }
 
     /// Lays the history out, or returns in plain words the assumption of the checker that it

@@ -1,167 +1,208 @@
-//! Histories as Porcupine's users have them: its operations as Go writes them in JSON.
+//! Porcupine's `Operation` values, as Go writes them in JSON.
 //!
 //! ```text
 //! {"ClientId":0,"Input":{"op":"lock","key":"a"},"Call":10,"Output":{"ok":true,"token":4},"Return":17}
 //! ```
 //!
-//! The text is a list of such objects, or has one in each line. `Call` and `Return` are the fields of
-//! Porcupine's `Operation`; what stands in `Input` and `Output` is each user's own, so the usual forms are
-//! understood, in small letters or large: the operation is a word (`lock`, `acquire`, `unlock`, `release`, and
-//! `rlock` for a reader's) or stands in `op`, and the lock, if there are several, in `key`, `lock`, `name` or `resource`. An output is true or
-//! false, or says so in `ok`, `success`, `granted` or `acquired`, and may have a `token`. An operation without
-//! `Return` has an unknown outcome. What is not understood is an error, and never passed over.
+//! The text is an array of such objects, or has one on each line. Porcupine leaves the types of
+//! `Input` and `Output` to its users, so the common forms are accepted, in any letter case:
+//!
+//! - The input is a word (`lock`, `unlock`, `rlock`, ...), or has that word in `op` and may name a
+//!   lock. Any other input field is an error, because it might be the name of the lock.
+//! - The output is a boolean, or an object (see the `output` module).
+//! - `Return` is an `int64`, so Go always writes it. The outcome is unknown if `Return` is the
+//!   largest `int64`, is missing, or was left at zero or -1.
 
-use super::history::{History, LockAction, LockOperation, OperationOutcome};
+mod output;
+#[cfg(test)]
+mod tests;
+
+use super::history::{History, LockAction, OperationOutcome};
+use super::json_records::{JsonFields, JsonRecords};
+use super::source::{
+    SourceError, SourceEvent, SourceHistory, SourceOperation, TimeParser, parse_nanos,
+};
 use crate::id::{ClientId, LockId, Owner, Token};
-use serde::Deserialize;
+use output::Output;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-#[derive(Deserialize)]
-struct Operation {
-    #[serde(rename = "ClientId", default)]
-    client: u64,
-    #[serde(rename = "Input")]
-    input: Value,
-    #[serde(rename = "Call")]
-    call: u64,
-    #[serde(rename = "Output", default)]
-    output: Value,
-    #[serde(rename = "Return", default)]
-    returned: Option<u64>,
-}
+/// The input fields that name a lock.
+const LOCK_FIELDS: &[&str] = &["key", "lock", "name", "resource"];
 
-/// Reads a history of operations as Porcupine has them.
+/// Reads a history whose times are nanoseconds.
 ///
 /// # Errors
 ///
-/// A sentence that says what is wrong with the text, and in which operation.
+/// A message with the line, the operation and the problem.
 pub fn read_porcupine(text: &str) -> Result<History, String> {
-    let operations: Vec<Operation> = match text.trim_start().starts_with('[') {
-        true => serde_json::from_str(text).map_err(|error| error.to_string())?,
-        false => {
-            let lines = text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty());
-            let read = lines.map(|(number, line)| {
-                let read = serde_json::from_str(line);
-                read.map_err(|error| format!("line {}: {error}", number + 1))
-            });
-            read.collect::<Result<_, _>>()?
-        }
-    };
-    let mut names = BTreeMap::new();
-    let operations = operations.into_iter().enumerate().map(|(number, operation)| {
-        one(operation, &mut names).map_err(|why| format!("operation {}: {why}", number + 1))
-    });
-    Ok(History::new(operations.collect::<Result<_, _>>()?))
+    let source = parse_porcupine(text, &mut parse_nanos).map_err(|error| error.to_string())?;
+    Ok(source.to_history_in_nanos())
 }
 
-/// The fields in which a lock is named.
-const LOCK_NAMES: &[&str] = &["key", "lock", "name", "resource"];
-
-/// The fields that say whether an operation took effect.
-const DONE: &[&str] = &["ok", "success", "granted", "acquired"];
-
-/// The first field with one of these names, in small letters or large: Go writes them as they are exported.
-fn field<'a>(value: &'a Value, names: &[&str]) -> Option<&'a Value> {
-    let fields = value.as_object()?;
-    let is_it = |name: &str| names.iter().any(|known| known.eq_ignore_ascii_case(name));
-    fields.iter().find(|(name, _)| is_it(name)).map(|(_, value)| value)
-}
-
-/// A field with another name than these.
-fn unknown_field<'a>(value: &'a Value, names: &[&str]) -> Option<&'a str> {
-    let mut fields = value.as_object()?.keys();
-    let is_known = |name: &&String| names.iter().any(|known| known.eq_ignore_ascii_case(name));
-    fields.find(|name| !is_known(name)).map(String::as_str)
-}
-
-fn one(
-    operation: Operation,
-    names: &mut BTreeMap<String, LockId>,
-) -> Result<LockOperation, String> {
-    let Operation { client, input, call, output, returned } = operation;
-    let word = input.as_str().or_else(|| field(&input, &["op"])?.as_str()).unwrap_or_default();
-    let action = LockAction::of_word(word).ok_or_else(|| {
-        format!("its input {input} is neither `lock` nor `unlock` (or `rlock` of a reader)")
-    })?;
-    if let Some(other) = unknown_field(&input, &[&["op"], LOCK_NAMES].concat()) {
-        return Err(format!(
-            "its input has `{other}`; a lock is named in one of {}",
-            LOCK_NAMES.join(", ")
-        ));
+/// Reads a history with its names and line numbers.
+///
+/// # Errors
+///
+/// If the text is not JSON, or an operation is not understood.
+pub fn parse_porcupine(text: &str, times: TimeParser<'_>) -> Result<SourceHistory, SourceError> {
+    let mut reader = Reader::default();
+    for (index, record) in JsonRecords::new(text).enumerate() {
+        let (line, fields) = record?;
+        reader.operation(line, fields, times).map_err(|problem| SourceError {
+            line,
+            message: format!("operation {}: {problem}", index + 1),
+        })?;
     }
-    let key = field(&input, LOCK_NAMES).map_or(String::new(), Value::to_string);
-    let next = LockId::at(names.len());
-    let lock = *names.entry(key).or_insert(next);
-    let is_done = output.as_bool().or_else(|| field(&output, DONE)?.as_bool());
-    let token = field(&output, &["token"]).and_then(Value::as_u64).map(Token);
-    let outcome = match (is_done, returned) {
-        (_, None) => OperationOutcome::Unknown,
-        (Some(true), Some(_)) => OperationOutcome::Ok(token),
-        (Some(false), Some(_)) => OperationOutcome::Fail,
-        (None, Some(_)) => {
-            let names = DONE.join(", ");
-            let why = format!("is neither true nor false, nor has one of {names}");
-            let unknown = "one of unknown outcome has no `Return`";
-            return Err(format!("it returned, and its output {output} {why}; {unknown}"));
-        }
-    };
-    let client = usize::try_from(client).map_err(|error| error.to_string())?;
-    let process = Owner::first(ClientId::at(client));
-    Ok(LockOperation { process, lock, action, called: call, returned, outcome })
+    reader.finish()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::spec::linearizable::{Budget, HistoryVerdict, MutexSemantics, check};
+#[derive(Default)]
+struct Reader {
+    source: SourceHistory,
+    clients: BTreeMap<u32, ClientId>,
+    locks: BTreeMap<String, LockId>,
+    /// The first line on which an acquire returns without an output.
+    acquire_without_output: Option<usize>,
+    acquire_with_success: bool,
+}
 
-    const TWO: &str = r#"
-        {"ClientId":0,"Input":{"op":"lock","key":"a"},"Call":1,"Output":{"ok":true},"Return":2}
-        {"ClientId":1,"Input":{"op":"lock","key":"a"},"Call":3,"Output":{"ok":true},"Return":4}"#;
-
-    #[test]
-    fn each_key_is_a_lock_and_a_missing_return_is_unknown() {
-        let verdict = |text: &str| {
-            let history = read_porcupine(text).expect("a history");
-            check(&history, MutexSemantics::PLAIN, Budget::default())
+impl Reader {
+    fn operation(
+        &mut self,
+        line: usize,
+        fields: JsonFields,
+        times: TimeParser<'_>,
+    ) -> Result<(), String> {
+        let [client, input, call, output, returned] = self.split(fields);
+        let (action, lock) = self.input(&input)?;
+        if call.is_null() {
+            return Err("`Call` is missing".to_owned());
+        }
+        let mut event = |time: &Value| {
+            times(&text_of(time)).map(|time| SourceEvent { line, time, timed: true })
         };
-        assert!(matches!(verdict(TWO), HistoryVerdict::Broken { .. }));
-        let last = TWO.rfind("\"a\"").expect("it is there");
-        let other = format!("{}\"b\"{}", &TWO[..last], &TWO[last + 3..]);
-        assert_eq!(verdict(&other), HistoryVerdict::Fits);
-        assert_eq!(verdict(&TWO.replace(",\"Return\":4", "")), HistoryVerdict::Fits);
-        let of_go = TWO.replace("\"ok\"", "\"Ok\"").replace("\"key\"", "\"Name\"");
-        assert!(matches!(verdict(&of_go), HistoryVerdict::Broken { .. }));
-        let list = format!("[{}]", TWO.trim().replace('\n', ","));
-        assert!(matches!(verdict(&list), HistoryVerdict::Broken { .. }));
+        let end = has_returned(&call, &returned).then(|| event(&returned)).transpose()?;
+        let call = event(&call)?;
+        let outcome = match end {
+            None => OperationOutcome::Unknown,
+            Some(_) => self.outcome(action, &output, line)?,
+        };
+        let process = Owner::first(self.client(&client)?);
+        self.source.operations.push(SourceOperation { process, lock, action, outcome, call, end });
+        Ok(())
     }
 
-    #[test]
-    fn a_reader_says_so() {
-        let readers = TWO.replace("\"lock\",", "\"RLock\",");
-        let history = read_porcupine(&readers).expect("a history");
-        let verdict = |semantics| check(&history, semantics, Budget::default());
-        assert_eq!(verdict(MutexSemantics::READ_WRITE), HistoryVerdict::Fits);
-        assert!(matches!(verdict(MutexSemantics::PLAIN), HistoryVerdict::Broken { .. }));
-        let writer = TWO.replacen("\"lock\",", "\"RLock\",", 1);
-        let history = read_porcupine(&writer).expect("a history");
-        let verdict = check(&history, MutexSemantics::READ_WRITE, Budget::default());
-        assert!(matches!(verdict, HistoryVerdict::Broken { .. }), "one of them writes");
+    fn split(&mut self, fields: JsonFields) -> [Value; 5] {
+        const NAMES: [&str; 5] = ["clientid", "input", "call", "output", "return"];
+        let mut values = <[Value; 5]>::default();
+        for (name, value) in fields {
+            match NAMES.iter().position(|known| is_one_of(&name, &[known])) {
+                Some(index) => values[index] = value,
+                None if value.is_null() => {}
+                None => self.source.ignore_field(&name),
+            }
+        }
+        values
     }
 
-    #[test]
-    fn what_is_no_operation_is_said_with_its_place() {
-        let wrong = |text: &str| read_porcupine(text).expect_err("it is wrong");
-        assert!(wrong("{\"Input\":\"lock\"}").starts_with("line 1: missing field `Call`"));
-        let why =
-            wrong(&TWO.replace(
-                "\"op\":\"lock\",\"key\":\"a\"},\"Call\":3",
-                "\"op\":\"read\"},\"Call\":3",
-            ));
-        assert!(why.starts_with("operation 2: its input"), "{why}");
-        let why = wrong(&TWO.replace("{\"ok\":true}", "\"done\""));
-        assert!(why.contains("neither true nor false"), "{why}");
-        assert!(wrong(&TWO.replace("\"key\"", "\"shard\"")).contains("its input has `shard`"));
+    fn client(&mut self, id: &Value) -> Result<ClientId, String> {
+        let number = if id.is_null() { Some(0) } else { id.as_u64() };
+        let number = number.and_then(|number| u32::try_from(number).ok());
+        let number = number.filter(|number| *number < u32::MAX);
+        let number = number.ok_or_else(|| format!("`ClientId` is {id}; use a number from 0"))?;
+        Ok(*self.clients.entry(number).or_insert(ClientId(number + 1)))
     }
+
+    fn input(&mut self, input: &Value) -> Result<(LockAction, LockId), String> {
+        let (mut word, mut key) = (input.as_str(), None);
+        for (name, value) in input.as_object().into_iter().flatten() {
+            if is_one_of(name, &["op"]) {
+                word = value.as_str();
+            } else if !is_one_of(name, LOCK_FIELDS) {
+                let fields = LOCK_FIELDS.join(", ");
+                return Err(format!("its input has `{name}`; name the lock in one of {fields}"));
+            } else if key.replace(value).is_some() {
+                return Err("its input names the lock in two fields; keep one".to_owned());
+            }
+        }
+        let action = word.and_then(LockAction::from_word).ok_or_else(|| {
+            format!(
+                "its input is {input}; write the operation as \"lock\", \"unlock\" or \"rlock\""
+            )
+        })?;
+        let next = LockId::at(self.locks.len());
+        let lock = *self.locks.entry(key.map(Value::to_string).unwrap_or_default()).or_insert(next);
+        self.source.locks.entry(lock).or_insert_with(|| key.map(text_of).unwrap_or_default());
+        Ok((action, lock))
+    }
+
+    fn outcome(
+        &mut self,
+        action: LockAction,
+        output: &Value,
+        line: usize,
+    ) -> Result<OperationOutcome, String> {
+        let Output { success, unknown, token } = Output::parse(output, &mut self.source)?;
+        if unknown {
+            return Ok(OperationOutcome::Unknown);
+        }
+        if action.acquires() {
+            self.acquire_with_success |= success == Some(true);
+            if success.is_none() {
+                self.acquire_without_output.get_or_insert(line);
+            }
+        }
+        Ok(match success {
+            Some(false) => OperationOutcome::Fail,
+            // A method without a result, such as `Unlock()`, succeeded if it returned.
+            Some(true) | None => OperationOutcome::Ok(token.filter(|_| action.acquires())),
+        })
+    }
+
+    fn finish(mut self) -> Result<SourceHistory, SourceError> {
+        if let Some(line) = self.acquire_without_output.filter(|_| self.acquire_with_success) {
+            let message = "this acquire has no result, but others do; give it `ok` or `unknown`";
+            return Err(SourceError { line, message: message.to_owned() });
+        }
+        self.drop_zero_tokens();
+        let names = self.clients.iter().map(|(number, client)| (*client, number.to_string()));
+        self.source.clients = names.collect();
+        self.source.end_abandoned_operations();
+        Ok(self.source)
+    }
+
+    /// Go writes a token field that was never set as zero.
+    fn drop_zero_tokens(&mut self) {
+        let operations = &mut self.source.operations;
+        let token = |operation: &SourceOperation| match operation.outcome {
+            OperationOutcome::Ok(token) => token,
+            _ => None,
+        };
+        if operations.iter().filter_map(token).max() == Some(Token(0)) {
+            for operation in operations.iter_mut().filter(|operation| token(operation).is_some()) {
+                operation.outcome = OperationOutcome::Ok(None);
+            }
+            self.source.notes.push("every token is 0, so tokens were not checked".to_owned());
+        }
+    }
+}
+
+fn has_returned(call: &Value, returned: &Value) -> bool {
+    match returned.as_f64() {
+        // Compared as floats, because tools such as jq round the largest int64.
+        Some(time) if time >= i64::MAX as f64 => false,
+        Some(time @ (0.0 | -1.0)) => call.as_f64().is_some_and(|call| call <= time),
+        _ => !returned.is_null(),
+    }
+}
+
+/// Compares a field name with lowercase names, ignoring letter case and underscores.
+fn is_one_of(name: &str, known: &[&str]) -> bool {
+    let letters = name.bytes().filter(|byte| *byte != b'_').map(|byte| byte.to_ascii_lowercase());
+    known.iter().any(|known| letters.clone().eq(known.bytes()))
+}
+
+fn text_of(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }

@@ -6,7 +6,8 @@
 
 use super::EdnProblem;
 use super::reader::Form;
-use crate::id::{ClientId, Incarnation, Owner};
+use crate::id::{ClientId, Owner};
+use crate::spec::linearizable::source::SourceHistory;
 use std::collections::BTreeMap;
 
 /// The processes of a history, numbered in the order in which they come.
@@ -30,7 +31,14 @@ struct Process {
     open: Option<usize>,
 }
 
+/// The name of an owner, and whether it names a client rather than a process.
+type Identity<'a> = (bool, &'a Form);
+
 impl Process {
+    fn identity(&self) -> Identity<'_> {
+        (self.client.is_some(), self.client.as_ref().unwrap_or(&self.name))
+    }
+
     fn number(&self) -> Option<u64> {
         self.name.number()
     }
@@ -79,53 +87,48 @@ impl Owners {
         process.open.take()
     }
 
-    /// Returns the owner that each process is.
-    pub(super) fn resolve(&self) -> Vec<Owner> {
+    /// Returns the owner of each process, and records the names of the owners in `source`.
+    pub(super) fn resolve(&self, source: &mut SourceHistory) -> Vec<Owner> {
+        let named = self.processes.iter().any(|process| process.client.is_some());
         let small = |process: &Process| {
             let number = process.number().filter(|number| *number < u64::from(u32::MAX));
             number.and_then(|number| usize::try_from(number).ok())
         };
-        let named = self.processes.iter().any(|process| process.client.is_some());
         let numbers: Option<Vec<usize>> = self.processes.iter().map(small).collect();
-        let clients = match numbers {
-            Some(numbers) if !named => numbers,
-            _ => self.in_order(named),
+        let numbers = numbers.filter(|_| !named);
+        source.clients_are_processes = !named;
+        let mut seen = BTreeMap::new();
+        let owner = |(process, identity): (usize, Identity<'_>)| {
+            let next = seen.len();
+            let in_order = *seen.entry((identity.0, identity.1.clone())).or_insert(next);
+            let client = ClientId::at(numbers.as_ref().map_or(in_order, |all| all[process]));
+            source.clients.entry(client).or_insert_with(|| match identity {
+                (false, process) if named => format!("process {}", process.plain_text()),
+                (_, name) => name.plain_text(),
+            });
+            Owner::first(client)
         };
-        let owner = |client| Owner { client: ClientId::at(client), incarnation: Incarnation(1) };
-        clients.into_iter().map(owner).collect()
+        self.identities(named).into_iter().enumerate().map(owner).collect()
     }
 
-    /// Returns the numbers of the clients, in the order in which they come.
-    fn in_order(&self, named: bool) -> Vec<usize> {
+    /// Returns for each process the client that it or its thread names, or else the first process
+    /// of its thread.
+    fn identities(&self, named: bool) -> Vec<Identity<'_>> {
         let threads = if named { self.threads() } else { u64::MAX };
-        let mut clients: Vec<(bool, &Form)> = Vec::new();
-        let mut numbers = Vec::new();
+        let mut of_thread = BTreeMap::new();
         for process in &self.processes {
-            let client = match (&process.client, process.number()) {
-                (Some(client), _) => (true, client),
-                (None, Some(number)) => self.of_thread(number, threads),
-                (None, _) => (false, &process.name),
-            };
-            let known = clients.iter().position(|other| *other == client);
-            numbers.push(known.unwrap_or(clients.len()));
-            if known.is_none() {
-                clients.push(client);
+            if let Some(number) = process.number() {
+                let known = of_thread.entry(number % threads).or_insert(process.identity());
+                if !known.0 && process.client.is_some() {
+                    *known = process.identity();
+                }
             }
         }
-        numbers
-    }
-
-    /// Returns the client that the thread of a process names, or else its first process.
-    fn of_thread(&self, number: u64, threads: u64) -> (bool, &Form) {
-        let same = |process: &&Process| {
-            process.number().is_some_and(|other| other % threads == number % threads)
-        };
-        let mut all = self.processes.iter().filter(same);
-        let named = all.clone().find_map(|process| process.client.as_ref());
-        match (named, all.next()) {
-            (Some(client), _) => (true, client),
-            (None, first) => (false, first.map_or(&Form::Nil, |process| &process.name)),
-        }
+        let identities = self.processes.iter().map(|process| match process.number() {
+            Some(number) if process.client.is_none() => of_thread[&(number % threads)],
+            _ => process.identity(),
+        });
+        identities.collect()
     }
 
     /// Returns the number of threads: the smallest for which every process is one of the first ones,

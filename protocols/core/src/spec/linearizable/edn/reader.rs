@@ -127,8 +127,8 @@ impl<'a> Reader<'a> {
                 if forms.len() % 2 == 1 {
                     return self.fail("a map has a key without a value");
                 }
-                let pairs = forms.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone()));
-                Ok(Form::Map(pairs.collect()))
+                let mut forms = forms.into_iter();
+                Ok(Form::Map(std::iter::from_fn(|| forms.next().zip(forms.next())).collect()))
             }
             '[' => self.forms(']', depth).map(Form::Vector),
             '(' => self.forms(')', depth).map(Form::Vector),
@@ -235,6 +235,33 @@ impl Form {
         };
         let found = pairs.iter().find(|(name, _)| matches!(name, Form::Keyword(k) if k == key));
         found.map_or(&Form::Nil, |(_, value)| value)
+    }
+
+    /// Returns the keyword keys of a map, without their colons.
+    pub(super) fn keys(&self) -> impl Iterator<Item = &str> {
+        let pairs = if let Form::Map(pairs) = self { &pairs[..] } else { &[] };
+        pairs.iter().filter_map(|(key, _)| key.keyword())
+    }
+
+    /// Returns the form, unless it is `nil`.
+    pub(super) fn present(&self) -> Option<&Form> {
+        (!matches!(self, Form::Nil)).then_some(self)
+    }
+
+    /// Returns the form, or the other one if it is `nil`.
+    pub(super) fn or<'a>(&'a self, other: &'a Form) -> &'a Form {
+        self.present().unwrap_or(other)
+    }
+
+    /// Returns the form as text, without the quotes of a string.
+    pub(super) fn plain_text(&self) -> String {
+        match self {
+            Form::Text(text) => text.clone(),
+            Form::Vector(forms) => {
+                format!("[{}]", forms.iter().map(Form::to_string).collect::<Vec<_>>().join(" "))
+            }
+            other => other.to_string(),
+        }
     }
 
     /// Returns the name of a keyword, without its colon.

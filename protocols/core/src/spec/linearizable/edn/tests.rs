@@ -205,3 +205,38 @@ fn a_token_that_is_no_number_is_refused() {
 fn the_number_of_a_process_may_be_huge() {
     assert_eq!(owners(&[("4000000000000", "ok", ":value {:client :a}")]), [1]);
 }
+
+/// Process 0 holds the lock from 2 to 50, and process 1 from 31 to 32.
+const JOINED_LOGS: &str = "{:type :invoke :f :acquire :process 0 :time 1}
+    {:type :ok :f :acquire :process 0 :time 2}
+    {:type :invoke :f :release :process 0 :time 50}
+    {:type :ok :f :release :process 0 :time 51}
+    {:type :invoke :f :acquire :process 1 :time 30}
+    {:type :ok :f :acquire :process 1 :time 31}";
+
+#[test]
+fn timestamps_order_concatenated_logs() {
+    let verdict = check(&read_edn(JOINED_LOGS).unwrap(), MutexSemantics::PLAIN, Budget::default());
+    assert!(matches!(verdict, HistoryVerdict::Broken { at: 31, .. }), "{verdict:?}");
+}
+
+#[test]
+fn rejects_an_order_that_timestamps_cannot_repair() {
+    let line_of = |text: String| {
+        let error = read_edn(&text).unwrap_err();
+        assert!(error.to_string().contains("goes backwards"), "{error}");
+        error.line
+    };
+    assert_eq!(line_of(JOINED_LOGS.replace(":process 1", ":process 0")), 5);
+    assert_eq!(line_of(JOINED_LOGS.replace(" :time 31", "")), 5);
+    assert_eq!(line_of(JOINED_LOGS.replace(":time", ":index")), 5);
+}
+
+#[test]
+fn reads_a_top_level_fence_and_reports_other_keys() {
+    let text = "{:type :invoke :f :lock :process 0 :index 0}
+                {:type :ok :f :lock :process 0 :fence 7 :shard 1 :value {:epoch 2}}";
+    let source = parse_edn(text, &mut parse_nanos).unwrap();
+    assert_eq!(source.operations[0].outcome, OperationOutcome::Ok(Some(Token(7))));
+    assert_eq!(Vec::from_iter(source.ignored_fields), ["epoch", "shard"]);
+}
