@@ -1,4 +1,4 @@
-//! `locklab judge`: histories of locks that were recorded elsewhere.
+//! `locklab judge`: checks a lock history that was recorded elsewhere.
 
 use super::error::CliError;
 use super::output::{self, Output};
@@ -8,184 +8,200 @@ use locklab_formats::exit::Exit;
 use locklab_formats::html;
 use locklab_formats::report::ReportFailure;
 use locklab_formats::tables::painted;
-use locklab_formats::terminal::{Terminal, TextStyle};
-use locklab_protocols::contract::{Guarantee, Mode};
+use locklab_formats::terminal::{Terminal, TextStyle, many};
+use locklab_formats::visible::visible;
+use locklab_history::{Format, HistoryReport, ReadOptions, RecordedHistory, SourceError, TimeUnit};
 use locklab_protocols::spec::Verdict;
-use locklab_protocols::spec::linearizable::{
-    Budget, History, HistoryVerdict, LockSemantics, MutexSemantics, OperationOutcome, check,
-    read_edn, read_json_lines, read_porcupine, write_json_lines,
-};
+use locklab_protocols::spec::linearizable::{Budget, LockSemantics};
 use locklab_scenarios::history::judged;
 use locklab_scenarios::program;
 use locklab_scenarios::story::{self, ALL_TIME};
 use std::path::PathBuf;
 
-/// Judges a history that was recorded elsewhere.
+/// The longest line that an error message quotes, in bytes.
+const MAX_QUOTED_LINE: usize = 300;
+
+/// Checks a lock history that was recorded elsewhere.
 #[derive(Args, Debug)]
 pub(super) struct Judge {
-    /// The file with the history
+    /// The history file
     file: PathBuf,
-    /// How it is written [default: by the ending of its name, and its first words]
+    /// The format of the file [default: detected from its content]
     #[arg(long, value_enum)]
-    format: Option<HistoryFormat>,
-    /// The kind of lock: mutex, owner-aware-mutex, fenced-mutex, reentrant-mutex, reentrant-fenced-mutex,
-    /// semaphore:N, read-write-lock, reentrant-read-write-lock (taken again to do the same), or
-    /// upgradable-read-write-lock (readers that go on to write, and back) [default:
-    /// read-write-lock if an acquire has a mode or is a reader's; else fenced-mutex if grants carry tokens; else
-    /// owner-aware-mutex]
+    format: Option<FormatArg>,
+    /// The unit of numeric times; it affects how times are shown, not the verdict [default:
+    /// detected for times since 1970; otherwise s for fractions and ns for whole numbers]
+    #[arg(long, value_enum, value_name = "UNIT")]
+    time_unit: Option<TimeUnitArg>,
+    /// The lock model: mutex, owner-aware-mutex, fenced-mutex, reentrant-mutex,
+    /// reentrant-fenced-mutex, semaphore:N, read-write-lock, reentrant-read-write-lock or
+    /// upgradable-read-write-lock [default: read-write-lock if any acquire is shared, fenced-mutex
+    /// if grants carry tokens, otherwise owner-aware-mutex]
     #[arg(long = "as", value_name = "KIND")]
     kind: Option<LockSemantics>,
-    /// Search TIMES the usual number of steps for an order that explains the history
+    /// Multiply the checker's step limit by TIMES
     #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=1000))]
     budget: u64,
-    /// Write the shortest part of it that does not fit to this file
+    /// Write the shortest prefix that is not linearizable to FILE, as JSON lines
     #[arg(long, value_name = "FILE")]
     prefix: Option<PathBuf>,
-    /// Write a page with its story and a picture to this file
+    /// Write an HTML timeline of the history to FILE
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
 }
 
-/// The ways in which histories are written.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
-enum HistoryFormat {
-    /// One operation in each line, as Locklab writes them
+enum FormatArg {
+    /// One JSON object per operation
     Json,
-    /// As Jepsen writes them
+    /// CSV or TSV with a header
+    #[value(alias = "tsv")]
+    Csv,
+    /// Jepsen's history.edn or history.txt
     Edn,
-    /// The operations of Porcupine, as Go writes them in JSON
+    /// Porcupine's operations, as Go writes them in JSON
     Porcupine,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
+enum TimeUnitArg {
+    #[value(alias = "seconds")]
+    S,
+    #[value(alias = "milliseconds")]
+    Ms,
+    #[value(alias = "microseconds")]
+    Us,
+    #[value(alias = "nanoseconds")]
+    Ns,
 }
 
 impl Judge {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
-        let text = read_text(&self.file)?;
-        let mut history = self.read(&text)?;
-        // Whoever says what kind of lock it is needs no guess.
-        history.semaphore &= self.kind.is_none();
-        if history.operations.is_empty() {
-            let why = "there is no operation in it that may have happened";
-            return Err(CliError::unfit("a history", &self.file, &why));
-        }
+        let history = self.read()?;
         let page = self.html.as_deref().map(Output::at).transpose()?;
         let prefix = self.prefix.as_deref().map(Output::at).transpose()?;
-        let kind = self.kind.unwrap_or_else(|| usual_kind(&history));
         let steps = Budget::default().steps.saturating_mul(self.budget);
-        let verdict = check(&history, kind, Budget { steps });
-        let is_idle =
-            !history.operations.iter().any(|one| matches!(one.outcome, OperationOutcome::Ok(_)));
-        let said = match in_words(&verdict) {
-            Verdict::Held if is_idle => {
-                Verdict::not_exercised("no operation is known to have succeeded")
-            }
-            said => said,
-        };
-        let mut rows = vec![row("linearizable", &said)];
-        let outcome = judged(&history, kind, said);
-        let others = outcome.verdicts.iter().filter(|(one, _)| **one != Guarantee::Linearizable);
-        let carried =
-            others.filter(|(_, verdict)| !matches!(verdict, Verdict::NotExercised { .. }));
-        rows.extend(carried.map(|(guarantee, verdict)| row(guarantee.name(), verdict)));
+        let report = history.check(self.kind, Budget { steps });
+        let summary = summary(&history, &report);
+        output::print(&format!("{}\n\n", summary.join("\n")));
+        let rows =
+            report.verdicts.iter().map(|(guarantee, verdict)| row(guarantee.name(), verdict));
         output::print(&painted(terminal, ["guarantee", "verdict", ""].map(str::to_owned), rows));
-        if let HistoryVerdict::Broken { prefix: events, .. } = verdict {
-            let cut = history.first_events(events);
+        if let Some(events) = report.failing_prefix {
             output::print(&format!(
-                "\nThe first {events} calls and returns, of {} operations, fit no order.\n",
-                cut.operations.len()
+                "\nThe first {events} calls and returns are not linearizable.\n"
             ));
             if let Some(prefix) = prefix {
-                prefix.write(|file| file.write_all(write_json_lines(&cut).as_bytes()));
+                prefix
+                    .write(|file| file.write_all(history.prefix_as_json_lines(events).as_bytes()));
             }
         }
+        if let Some(name) = report.alternative.map(|model| model.name()) {
+            output::print(&format!(
+                "The history is linearizable as a {name}. If your lock is one, use `--as {name}`.\n"
+            ));
+        }
         if let Some(page) = page {
-            let name = self.file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-            let story = story::excerpt(&outcome, ALL_TIME);
-            let again = format!("{} judge {}", program::call(), self.file.display());
-            let told = ReportFailure::of(&outcome, &story, ("a history", &name), again);
-            let text =
-                html::run(&told, "recorded", &["A history that was recorded elsewhere."], None);
+            let about: Vec<&str> = summary.iter().map(String::as_str).collect();
+            let text = html::run(&self.timeline(&history, &report), "recorded", &about, None);
             page.write(|file| file.write_all(text.as_bytes()));
         }
-        let worst = outcome.verdicts.values().any(Verdict::is_broken);
-        Ok(match verdict {
-            HistoryVerdict::Broken { .. } => Exit::Broken,
-            _ if worst => Exit::Broken,
-            HistoryVerdict::Unknown { .. } => Exit::Undecided,
-            HistoryVerdict::Fits if is_idle => Exit::Undecided,
-            HistoryVerdict::Fits => Exit::Fine,
+        Ok(match () {
+            () if report.is_broken() => Exit::Broken,
+            () if report.is_held() => Exit::Fine,
+            () => Exit::Undecided,
         })
     }
 
-    fn read(&self, text: &str) -> Result<History, CliError> {
-        let format = self.format.unwrap_or_else(|| {
-            let ending = self.file.extension().unwrap_or_default();
-            match () {
-                () if ending == "edn" => HistoryFormat::Edn,
-                () if text.contains("\"ClientId\"") || text.contains("\"Call\"") => {
-                    HistoryFormat::Porcupine
-                }
-                () => HistoryFormat::Json,
-            }
+    fn read(&self) -> Result<RecordedHistory, CliError> {
+        let text = read_text(&self.file)?;
+        let format = self.format.map(|format| match format {
+            FormatArg::Json => Format::Json,
+            FormatArg::Csv => Format::Csv,
+            FormatArg::Edn => Format::Edn,
+            FormatArg::Porcupine => Format::Porcupine,
         });
-        let wrong = |why: &dyn std::fmt::Display| CliError::unfit("a history", &self.file, why);
-        match format {
-            HistoryFormat::Json => read_json_lines(text).map_err(|error| {
-                wrong(&format!("{error}\n`{} judge --help` shows a line", program::call()))
-            }),
-            HistoryFormat::Edn => read_edn(text).map_err(|error| wrong(&error)),
-            HistoryFormat::Porcupine => read_porcupine(text).map_err(|error| wrong(&error)),
+        let time_unit = self.time_unit.map(|unit| match unit {
+            TimeUnitArg::S => TimeUnit::Seconds,
+            TimeUnitArg::Ms => TimeUnit::Millis,
+            TimeUnitArg::Us => TimeUnit::Micros,
+            TimeUnitArg::Ns => TimeUnit::Nanos,
+        });
+        let invalid = |why: &str| {
+            let (name, call) = (self.file.to_string_lossy(), program::call());
+            let (name, help) = (visible(&name), format!("`{call} judge --help` shows the formats"));
+            CliError::File(format!("`{name}` is not a history: {why}\n  help: {help}"))
+        };
+        match RecordedHistory::read(&text, ReadOptions { format, time_unit }) {
+            Err(error) => Err(invalid(&with_line(&error, &text))),
+            Ok(history) if history.counts().0 == 0 => {
+                Err(invalid("it has no operation that may have happened"))
+            }
+            Ok(history) => Ok(history),
         }
+    }
+
+    /// Builds the story and the diagram, with the history's own names.
+    fn timeline(&self, history: &RecordedHistory, report: &HistoryReport) -> ReportFailure {
+        let mut outcome = judged(&history.timeline(), report.model.semantics, Verdict::Held);
+        outcome.verdicts = report.verdicts.iter().cloned().collect();
+        for verdict in outcome.verdicts.values_mut() {
+            if let Verdict::Broken { at, .. } = verdict {
+                *at = history.timeline_time(*at);
+            }
+        }
+        let name = self.file.file_stem().unwrap_or_default().to_string_lossy();
+        let command = format!("{} judge {}", program::call(), self.file.display());
+        let story = story::excerpt(&outcome, ALL_TIME);
+        let mut failure = ReportFailure::of(&outcome, &story, ("a history", &name), command);
+        let mut texts = Vec::new();
+        for line in &mut failure.story {
+            texts.extend(&mut line.node);
+            // The report's reasons already have the history's names.
+            texts.extend((line.mark != "break").then_some(&mut line.text));
+        }
+        if let Some(diagram) = &mut failure.diagram {
+            texts.extend(&mut diagram.lanes);
+            texts.extend(diagram.beliefs.iter_mut().map(|bar| &mut bar.lock));
+            texts.extend(diagram.endings.iter_mut().map(|ending| &mut ending.lock));
+        }
+        for text in texts {
+            *text = history.with_own_names(text);
+        }
+        failure
     }
 }
 
-/// A read-write lock if there are readers. Else a mutex that its owner releases, with tokens if any grant has one.
-fn usual_kind(history: &History) -> LockSemantics {
-    if history.operations.iter().any(|operation| operation.action.mode() != Mode::Exclusive) {
-        return MutexSemantics::READ_WRITE.into();
+/// Quotes the line of an error below its message.
+fn with_line(error: &SourceError, text: &str) -> String {
+    let message = visible(&error.to_string()).into_owned();
+    let line = text.lines().nth(error.line.saturating_sub(1)).map(str::trim);
+    match line.filter(|line| (1..=MAX_QUOTED_LINE).contains(&line.len())) {
+        Some(line) => format!("{message}\n  {} | {}", error.line, visible(line)),
+        None => message,
     }
-    let has_token = |outcome| matches!(outcome, OperationOutcome::Ok(Some(_)));
-    let fenced = history.operations.iter().any(|operation| has_token(operation.outcome));
-    let name = if fenced { "fenced-mutex" } else { "owner-aware-mutex" };
-    name.parse().expect("it is one of the kinds")
 }
 
-fn in_words(verdict: &HistoryVerdict) -> Verdict {
-    match verdict {
-        HistoryVerdict::Fits => Verdict::Held,
-        HistoryVerdict::Broken { at, reason, .. } => {
-            Verdict::broken(locklab_protocols::time::Time(*at), reason.clone())
-        }
-        HistoryVerdict::Unknown { reason } => Verdict::Unknown { reason: reason.clone() },
-    }
+/// States how the file was read and which model was applied.
+fn summary(history: &RecordedHistory, report: &HistoryReport) -> Vec<String> {
+    let (operations, clients, locks) = history.counts();
+    let counts = [many(operations, "operation"), many(clients, "client"), many(locks, "lock")];
+    let lines = [
+        format!("history: {} ({})", counts.join(", "), history.format()),
+        format!("times:   {}", history.describe_times()),
+        format!("model:   {}", report.model),
+    ];
+    let notes = history.notes().into_iter().map(|note| format!("note:    {}", visible(&note)));
+    lines.into_iter().chain(notes).collect()
 }
 
 fn row(name: &str, verdict: &Verdict) -> Vec<(TextStyle, String)> {
-    let (paint, said, why) = match verdict {
-        Verdict::Held => (TextStyle::Good, "held", String::new()),
-        Verdict::Broken { reason, .. } => (TextStyle::Bad, "broken", reason.clone()),
-        Verdict::Unknown { reason } => (TextStyle::Notable, "unknown", reason.clone()),
-        Verdict::NotExercised { reason } => (TextStyle::Dim, "not-exercised", reason.clone()),
+    let (style, word, reason) = match verdict {
+        Verdict::Held => (TextStyle::Good, "held", ""),
+        Verdict::Broken { reason, .. } => (TextStyle::Bad, "broken", reason.as_str()),
+        Verdict::Unknown { reason } => (TextStyle::Notable, "unknown", reason.as_str()),
+        Verdict::NotExercised { reason } => (TextStyle::Dim, "not-exercised", reason.as_str()),
     };
-    vec![(TextStyle::Plain, name.to_owned()), (paint, said.to_owned()), (TextStyle::Plain, why)]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_kind_of_lock_follows_from_what_its_acquires_say() {
-        let kind = |with: &str| {
-            let line = r#"{"client":1,"lock":1,"action":"acquire","called":1,"returned":2,"outcome":"ok"}"#;
-            usual_kind(
-                &read_json_lines(&line.replace('}', &format!("{with}}}"))).expect("a history"),
-            )
-        };
-        assert_eq!(kind(""), MutexSemantics::PLAIN.into());
-        assert_eq!(kind(r#","token":1"#), MutexSemantics::FENCED.into());
-        assert_eq!(
-            kind(r#","mode":"protected-read","token":1"#),
-            MutexSemantics::READ_WRITE.into()
-        );
-    }
+    let reason = visible(reason).into_owned();
+    vec![(TextStyle::Plain, name.to_owned()), (style, word.to_owned()), (TextStyle::Plain, reason)]
 }

@@ -1,0 +1,159 @@
+//! The unit and the origin of a file's times.
+
+use super::{Notation, ONE, TimeReader};
+use chrono::{DateTime, SecondsFormat};
+use std::fmt;
+use std::ops::Range;
+
+const NANOS_PER_SECOND: i128 = 1_000_000_000;
+
+/// The seconds since 1970 at which a recording is plausible: the years 2010 to 2039.
+const PLAUSIBLE_DATES: Range<i128> = 1_262_304_000..2_208_988_800;
+
+/// The longest plausible recording, in seconds: 30 days.
+const PLAUSIBLE_SPAN: i128 = 30 * 24 * 3600;
+
+/// Smaller whole numbers would be less than a millisecond as nanoseconds. They are shown as written.
+const SMALL: i128 = 1_000_000 * ONE;
+
+/// The unit of numeric times.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum TimeUnit {
+    /// Seconds.
+    Seconds,
+    /// Milliseconds.
+    Millis,
+    /// Microseconds.
+    Micros,
+    /// Nanoseconds.
+    Nanos,
+}
+
+impl TimeUnit {
+    const ALL: [Self; 4] = [Self::Seconds, Self::Millis, Self::Micros, Self::Nanos];
+
+    fn to_nanos(self, time: i128) -> i128 {
+        let nanos_per_unit = match self {
+            Self::Seconds => NANOS_PER_SECOND,
+            Self::Millis => 1_000_000,
+            Self::Micros => 1_000,
+            Self::Nanos => 1,
+        };
+        time / (ONE / nanos_per_unit)
+    }
+
+    /// Returns the date in seconds since 1970, if the time is a plausible one in this unit.
+    fn as_date(self, time: i128) -> Option<i128> {
+        Some(self.to_nanos(time) / NANOS_PER_SECOND).filter(|date| PLAUSIBLE_DATES.contains(date))
+    }
+}
+
+impl fmt::Display for TimeUnit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Seconds => "seconds",
+            Self::Millis => "milliseconds",
+            Self::Micros => "microseconds",
+            Self::Nanos => "nanoseconds",
+        })
+    }
+}
+
+/// How the times of a file are interpreted.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Clock {
+    /// `None` if the times only give an order.
+    unit: Option<TimeUnit>,
+    /// True if times count from 1970.
+    is_date: bool,
+    /// True if the file gives no evidence for the unit.
+    is_assumed: bool,
+    notation: Option<Notation>,
+}
+
+impl Clock {
+    /// Interprets the times of a file, which range from `first` to `last`.
+    pub(crate) fn detect(
+        reader: &TimeReader,
+        (first, last): (i128, i128),
+        given: Option<TimeUnit>,
+    ) -> Self {
+        let spans_dates = |unit: &TimeUnit| {
+            let dates = unit.as_date(first).zip(unit.as_date(last));
+            dates.is_some_and(|(first, last)| last - first < PLAUSIBLE_SPAN)
+        };
+        let date_unit = TimeUnit::ALL.into_iter().find(spans_dates);
+        let (unit, is_date, is_assumed) = match (reader.notation, given, date_unit) {
+            (None, ..) => (None, false, false),
+            (Some(Notation::Zoned | Notation::Local), ..) => (Some(TimeUnit::Seconds), true, false),
+            (_, Some(unit), _) => (given, unit.as_date(first).is_some(), false),
+            (_, None, Some(_)) => (date_unit, true, false),
+            _ if reader.has_fractions => (Some(TimeUnit::Seconds), false, true),
+            _ => ((first.abs().max(last.abs()) >= SMALL).then_some(TimeUnit::Nanos), false, true),
+        };
+        Self { unit, is_date, is_assumed, notation: reader.notation }
+    }
+
+    /// Returns the two units of the first and the last time, if all the sorted times are dates of
+    /// one recording but in different units. Their order would be meaningless.
+    pub(crate) fn mixed_units(times: &[i128]) -> Option<(TimeUnit, TimeUnit)> {
+        let date = |time: &i128| {
+            TimeUnit::ALL.into_iter().find_map(|unit| Some((unit, unit.as_date(*time)?)))
+        };
+        let ((first, start), (last, _)) = (date(times.first()?)?, date(times.last()?)?);
+        let is_near = |time| date(time).is_some_and(|(_, at)| (at - start).abs() < PLAUSIBLE_SPAN);
+        (first != last && times.iter().all(is_near)).then_some((first, last))
+    }
+
+    pub(crate) fn is_date(self) -> bool {
+        self.is_date
+    }
+
+    pub(crate) fn is_numeric(self) -> bool {
+        self.notation == Some(Notation::Number)
+    }
+
+    /// Converts a time to nanoseconds, if it has a unit.
+    pub(crate) fn to_nanos(self, time: i128) -> Option<i128> {
+        self.unit.map(|unit| unit.to_nanos(time))
+    }
+
+    /// Returns the number that the file wrote, without any fraction.
+    pub(crate) fn ticks(time: i128) -> i128 {
+        time / ONE
+    }
+
+    pub(crate) fn show(self, time: i128) -> String {
+        let Some(nanos) = self.to_nanos(time) else { return format!("time {}", Self::ticks(time)) };
+        let date = i64::try_from(nanos).ok().filter(|_| self.is_date);
+        let Some(date) = date.map(DateTime::from_timestamp_nanos) else { return seconds(nanos) };
+        let text = date.to_rfc3339_opts(SecondsFormat::AutoSi, true);
+        match self.notation {
+            Some(Notation::Local) => text.trim_end_matches('Z').to_owned(),
+            _ => text,
+        }
+    }
+
+    /// Describes the interpretation for the user.
+    pub(crate) fn describe(self, (first, last): (i128, i128)) -> String {
+        let kind = match (self.notation, self.unit) {
+            (None, _) => return "none; events are ordered by line".to_owned(),
+            (_, None) => {
+                return "small numbers without a unit (set one with --time-unit)".to_owned();
+            }
+            (Some(Notation::Zoned), _) => "ISO 8601".to_owned(),
+            (Some(Notation::Local), _) => "ISO 8601 in one unspecified time zone".to_owned(),
+            (_, Some(unit)) if self.is_date => format!("{unit} since 1970"),
+            (_, Some(unit)) if self.is_assumed => format!("{unit} (assumed; see --time-unit)"),
+            (_, Some(unit)) => unit.to_string(),
+        };
+        format!("{kind}, spanning {}", seconds(self.to_nanos(last - first).unwrap_or_default()))
+    }
+}
+
+/// Formats seconds with three decimal places, or more if they are needed.
+fn seconds(nanos: i128) -> String {
+    let sign = if nanos < 0 { "-" } else { "" };
+    let (whole, fraction) = (nanos.abs() / NANOS_PER_SECOND, nanos.abs() % NANOS_PER_SECOND);
+    format!("{sign}{whole}.{:0<3} s", format!("{fraction:09}").trim_end_matches('0'))
+}
