@@ -29,10 +29,25 @@ use std::time::Duration;
 pub fn inside(promise: &Promise, scenario: &Scenario) -> Result<(), UsageError> {
     scenario.as_if_all_were_alike().iter().try_for_each(|scenario| {
         let scenario = &*with_each_strike(scenario);
+        implicit_assumptions(promise.guarantee, scenario)?;
         promise.assumes.iter().try_for_each(|assumption| {
             keeps(*assumption, scenario).map_err(|by| format!("{assumption}: {by}").into())
         })
     })
+}
+
+/// Checks what every promise of a guarantee assumes, because no lock could keep it otherwise.
+fn implicit_assumptions(guarantee: Guarantee, scenario: &Scenario) -> Result<(), String> {
+    match guarantee {
+        // A client that gives up a lock may free it at once, so no margin covers further work.
+        Guarantee::MutualExclusion => {
+            let works_on = scenario.workload.works_on;
+            within(Duration::ZERO, works_on, "work stops when its lock is lost: it continues for")
+        }
+        Guarantee::Progress => none(scenario, Fault::is_permanent_partition)
+            .map_err(|fault| format!("every partition heals: {fault}")),
+        _ => Ok(()),
+    }
 }
 
 /// The guarantees that a lock promises in a scenario.

@@ -18,7 +18,8 @@
 //! assert_eq!(once.hash, again.hash);
 //! ```
 
-pub mod after_pause;
+pub mod aborts;
+mod after_pause;
 pub mod aim;
 pub mod bounds;
 mod budget;

@@ -40,6 +40,10 @@ pub struct Measures {
     pub seconds: Vec<WaitCounts>,
     /// The number of messages that were handed to the network, those of the storage left out.
     pub messages: u64,
+    /// The number of these messages that are heartbeats between servers, or responses to them.
+    pub heartbeats: u64,
+    /// The number of critical sections that were aborted because their lock was lost.
+    pub aborted: u64,
     /// The number of disk writes that the servers made.
     pub disk_writes: u64,
     /// The number of times that the servers synced their disks.

@@ -1,14 +1,16 @@
 //! The one stream of what happens, and everything that it feeds: monitors, goals, measures, the
 //! roles that faults aim at, the trace, and the hash.
 
+use crate::aborts::SectionState;
 use crate::budget::memory_of;
 use crate::coverage::CoverageRecorder;
+use crate::fault::Fault;
 use crate::measures::Measures;
 use crate::outcome::{Bites, RunOutcome, Situation, TraceEntry, TraceEvent, never_felt};
 use crate::plan::Plan;
 use crate::trace::Trace;
 use crate::updates::UpdateCounter;
-use locklab_core::application::Arrivals;
+use locklab_core::application::{Arrivals, Purpose};
 use locklab_core::contract::{
     Event, HostEvent, LockEvent, Observation, Role, Semantics, ServerView, StorageEvent, WorkEvent,
 };
@@ -98,6 +100,7 @@ pub struct Observer {
     goals: Goals,
     hash: StableHasher,
     waiting: Vec<Option<Time>>,
+    sections: Vec<SectionState>,
     /// The arrivals of the sections that have not begun, for each client of an open workload.
     arrivals: Vec<VecDeque<Time>>,
     /// Tells of each client of an open workload if it was ever granted a lock.
@@ -123,10 +126,13 @@ impl Observer {
             roles: Roles::default(),
             watched: CoverageRecorder::default(),
             follow_roles: !plan.faults.is_empty(),
-            monitors: Monitors::new(settings),
+            monitors: Monitors::new(settings)
+                .for_leader_election(plan.workload.purpose == Some(Purpose::Leader))
+                .with_permanent_partition(plan.faults.iter().any(Fault::is_permanent_partition)),
             goals: Goals::default(),
             hash: StableHasher::default(),
             waiting: vec![None; plan.clients],
+            sections: vec![SectionState::Idle; plan.clients],
             arrivals: arrivals(plan),
             settled: arrivals(plan).iter().map(|_| false).collect(),
             begun: arrivals(plan).iter().map(|_| false).collect(),
@@ -198,7 +204,13 @@ impl Observer {
     /// Takes in what was seen at a node, in the order of the stream.
     pub fn observe(&mut self, at: Time, node: NodeId, event: Event) {
         let seen = Observation { node, event };
-        seen.hash(&mut self.hash);
+        // These two follow from inputs that are hashed, and recorded hashes do not include them.
+        if !matches!(
+            seen.event,
+            Event::Work(WorkEvent::ContinuesAfterLoss { .. } | WorkEvent::StopsAfterLoss { .. })
+        ) {
+            seen.hash(&mut self.hash);
+        }
         self.monitors.observe(at, &seen);
         self.goals.observe(&seen);
         if let NodeId::Client(client) = node {
@@ -234,6 +246,7 @@ impl Observer {
     }
 
     fn measure_client(&mut self, at: Time, client: ClientId, event: &Event) {
+        self.sections[client.index()].observe(event, &mut self.measures.aborted);
         let waiting = &mut self.waiting[client.index()];
         match event {
             Event::Work(WorkEvent::Acquires { .. }) => {

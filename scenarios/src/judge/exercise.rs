@@ -16,6 +16,9 @@
 //! | `progress` | clients do not run out of sections, so that some wait after the heal |
 //! | `lease-kept` | always |
 //!
+//! A leader that may stay in office for the whole run counts as a single client: the lock need not
+//! change hands.
+//!
 //! A run in which a fault is never felt says nothing of any guarantee. So what is promised is
 //! expected *not* to be put to the test if a fault cannot strike the lock: a step of a clock, if no
 //! promise of the lock assumes anything of clocks that jump; a partition among servers, if the lock
@@ -31,7 +34,7 @@ use crate::any_lock::AnyLock;
 use crate::catalogue;
 use crate::promise;
 use crate::scenario::{KnownLocks, Scenario};
-use locklab_protocols::application::Arrivals;
+use locklab_protocols::application::{Arrivals, Purpose};
 use locklab_protocols::contract::{Assumption, Guarantee, OperatorAct, Semantics, Trigger};
 use locklab_protocols::spec::Goal;
 use locklab_sim::fault::{Fault, FaultAction, FaultSpec, LinkSelector};
@@ -84,7 +87,10 @@ pub(super) fn is_about(guarantee: Guarantee, scenario: &Scenario) -> bool {
 
 /// Returns true if workload, lock and number of clients allow a guarantee to be tried at all.
 fn can_be_tried(guarantee: Guarantee, lock: &dyn AnyLock, scenario: &Scenario) -> bool {
-    let two_owners = scenario.clients > 1;
+    let workload = &scenario.workload;
+    let leads_throughout = workload.purpose == Some(Purpose::Leader)
+        && workload.hold.longest >= scenario.heal_at + scenario.settle;
+    let two_owners = scenario.clients > 1 && !leads_throughout;
     match guarantee {
         Guarantee::GrantExclusion
         | Guarantee::MutualExclusion

@@ -34,6 +34,10 @@ pub struct RunCounts {
     pub grants: u64,
     /// The number of messages that were sent, those of the storage left out.
     pub messages: u64,
+    /// The number of these messages that are heartbeats between servers, or responses to them.
+    pub heartbeats: u64,
+    /// The number of critical sections that were aborted because their lock was lost.
+    pub aborted: u64,
     /// The number of disk writes that the servers made.
     pub disk_writes: u64,
     /// The number of times that the servers synced their disks.
@@ -86,6 +90,8 @@ impl PooledMeasures {
         let run = RunCounts {
             grants: latencies.count(),
             messages: measures.messages,
+            heartbeats: measures.heartbeats,
+            aborted: measures.aborted,
             disk_writes: measures.disk_writes,
             syncs: measures.syncs,
             rejected_stale: measures.rejected_stale,

@@ -193,6 +193,12 @@ impl StoryWriter<'_> {
             WorkEvent::Skips { lock } => {
                 self.trifle(at, client.into(), || format!("leaves {lock} to others"));
             }
+            WorkEvent::ContinuesAfterLoss { lock } => {
+                self.routine(at, client.into(), client, format!("keeps working without {lock}"));
+            }
+            WorkEvent::StopsAfterLoss { lock } => {
+                self.routine(at, client.into(), client, format!("stops working without {lock}"));
+            }
         }
     }
 

@@ -531,7 +531,7 @@ fn a_fault_heals() {
         ),
         (
             "[[fault]]\nwhen = \"20s\"\npause = { target = \"holder\", for = \"ever\" }",
-            "some.toml:2: a pause that lasts for `ever` never heals; only a crash may",
+            "some.toml:2: a pause that lasts for `ever` never heals; only a crash or a cut or a partition may",
         ),
         ("heal_at = \"0s\"", "some.toml:2: `heal_at` is zero, so no fault can strike"),
         (

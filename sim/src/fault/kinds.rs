@@ -264,6 +264,13 @@ impl TryFrom<Form> for Fault {
     }
 }
 
+impl Fault {
+    /// Returns true if it cuts links, and never heals.
+    pub fn is_permanent_partition(&self) -> bool {
+        self.kind.harm().cuts && self.kind.lasting() == FaultDuration::ForEver
+    }
+}
+
 /// A fault ends with all others, unless its kind may last for ever.
 fn check_lasting(kind: &FaultSpec) -> Result<(), String> {
     let name = kind.name();
@@ -329,11 +336,11 @@ mod tests {
     }
 
     #[test]
-    fn only_a_crash_may_last_for_ever() {
+    fn only_crashes_and_partitions_may_last_forever() {
         let refused =
             toml::from_str::<Fault>("when = \"1s\"\npause = { target = \"all\", for = \"ever\" }");
         let error = refused.expect_err("it never heals").to_string();
-        assert!(error.contains("a pause that lasts for `ever` never heals; only a crash may"));
+        assert!(error.contains("a pause that lasts for `ever` never heals; only a crash or a cut or a partition may"));
         let crash = "when = \"1s\"\ncrash = { target = \"all\", for = \"ever\" }";
         assert_eq!(
             toml::from_str::<Fault>(crash).expect("it may").kind.lasting(),

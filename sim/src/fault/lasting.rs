@@ -12,7 +12,7 @@ pub enum FaultDuration {
     UntilHeal,
     /// So long, or until all faults end if that is sooner.
     For(Duration),
-    /// Beyond the heal: only a crash can last for ever, and the others must cope.
+    /// Beyond the heal: only a crash, a cut or a partition can last forever.
     ForEver,
 }
 

@@ -443,8 +443,9 @@ impl Application {
         match self.phase {
             // The write is already decided on, without another check before it goes out.
             Phase::Committed | Phase::Releasing | Phase::Finished => {}
-            // What is to stop it takes its time, and nothing else looks whether the lock is still there.
+            // Shutting down takes time, and the work does not check the lock meanwhile.
             Phase::Working if !self.workload.works_on.is_zero() => {
+                out.effects.notify(WorkEvent::ContinuesAfterLoss { lock });
                 out.effects.arm(AppTimer::Heeds, Clock::Monotonic, self.workload.works_on);
             }
             // A request for another lock may still be open; if it is granted, the lock goes back.
@@ -552,6 +553,9 @@ impl Application {
         }
         if !self.workload.works_on.is_zero() {
             out.effects.disarm(AppTimer::Heeds);
+            for held in self.held.iter().filter(|held| !held.believed) {
+                out.effects.notify(WorkEvent::StopsAfterLoss { lock: held.lock });
+            }
         }
         self.phase = Phase::Releasing;
         self.release(out);

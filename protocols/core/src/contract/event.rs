@@ -330,6 +330,16 @@ pub enum WorkEvent {
         /// The lock.
         lock: LockId,
     },
+    /// The application was notified that a lock is lost, and continues to work (`works_on`).
+    ContinuesAfterLoss {
+        /// The lock.
+        lock: LockId,
+    },
+    /// The application stops the work that it continued without the lock.
+    StopsAfterLoss {
+        /// The lock.
+        lock: LockId,
+    },
 }
 
 /// Something that happens to a node from outside.

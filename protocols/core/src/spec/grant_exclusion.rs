@@ -90,8 +90,10 @@ impl Monitor for GrantExclusion {
         self.broken.is_set()
     }
 
-    fn verdict(&self, _: Time, _: &RunState) -> Verdict {
-        let idle = (!self.contended).then_some("no server told that a lock changed hands");
+    fn verdict(&self, _: Time, run: &RunState) -> Verdict {
+        let has_owner = || self.first.iter().any(|(_, first)| first.is_some());
+        let exercised = self.contended || run.keeps_standby_out() && has_owner();
+        let idle = (!exercised).then_some("no server told that a lock changed hands");
         self.broken.verdict_unless(idle)
     }
 }

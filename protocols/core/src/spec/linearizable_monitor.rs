@@ -4,7 +4,8 @@
 //! releases a lock, and the operation returns when the client reports the result. The end of a
 //! lease is an operation of the servers. A client's report that its lock is lost is only a belief,
 //! and no operation; but if the client then releases the lock on its own, without a command of its
-//! application, the servers' release stands for the end of its lease.
+//! application, the servers' release stands for the end of its lease. If the client acquires the lock
+//! again and the servers merely renew its lease, as with a Kubernetes `Lease`, its hold continues.
 //!
 //! The monitor also watches the servers' account for changes that no process called for: a server
 //! that renews a lease after it has ended it, or that grants a lock once more to the owner that has
@@ -59,6 +60,8 @@ pub(super) struct Linearizable {
 enum LostLease {
     /// Their account has it, or the disk of a server that is down may.
     Kept,
+    /// A server has renewed it while its owner was acquiring the lock again.
+    Resumed,
     /// A server has reported its end, which the account does not show.
     Expired,
     /// The account has dropped it, or its end is in the history.
@@ -108,7 +111,9 @@ impl Linearizable {
             | WorkEvent::Begins
             | WorkEvent::Due { .. }
             | WorkEvent::Runs { .. }
-            | WorkEvent::Skips { .. } => return,
+            | WorkEvent::Skips { .. }
+            | WorkEvent::ContinuesAfterLoss { .. }
+            | WorkEvent::StopsAfterLoss { .. } => return,
         };
         // A client that has lost a lock and asks for it again may still have a release of its own
         // in flight, which ends its old hold at the servers.
@@ -156,13 +161,15 @@ impl Linearizable {
     fn told(&mut self, at: Time, process: Owner, event: LockEvent, run: &RunState) {
         let (lock, outcome) = match event {
             LockEvent::Granted { lock, token } => {
-                self.lost.remove(&(process, lock));
+                let lost = self.lost.remove(&(process, lock));
                 let first = self.first.at(lock.index());
                 if run.keeps_out(process.client, lock) {
                     first.get_or_insert(process);
                 }
                 self.contended |= first.is_some_and(|first| first != process);
-                (lock, OperationOutcome::Ok(token))
+                // The earlier hold never ended, so this acquire leaves the lock as it is.
+                let resumes = lost == Some(LostLease::Resumed) && run.owns(process, lock);
+                (lock, if resumes { OperationOutcome::Fail } else { OperationOutcome::Ok(token) })
             }
             LockEvent::Refused { lock, definite } if definite => (lock, OperationOutcome::Fail),
             LockEvent::Refused { lock, .. } => (lock, OperationOutcome::Unknown),
@@ -197,17 +204,32 @@ impl Linearizable {
         self.recorder.crashed(run.life(client), at.0);
     }
 
+    /// Tracks what the servers do with a lease that its owner considers lost.
+    fn follow_lost_lease(&mut self, event: LeaseEvent, run: &RunState) {
+        let (key, next) = match event {
+            LeaseEvent::Expired { lock, owner } => ((owner, lock), LostLease::Expired),
+            LeaseEvent::Granted { lock, owner, .. } => ((owner, lock), LostLease::Kept),
+            LeaseEvent::Renewed { lock, owner, .. }
+                if !self.reentrant
+                    && run.owns(owner, lock)
+                    && self.open.get(&(owner, lock)).is_some_and(|open| open.acquires()) =>
+            {
+                ((owner, lock), LostLease::Resumed)
+            }
+            _ => return,
+        };
+        if let Some(lease @ (LostLease::Kept | LostLease::Resumed)) = self.lost.get_mut(&key) {
+            *lease = next;
+        }
+    }
+
     /// Judges a change of a server's account: a server must not grant a lock again to the owner
     /// that has it, nor renew a lease that it has ended. This counts only if the same server made
     /// the last change, and the account of all servers still agrees with that.
     fn leased(&mut self, at: Time, server: NodeId, event: LeaseEvent, run: &RunState) {
         let lock = event.lock();
         let before = self.leases.get(&(lock, server)).copied();
-        if let LeaseEvent::Expired { owner, .. } = event
-            && let Some(lease @ LostLease::Kept) = self.lost.get_mut(&(owner, lock))
-        {
-            *lease = LostLease::Expired;
-        }
+        self.follow_lost_lease(event, run);
         let (owner, owns) = match event {
             LeaseEvent::Granted { owner, .. } => {
                 let has = before == Some((owner, true)) && run.owns(owner, lock);

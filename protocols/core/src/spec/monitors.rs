@@ -94,6 +94,22 @@ macro_rules! monitors {
 with_guarantees!(monitors);
 
 impl Monitors {
+    /// Judges the run as a leader election. A standby may then wait for as long as there is a leader,
+    /// and `progress` is about time without a leader and needless loss of leadership.
+    #[must_use]
+    pub fn for_leader_election(mut self, elects_leaders: bool) -> Self {
+        self.run.elects_leaders = elects_leaders;
+        self
+    }
+
+    /// Judges a run in which a partition never heals. `progress` then requires that some client is
+    /// granted a lock within each bound, not that every client is.
+    #[must_use]
+    pub fn with_permanent_partition(mut self, stays_partitioned: bool) -> Self {
+        self.run.stays_partitioned = stays_partitioned;
+        self
+    }
+
     /// Returns the same, which have seen nothing yet, with another budget for the search of a
     /// history of this lock.
     #[must_use]

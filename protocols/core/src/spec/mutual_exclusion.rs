@@ -1,9 +1,8 @@
-//! `mutual-exclusion`: live clients that exclude each other never believe at once that they hold the
-//! same lock.
+//! `mutual-exclusion`: live clients that exclude each other never act as holders of the same lock at once.
 //!
-//! This is the holders' view. The beliefs of clients count, for applications act on them: a paused
-//! client believes that it holds the lock, however long ago its lease ended, and will go on as if
-//! it did.
+//! This is the holders' view. A client acts as a holder while it believes that it holds the lock: a
+//! paused client still does, however long ago its lease expired. It also acts as one while it keeps
+//! working after it was notified of the loss (`works_on`).
 //!
 //! Any two clients exclude each other at a plain lock; at one with modes those whose modes do not go
 //! together; and at a semaphore all that come when no permit is left.
@@ -12,7 +11,7 @@ use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::{Fate, Holder, RunState};
 use super::table::Table;
 use super::verdict::Verdict;
-use crate::contract::{Event, LockEvent, Observation};
+use crate::contract::{Event, HostEvent, LockEvent, Observation, WorkEvent};
 use crate::id::{ClientId, LockId, NodeId};
 use crate::time::Time;
 
@@ -24,6 +23,8 @@ pub(super) struct MutualExclusion {
     first: Table<Option<ClientId>>,
     /// Set once some lock was granted to two clients, one after the other or at once.
     contended: bool,
+    /// The clients that keep working without their locks, with the time of each loss.
+    still_working: Vec<(ClientId, LockId, Time)>,
 }
 
 impl MutualExclusion {
@@ -51,13 +52,36 @@ impl MutualExclusion {
                 ),
             );
         }
+        if let Some((worker, lost)) = self.overlapping_work(client, lock, run) {
+            let reason = format!(
+                "{client} was granted {lock} at {at} while {worker}, which had lost it at {lost}, \
+                 was still working"
+            );
+            self.broken.set(at, reason);
+        }
+    }
+
+    /// Returns a former holder whose work conflicts with a grant to `client`, and when it lost the lock.
+    fn overlapping_work(
+        &self,
+        client: ClientId,
+        lock: LockId,
+        run: &RunState,
+    ) -> Option<(ClientId, Time)> {
+        let workers = self.still_working.iter().filter(|(_, lost, _)| *lost == lock);
+        let (worker, _, since) = workers.clone().find(|(worker, ..)| *worker != client)?;
+        let holders = run.holders(lock).iter().map(|holder| holder.client);
+        let others = holders.chain(workers.map(|(worker, ..)| *worker));
+        let modes = others.filter(|other| *other != client).map(|other| run.modes.held(other, lock));
+        let is_admitted = run.modes.sharing.admits(run.modes.asked(client, lock), modes);
+        (!is_admitted).then_some((*worker, *since))
     }
 }
 
 impl Watches for MutualExclusion {
     const ABOUT: About = About {
         name: "mutual-exclusion",
-        sentence: "live clients that exclude each other never believe at once that they hold a lock",
+        sentence: "live clients that exclude each other never believe that they hold a lock, or work under it, at once",
         shared: "two exclude each other if their modes do not go together, or if the last permit is taken",
         letter: 'M',
         heading: "mutual-\nexclu-\nsion",
@@ -70,10 +94,16 @@ impl Watches for MutualExclusion {
 
 impl Monitor for MutualExclusion {
     fn observe(&mut self, at: Time, seen: &Observation, run: &RunState) {
-        if let (Event::Lock(LockEvent::Granted { lock, .. }), NodeId::Client(client)) =
-            (&seen.event, seen.node)
-        {
-            self.granted(at, client, *lock, run);
+        let NodeId::Client(client) = seen.node else { return };
+        match seen.event {
+            Event::Lock(LockEvent::Granted { lock, .. }) => self.granted(at, client, lock, run),
+            Event::Work(WorkEvent::ContinuesAfterLoss { lock }) => {
+                self.still_working.push((client, lock, at));
+            }
+            Event::Work(WorkEvent::StopsAfterLoss { .. }) | Event::Host(HostEvent::Crashed) => {
+                self.still_working.retain(|(worker, ..)| *worker != client);
+            }
+            _ => {}
         }
     }
 
@@ -81,8 +111,9 @@ impl Monitor for MutualExclusion {
         self.broken.is_set()
     }
 
-    fn verdict(&self, _: Time, _: &RunState) -> Verdict {
-        let idle = (!self.contended).then_some("no lock was granted to two clients");
+    fn verdict(&self, _: Time, run: &RunState) -> Verdict {
+        let exercised = self.contended || run.keeps_standby_out();
+        let idle = (!exercised).then_some("no lock was granted to two clients");
         self.broken.verdict_unless(idle)
     }
 }
@@ -102,6 +133,37 @@ mod tests {
             "11.034 s: c2 was granted L1 at 11.034 s while c1 still believed that it held it \
              (granted at 0.003 s, standing still since 1.000 s)"
         );
+    }
+
+    #[test]
+    fn work_that_continues_after_a_loss_excludes_the_next_holder() {
+        let lock = LockId(1);
+        let continues = |history: History| {
+            let lost = history.takes(1, 1, None).at(10).lost(1, 1);
+            lost.see(ClientId(1), WorkEvent::ContinuesAfterLoss { lock }).at(15)
+        };
+        let next = |history: History| history.takes(2, 1, None).judge(MutualExclusion::default());
+        assert_eq!(
+            continues(History::new()).takes(2, 1, None).break_of(MutualExclusion::default()),
+            "0.015 s: c2 was granted L1 at 0.015 s while c1, which had lost it at 0.010 s, was \
+             still working"
+        );
+        let stopped = continues(History::new()).see(ClientId(1), WorkEvent::StopsAfterLoss { lock });
+        assert_eq!(next(stopped), Verdict::Held);
+        assert_eq!(next(continues(History::new()).crashes(1)), Verdict::Held);
+        let reader = || continues(History::shared(Sharing::Modes).chooses(1, 1, Mode::READ));
+        assert!(!next(reader().chooses(2, 1, Mode::READ)).is_broken());
+        assert!(next(reader()).is_broken());
+        let semaphore = || continues(History::shared(Sharing::Permits(2)));
+        assert!(!next(semaphore()).is_broken());
+        assert!(next(semaphore().takes(3, 1, None)).is_broken());
+    }
+
+    #[test]
+    fn a_standby_behind_a_leader_exercises_it() {
+        let leader = || History::election().takes(1, 1, None);
+        assert!(is_idle(&leader().judge(MutualExclusion::default())));
+        assert_eq!(leader().acquires(2, 1).judge(MutualExclusion::default()), Verdict::Held);
     }
 
     #[test]

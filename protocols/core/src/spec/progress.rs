@@ -11,12 +11,27 @@
 //! starves while readers come and go: one with a single line does, and one whose readers join readers does not
 //! ([`Assumption::ReadsAtMostPercent`](crate::contract::Assumption::ReadsAtMostPercent)).
 //!
-//! The reason of a break names the waiting client and the owners of the lock at the moment at which
-//! the bound is over.
+//! The reason for a violation names the waiting client and the owners of the lock at the deadline.
+//!
+//! Some workloads need other rules:
+//!
+//! - Clients that skip a job instead of waiting violate it if a lock without a holder refuses all of
+//!   them for longer than the bound ([`starvation`]).
+//! - A grant is no progress if its work is aborted. It is violated if locks are lost repeatedly after
+//!   the heal and no critical section finishes ([`aborts`]).
+//! - In a leader election, a wait counts only while there is no leader. A leader must not be deposed
+//!   when no fault has been active for the length of the bound ([`leadership`]).
+//! - If a partition never heals, a wait counts from the latest grant to any client.
 
+mod aborts;
+mod leadership;
 mod reports;
+mod starvation;
 
+use self::aborts::Aborts;
+use self::leadership::Leadership;
 use self::reports::ServerReports;
+use self::starvation::Starvation;
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::{Fate, RunState, Wait};
 use super::verdict::Verdict;
@@ -40,6 +55,11 @@ pub(super) struct Progress {
     /// Set if an owner that is gone must leave the account though nobody waits for its lock.
     frees_idle_locks: bool,
     reports: ServerReports,
+    /// The time of the latest grant after the heal.
+    last_grant: Time,
+    starvation: Starvation,
+    aborts: Aborts,
+    leadership: Leadership,
 }
 
 impl Progress {
@@ -54,6 +74,10 @@ impl Progress {
             served: false,
             frees_idle_locks: true,
             reports: ServerReports::default(),
+            last_grant: Time::ZERO,
+            starvation: Starvation::default(),
+            aborts: Aborts::default(),
+            leadership: Leadership::default(),
         }
     }
 
@@ -85,8 +109,10 @@ impl Progress {
     /// Returns what is due first, with its time.
     fn first_due(&self, healed: Time, run: &RunState) -> Option<(Time, Awaited)> {
         let waits = run.clients().flat_map(|(client, state)| {
-            let waits = state.waits.iter();
-            waits.map(move |wait| (self.due(healed, wait.since), Awaited::Grant(client, *wait)))
+            state.waits.iter().filter_map(move |wait| {
+                let (since, awaited) = self.awaited(client, *wait, run)?;
+                Some((self.due(healed, since), awaited))
+            })
         });
         let dead = run.locks().flat_map(|(lock, state)| {
             let dead = move |(owner, since): &(Owner, Time)| {
@@ -101,12 +127,68 @@ impl Progress {
         });
         waits.chain(dead).min_by_key(|(due, _)| *due)
     }
+
+    /// Returns what must happen for a waiting client, and since when; `None` if it may keep waiting.
+    fn awaited(&self, client: ClientId, wait: Wait, run: &RunState) -> Option<(Time, Awaited)> {
+        if run.elects_leaders {
+            let vacant = self.leadership.vacant_since(wait.lock, run)?;
+            return Some((wait.since.max(vacant), Awaited::Leader(client, wait, vacant)));
+        }
+        let since = if run.stays_partitioned { wait.since.max(self.last_grant) } else { wait.since };
+        Some((since, Awaited::Grant(client, wait)))
+    }
+
+    fn observe_election(&mut self, at: Time, seen: &Observation, run: &RunState) {
+        if self.leadership.is_fault_free(at, self.bound)
+            && let Some((leader, lock)) = self.leadership.deposed(seen, run)
+        {
+            let reason = format!("{leader} lost the leadership of {lock} although no fault was active");
+            self.broken.set(at, reason);
+        }
+        if self.leadership.observe(at, seen, run) {
+            self.served |= self.healed.is_some();
+            self.begins(at);
+        }
+    }
+
+    /// Checks that jobs get done, after the heal.
+    fn observe_jobs(&mut self, at: Time, healed: Time, seen: &Observation, run: &RunState) {
+        self.aborts.observe(at, healed, seen, run);
+        if let Some((lock, since)) = self.starvation.observe(at, healed, seen, run)
+            && since + self.bound < at
+        {
+            let owners = self.reports.describe(lock, &describe_owners(lock, run));
+            let reason = format!(
+                "every job that needs {lock} has been skipped since {since}, although no client \
+                 is running one (faults ended at {healed}); {owners}"
+            );
+            self.broken.set(at, reason);
+        }
+    }
+
+    /// Returns why a run without a violation has not shown progress, if it has not.
+    fn not_exercised(&self, run: &RunState) -> Option<&'static str> {
+        let has_leader = run.elects_leaders && run.locks().any(|(lock, _)| run.has_leader(lock));
+        if self.healed.is_none() {
+            Some("the run ended before its faults did")
+        } else if self.aborts.without_success().is_some() {
+            Some("no job finished after the heal, and one was aborted")
+        } else if self.served || has_leader {
+            None
+        } else if self.waited {
+            Some("no client was granted a lock after the heal")
+        } else {
+            Some("no client waited for a lock after the heal")
+        }
+    }
 }
 
 /// An event that must happen within the bound.
 enum Awaited {
     /// The grant that a client waits for.
     Grant(ClientId, Wait),
+    /// The election of any leader, for a lock that has had none since this time.
+    Leader(ClientId, Wait, Time),
     /// The removal of a dead owner from the account of a lock.
     Freedom(LockId, Owner),
 }
@@ -115,20 +197,16 @@ impl Awaited {
     fn describe(&self, run: &RunState, healed: Time, reports: &ServerReports) -> String {
         match self {
             Self::Grant(client, Wait { lock, since, .. }) => {
-                let owners = run.owners(*lock).iter();
-                let names: Vec<String> =
-                    owners.map(|(owner, _)| describe_owner(*owner, run)).collect();
-                let owned = if names.is_empty() {
-                    "no client owns it".to_owned()
-                } else {
-                    format!("it is owned by {}", names.join(" and by "))
-                };
-                let known = reports.describe(*lock, &owned);
+                let known = reports.describe(*lock, &describe_owners(*lock, run));
                 let doubts = describe_doubts(*lock, run);
                 format!(
                     "{client} has waited for {lock} since {since} (faults ended at {healed}); \
                      {known}{doubts}"
                 )
+            }
+            Self::Leader(client, wait, vacant) => {
+                let waits = Self::Grant(*client, *wait).describe(run, healed, reports);
+                format!("there has been no leader since {vacant}: {waits}")
             }
             Self::Freedom(lock, owner) => {
                 let owner = describe_owner(*owner, run);
@@ -139,6 +217,16 @@ impl Awaited {
                 format!("{known} (faults ended at {healed})")
             }
         }
+    }
+}
+
+fn describe_owners(lock: LockId, run: &RunState) -> String {
+    let owners = run.owners(lock).iter();
+    let names: Vec<String> = owners.map(|(owner, _)| describe_owner(*owner, run)).collect();
+    if names.is_empty() {
+        "no client owns it".to_owned()
+    } else {
+        format!("it is owned by {}", names.join(" and by "))
     }
 }
 
@@ -173,7 +261,7 @@ fn describe_owner(owner: Owner, run: &RunState) -> String {
 impl Watches for Progress {
     const ABOUT: About = About {
         name: "progress",
-        sentence: "once faults end, waiting clients are granted within a bound",
+        sentence: "once faults end, waiting clients are granted within a bound, jobs get done, and an election has a stable leader",
         shared: "in every mode: a writer is granted the lock within the bound, however many readers come and go",
         letter: 'P',
         heading: "progress",
@@ -194,6 +282,11 @@ impl Monitor for Progress {
             self.look(at, run);
         }
         self.reports.observe(at, seen);
+        if run.elects_leaders {
+            self.observe_election(at, seen, run);
+        } else if let Some(healed) = self.healed {
+            self.observe_jobs(at, healed, seen, run);
+        }
         match (&seen.event, seen.node) {
             (Event::Host(HostEvent::Healed), _) => {
                 self.healed = Some(at);
@@ -208,6 +301,7 @@ impl Monitor for Progress {
             (Event::Lock(LockEvent::Granted { lock, .. }), NodeId::Client(client)) => {
                 let mut waits = run.client(client).into_iter().flat_map(|one| &one.waits);
                 self.served |= waits.any(|wait| wait.lock == *lock);
+                self.last_grant = at;
             }
             (Event::Host(HostEvent::Crashed), NodeId::Client(_)) => self.begins(at),
             (Event::Owners { owners, .. }, _) if !owners.iter().all(|owner| run.lives(*owner)) => {
@@ -224,12 +318,13 @@ impl Monitor for Progress {
     fn verdict(&self, end: Time, run: &RunState) -> Verdict {
         let mut last = self.clone();
         last.look(end, run);
-        last.broken.verdict_unless(match (self.healed, self.served) {
-            (None, _) => Some("the run ended before its faults did"),
-            (Some(_), false) if self.waited => Some("no client was granted a lock after the heal"),
-            (Some(_), false) => Some("no client waited for a lock after the heal"),
-            (Some(_), true) => None,
-        })
+        if let Some((count @ 2.., latest)) = self.aborts.without_success() {
+            let reason = format!(
+                "no job finished after the heal: all {count} were aborted because the lock was lost"
+            );
+            last.broken.set(latest, reason);
+        }
+        last.broken.verdict_unless(self.not_exercised(run))
     }
 }
 

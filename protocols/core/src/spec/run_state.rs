@@ -91,6 +91,10 @@ pub(super) struct RunState {
     /// The locks that each server keeps until another node tells it the decision.
     doubts: BTreeMap<ServerId, Vec<Doubt>>,
     pub(super) modes: Modes,
+    /// True if the locks elect leaders: a client may hold one for as long as it lives.
+    pub(super) elects_leaders: bool,
+    /// True if a partition outlasts the heal, so that some clients may never reach the servers.
+    pub(super) stays_partitioned: bool,
 }
 
 impl RunState {
@@ -182,6 +186,25 @@ impl RunState {
         }
         let others = self.holders(lock).iter().filter(|holder| holder.client != client);
         self.modes.sharing.keeps_out(self.modes.asked(client, lock), others.count() + 1)
+    }
+
+    /// Returns true if a client holds every lock that it wants, and so acts as a leader.
+    pub(super) fn leads(&self, client: ClientId) -> bool {
+        self.client(client).is_some_and(|client| client.holds > 0 && client.waits.is_empty())
+    }
+
+    /// Returns true if a holder of this lock acts as a leader.
+    pub(super) fn has_leader(&self, lock: LockId) -> bool {
+        self.holders(lock).iter().any(|holder| self.leads(holder.client))
+    }
+
+    /// Returns true if a standby waits behind an elected leader. That exercises exclusion, although
+    /// the lock may never change hands.
+    pub(super) fn keeps_standby_out(&self) -> bool {
+        let is_kept_out = |(client, record): (ClientId, &ClientRecord)| {
+            record.waits.iter().any(|wait| self.in_the_way(client, wait.lock).is_some())
+        };
+        self.elects_leaders && self.clients().any(is_kept_out)
     }
 
     /// Returns the present life of a client.
@@ -322,7 +345,9 @@ impl RunState {
             | WorkEvent::Arrived { .. }
             | WorkEvent::Begins
             | WorkEvent::Due { .. }
-            | WorkEvent::Runs { .. } => {}
+            | WorkEvent::Runs { .. }
+            | WorkEvent::ContinuesAfterLoss { .. }
+            | WorkEvent::StopsAfterLoss { .. } => {}
             WorkEvent::Skips { lock } => {
                 self.clients.at(client.index()).waits.retain(|wait| wait.lock != lock);
             }

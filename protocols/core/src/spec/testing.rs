@@ -17,7 +17,8 @@ use std::time::Duration;
 pub(super) struct History {
     now: Time,
     lives: [u32; 4],
-    sharing: Sharing,
+    /// The state of the run before the first event.
+    start: RunState,
     seen: Vec<(Time, Observation)>,
 }
 
@@ -28,15 +29,29 @@ pub(super) fn millis(millis: u64) -> Time {
 
 impl History {
     pub(super) fn new() -> Self {
-        let sharing = Sharing::Alone;
-        let mut history = Self { now: Time::ZERO, lives: [0; 4], sharing, seen: Vec::new() };
+        let start = RunState::new(Sharing::Alone);
+        let mut history = Self { now: Time::ZERO, lives: [0; 4], start, seen: Vec::new() };
         history = history.host(ServerId(1), HostEvent::Started(Incarnation(1)));
         (1..=3).fold(history, Self::starts)
     }
 
     /// A history of locks that are shared so.
     pub(super) fn shared(sharing: Sharing) -> Self {
-        Self { sharing, ..Self::new() }
+        Self { start: RunState::new(sharing), ..Self::new() }
+    }
+
+    /// A history of a leader election.
+    pub(super) fn election() -> Self {
+        let mut history = Self::new();
+        history.start.elects_leaders = true;
+        history
+    }
+
+    /// A history with a partition that never heals.
+    pub(super) fn partitioned() -> Self {
+        let mut history = Self::new();
+        history.start.stays_partitioned = true;
+        history
     }
 
     /// Says in which mode a client asks for a lock from now on.
@@ -228,7 +243,7 @@ impl History {
 
     /// Feeds a monitor with all observations and returns the run at the end.
     fn show(&self, monitor: &mut impl Monitor) -> RunState {
-        let mut run = RunState::new(self.sharing);
+        let mut run = self.start.clone();
         for (at, seen) in &self.seen {
             monitor.observe(*at, seen, &run);
             run.observe(*at, seen);

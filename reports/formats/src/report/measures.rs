@@ -156,6 +156,12 @@ pub struct ReportRuns {
     pub grants: Vec<u64>,
     /// The number of messages that were sent, those of the storage left out.
     pub messages: Vec<u64>,
+    /// The number of these messages that are heartbeats between servers, or responses to them; omitted if there were none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub heartbeats: Vec<u64>,
+    /// The number of critical sections that were aborted because their lock was lost; omitted if none was.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub aborted: Vec<u64>,
     /// The number of disk writes that the servers made.
     pub disk_writes: Vec<u64>,
     /// The number of times that the servers synced their disks; left out where they never did.
@@ -254,6 +260,8 @@ impl From<&BTreeMap<u64, RunCounts>> for ReportRuns {
             seed: runs.keys().copied().collect(),
             grants: runs.values().map(|run| run.grants).collect(),
             messages: runs.values().map(|run| run.messages).collect(),
+            heartbeats: unless_zero(runs.values().map(|run| run.heartbeats)),
+            aborted: unless_zero(runs.values().map(|run| run.aborted)),
             disk_writes: runs.values().map(|run| run.disk_writes).collect(),
             syncs: unless_zero(runs.values().map(|run| run.syncs)),
             rejected_stale: runs.values().map(|run| run.rejected_stale).collect(),
@@ -376,10 +384,10 @@ impl ReportRuns {
         ];
         let others = [self.latency.len(), self.recovery.len(), self.broken.len()];
         let mut lengths = numbers.iter().map(|column| column.len()).chain(others);
-        let mut left_out =
-            [self.syncs.len(), self.updates.len(), self.lost_updates.len(), self.jobs.len()]
-                .into_iter()
-                .filter(|length| *length > 0);
+        let optional =
+            [&self.syncs, &self.updates, &self.lost_updates, &self.heartbeats, &self.aborted];
+        let optional = optional.map(Vec::len).into_iter().chain([self.jobs.len()]);
+        let mut left_out = optional.filter(|length| *length > 0);
         if !lengths.all(|length| length == rows) || !left_out.all(|length| length == rows) {
             return Ok(None);
         }
@@ -396,6 +404,8 @@ impl ReportRuns {
             let run = RunCounts {
                 grants,
                 messages,
+                heartbeats: number(&self.heartbeats),
+                aborted: number(&self.aborted),
                 disk_writes,
                 syncs: number(&self.syncs),
                 rejected_stale,

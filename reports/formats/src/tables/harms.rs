@@ -5,7 +5,7 @@ use crate::terminal::{many, percent};
 use std::fmt::Write;
 
 /// A line for each lock in each scenario: in how many runs the work went wrong, if its purpose is known; how many
-/// updates were lost; and how many jobs nobody did.
+/// updates were lost; and how many jobs were missed or aborted.
 pub(super) fn harms(report: &Report) -> String {
     let mut page = String::new();
     for scenario in &report.scenarios {
@@ -15,6 +15,7 @@ pub(super) fn harms(report: &Report) -> String {
                 .into_iter()
                 .chain(lost(row))
                 .chain(missed(row))
+                .chain(aborted(row))
                 .collect();
             if !said.is_empty() {
                 let (lock, name) = (&row.protocol, &scenario.name);
@@ -57,4 +58,10 @@ fn lost(row: &ReportMeasures) -> Option<String> {
 fn missed(row: &ReportMeasures) -> Option<String> {
     let jobs = row.jobs.filter(|jobs| jobs.missed > 0)?;
     Some(format!("nobody did {} of {}", jobs.missed, many(jobs.due, "job")))
+}
+
+/// The critical sections that did not finish because the lock was lost.
+fn aborted(row: &ReportMeasures) -> Option<String> {
+    let count = row.by_run.aborted.iter().copied().fold(0, u64::saturating_add);
+    (count > 0).then(|| format!("a lost lock aborted {} in {}", many(count, "job"), many(row.grants, "grant")))
 }

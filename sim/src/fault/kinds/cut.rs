@@ -57,6 +57,7 @@ impl FaultKind for Cut {
     const ABOUT: &'static str =
         "links between two groups are cut, with what is in flight; both ways or one way";
     const GROUP: FaultGroup = FaultGroup::Partitions;
+    const MAY_LAST_FOR_EVER: bool = true;
 
     fn tier(&self) -> Tier {
         Tier::Rare

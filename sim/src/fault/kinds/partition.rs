@@ -29,6 +29,7 @@ impl FaultKind for Partition {
     const ABOUT: &'static str =
         "the network falls into sides, or into a bridge or a ring of majorities";
     const GROUP: FaultGroup = FaultGroup::Partitions;
+    const MAY_LAST_FOR_EVER: bool = true;
 
     fn tier(&self) -> Tier {
         Tier::Rare

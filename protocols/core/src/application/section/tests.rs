@@ -46,6 +46,8 @@ fn words(out: AppOutput) -> String {
                 WorkEvent::Due { lock, number } => format!("{} is due for {number}", lock.0),
                 WorkEvent::Runs { lock, number } => format!("runs {} for {number}", lock.0),
                 WorkEvent::Skips { lock } => format!("gives {} up", lock.0),
+                WorkEvent::ContinuesAfterLoss { lock } => format!("continues without {}", lock.0),
+                WorkEvent::StopsAfterLoss { lock } => format!("stops without {}", lock.0),
             },
             Effect::ReadClock(clock) => format!("reads {clock:?}"),
             other => panic!("an application does not {other:?}"),
@@ -258,11 +260,11 @@ fn who_works_on_after_a_loss_writes_if_it_is_done_before_it_heeds_that() {
     let works_on = || {
         let workload = Workload { works_on: Duration::from_secs(5), ..one_section() };
         let mut harness = at_work_in(workload);
-        assert_eq!(harness.lost(1), "Heeds is armed");
+        assert_eq!(harness.lost(1), "continues without 1, Heeds is armed");
         harness
     };
     let mut heeds = works_on();
-    let ends = "Repeat is stopped, Worked is stopped, Heeds is stopped";
+    let ends = "Repeat is stopped, Worked is stopped, Heeds is stopped, stops without 1";
     assert_eq!(heeds.step(Input::Fired(AppTimer::Heeds)), ends);
     let mut writes = works_on();
     assert_eq!(writes.step(WORKED), "Write is armed", "it checks nothing");

@@ -301,3 +301,17 @@ fn a_hold_that_is_replaced_in_one_step_ends_once() {
     assert!(!again.judge(plain()).is_broken());
     assert!(then_granted_to_2(again).judge(plain()).is_broken());
 }
+
+#[test]
+fn a_client_may_resume_a_lease_that_the_servers_never_ended() {
+    let asks_again = || {
+        let holds = History::new().owners(1, [1]).at(1).takes(1, 1, 7);
+        holds.at(5).lost(1, 1).at(6).acquires(1, 1).at(7)
+    };
+    let resumed = || asks_again().renewed(1, 1, 1000).at(8).granted(1, 1, 7);
+    assert!(!resumed().judge(of(false, true)).is_broken());
+    let released = resumed().at(9).releases(1, 1).at(10).released(1, 1, Completion::Done);
+    assert_eq!(released.at(11).takes(2, 1, 8).judge(of(false, true)), Verdict::Held);
+    assert!(resumed().at(11).takes(2, 1, 8).judge(of(false, true)).is_broken());
+    assert!(asks_again().granted(1, 1, 7).judge(of(false, true)).is_broken(), "no renewal");
+}

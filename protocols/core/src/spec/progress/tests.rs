@@ -147,7 +147,8 @@ fn a_dead_client_or_one_that_gave_up_does_not_wait() {
 
 #[test]
 fn a_client_that_loses_or_gives_back_its_lock_wants_no_more() {
-    let waits = || History::new().healed().takes(1, 1, None).acquires(1, 2);
+    let served = || History::new().healed().takes(2, 1, None).releases(2, 1);
+    let waits = || served().takes(1, 1, None).acquires(1, 2);
     let lost = waits().at(1000).lost(1, 1).at(9000);
     assert_eq!(lost.judge(bound()), Verdict::Held);
     let given_back = waits().at(1000).releases(1, 1).at(9000);
@@ -207,4 +208,77 @@ fn without_a_heal_or_anybody_who_waits_nothing_is_proved() {
     assert!(is_idle(&quiet.judge(bound())));
     let short = History::new().healed().acquires(1, 1).at(10);
     assert!(is_idle(&short.judge(bound())));
+}
+
+/// Lets a client find a scheduled job due, be refused its lock, and skip it.
+fn skips(history: History, client: u32) -> History {
+    let refused = history.due(client, 1).acquires(client, 1).refused(client, 1);
+    refused.see(ClientId(client), WorkEvent::Skips { lock: LockId(1) })
+}
+
+#[test]
+fn skipping_every_job_for_longer_than_the_bound_is_starvation() {
+    let once = || skips(History::new().healed().at(1000), 1);
+    assert!(is_idle(&skips(once().at(5000), 2).judge(bound())));
+    let reason = skips(once().at(5001), 2).break_of(bound());
+    assert!(reason.starts_with("5.001 s: every job that needs L1 has been skipped"), "{reason}");
+    let ran = || skips(once().at(2000).takes(1, 1, None).releases(1, 1).at(3000), 2);
+    assert_eq!(skips(ran().at(8000), 2).judge(bound()), Verdict::Held);
+    assert!(skips(ran().at(8001), 2).judge(bound()).is_broken());
+}
+
+#[test]
+fn skipping_a_job_that_another_client_runs_is_not_starvation() {
+    let running = History::new().healed().takes(1, 1, None);
+    assert_eq!(skips(skips(running.at(1000), 2).at(9000), 2).judge(bound()), Verdict::Held);
+    let in_flight = History::new().healed().at(9000).acquires(1, 1);
+    assert_eq!(skips(in_flight, 2).granted(1, 1, None).judge(bound()), Verdict::Held);
+}
+
+#[test]
+fn aborted_jobs_are_no_progress() {
+    let once = || History::new().healed().takes(1, 1, None).at(1000).lost(1, 1);
+    assert!(is_idle(&once().judge(bound())));
+    let twice = || once().takes(2, 1, None).at(2000).lost(2, 1);
+    assert!(twice().break_of(bound()).contains("all 2 were aborted"));
+    let finished = twice().takes(1, 1, None).at(3000).releases(1, 1);
+    assert_eq!(finished.judge(bound()), Verdict::Held);
+}
+
+#[test]
+fn a_standby_may_wait_for_as_long_as_there_is_a_leader() {
+    let standby = || History::election().takes(1, 1, None).acquires(2, 1).healed().at(60_000);
+    assert_eq!(standby().judge(bound()), Verdict::Held);
+    let vacant = || standby().acquires(3, 1).crashes(1);
+    assert_eq!(vacant().at(65_000).granted(2, 1, None).at(99_000).judge(bound()), Verdict::Held);
+    let reason = vacant().at(65_001).granted(2, 1, None).break_of(bound());
+    assert!(reason.starts_with("65.000 s: there has been no leader since 60.000 s"), "{reason}");
+}
+
+#[test]
+fn deadlocked_candidates_are_not_leaders() {
+    let holds = History::election().takes(1, 1, None).takes(2, 2, None);
+    assert!(holds.acquires(1, 2).acquires(2, 1).healed().at(5001).judge(bound()).is_broken());
+}
+
+#[test]
+fn a_leader_is_deposed_only_by_a_fault() {
+    let leader = || History::election().owners(1, [1]).takes(1, 1, None).at(1000);
+    let reason = leader().lost(1, 1).break_of(bound());
+    assert_eq!(reason, "1.000 s: c1 lost the leadership of L1 although no fault was active");
+    assert!(leader().owners(1, []).judge(bound()).is_broken());
+    let fault = || leader().host(ClientId(1), HostEvent::Afflicted);
+    assert!(!fault().at(9000).lost(1, 1).judge(bound()).is_broken());
+    let ended = || fault().host(ClientId(1), HostEvent::Relieved);
+    assert!(!ended().at(6000).lost(1, 1).judge(bound()).is_broken());
+    assert!(ended().at(6001).lost(1, 1).judge(bound()).is_broken());
+    assert!(!ended().owners(1, []).at(9000).lost(1, 1).judge(bound()).is_broken(), "told late");
+}
+
+#[test]
+fn with_a_permanent_partition_some_client_must_be_served() {
+    let served = |history: History, at| history.at(at).takes(2, 1, None).releases(2, 1);
+    let history = || served(served(History::partitioned().acquires(1, 1).healed(), 4000), 8000);
+    assert_eq!(history().at(13_000).judge(bound()), Verdict::Held);
+    assert!(history().at(13_001).judge(bound()).is_broken());
 }
