@@ -98,6 +98,7 @@ files! {
     "clock-rates-of-clients"
     "leader-cut-off-and-back"
     "session-ended-by-operator"
+    "lock-record-deleted"
 }
 
 /// All scenarios, in the order of reports, with what is known of single locks in them: their own

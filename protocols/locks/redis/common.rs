@@ -9,6 +9,7 @@
 
 mod backoff;
 mod claims;
+pub(crate) mod eviction;
 pub mod keys;
 pub mod message;
 mod promises;

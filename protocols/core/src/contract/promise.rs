@@ -24,6 +24,25 @@ impl Promise {
         Self { guarantee, assumes: assumes.to_vec() }
     }
 
+    /// Narrows the promise for a lock that is a stored record. If an operator deletes the record under its holder,
+    /// the servers still have one owner at a time and a fence still works, but the holder is no longer alone.
+    #[must_use]
+    pub fn unless_deleted(mut self) -> Self {
+        let is_fenced = self.assumes.iter().any(|one| matches!(one, Assumption::FencingAtLeast(_)));
+        let is_about_holders = matches!(
+            self.guarantee,
+            Guarantee::MutualExclusion
+                | Guarantee::NoLostUpdate
+                | Guarantee::LeaseKept
+                | Guarantee::Linearizable
+                | Guarantee::NoDoubleRun
+        );
+        if is_about_holders && !is_fenced {
+            self.assumes.push(Assumption::NoLockDeleted);
+        }
+        self
+    }
+
     /// Promises progress at a pace under all of `assumes`, where there is time for it.
     pub fn progress(pace: Pace, assumes: &[&[Assumption]]) -> Self {
         let mut assumes = assumes.concat();

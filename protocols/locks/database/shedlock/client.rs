@@ -175,4 +175,10 @@ impl Node for JobClient {
             _ => {}
         }
     }
+
+    fn operated(&self, act: OperatorAct) -> Vec<(NodeId, JobMessage)> {
+        let running = self.jobs().filter(|(_, stage)| *stage == JobStage::Runs);
+        let deleted = running.filter(|_| act == OperatorAct::DeleteLocks);
+        deleted.map(|(lock, _)| (TABLE.into(), JobMessage::Delete(lock))).collect()
+    }
 }

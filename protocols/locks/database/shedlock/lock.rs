@@ -149,6 +149,8 @@ pub enum JobMessage {
     Extend(LockId, JobRun, Option<Reading>),
     /// Whether the lease was restarted.
     Extended(LockId, JobRun, bool),
+    /// An operator deletes the row of a job.
+    Delete(LockId),
 }
 
 /// The family: one lock.
@@ -242,7 +244,7 @@ impl Protocol for ShedLock {
         } else {
             promises.push(self.single_run());
         }
-        promises
+        promises.into_iter().map(Promise::unless_deleted).collect()
     }
 
     fn semantics(&self) -> Semantics {

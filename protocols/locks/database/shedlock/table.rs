@@ -97,12 +97,21 @@ impl JobTableServer {
         fx.send(run.owner.client, JobMessage::Extended(lock, run, held.is_some()));
     }
 
+    /// Deletes a row. To later statements, a missing row is the same as one that was never locked.
+    fn delete(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        let Some(JobRun { owner, .. }) = self.row(lock).and_then(|row| row.run) else { return };
+        let never = Reading::default();
+        self.write(lock, JobRow { run: None, since: never, until: never }, fx);
+        fx.notify(LeaseEvent::Expired { lock, owner });
+    }
+
     /// Executes a statement: at the time that it says, or at that of the database.
     fn execute(&mut self, statement: JobMessage, own: Reading, fx: &mut Effects<Self>) {
         match statement {
             JobMessage::Lock(lock, run, now) => self.lock(lock, run, now.unwrap_or(own), fx),
             JobMessage::Unlock(lock, run, now) => self.unlock(lock, run, now.unwrap_or(own), fx),
             JobMessage::Extend(lock, run, now) => self.extend(lock, run, now.unwrap_or(own), fx),
+            JobMessage::Delete(lock) => self.delete(lock, fx),
             JobMessage::Locked(..) | JobMessage::Unlocked(..) | JobMessage::Extended(..) => {}
         }
     }

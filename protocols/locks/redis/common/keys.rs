@@ -240,7 +240,11 @@ impl Keys {
 fn delete(request: &RedisRequest, key: Option<&Key>) -> CommandOutcome {
     let lock = request.lock;
     let change = key.map(|key| {
-        let event = LeaseEvent::Released { lock, owner: key.value.owner, by: request.value.owner };
+        let owner = key.value.owner;
+        let event = match request.is_eviction() {
+            true => LeaseEvent::Expired { lock, owner },
+            false => LeaseEvent::Released { lock, owner, by: request.value.owner },
+        };
         (KeysChange::Delete(lock), event)
     });
     CommandOutcome { answer: RedisAnswer::Deleted(key.is_some()), change }

@@ -88,7 +88,9 @@ impl Redis {
         fx: &mut Effects<Self>,
     ) {
         let (answer, _) = self.store.execute(request, now, fx);
-        fx.send(from, RedisMessage::Reply(request.reply(answer)));
+        if !request.is_eviction() {
+            fx.send(from, RedisMessage::Reply(request.reply(answer)));
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! The client: that of `ttl-watchdog`, whose requests say in which mode they want the lock.
 
 use super::ReadWriteMessage;
+use crate::common::eviction;
 use crate::common::message::RedisMessage;
 use crate::common::{RedisClientTimer, RedisSettings};
 use crate::ttl::TtlClient;
@@ -75,5 +76,11 @@ impl Node for ReadWriteClient {
             Input::Clock(clock, reading) => self.pass_on(Input::Clock(clock, reading), fx),
             Input::Drawn(draw) => self.pass_on(Input::Drawn(draw), fx),
         }
+    }
+
+    fn operated(&self, act: OperatorAct) -> Vec<(NodeId, ReadWriteMessage)> {
+        eviction::operated(act, self.watchdog.evictions(), 1, |request| {
+            ReadWriteMessage::Request(request, self.mode(request.lock))
+        })
     }
 }

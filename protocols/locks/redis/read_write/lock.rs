@@ -172,7 +172,7 @@ impl Protocol for ReadWrite {
                 }
             }
         }
-        promises
+        promises.into_iter().map(Promise::unless_deleted).collect()
     }
 
     fn semantics(&self) -> Semantics {

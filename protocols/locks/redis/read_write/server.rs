@@ -114,6 +114,7 @@ impl ReadWriteServer {
                 RedisAnswer::Prolonged { renewal, mine }
             }
             RedisCommand::DelIfMine => RedisAnswer::Deleted(self.free(lock, value, fx)),
+            RedisCommand::Del if request.is_eviction() => return self.evict(lock, fx),
             // Its clients use scripts only.
             RedisCommand::Setnx | RedisCommand::Expire { .. } | RedisCommand::Del => return,
         };
@@ -191,6 +192,15 @@ impl ReadWriteServer {
         self.change(lock, shared, fx);
         self.expire_if_over(lock, fx);
         true
+    }
+
+    /// Deletes the hash of a lock, with the holds of all its owners.
+    fn evict(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        for (owner, hold) in self.shared(lock).holds {
+            fx.disarm(HoldExpiry(lock, hold.number));
+            fx.notify(LeaseEvent::Expired { lock, owner });
+        }
+        self.change(lock, SharedLock::default(), fx);
     }
 
     /// Ends the timeouts at a lock that are over by the wall clock, though their timers are still to come.

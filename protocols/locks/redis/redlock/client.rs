@@ -10,6 +10,7 @@ mod extension;
 mod tests;
 
 use super::{RedisSettings, Redlock};
+use crate::common::eviction;
 use crate::common::message::{
     RedisAnswer, RedisCommand, RedisMessage, RedisReply, RedisRequest, RedisValue,
 };
@@ -465,5 +466,11 @@ impl Node for RedlockClient {
             Input::Drawn(draw) => self.drawn(draw, fx),
             _ => {}
         }
+    }
+
+    fn operated(&self, act: OperatorAct) -> Vec<(NodeId, RedisMessage)> {
+        let held = self.ballots.iter().filter(|(_, ballot)| ballot.stage == Stage::Held);
+        let evictions = held.map(|(lock, _)| RedisRequest::eviction(*lock, self.me));
+        eviction::operated(act, evictions, self.servers, RedisMessage::Request)
     }
 }

@@ -252,7 +252,7 @@ impl Protocol for Redlock {
         promises.extend(progress);
         promises.extend(settings.mutual_exclusion(&self.memory()));
         promises.extend(settings.unfenced_updates(&self.memory()));
-        promises
+        promises.into_iter().map(Promise::unless_deleted).collect()
     }
 
     fn semantics(&self) -> Semantics {

@@ -1,6 +1,7 @@
 //! The client: it looks at its wall clock before it asks, and relies on a permit for less than a lease.
 
 use super::SemaphoreMessage;
+use crate::common::eviction;
 use crate::common::message::{RedisCommand, RedisMessage, RedisRequest};
 use crate::common::{Claim, Claims, Fx, RedisClientTimer, RedisSettings};
 use locklab_core::contract::Effect;
@@ -70,5 +71,9 @@ impl Node for SemaphoreClient {
             Input::Message { .. } => {}
         }
         self.pass_on(effects, fx);
+    }
+
+    fn operated(&self, act: OperatorAct) -> Vec<(NodeId, SemaphoreMessage)> {
+        eviction::operated(act, self.claims.evictions(), 1, SemaphoreMessage::Return)
     }
 }

@@ -107,6 +107,12 @@ impl SemaphoreServer {
         RedisAnswer::Deleted(done)
     }
 
+    /// Deletes the set of a semaphore, with all its permits.
+    fn evict(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        self.members.of(lock).for_each(|owner| fx.notify(LeaseEvent::Expired { lock, owner }));
+        self.change(lock, Stamped::new(), fx);
+    }
+
     fn change(&mut self, lock: LockId, members: Stamped, fx: &mut Effects<Self>) {
         self.members.apply((lock, members.clone()));
         fx.write((lock, members));
@@ -123,6 +129,9 @@ impl Node for SemaphoreServer {
         let Input::Message { from, body } = input else { return };
         let (request, answer) = match body {
             SemaphoreMessage::Take(request, now) => (request, self.take(request, now, fx)),
+            SemaphoreMessage::Return(request) if request.is_eviction() => {
+                return self.evict(request.lock, fx);
+            }
             SemaphoreMessage::Return(request) => {
                 (request, self.free(request.lock, request.value, fx))
             }

@@ -4,6 +4,7 @@ use super::Policy;
 use super::naive::NaiveClient;
 use super::plain::PlainClient;
 use super::watchdog::WatchdogClient;
+use crate::common::eviction;
 use crate::common::message::RedisMessage;
 use crate::common::{RedisClientTimer, RedisSettings};
 use locklab_core::prelude::*;
@@ -43,6 +44,15 @@ impl Node for TtlClient {
             Self::Plain(client) => client.step(input, fx),
             Self::Watchdog(client) => client.step(input, fx),
         }
+    }
+
+    fn operated(&self, act: OperatorAct) -> Vec<(NodeId, RedisMessage)> {
+        let evictions: Vec<_> = match self {
+            Self::Naive(client) => client.evictions().collect(),
+            Self::Plain(client) => client.claims.evictions().collect(),
+            Self::Watchdog(client) => client.evictions().collect(),
+        };
+        eviction::operated(act, evictions.into_iter(), 1, RedisMessage::Request)
     }
 }
 

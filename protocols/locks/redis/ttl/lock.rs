@@ -197,12 +197,13 @@ impl Protocol for Ttl {
     }
 
     fn promises(&self) -> Vec<Promise> {
-        match self.policy {
+        let promises = match self.policy {
             Policy::Naive => naive::promises(&self.settings),
             Policy::Plain => plain::promises(&self.settings),
             Policy::Watchdog => watchdog::promises(&self.settings),
             Policy::WatchdogSilent => silent::promises(&self.settings),
-        }
+        };
+        promises.into_iter().map(Promise::unless_deleted).collect()
     }
 
     fn semantics(&self) -> Semantics {

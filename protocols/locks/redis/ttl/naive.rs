@@ -260,6 +260,11 @@ impl NaiveClient {
         }
     }
 
+    pub(super) fn evictions(&self) -> impl Iterator<Item = RedisRequest> {
+        let held = self.passes.iter().filter(|(_, pass)| pass.line == Line::Section);
+        held.map(|(lock, _)| RedisRequest::eviction(*lock, self.me))
+    }
+
     fn value(&self, serial: u32) -> RedisValue {
         RedisValue { owner: self.me, serial }
     }

@@ -28,7 +28,7 @@
 mod tests;
 
 use super::TtlClient;
-use crate::common::message::{RedisAnswer, RedisCommand, RedisMessage, RedisReply};
+use crate::common::message::{RedisAnswer, RedisCommand, RedisMessage, RedisReply, RedisRequest};
 use crate::common::{Claim, Claims, Fx, RedisClientTimer, RedisSettings};
 use locklab_core::prelude::*;
 
@@ -65,6 +65,10 @@ impl WatchdogClient {
     /// Iterates over its claims, in the order of their locks.
     pub fn claims(&self) -> impl Iterator<Item = (LockId, &Claim)> {
         self.claims.iter()
+    }
+
+    pub(crate) fn evictions(&self) -> impl Iterator<Item = RedisRequest> {
+        self.claims.evictions()
     }
 
     /// Returns the watchdogs of the locks that it holds.

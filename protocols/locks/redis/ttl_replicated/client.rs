@@ -6,6 +6,7 @@ mod tests;
 use super::{
     RedisAnswer, RedisClientTimer, RedisMessage, RedisReply, ReplicatedMessage, TtlReplicated,
 };
+use crate::common::eviction;
 use crate::common::{Claim, Claims, Fx};
 use crate::ttl::TtlClient;
 use crate::ttl::plain::PlainClient;
@@ -129,5 +130,13 @@ impl Node for ReplicatedClient {
             Input::Drawn(draw) => self.forward(Input::Drawn(draw), fx),
             _ => {}
         }
+    }
+
+    fn operated(&self, act: OperatorAct) -> Vec<(NodeId, ReplicatedMessage)> {
+        let evictions: Vec<_> = match &self.inner {
+            SingleServerClient::Plain(client) => client.claims.evictions().collect(),
+            SingleServerClient::Renewing(client) => client.evictions().collect(),
+        };
+        eviction::operated(act, evictions.into_iter(), 2, ReplicatedMessage::from)
     }
 }

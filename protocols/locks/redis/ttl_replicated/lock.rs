@@ -322,7 +322,7 @@ impl Protocol for TtlReplicated {
             promise.assumes.push(Assumption::UsualLossAtMostPercent(MOST_LOSS));
         }
         promises.extend(progress.into_iter().filter(|_| !self.settings.never_expires));
-        promises
+        promises.into_iter().map(Promise::unless_deleted).collect()
     }
 
     fn semantics(&self) -> Semantics {

@@ -220,6 +220,7 @@ impl Replica {
                 let timer = ReplicaTimer::Wait(offset);
                 fx.arm(timer, Clock::Monotonic, self.setting.wait_timeout);
             }
+            _ if request.is_eviction() => {}
             _ => fx.send(from, ReplicatedMessage::Client(RedisMessage::Reply(reply))),
         }
     }
