@@ -40,7 +40,7 @@ pub struct Measures {
     pub seconds: Vec<WaitCounts>,
     /// The number of messages that were handed to the network, those of the storage left out.
     pub messages: u64,
-    /// The number of these messages that are heartbeats between servers, or responses to them.
+    /// The number of messages due to heartbeats between servers: two for each, with its response.
     pub heartbeats: u64,
     /// The number of critical sections that were aborted because their lock was lost.
     pub aborted: u64,

@@ -340,7 +340,9 @@ mod tests {
         let refused =
             toml::from_str::<Fault>("when = \"1s\"\npause = { target = \"all\", for = \"ever\" }");
         let error = refused.expect_err("it never heals").to_string();
-        assert!(error.contains("a pause that lasts for `ever` never heals; only a crash or a cut or a partition may"));
+        assert!(error.contains(
+            "a pause that lasts for `ever` never heals; only a crash or a cut or a partition may"
+        ));
         let crash = "when = \"1s\"\ncrash = { target = \"all\", for = \"ever\" }";
         assert_eq!(
             toml::from_str::<Fault>(crash).expect("it may").kind.lasting(),

@@ -12,6 +12,12 @@ impl World {
     /// Hands a message to the network.
     pub(super) fn send(&mut self, from: usize, to: NodeId, body: MessageHandle) {
         self.observer.measures.messages += u64::from(body.is_of_lock());
+        if matches!(to, NodeId::Server(_))
+            && self.is_server(from)
+            && self.system.is_heartbeat(&body)
+        {
+            self.observer.measures.heartbeats += 2;
+        }
         let Some(slot) = self.slot(to) else { return self.system.discard_message(body) };
         let fate = match self.fate(from, slot) {
             Ok(_) if self.loses_renewal(from, slot, &body) => Err(Fate::Lost),

@@ -67,6 +67,7 @@ trait AnyProtocol: Any + Debug + Send + Sync {
     fn in_role(&self, role: Role, servers: Servers<'_, Erased>) -> Vec<ServerId>;
     fn sessions(&self, servers: Servers<'_, Erased>) -> Vec<(ClientId, u64)>;
     fn is_renewal(&self, message: &Value) -> bool;
+    fn is_heartbeat(&self, message: &Value) -> bool;
     fn message(&self, bytes: &EncodedValue) -> Result<Value, postcard::Error>;
     fn timer(&self, side: Side, bytes: &EncodedValue) -> Result<Value, postcard::Error>;
     fn change(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedChange, postcard::Error>;
@@ -166,6 +167,10 @@ impl<P: Portable> AnyProtocol for P {
 
     fn is_renewal(&self, message: &Value) -> bool {
         Protocol::is_renewal(self, &message.typed())
+    }
+
+    fn is_heartbeat(&self, message: &Value) -> bool {
+        Protocol::is_heartbeat(self, &message.typed())
     }
 
     fn message(&self, bytes: &EncodedValue) -> Result<Value, postcard::Error> {
@@ -339,6 +344,10 @@ impl Protocol for Erased {
 
     fn is_renewal(&self, message: &Value) -> bool {
         self.usual.is_renewal(message)
+    }
+
+    fn is_heartbeat(&self, message: &Value) -> bool {
+        self.usual.is_heartbeat(message)
     }
 }
 

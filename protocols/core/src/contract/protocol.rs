@@ -122,6 +122,12 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
     fn is_renewal(&self, _: &Self::Message) -> bool {
         false
     }
+
+    /// Returns true for a heartbeat between servers that gets one response. Servers exchange these whether or not any
+    /// lock is in use, so both messages are counted separately from the cost of a grant.
+    fn is_heartbeat(&self, _: &Self::Message) -> bool {
+        false
+    }
 }
 
 /// The result of a check that servers agree on what their protocol decides.

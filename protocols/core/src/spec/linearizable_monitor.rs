@@ -198,7 +198,8 @@ impl Linearizable {
     }
 
     fn crashed(&mut self, at: Time, client: ClientId, run: &RunState) {
-        self.lost.retain(|(owner, _), _| owner.client != client);
+        // A release that the client sent on its own may still be in flight.
+        self.lost.retain(|(owner, _), lease| owner.client != client || *lease == LostLease::Kept);
         self.owed.retain(|(owner, _)| owner.client != client);
         self.open.retain(|(owner, _), _| owner.client != client);
         self.recorder.crashed(run.life(client), at.0);

@@ -72,7 +72,8 @@ impl MutualExclusion {
         let (worker, _, since) = workers.clone().find(|(worker, ..)| *worker != client)?;
         let holders = run.holders(lock).iter().map(|holder| holder.client);
         let others = holders.chain(workers.map(|(worker, ..)| *worker));
-        let modes = others.filter(|other| *other != client).map(|other| run.modes.held(other, lock));
+        let modes =
+            others.filter(|other| *other != client).map(|other| run.modes.held(other, lock));
         let is_admitted = run.modes.sharing.admits(run.modes.asked(client, lock), modes);
         (!is_admitted).then_some((*worker, *since))
     }
@@ -148,7 +149,8 @@ mod tests {
             "0.015 s: c2 was granted L1 at 0.015 s while c1, which had lost it at 0.010 s, was \
              still working"
         );
-        let stopped = continues(History::new()).see(ClientId(1), WorkEvent::StopsAfterLoss { lock });
+        let stopped =
+            continues(History::new()).see(ClientId(1), WorkEvent::StopsAfterLoss { lock });
         assert_eq!(next(stopped), Verdict::Held);
         assert_eq!(next(continues(History::new()).crashes(1)), Verdict::Held);
         let reader = || continues(History::shared(Sharing::Modes).chooses(1, 1, Mode::READ));

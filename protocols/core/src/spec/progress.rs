@@ -134,7 +134,8 @@ impl Progress {
             let vacant = self.leadership.vacant_since(wait.lock, run)?;
             return Some((wait.since.max(vacant), Awaited::Leader(client, wait, vacant)));
         }
-        let since = if run.stays_partitioned { wait.since.max(self.last_grant) } else { wait.since };
+        let since =
+            if run.stays_partitioned { wait.since.max(self.last_grant) } else { wait.since };
         Some((since, Awaited::Grant(client, wait)))
     }
 
@@ -142,7 +143,8 @@ impl Progress {
         if self.leadership.is_fault_free(at, self.bound)
             && let Some((leader, lock)) = self.leadership.deposed(seen, run)
         {
-            let reason = format!("{leader} lost the leadership of {lock} although no fault was active");
+            let reason =
+                format!("{leader} lost the leadership of {lock} although no fault was active");
             self.broken.set(at, reason);
         }
         if self.leadership.observe(at, seen, run) {

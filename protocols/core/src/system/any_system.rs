@@ -67,6 +67,11 @@ pub trait AnySystem: ServerView {
     /// See [`Protocol::is_renewal`].
     fn is_renewal(&self, message: &MessageHandle) -> bool;
 
+    /// See [`Protocol::is_heartbeat`].
+    fn is_heartbeat(&self, _: &MessageHandle) -> bool {
+        false
+    }
+
     /// Returns a second copy of a message.
     fn duplicate(&mut self, message: &MessageHandle) -> MessageHandle;
 
@@ -266,6 +271,13 @@ impl<P: Protocol> AnySystem for TypedSystem<P> {
     fn is_renewal(&self, message: &MessageHandle) -> bool {
         match self.messages.get(message.index) {
             Packet::Lock(message) => self.config.protocol.is_renewal(message),
+            Packet::Storage(_) => false,
+        }
+    }
+
+    fn is_heartbeat(&self, message: &MessageHandle) -> bool {
+        match self.messages.get(message.index) {
+            Packet::Lock(message) => self.config.protocol.is_heartbeat(message),
             Packet::Storage(_) => false,
         }
     }

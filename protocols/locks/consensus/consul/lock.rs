@@ -1,24 +1,22 @@
-//! Consul's lock: a key that a session holds, as `consul lock` and `api.Lock` of the Go client take it.
+//! Consul's lock: a key that a session holds, as `api.Lock` of the Go client acquires it.
 //!
-//! A client creates a session with a time to live, and acquires a key with it (hashicorp/consul, `api/lock.go`).
-//! There is no queue: whoever is refused asks again, and who comes first is chance. When a session is invalidated,
-//! its keys are released, and for the *lock delay* nobody gets them.
+//! A client creates a session with a TTL, waits in a blocking query until the key is free, and then acquires it
+//! (hashicorp/consul, `api/lock.go`). There is no queue: the waiters race. When a session is invalidated, its keys are
+//! released, and no client can acquire them during the *lock delay*.
 //!
 //! # What is modelled
 //!
-//! The time to live is a lower bound: the leader ends a session after twice of it (`agent/consul/session_ttl.go`), and
-//! a new leader counts from the beginning. The client renews twice in it. It has no deadline of its own: `api.Lock` does
-//! not look at what becomes of the renewals, and its holder is told when a server says that the key is not its own any
-//! more (`monitorLock` in `api/lock.go`). What is over the time to live covers a pause, and the lock delay more of it.
+//! The TTL is a lower bound: the leader expires a session after twice the TTL (`agent/consul/session_ttl.go`), and a
+//! new leader restarts that timer. The client renews twice per TTL and has no deadline. The holder is notified when its
+//! blocking query shows that the key is no longer its own, or fails (`monitorLock`, with `MonitorRetries` at 0).
 //!
-//! The log knows nothing of the delay: the leader looks at it before it puts a request into the log
-//! (`agent/consul/kvs_endpoint.go`), and one that went there right before the end of the session has the lock at once.
-//! `api.Lock` reads the key first and asks only when it is free; who acquires the key by itself, again and again, as
-//! clients do here, meets it.
+//! The leader checks the lock delay before it appends a request to the log (`agent/consul/kvs_endpoint.go`), so a request
+//! appended just before a session ends gets the lock at once. `api.Lock` writes only when the key is free and avoids
+//! that. With `blocking_queries = false`, clients send `?acquire=` repeatedly and can hit the gap.
 //!
-//! The token is the index of the grant in the log, as `ModifyIndex` is. With `counter` it is `LockIndex`, which begins
-//! anew where a key is deleted with its session (`deletes_key`). Agents and their gossip are not modelled: a health check
-//! that fails is a fault that ends the session.
+//! The token is the log index of the grant, as `ModifyIndex` is. With `counter` it is `LockIndex`, which restarts when a
+//! key is deleted with its session (`deletes_key`). Agents and gossip are not modelled: use the fault `end-session` for
+//! a failed health check.
 
 use super::raft::models::of_service;
 use super::raft::service::{Belief, SessionRules};
@@ -49,11 +47,12 @@ const RULES: SessionRules = SessionRules {
 #[derive(Debug)]
 pub struct Locks;
 
-/// The lock as it comes: with a lock delay of 15 s, and clients that only try.
+/// The default lock: a lock delay of 15 s, and no queue at the servers.
 fn usual() -> Raft {
     let Raft { servers, settings } = Raft::serving(&RULES);
     let (lock_delay, acquire_timeout) = (Duration::from_secs(15), Duration::ZERO);
-    Raft { servers, settings: RaftSettings { lock_delay, acquire_timeout, ..settings } }
+    let settings = RaftSettings { lock_delay, acquire_timeout, blocking_queries: true, ..settings };
+    Raft { servers, settings }
 }
 
 /// The entry of this family in the list of built-in locks.
@@ -75,7 +74,13 @@ impl Family for Locks {
     }
 
     fn unused(_: &Raft) -> Vec<&'static str> {
-        Raft::lacks_all_but(&["counter", "deletes_key", "lock_delay", "stale_reads"])
+        Raft::lacks_all_but(&[
+            "blocking_queries",
+            "counter",
+            "deletes_key",
+            "lock_delay",
+            "stale_reads",
+        ])
     }
 
     fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {
@@ -87,8 +92,10 @@ impl Family for Locks {
     }
 
     fn models(size: ModelSize) -> Vec<ModelConfig<Raft>> {
-        // A client that finds the lock taken is refused, and asks again.
-        let mut configs = of_service(&usual(), size);
+        // Clients that may write at any time put more pressure on the servers than those that read first.
+        let mut polling = usual();
+        polling.settings.blocking_queries = false;
+        let mut configs = of_service(&polling, size);
         configs.iter_mut().for_each(|config| config.bounds.acquires = 2);
         configs
     }
@@ -99,6 +106,11 @@ impl Family for Locks {
             key: "lock_delay",
             percent: 50,
             from: DrawnValues::OneOf(&["0s", "1s", "4s", "15s"]),
+        });
+        draws.push(Draw {
+            key: "blocking_queries",
+            percent: 30,
+            from: DrawnValues::OneOf(&["false"]),
         });
         draws
     }

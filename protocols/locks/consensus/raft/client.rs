@@ -11,8 +11,10 @@ mod confirm;
 mod session;
 #[cfg(test)]
 mod tests;
+pub(super) mod watch;
 
 use self::session::{Attempts, Standing};
+use self::watch::Watch;
 use super::lock_table::{Answer, Operation, RaftRequest, Reply, Sequence, SessionId};
 use super::message::{Holder, Query, RaftMessage};
 use super::settings::RaftSettings;
@@ -39,6 +41,8 @@ pub enum RaftClientTimer {
     GiveUp(Sequence),
     /// The end of the time for which the client takes it from memory that it owns this lock.
     Cached(LockId),
+    /// The next blocking query on this lock.
+    Watch(LockId),
 }
 
 /// A request that is not over yet.
@@ -97,6 +101,11 @@ pub struct RaftClient {
     confirms: Option<(LockId, u64)>,
     /// The locks of which the servers have said of late that they are its own.
     cached: BTreeSet<LockId>,
+    /// The locks that it waits for or holds, if it uses blocking queries.
+    watches: BTreeMap<LockId, Watch>,
+    watch_number: u64,
+    /// The releases that the application did not request, and is not notified of.
+    unreported: BTreeSet<Sequence>,
 }
 
 type Fx = Effects<RaftClient>;
@@ -121,6 +130,9 @@ impl RaftClient {
             lost: BTreeSet::new(),
             confirms: None,
             cached: BTreeSet::new(),
+            watches: BTreeMap::new(),
+            watch_number: 0,
+            unreported: BTreeSet::new(),
         }
     }
 
@@ -155,6 +167,9 @@ impl RaftClient {
                     .iter()
                     .for_each(|lock| fx.notify(LockEvent::Refused { lock, definite: true }));
             }
+            Command::Acquire { locks } if self.settings.blocking_queries => {
+                self.wait_for(locks.only(), fx);
+            }
             Command::Acquire { locks } => {
                 let sequence = self.ask(PendingRequest::Acquire(locks), fx);
                 if !self.settings.acquire_timeout.is_zero() {
@@ -172,6 +187,7 @@ impl RaftClient {
                 *depth -= 1;
                 if *depth == 0 {
                     self.held.remove(&lock);
+                    self.unwatch(lock, fx);
                 }
                 self.ask(PendingRequest::Release(lock), fx);
             }
@@ -215,6 +231,7 @@ impl RaftClient {
     fn hear(&mut self, from: ServerId, body: RaftMessage, fx: &mut Fx) {
         match body {
             RaftMessage::Redirect(leader) => return self.redirected(from, leader, fx),
+            RaftMessage::WatchFailed(query) => return self.watch_failed(from, query, fx),
             RaftMessage::StaleHolder(holder) => return self.learn_stale(holder, fx),
             RaftMessage::Reply(Reply::Opened { owner, attempt, session }) if owner == self.me => {
                 self.opened(attempt, session, fx);
@@ -229,11 +246,13 @@ impl RaftClient {
                 self.answered(sequence, answer, fx);
             }
             RaftMessage::Holder(holder) => self.learn(holder, fx),
+            RaftMessage::Watched(holder) => self.watched(holder, fx),
             _ => {}
         }
         self.heard = true;
         self.redirections = 0;
         self.leader = from;
+        self.resend_watches(false, fx);
     }
 
     /// Handles the answer of a server that does not lead.
@@ -272,12 +291,24 @@ impl RaftClient {
             ) => {
                 self.over(sequence, fx);
                 // Who reads writes nothing that a token could protect, and others may have the same one.
-                let token = (locks.mode() != Mode::READ).then_some(token);
+                let token = (self.settings.token && locks.mode() != Mode::READ).then_some(token);
                 for lock in locks.iter() {
                     *self.held.entry(lock).or_default() += 1;
                     self.cache(lock, fx);
                     fx.notify(LockEvent::Granted { lock, token });
+                    self.monitor(lock, fx);
                 }
+            }
+            (PendingRequest::Acquire(locks), Answer::Refused | Answer::Cancelled)
+                if self.settings.blocking_queries =>
+            {
+                self.over(sequence, fx);
+                self.rejected(locks.only(), fx);
+            }
+            (PendingRequest::Release(lock), _) if self.unreported.contains(&sequence) => {
+                self.unreported.remove(&sequence);
+                self.over(sequence, fx);
+                self.unlocked(lock, fx);
             }
             (PendingRequest::Acquire(locks), Answer::Queued) => {
                 self.asked.insert(sequence, PendingRequest::Waits(locks));
@@ -299,6 +330,7 @@ impl RaftClient {
                 let done = answer == Answer::Released;
                 let outcome = if done { Completion::Done } else { Completion::Failed };
                 fx.notify(LockEvent::Released { lock, outcome });
+                self.unlocked(lock, fx);
             }
             // This is the answer to the acquire: cancelled, or decided before.
             (PendingRequest::Cancel(acquire), answer) => {
@@ -376,6 +408,7 @@ impl RaftClient {
         self.attempts.unanswered.is_some()
             || self.questioning
             || self.asked.values().any(unanswered)
+            || self.watches.values().any(Watch::awaits_response)
     }
 
     fn retry_later(&mut self, fx: &mut Fx) {
@@ -417,6 +450,7 @@ impl RaftClient {
         if self.questioning {
             self.query(fx);
         }
+        self.resend_watches(true, fx);
     }
 }
 
@@ -437,6 +471,7 @@ impl Node for RaftClient {
                 RaftClientTimer::Query => self.query(fx),
                 RaftClientTimer::GiveUp(sequence) => self.give_up(sequence, fx),
                 RaftClientTimer::Cached(lock) => _ = self.cached.remove(&lock),
+                RaftClientTimer::Watch(lock) => self.watch_again(lock, fx),
             },
             _ => {}
         }

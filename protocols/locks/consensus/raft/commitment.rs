@@ -72,6 +72,7 @@ impl RaftServer {
 
     /// Acts on a consequence of an entry: answers a client, sets a timer or reports an event.
     fn tell(&mut self, consequence: Consequence, out: &mut Outbox) {
+        self.notify_watchers(&consequence, out);
         let lease = Some(self.settings.session_time().shortest);
         match consequence {
             Consequence::Answered(owner, reply) => {

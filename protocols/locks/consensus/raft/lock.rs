@@ -44,6 +44,7 @@
 //! | `client` | sessions, leases, finding the leader |
 //! | `agreement` | the invariants, checked after every step |
 //! | `lock_delay` | locks that nobody gets for a while, if `lock_delay` is set |
+//! | `watch` | blocking queries, if `blocking_queries` is set |
 //! | `checkpoint` | what is left of a lease after a change of leader, if `checkpoint_every` is set |
 //! | `counters` | tokens that each lock counts by itself, if `counter` is set |
 //! | `promises` | what is promised, and when |
@@ -79,6 +80,7 @@ mod state;
 mod step;
 #[cfg(test)]
 mod testing;
+mod watch;
 
 pub use client::{PendingRequest, RaftClient, RaftClientTimer};
 pub use disk::{RaftChange, RaftDisk, Snapshot};
@@ -254,8 +256,9 @@ impl Family for Locks {
 }
 
 /// The settings that not every service has.
-const OF_SOME_SERVICES: [&str; 11] = [
+const OF_SOME_SERVICES: [&str; 12] = [
     "acquire_timeout",
+    "blocking_queries",
     "checkpoint_every",
     "counter",
     "deletes_key",
@@ -340,7 +343,8 @@ impl Protocol for Raft {
     fn semantics(&self) -> Semantics {
         let SessionRules { reentrant, sharing, grant_renews, .. } = *self.settings.service.rules();
         let usual = Semantics { lease_precedes_grant: !grant_renews, ..Semantics::default() };
-        Semantics { reentrant, fenced: true, renews: true, confirms: true, sharing, ..usual }
+        let fenced = self.settings.token;
+        Semantics { reentrant, fenced, renews: true, confirms: true, sharing, ..usual }
     }
 
     fn takes_sets(&self) -> bool {
@@ -361,5 +365,9 @@ impl Protocol for Raft {
 
     fn is_renewal(&self, message: &RaftMessage) -> bool {
         matches!(message, RaftMessage::Propose(Operation::KeepAlive { .. }))
+    }
+
+    fn is_heartbeat(&self, message: &RaftMessage) -> bool {
+        matches!(message, RaftMessage::AppendEntries(append) if append.entries.is_empty())
     }
 }

@@ -40,6 +40,12 @@ pub enum RaftMessage {
     StaleQuery(Query),
     /// The answer to that, which may have been out of date for long.
     StaleHolder(Holder),
+    /// A blocking query on a lock.
+    Watch(Query),
+    /// The response to a `Watch`: the current holder, and later that the lock has become free.
+    Watched(Holder),
+    /// The error with which a `Watch` fails, because there is no leader or it has gone.
+    WatchFailed(Query),
 }
 
 /// The arguments of `RequestVote` (section 5.2).

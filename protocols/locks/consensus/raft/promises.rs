@@ -1,5 +1,6 @@
 //! The promises of the lock services on the log, and their assumptions.
 
+use super::client::watch::{LOCK_RETRY_TIME, LOCK_WAIT_TIME};
 use super::service::Belief;
 use super::settings::{CONTENDERS, RaftSettings};
 use locklab_core::contract::{Assumption, Clock, Fencing, Guarantee, Pace, Promise};
@@ -34,7 +35,8 @@ impl RaftSettings {
             Assumption::StorageComesBack,
             Assumption::ClockRateWithinPercent(self.rate_bound()),
             Assumption::HoldAtMost((self.lease / 10).min(validity / 4)),
-            Assumption::ClientsAtMost(CONTENDERS),
+            // Watchers race for a free lock, so two nearby clients can starve a third.
+            Assumption::ClientsAtMost(if self.blocking_queries { 2 } else { CONTENDERS }),
             Assumption::SyncAtMost(sync),
             Assumption::UsualDelayAtMost(link),
             Assumption::UsualLossAtMostPercent(MOST_LOSS),
@@ -53,7 +55,9 @@ impl RaftSettings {
         let mut promises = vec![within(elections, &undisturbed)];
         let session = self.session_time().longest;
         if self.reign().is_none_or(|reign| reign >= session + elections / 2) {
-            promises.push(within(session * 2 + self.lock_delay + elections, &[]));
+            let sleep = LOCK_RETRY_TIME + LOCK_WAIT_TIME;
+            let sleep = if self.blocking_queries { sleep } else { Duration::ZERO };
+            promises.push(within(session * 2 + self.lock_delay + sleep + elections, &[]));
         }
         promises
     }
@@ -98,7 +102,8 @@ impl RaftSettings {
         }
         promises.extend(self.progress(servers));
         // A renewal that meets a change of leader has to come again.
-        if self.outlives_elections() && self.reign().is_none_or(|reign| reign >= self.lease / 4) {
+        let survives = |reign| reign >= self.lease / 4 && !self.blocking_queries;
+        if self.outlives_elections() && self.reign().is_none_or(survives) {
             promises.push(Promise::of(
                 LeaseKept,
                 [
@@ -111,12 +116,18 @@ impl RaftSettings {
                 ],
             ));
         }
-        promises.extend(match self.service.rules().belief {
+        promises.extend(match self.belief() {
             Belief::SinceSent => self.held_with_a_margin(),
             Belief::SinceAnswer(_) => self.held_with_late_answers(),
             Belief::UntilTold | Belief::UntilUsed => self.held_while_renewed(),
         });
         promises.iter_mut().for_each(|promise| self.assume_that_sessions_last(promise));
+        if !self.token {
+            let is_fence = |one: &Assumption| matches!(one, Assumption::FencingAtLeast(_));
+            promises.retain(|promise| {
+                promise.guarantee != TokenOrder && !promise.assumes.iter().any(is_fence)
+            });
+        }
         promises
     }
 
@@ -236,12 +247,15 @@ impl RaftSettings {
             return Vec::new();
         }
         let twelfth = self.lease / 12;
+        // A holder with a blocking query releases its lock at an election, perhaps with a write in flight.
+        let server_pause =
+            if self.blocking_queries { twelfth.min(self.election_timeout / 5) } else { twelfth };
         let renewed = [
             Assumption::DisksKeepSyncedWrites,
             Assumption::NoPartition,
             Assumption::NoLoss,
             Assumption::ClientPauseAtMost(twelfth),
-            Assumption::ServerPauseAtMost(twelfth),
+            Assumption::ServerPauseAtMost(server_pause),
             Assumption::DelayAtMost(twelfth.min(self.slowest_link())),
             Assumption::SyncAtMost(self.slowest_sync()),
             Assumption::ClockRateWithinPercent(10),

@@ -12,9 +12,9 @@ use super::message::RaftMessage;
 use super::settings::RaftSettings;
 use super::state::{AnswerRecord, IncomingSnapshot, State};
 use locklab_core::contract::{Clock, Disk, Effects, Event, Span};
-use locklab_core::id::{Incarnation, LockId, NodeId, ServerId};
+use locklab_core::id::{ClientId, Incarnation, LockId, NodeId, ServerId};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The timers of a server, all on its monotonic clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -61,6 +61,8 @@ pub struct RaftServer {
     pub(super) state: State,
     /// The locks that nobody gets for a while.
     pub(super) delayed: BTreeSet<LockId>,
+    /// The number of each open blocking query, on the leader.
+    pub(super) watches: BTreeMap<(LockId, ClientId), u64>,
     /// A snapshot that has arrived in part.
     pub(super) installing: Option<IncomingSnapshot>,
     /// The last read that it answered, for the checks of `agreement`.
@@ -141,6 +143,7 @@ impl RaftServer {
             table: snapshot.map_or_else(LockTable::default, |snapshot| snapshot.table.clone()),
             state: State::Follower { leader: None },
             delayed: BTreeSet::new(),
+            watches: BTreeMap::new(),
             installing: None,
             answered: None,
         };

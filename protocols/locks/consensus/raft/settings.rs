@@ -104,6 +104,15 @@ pub struct RaftSettings {
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
     pub reap_every: Option<Duration>,
+    /// True if clients watch the key with blocking queries, as Consul's `api.Lock` does: a waiter writes only when the key
+    /// is free, and a holder gives up when its query fails. If false, they send `?acquire=` repeatedly.
+    #[schemars(extend("read_by" = "clients"))]
+    pub blocking_queries: bool,
+    /// True if the application gets a fencing token with each grant.
+    pub token: bool,
+    /// True if the holder is notified when its session is lost. If false, it finds out only when it next uses a lock.
+    #[schemars(extend("read_by" = "clients"))]
+    pub reports_loss: bool,
 }
 
 impl Default for RaftSettings {
@@ -130,16 +139,24 @@ impl Default for RaftSettings {
             counter: false,
             deletes_key: false,
             reap_every: None,
+            blocking_queries: false,
+            token: true,
+            reports_loss: true,
         }
     }
 }
 
 impl RaftSettings {
+    /// Returns how long a holder believes in its session.
+    pub(super) fn belief(&self) -> Belief {
+        if self.reports_loss { self.service.rules().belief } else { Belief::UntilUsed }
+    }
+
     /// Returns the time for which a client relies on its session, by its own monotonic clock. The reference
     /// counts it from the moment at which it *sent* the renewal: `lease - lease * drift_percent %`. Others have
     /// [rules](Belief) of their own.
     pub fn validity(&self) -> Duration {
-        let used = match self.service.rules().belief {
+        let used = match self.belief() {
             Belief::SinceSent => 100_u32.saturating_sub(self.drift_percent),
             Belief::SinceAnswer(used) => used,
             Belief::UntilTold | Belief::UntilUsed => 100,

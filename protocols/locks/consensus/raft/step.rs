@@ -35,10 +35,18 @@ impl Node for RaftServer {
             Input::Message { from: NodeId::Client(from), body: RaftMessage::StaleQuery(query) } => {
                 out.send(from, RaftMessage::StaleHolder(self.holder(from, query)));
             }
+            Input::Message { from: NodeId::Client(from), body: RaftMessage::Watch(query) } => {
+                self.watch(from, query, &mut out);
+            }
             Input::Fired(timer) => self.fire(timer, &mut out),
             _ => {}
         }
+        self.fail_watches_if_deposed(&mut out);
         out.leave(self.settings.service.rules().expiry, fx);
+    }
+
+    fn closed_connections(&self) -> Vec<(NodeId, RaftMessage)> {
+        self.watch_errors()
     }
 }
 

@@ -315,3 +315,12 @@ fn a_client_may_resume_a_lease_that_the_servers_never_ended() {
     assert!(resumed().at(11).takes(2, 1, 8).judge(of(false, true)).is_broken());
     assert!(asks_again().granted(1, 1, 7).judge(of(false, true)).is_broken(), "no renewal");
 }
+
+#[test]
+fn the_release_of_a_lost_lock_may_arrive_after_its_client_has_crashed() {
+    let history = History::new().owners(1, [1]).takes(1, 1, None).at(5).lost(1, 1);
+    let (lock, owner) = (LockId(1), history.owner(1));
+    let released = LeaseEvent::Released { lock, owner, by: owner };
+    let history = history.crashes(1).at(6).see(ServerId(1), released);
+    assert_eq!(then_granted_to_2(history).judge(plain()), Verdict::Held);
+}

@@ -58,6 +58,7 @@ impl RaftClient {
             self.cache(lock, fx);
             fx.notify(LockEvent::Confirmed { lock });
         } else if self.held.remove(&lock).is_some() {
+            self.unwatch(lock, fx);
             fx.notify(LockEvent::Lost { lock });
         }
     }

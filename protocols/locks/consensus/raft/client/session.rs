@@ -41,7 +41,7 @@ impl RaftClient {
         attempts.last += 1;
         attempts.valid.insert(attempts.last);
         attempts.unanswered = Some(attempts.last);
-        if self.settings.service.rules().belief == Belief::SinceSent {
+        if self.settings.belief() == Belief::SinceSent {
             let validity = self.settings.validity();
             fx.arm(RaftClientTimer::Validity(attempts.last), Clock::Monotonic, validity);
         }
@@ -122,7 +122,7 @@ impl RaftClient {
         if attempts.unanswered.is_some_and(|unanswered| unanswered <= number) {
             attempts.unanswered = None;
         }
-        if let Belief::SinceAnswer(_) = self.settings.service.rules().belief {
+        if let Belief::SinceAnswer(_) = self.settings.belief() {
             let looks = self.settings.service.rules().client_late;
             let validity = self.settings.validity();
             let ends = validity..=validity + looks;
@@ -165,9 +165,11 @@ impl RaftClient {
         self.attempts.unanswered = None;
         self.questioning = false;
         self.lost.extend(std::mem::take(&mut self.held).into_keys());
-        if is_in_use || self.settings.service.rules().belief != Belief::UntilUsed {
+        if is_in_use || self.settings.belief() != Belief::UntilUsed {
             self.tell_of_losses(fx);
         }
+        self.end_watches(fx);
+        let unreported = std::mem::take(&mut self.unreported);
         for (sequence, asked) in std::mem::take(&mut self.asked) {
             match asked {
                 PendingRequest::Acquire(locks)
@@ -178,6 +180,7 @@ impl RaftClient {
                         fx.notify(LockEvent::Refused { lock, definite: false });
                     }
                 }
+                PendingRequest::Release(_) if unreported.contains(&sequence) => {}
                 PendingRequest::Release(lock) => {
                     fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
                 }

@@ -209,6 +209,12 @@ impl Display for RaftMessage {
             Self::Redirect(None) => f.write_str("ask another"),
             Self::StaleQuery(query) => write!(f, "by your table, {}", Self::Query(*query)),
             Self::StaleHolder(holder) => write!(f, "by my table, {holder}"),
+            Self::Watch(query) => write!(f, "watch {}", query.lock),
+            Self::Watched(Holder { lock, holder: None, .. }) => write!(f, "{lock} is free"),
+            Self::Watched(Holder { lock, holder: Some((owner, ..)), .. }) => {
+                write!(f, "{lock} is held by {owner}")
+            }
+            Self::WatchFailed(query) => write!(f, "watch on {} failed: no leader", query.lock),
         }
     }
 }

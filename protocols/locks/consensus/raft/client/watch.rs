@@ -1,0 +1,207 @@
+//! Blocking queries, the client's side, as in `api.Lock` of Consul's Go client (`api/lock.go`).
+//!
+//! A waiter watches the key and tries to acquire it only when it is free. If that fails although
+//! the key is still free, a lock delay is in effect, and the waiter sleeps before it looks again.
+//! A holder keeps watching, and reports the lock as lost as soon as the key is not its own or the
+//! query fails (`monitorLock`).
+
+use super::super::message::{Holder, Query, RaftMessage};
+use super::session::Standing;
+use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
+use locklab_core::contract::{Clock, LockEvent};
+use locklab_core::id::{LockId, ServerId};
+use std::time::Duration;
+
+/// The sleep after an acquire that a lock delay rejected (`DefaultLockRetryTime`).
+pub(in super::super) const LOCK_RETRY_TIME: Duration = Duration::from_secs(5);
+
+/// The time after which a blocking query is sent again (`DefaultLockWaitTime`).
+pub(in super::super) const LOCK_WAIT_TIME: Duration = Duration::from_secs(15);
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Stage {
+    /// Watching until the lock is free.
+    Waiting,
+    /// An acquire is in flight.
+    Acquiring,
+    /// Reading the key to learn why the acquire failed.
+    Rejected,
+    /// Sleeping during a lock delay.
+    Delayed,
+    /// Holding the lock, and watching for its loss.
+    Holding,
+    /// Waiting for the release of an earlier hold, which could otherwise overtake the next acquire.
+    Unlocking,
+}
+
+/// The client's state for one lock that it wants or holds.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Watch {
+    stage: Stage,
+    /// The number of the current query. Responses to earlier stages are ignored.
+    number: u64,
+    /// The server that the query was last sent to.
+    server: ServerId,
+    answered: bool,
+}
+
+impl Watch {
+    fn is_querying(&self) -> bool {
+        matches!(self.stage, Stage::Waiting | Stage::Rejected | Stage::Holding)
+    }
+
+    pub(super) fn awaits_response(&self) -> bool {
+        self.is_querying() && !self.answered
+    }
+}
+
+impl RaftClient {
+    /// Begins an acquire, which blocks until the lock is granted or a query fails.
+    pub(super) fn wait_for(&mut self, lock: LockId, fx: &mut Fx) {
+        if self.watches.contains_key(&lock) {
+            return fx.notify(LockEvent::Refused { lock, definite: true });
+        }
+        if self.standing == Standing::None {
+            self.open(fx);
+        }
+        let unlocks = self.asked.values().any(|asked| *asked == PendingRequest::Release(lock));
+        let stage = if unlocks { Stage::Unlocking } else { Stage::Waiting };
+        self.watches.insert(lock, Watch { stage, number: 0, server: self.leader, answered: false });
+        self.enter(lock, stage, fx);
+    }
+
+    fn enter(&mut self, lock: LockId, stage: Stage, fx: &mut Fx) {
+        let Some(watch) = self.watches.get_mut(&lock) else { return };
+        self.watch_number += 1;
+        // Servers keep the highest number, so it must also grow across restarts of this client.
+        watch.number = u64::from(self.me.incarnation.0) << 32 | self.watch_number;
+        watch.stage = stage;
+        fx.disarm(RaftClientTimer::Watch(lock));
+        match stage {
+            Stage::Waiting | Stage::Rejected | Stage::Holding => self.send_watch(lock, fx),
+            Stage::Acquiring => _ = self.ask(PendingRequest::Acquire(lock.into()), fx),
+            Stage::Delayed => {
+                fx.arm(RaftClientTimer::Watch(lock), Clock::Monotonic, LOCK_RETRY_TIME);
+            }
+            Stage::Unlocking => {}
+        }
+    }
+
+    fn send_watch(&mut self, lock: LockId, fx: &mut Fx) {
+        let Some(watch) = self.watches.get_mut(&lock) else { return };
+        (watch.server, watch.answered) = (self.leader, false);
+        fx.send(self.leader, RaftMessage::Watch(Query { number: watch.number, lock }));
+        self.retry_later(fx);
+    }
+
+    /// Moves the queries to the current leader, and repeats the unanswered ones if `retry` is set.
+    pub(super) fn resend_watches(&mut self, retry: bool, fx: &mut Fx) {
+        let due = self.watches.iter().filter(|(_, watch)| {
+            watch.is_querying() && (watch.server != self.leader || retry && !watch.answered)
+        });
+        for lock in due.map(|(lock, _)| *lock).collect::<Vec<_>>() {
+            self.send_watch(lock, fx);
+        }
+    }
+
+    /// Handles the response to a query.
+    pub(super) fn watched(&mut self, Holder { number, lock, holder }: Holder, fx: &mut Fx) {
+        let session = self.session();
+        let Some(watch) = self.watches.get_mut(&lock).filter(|watch| watch.number == number) else {
+            return;
+        };
+        watch.answered = true;
+        let is_mine = holder.is_some_and(|(_, owner, ..)| Some(owner) == session);
+        match (watch.stage, holder) {
+            (Stage::Waiting, None) => self.enter(lock, Stage::Acquiring, fx),
+            (Stage::Rejected, None) => self.enter(lock, Stage::Delayed, fx),
+            (Stage::Holding, _) if !is_mine => self.abandon(lock, fx),
+            (Stage::Waiting | Stage::Rejected | Stage::Holding, _) => {
+                if watch.stage == Stage::Rejected {
+                    watch.stage = Stage::Waiting;
+                }
+                fx.arm(RaftClientTimer::Watch(lock), Clock::Monotonic, LOCK_WAIT_TIME);
+            }
+            (Stage::Acquiring | Stage::Delayed | Stage::Unlocking, _) => {}
+        }
+    }
+
+    /// Handles an error in response to a query: `Lock` returns it, and `monitorLock` gives up.
+    pub(super) fn watch_failed(&mut self, from: ServerId, query: Query, fx: &mut Fx) {
+        let Some(watch) = self.watches.get(&query.lock) else { return };
+        if (watch.number, watch.server) != (query.number, from) {
+            return;
+        }
+        // That server knows of no leader, or is gone.
+        self.leader = ServerId::at((from.index() + 1) % self.servers);
+        match watch.stage {
+            Stage::Holding => self.abandon(query.lock, fx),
+            Stage::Waiting | Stage::Rejected => self.refuse(query.lock, fx),
+            Stage::Acquiring | Stage::Delayed | Stage::Unlocking => {}
+        }
+    }
+
+    /// Handles the end of a query's wait time, or of the sleep during a lock delay.
+    pub(super) fn watch_again(&mut self, lock: LockId, fx: &mut Fx) {
+        match self.watches.get(&lock) {
+            Some(watch) if watch.stage == Stage::Delayed => self.enter(lock, Stage::Waiting, fx),
+            Some(watch) if watch.is_querying() => self.send_watch(lock, fx),
+            _ => {}
+        }
+    }
+
+    /// Starts to monitor a lock that was granted.
+    pub(super) fn monitor(&mut self, lock: LockId, fx: &mut Fx) {
+        if self.settings.reports_loss {
+            self.enter(lock, Stage::Holding, fx);
+        } else {
+            self.unwatch(lock, fx);
+        }
+    }
+
+    /// Handles an acquire that the servers rejected.
+    pub(super) fn rejected(&mut self, lock: LockId, fx: &mut Fx) {
+        self.enter(lock, Stage::Rejected, fx);
+    }
+
+    /// Continues an acquire that waited for the release of an earlier hold.
+    pub(super) fn unlocked(&mut self, lock: LockId, fx: &mut Fx) {
+        if self.watches.get(&lock).is_some_and(|watch| watch.stage == Stage::Unlocking) {
+            self.enter(lock, Stage::Waiting, fx);
+        }
+    }
+
+    fn refuse(&mut self, lock: LockId, fx: &mut Fx) {
+        self.unwatch(lock, fx);
+        fx.notify(LockEvent::Refused { lock, definite: true });
+    }
+
+    /// Reports a held lock as lost and releases it, as the caller of `api.Lock` must with `Unlock`:
+    /// the session is still renewed, and would keep the key forever.
+    fn abandon(&mut self, lock: LockId, fx: &mut Fx) {
+        self.unwatch(lock, fx);
+        self.held.remove(&lock);
+        self.confirms.take_if(|(confirmed, _)| *confirmed == lock);
+        fx.notify(LockEvent::Lost { lock });
+        let release = self.ask(PendingRequest::Release(lock), fx);
+        self.unreported.insert(release);
+    }
+
+    pub(super) fn unwatch(&mut self, lock: LockId, fx: &mut Fx) {
+        if self.watches.remove(&lock).is_some() {
+            fx.disarm(RaftClientTimer::Watch(lock));
+        }
+    }
+
+    /// Ends all watches with the session. The caller reports held locks and acquires in flight.
+    pub(super) fn end_watches(&mut self, fx: &mut Fx) {
+        for (lock, watch) in self.watches.clone() {
+            match watch.stage {
+                Stage::Holding | Stage::Acquiring => self.unwatch(lock, fx),
+                Stage::Waiting | Stage::Rejected | Stage::Delayed | Stage::Unlocking => {
+                    self.refuse(lock, fx);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! Blocking queries, the server's side: a client is notified when a lock becomes free.
+//!
+//! The leader answers a watch at once with the current holder. If the lock is held, it keeps the
+//! watch and answers a second time when the lock is released. Watches exist only in the leader's
+//! memory, so they fail with an error when it steps down or its process dies.
+
+use super::lock_table::Consequence;
+use super::message::{Holder, Query, RaftMessage};
+use super::server::{Outbox, RaftServer};
+use locklab_core::id::{ClientId, NodeId};
+
+impl RaftServer {
+    /// Handles a client's watch on a lock.
+    pub(super) fn watch(&mut self, client: ClientId, query: Query, out: &mut Outbox) {
+        if !self.is_leader() {
+            let redirect = self.leader_hint().map(|leader| RaftMessage::Redirect(Some(leader)));
+            return out.send(client, redirect.unwrap_or(RaftMessage::WatchFailed(query)));
+        }
+        // A new leader's table may lack the latest grant. The client will retry.
+        if !self.knows_what_is_committed() {
+            return;
+        }
+        let answer = self.holder(client, query);
+        if answer.holder.is_some() {
+            // A delayed copy of an older watch must not replace the current one.
+            let number = self.watches.entry((query.lock, client)).or_default();
+            *number = query.number.max(*number);
+        }
+        out.send(client, RaftMessage::Watched(answer));
+    }
+
+    /// Answers the watches on a lock that this consequence frees.
+    pub(super) fn notify_watchers(&mut self, consequence: &Consequence, out: &mut Outbox) {
+        let (Consequence::Released(freed, _)
+        | Consequence::Expired(freed, _)
+        | Consequence::Deleted(freed, _)) = *consequence
+        else {
+            return;
+        };
+        let on_lock = (freed, ClientId(0))..=(freed, ClientId(u32::MAX));
+        let due: Vec<_> =
+            self.watches.range(on_lock).map(|(key, number)| (*key, *number)).collect();
+        for ((lock, client), number) in due {
+            self.watches.remove(&(lock, client));
+            out.send(client, RaftMessage::Watched(Holder { number, lock, holder: None }));
+        }
+    }
+
+    /// Fails all watches if this server no longer leads.
+    pub(super) fn fail_watches_if_deposed(&mut self, out: &mut Outbox) {
+        if !self.watches.is_empty() && !self.is_leader() {
+            for (client, error) in self.watch_errors() {
+                out.send(client, error);
+            }
+            self.watches.clear();
+        }
+    }
+
+    /// Returns an error for each open watch.
+    pub(super) fn watch_errors(&self) -> Vec<(NodeId, RaftMessage)> {
+        let errors = self.watches.iter().map(|(&(lock, client), &number)| {
+            (client.into(), RaftMessage::WatchFailed(Query { number, lock }))
+        });
+        errors.collect()
+    }
+}
