@@ -3,6 +3,7 @@
 //! Every [`Protocol`] is one, so a lock of your own joins the suite by being written. This trait
 //! leaves out the node types of a protocol, so that locks of different kinds fit in one list.
 
+pub(crate) mod applicability;
 mod rechecked;
 mod simulated;
 
@@ -103,9 +104,9 @@ impl Scenario {
         self.why_not_for(lock).is_none()
     }
 
-    /// The reason why it is not for this lock, if it is not: its list of protocols, its servers, that a lock which is
-    /// not reentrant cannot be taken twice, that clients of a lock cannot ask whether it is still their own, or
-    /// that it cannot be converted while it is in use. The same for all locks that it keeps out so.
+    /// Returns why the scenario cannot run with this lock: the lock is not in its `protocols`, lacks a feature that
+    /// the workload needs, or one of the faults cannot apply to it. The text does not name the lock, so that reports
+    /// can group locks by it.
     pub fn why_not_for(&self, lock: &dyn AnyLock) -> Option<String> {
         if !self.lists(lock.name()) {
             let names: Vec<&str> = self.protocols.iter().map(String::as_str).collect();
@@ -127,8 +128,10 @@ impl Scenario {
                 "its readers go on to write: only for locks that convert while they are in use";
             return Some(text.to_owned());
         }
-        (self.workload.asks_owner && !semantics.confirms).then(|| {
-            "it asks the servers who has the lock: only for those whose clients can".to_owned()
-        })
+        if self.workload.asks_owner && !semantics.confirms {
+            let text = "it asks the servers who has the lock: only for those whose clients can";
+            return Some(text.to_owned());
+        }
+        applicability::inapplicable_fault(self, lock)
     }
 }

@@ -1,8 +1,8 @@
 //! Judging: many runs of one lock in one scenario become one verdict for each guarantee.
 //!
 //! A guarantee is *broken* if any run broke it; else *unknown* if any run could not decide; else
-//! *held* if at least one run put it to the test; else *not exercised*. A goal of the scenario
-//! that no run reached makes what would be held not exercised: nothing was looked at.
+//! *held* if at least one run exercised it; else *not exercised*. A goal of the scenario that no run
+//! reached changes no verdict, but a guarantee that was expected to hold does not pass without it.
 //!
 //! The verdict is then held against what is [expected](Expectations). Inside the assumptions of a
 //! promise a lock must hold and must be [put to the test](exercise), without anybody writing it
@@ -20,6 +20,7 @@ mod pooled;
 #[cfg(test)]
 mod tests;
 mod totals;
+mod witness;
 
 pub use assessment::Assessment;
 pub use estimate::Estimate;
@@ -28,6 +29,7 @@ pub use interval::{Interval, wilson};
 pub use measures::{Latencies, LatencyRanges, MeasureRow};
 pub use pooled::{PooledMeasures, RunCounts, SecondCounts};
 pub use totals::{Totals, VerdictCounts};
+pub use witness::{WITNESS_SEEDS, Witness};
 
 use crate::program;
 use crate::scenario::ExpectedVerdict;
@@ -50,7 +52,7 @@ pub struct Cell {
     pub expected: Option<ExpectedVerdict>,
     /// True if the protocol promises it under assumptions that the scenario keeps.
     pub promised: bool,
-    /// The number of runs.
+    /// The number of runs, including that of a [`Witness`].
     pub runs: u64,
     /// In how many of them it broke.
     pub broken_runs: u64,
@@ -100,7 +102,7 @@ pub enum Judgement {
     Broken,
     /// No run broke it, and some run could not decide.
     Unknown,
-    /// No run put it to the test, or a goal was never reached.
+    /// No run exercised it.
     NotExercised,
 }
 
@@ -149,7 +151,8 @@ fn cell(
     (totals, missed): (&Totals, &[Goal]),
 ) -> Cell {
     let Expectation { expected, promised } = expectations.guarantees[&guarantee];
-    let (verdict, reason) = counts.verdict(missed);
+    let (verdict, reason) = counts.verdict();
+    let witnesses = u64::from(totals.has_witness(guarantee));
     let mut cell = Cell {
         protocol: expectations.protocol.clone(),
         scenario: expectations.scenario.clone(),
@@ -157,17 +160,17 @@ fn cell(
         verdict,
         expected,
         promised,
-        runs: totals.runs(),
+        runs: totals.runs() + witnesses,
         broken_runs: counts.broken,
         unknown_runs: counts.unknown,
         not_exercised_runs: counts.not_exercised,
         missing_runs: totals.missing(),
         first_broken_seed: counts.first_broken.as_ref().map(|(seed, _)| *seed),
-        break_rate: wilson(counts.broken, totals.runs()),
+        break_rate: wilson(counts.broken.saturating_sub(witnesses), totals.runs()),
         counts,
         reason,
         assessment: Assessment::AsExpected,
     };
-    cell.assessment = Assessment::of(&cell);
+    cell.assessment = Assessment::of(&cell, missed);
     cell
 }

@@ -9,7 +9,7 @@
 //! they are follows from the runs alone.
 
 use crate::any_lock::AnyLock;
-use crate::judge::{Cell, Expectations, Judgement, MeasureRow, Totals, judge};
+use crate::judge::{Cell, Expectations, Judgement, MeasureRow, Totals, WITNESS_SEEDS, judge};
 use crate::registry::Registry;
 use crate::scenario::Scenario;
 use locklab_protocols::contract::Guarantee;
@@ -66,6 +66,7 @@ pub struct Suite<'a> {
     at_least: Option<u64>,
     weighty: fn(&Cell) -> bool,
     shard: (usize, usize),
+    witnesses: bool,
 }
 
 /// Runs every lock in every scenario on these seeds.
@@ -86,7 +87,15 @@ pub fn compare(
 impl<'a> Suite<'a> {
     /// Every lock, every scenario, these seeds.
     pub fn new(registry: &'a Registry, scenarios: &'a [Scenario], seeds: Range<u64>) -> Self {
-        Self { registry, scenarios, seeds, at_least: None, weighty: |_| false, shard: (0, 1) }
+        let (at_least, shard, witnesses) = (None, (0, 1), false);
+        Self { registry, scenarios, seeds, at_least, weighty: |_| false, shard, witnesses }
+    }
+
+    /// Looks for a [witness](crate::judge::Witness) of each expected violation that the seeds miss.
+    #[must_use]
+    pub fn with_witnesses(mut self) -> Self {
+        self.witnesses = true;
+        self
     }
 
     /// Runs each pair with so many of the seeds, and with the others only if not every verdict is
@@ -162,6 +171,9 @@ impl<'a> Suite<'a> {
             let chosen = all.filter(|(place, _)| likeliest.contains(place));
             chosen.for_each(|(_, pair)| go_on(pair, end));
         }
+        if self.witnesses {
+            met.par_iter_mut().for_each(|pair| pair.find_witnesses(&runner));
+        }
         let mut comparison = Comparison::default();
         for PlayedPair { expectations, totals, cells, .. } in met {
             comparison.cells.extend(cells);
@@ -235,6 +247,24 @@ impl<'a> PlayedPair<'a> {
     fn add(&mut self, more: Totals) {
         self.totals = std::mem::take(&mut self.totals).merge(more);
         self.cells = judge(&self.expectations, &self.totals);
+    }
+
+    fn find_witnesses(&mut self, runner: &Runner<'_>) {
+        for seed in WITNESS_SEEDS {
+            if !self.cells.iter().any(Cell::needs_witness) {
+                break;
+            }
+            if self.totals.measures.runs.contains_key(&seed) {
+                continue;
+            }
+            runner.total.fetch_add(1, Ordering::Relaxed);
+            let run = runner.play(self.lock.as_ref(), self.scenario, seed..seed + 1);
+            let wanted = self.cells.iter().filter(|cell| cell.needs_witness());
+            for witness in wanted.filter_map(|cell| run.witness(cell.guarantee)) {
+                self.totals.add_witness(witness);
+            }
+            self.cells = judge(&self.expectations, &self.totals);
+        }
     }
 
     fn is_clear(&self) -> bool {

@@ -32,7 +32,7 @@ pub(super) fn play(
         }
     };
     let suite = Suite::new(registry, scenarios, seeds.first..seeds.first + seeds.count);
-    let suite = suite.while_in_doubt(seeds.at_least).weighty(is_an_answer);
+    let suite = suite.while_in_doubt(seeds.at_least).weighty(is_an_answer).with_witnesses();
     let comparison = suite.run(&on_progress, &stop);
     runs_are_made();
     bar.finish_and_clear();

@@ -65,9 +65,10 @@ pub fn changes(baseline: &Baseline, report: &Report) -> Result<Vec<BaselineChang
     }
     let mut changes = of_the_whole(baseline, report);
     for scenario in &baseline.scenarios {
-        let pairs: Vec<&BaselinePair> =
-            baseline.pairs.iter().filter(|pair| pair.scenario == scenario.name).collect();
         let gone = |pair: &&BaselinePair| !said.measures.contains_key(&pair.key());
+        let pairs: Vec<&BaselinePair> = (baseline.pairs.iter())
+            .filter(|pair| pair.scenario == scenario.name && !is_inapplicable(pair, report))
+            .collect();
         if !pairs.is_empty() && pairs.iter().all(gone) {
             changes.push(BaselineChange::gone(None, &scenario.name));
             continue;
@@ -90,6 +91,13 @@ pub fn changes(baseline: &Baseline, report: &Report) -> Result<Vec<BaselineChang
     }
     changes.extend(models::of_models(baseline, report));
     Ok(changes)
+}
+
+/// Returns true if a pair exercised nothing in the baseline, and is now rejected before it runs.
+fn is_inapplicable(pair: &BaselinePair, report: &Report) -> bool {
+    let mut not_run = report.not_run.iter().filter(|skipped| skipped.scenario == pair.scenario);
+    pair.cells.values().all(|cell| cell.verdict == crate::report::ReportVerdict::NotExercised)
+        && not_run.any(|skipped| skipped.protocols.contains(&pair.protocol))
 }
 
 /// Checks that a report is whole: a part makes no baseline, and is held against none.

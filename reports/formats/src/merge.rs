@@ -188,6 +188,7 @@ fn of_pair(
     let mut totals = Totals::default();
     let mut guarantees = BTreeMap::new();
     let mut goals = None;
+    let mut witnesses = BTreeSet::new();
     for (name, part) in parts {
         let unfit = |why: &dyn fmt::Display| format!("`{name}`: {why}");
         let cells = part
@@ -205,13 +206,15 @@ fn of_pair(
                 )));
             }
         }
-        let of_part = part.measures[row].totals(cells).map_err(|why| unfit(&why))?;
+        let mut of_part = part.measures[row].totals(cells).map_err(|why| unfit(&why))?;
+        witnesses.extend(of_part.take_witnesses());
         totals = totals.merge(of_part);
         let of_part = part.measures[row].wanted_goals().map_err(|why| unfit(&why))?;
         if *goals.get_or_insert_with(|| of_part.clone()) != of_part {
             return Err(unfit(&"it has other goals than the other parts"));
         }
     }
+    witnesses.into_iter().for_each(|witness| totals.add_witness(witness));
     let (protocol, scenario) = (known.protocol.clone(), known.scenario.clone());
     let goals = goals.unwrap_or_default();
     let expectations = Expectations { protocol, scenario, goals, guarantees };

@@ -1,29 +1,30 @@
 //! The exit code that follows from the cells of a report.
 
 use crate::exit::Exit;
-use crate::report::{CellAssessment, Report, ReportCell, ReportVerdict};
+use crate::report::{CellAssessment, Report, ReportCell, ReportMeasures, ReportVerdict};
 use crate::tables::is_idle;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::judge::exercise::is_a_stranger;
 
 impl Exit {
-    /// The exit of a comparison: the worst of its cells.
+    /// Returns the exit code of a comparison: the worst of its cells.
     ///
-    /// That a guarantee is never put to the test where nothing is known of it is no complaint (a
-    /// scenario with one lock says nothing of deadlocks), unless nothing at all is put to the
-    /// test for that lock there, a lock or scenario that was asked for met nobody, or somebody stopped
-    /// it before all runs were made, or it is one part of several.
+    /// A guarantee that is not exercised, and of which nothing is expected, is fine: a scenario with one
+    /// lock says nothing about deadlocks. The result is undecided if a lock was not tested at all, if a
+    /// requested lock or scenario was in no run, or if the report is partial.
     pub fn of(report: &Report) -> Self {
         let cells: Vec<&ReportCell> = report.sampled().collect();
         let is_whole =
             report.partial.is_none() && report.shard.is_none() && report.unmet().is_empty();
-        Self::of_cells(&cells).max(if is_whole { Self::Fine } else { Self::Undecided })
+        let is_decided = is_whole && !has_untested_lock(report);
+        Self::of_cells(&cells).max(if is_decided { Self::Fine } else { Self::Undecided })
     }
 
-    /// The exit of one run. A break that is known to come on some seeds and not on this one
-    /// leaves the question open.
+    /// Returns the exit code of one run. If it lacks a violation that is expected on some seeds, the
+    /// result is undecided.
     pub fn of_one_run(report: &Report) -> Self {
-        Self::of_cells_of_one_run(report.sampled())
+        let untested = if has_untested_lock(report) { Self::Undecided } else { Self::Fine };
+        Self::of_cells_of_one_run(report.sampled()).max(untested)
     }
 
     fn of_cells_of_one_run<'a>(cells: impl Iterator<Item = &'a ReportCell>) -> Self {
@@ -48,7 +49,7 @@ impl Exit {
 
     fn of_cell(cell: &ReportCell) -> Self {
         match (cell.standing, cell.verdict) {
-            (CellAssessment::Blind, ReportVerdict::NotExercised)
+            (CellAssessment::Blind, ReportVerdict::NotExercised | ReportVerdict::Held)
                 if cell.expected != Some(ReportVerdict::Broken) =>
             {
                 Self::Undecided
@@ -63,6 +64,25 @@ impl Exit {
             (CellAssessment::AsExpected, _) => Self::Fine,
         }
     }
+}
+
+/// Returns true if, in each of its scenarios, some lock either exercised no guarantee, or missed a goal
+/// without violating any. Neither the origin of the scenarios nor their expectations excuse that.
+fn has_untested_lock(report: &Report) -> bool {
+    let tests_lock = |row: &ReportMeasures| {
+        let cells = report.sampled();
+        let cells =
+            cells.filter(|cell| cell.protocol == row.protocol && cell.scenario == row.scenario);
+        let verdicts: Vec<ReportVerdict> = cells.map(|cell| cell.verdict).collect();
+        let reached_goals = row.goals.iter().all(|goal| row.reached.contains(goal));
+        verdicts.contains(&ReportVerdict::Broken)
+            || reached_goals && verdicts.iter().any(|one| *one != ReportVerdict::NotExercised)
+    };
+    report.protocols.iter().any(|protocol| {
+        let mut rows =
+            report.measures.iter().filter(|row| row.protocol == protocol.name).peekable();
+        rows.peek().is_some() && !rows.any(tests_lock)
+    })
 }
 
 /// Returns true if a lock promises nothing in a scenario of the catalogue: its faults may be none to such a lock.

@@ -2,6 +2,7 @@
 
 use super::{Cell, Judgement};
 use crate::scenario::ExpectedVerdict;
+use locklab_protocols::spec::Goal;
 use std::fmt;
 
 /// The comparison of a verdict with what it should be.
@@ -11,15 +12,15 @@ pub enum Assessment {
     AsExpected,
     /// Something broke that should have held, or is known better than what came out.
     Regression(String),
-    /// An expected break was not found, or what should hold was never put to the test.
+    /// An expected break was not found, a promise was never exercised, or a goal was never reached.
     Blind(String),
     /// It cannot be said: a check could not decide, or runs are missing.
     Undecided(String),
 }
 
 impl Assessment {
-    /// Holds a cell's verdict against its promise and its expectation.
-    pub(super) fn of(cell: &Cell) -> Self {
+    /// Compares a cell's verdict with its promise and its expectation. No run reached the `missed` goals.
+    pub(super) fn of(cell: &Cell, missed: &[Goal]) -> Self {
         let Cell { verdict, expected, guarantee, runs, .. } = cell;
         let reason = &cell.reason;
         match (verdict, expected) {
@@ -37,6 +38,14 @@ impl Assessment {
             }
             (Judgement::Unknown, None) if cell.promised => Self::open(cell),
             (_, None) => Self::AsExpected,
+            (Judgement::Held, Some(ExpectedVerdict::Held)) if !missed.is_empty() => {
+                let names: Vec<&str> = missed.iter().map(|goal| goal.name()).collect();
+                Self::Blind(format!("no run reached the goal {}", names.join(" or ")))
+            }
+            // `not-exercised` also declares that this lock is known to miss the scenario's goals.
+            (Judgement::Held, Some(ExpectedVerdict::NotExercised)) if !missed.is_empty() => {
+                Self::AsExpected
+            }
             (found, Some(wanted)) if ExpectedVerdict::from(*found) == *wanted => Self::AsExpected,
             (Judgement::Unknown, Some(_)) => Self::open(cell),
             (_, Some(ExpectedVerdict::Broken)) => {

@@ -24,24 +24,22 @@
 //! promise of the lock assumes anything of clocks that jump; a partition among servers, if the lock
 //! has too few; lost renewals, if it renews nothing; what waits for a session, if it has none.
 //!
-//! A [goal](goals) that no run reached also leaves everything untested. It is asked of the locks
+//! A [goal](goals) that no run reached also fails the scenario. It is required only of the locks
 //! that can reach it: a stale token is only refused to a lock whose grants carry tokens.
 //!
 //! What else keeps a scenario from trying a promise must be written down as an
 //! [exception](crate::scenario::Exceptions), `not-exercised`.
 
 use crate::any_lock::AnyLock;
+use crate::any_lock::applicability::why_inapplicable;
 use crate::catalogue;
 use crate::promise;
 use crate::scenario::{KnownLocks, Scenario};
 use locklab_protocols::application::{Arrivals, Purpose};
-use locklab_protocols::contract::{Assumption, Guarantee, OperatorAct, Semantics, Trigger};
+use locklab_protocols::contract::{Assumption, Guarantee, Semantics};
 use locklab_protocols::spec::Goal;
-use locklab_sim::fault::{Fault, FaultAction, FaultSpec, LinkSelector};
+use locklab_sim::fault::Fault;
 use std::collections::BTreeSet;
-
-/// The fewest servers that a partition among them parts.
-const SERVERS_TO_PART: usize = 3;
 
 /// The demand on a scenario: whether it must put a promised guarantee to the test.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -114,22 +112,12 @@ fn moves_jobs(fault: &Fault, scenario: &Scenario) -> bool {
         && promise::strikes(fault).contains(&"clients")
 }
 
-/// Returns true if a kind of fault can be felt by this lock.
+/// Returns true if a fault can have an effect on this lock.
 pub(crate) fn can_strike(fault: &Fault, lock: &dyn AnyLock) -> bool {
-    if lock.servers() == 0 && promise::is_for_servers(fault) {
+    if why_inapplicable(fault, lock).is_some() {
         return false;
     }
-    let waits_for = fault.when.event().map(|(event, _)| event);
-    if matches!(waits_for, Some(Trigger::SessionOpened | Trigger::SessionEnded))
-        && !promise::feels_operator(lock, OperatorAct::EndSession)
-    {
-        return false;
-    }
-    let kind = &fault.kind;
-    if matches!(kind, FaultSpec::RenewalLoss(_)) {
-        return lock.semantics().renews;
-    }
-    if !kind.harm().clocks_jump_by.is_zero() {
+    if !fault.kind.harm().clocks_jump_by.is_zero() {
         let promises = lock.promises();
         let assumed: Vec<&Assumption> =
             promises.iter().flat_map(|promise| &promise.assumes).collect();
@@ -141,17 +129,7 @@ pub(crate) fn can_strike(fault: &Fault, lock: &dyn AnyLock) -> bool {
             _ => assumed.iter().any(|one| matches!(one, Assumption::ClocksJumpAtMost(_))),
         });
     }
-    if let Some(act) = kind.harm().operator {
-        return promise::feels_operator(lock, act);
-    }
-    match kind.does() {
-        FaultAction::ToLinks(LinkSelector::Shape(_), _) => lock.servers() >= SERVERS_TO_PART,
-        FaultAction::ToLinks(
-            LinkSelector::OneWay(..) | LinkSelector::BothWays(..) | LinkSelector::Sides(_),
-            _,
-        )
-        | FaultAction::ToNodes(..) => true,
-    }
+    true
 }
 
 /// The goals that some run of this lock must reach in the scenario: those that the scenario asks

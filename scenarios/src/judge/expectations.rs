@@ -15,7 +15,7 @@ pub struct Expectations {
     pub protocol: String,
     /// The name of the scenario.
     pub scenario: String,
-    /// The goals that some run must reach, or nothing counts as held.
+    /// The goals that some run must reach.
     pub goals: BTreeSet<Goal>,
     /// The expectation of each guarantee. One that is left out is not judged.
     pub guarantees: BTreeMap<Guarantee, Expectation>,

@@ -34,7 +34,7 @@ pub struct RunCounts {
     pub grants: u64,
     /// The number of messages that were sent, those of the storage left out.
     pub messages: u64,
-    /// The number of these messages that are heartbeats between servers, or responses to them.
+    /// The number of messages due to heartbeats between servers: two for each, with its response.
     pub heartbeats: u64,
     /// The number of critical sections that were aborted because their lock was lost.
     pub aborted: u64,

@@ -88,14 +88,31 @@ fn one_run_that_looked_is_enough_and_none_is_not() {
 }
 
 #[test]
-fn a_goal_that_no_run_reached_makes_what_held_worthless() {
-    let with = |totals: &Totals, goals: &[Goal]| judged_by(totals, Expectation::default(), goals);
-    assert_eq!(with(&held(1), &[Goal::Granted]).verdict, Judgement::Held);
+fn a_missed_goal_fails_the_expectation_but_keeps_the_verdict() {
+    let with = |expected, goals: &[Goal]| {
+        let cell = judged_by(&held(1), Expectation { expected, promised: true }, goals);
+        assert_eq!(cell.verdict, Judgement::Held);
+        cell.assessment.to_string()
+    };
     let missed = [Goal::Granted, Goal::LossTold];
-    let cell = with(&held(1), &missed);
-    assert_eq!(cell.verdict, Judgement::NotExercised);
-    assert_eq!(cell.reason, "no run reached loss-told");
-    assert_eq!(with(&broken(1), &missed).verdict, Judgement::Broken);
+    assert_eq!(with(Some(ExpectedVerdict::Held), &[Goal::Granted]), "as-expected");
+    assert_eq!(
+        with(Some(ExpectedVerdict::Held), &missed),
+        "blind: no run reached the goal loss-told"
+    );
+    assert_eq!(with(Some(ExpectedVerdict::NotExercised), &missed), "as-expected");
+}
+
+#[test]
+fn a_witness_decides_the_verdict_but_not_the_rate() {
+    let sample = pooled([held(1), held(2)]);
+    let mut totals = sample.clone();
+    totals.add_witness(broken(14).witness(GUARANTEE).expect("it is violated"));
+    let cell = judged(&totals, Some(ExpectedVerdict::Broken), false);
+    assert_eq!((cell.verdict, cell.first_broken_seed, cell.runs), (Judgement::Broken, Some(14), 3));
+    assert_eq!((cell.assessment, cell.break_rate), (Assessment::AsExpected, wilson(0, 2)));
+    assert_eq!(totals.take_witnesses().len(), 1);
+    assert_eq!(totals, sample);
 }
 
 #[test]

@@ -134,9 +134,8 @@ impl VerdictCounts {
         *self == Self::default()
     }
 
-    /// The verdict of the runs together, and the reason; `missed` are the goals that none of them
-    /// reached.
-    pub(super) fn verdict(&self, missed: &[Goal]) -> (Judgement, String) {
+    /// Returns the combined verdict of the runs, and the reason for it.
+    pub(super) fn verdict(&self) -> (Judgement, String) {
         let reason = |first: &Option<(u64, String)>| {
             first.as_ref().map(|(_, reason)| reason.clone()).unwrap_or_default()
         };
@@ -150,11 +149,8 @@ impl VerdictCounts {
                 reason => reason,
             };
             (Judgement::NotExercised, reason)
-        } else if missed.is_empty() {
-            (Judgement::Held, String::new())
         } else {
-            let names: Vec<&str> = missed.iter().map(|goal| goal.name()).collect();
-            (Judgement::NotExercised, format!("no run reached {}", names.join(" and ")))
+            (Judgement::Held, String::new())
         }
     }
 }

@@ -25,6 +25,7 @@ pub use anything::draw_anything;
 pub use mutation::mutate;
 
 use crate::any_lock::AnyLock;
+use crate::any_lock::applicability::why_inapplicable;
 use crate::judge::exercise::can_strike;
 use crate::promise;
 use crate::registry::RegisteredLock;
@@ -184,6 +185,11 @@ fn with_rare_faults(
         info.is_some_and(|kind| kind.few_feel_it)
             || fault.when.event().is_some_and(|(event, _)| event.is_seen_in_states())
     };
+    let is_relevant = |fault: &Fault| {
+        let threatens_promise = |act| promise::feels_operator(lock, act);
+        fault.kind.harm().operator.is_none_or(threatens_promise) && can_strike(fault, lock)
+    };
+    scenario.faults.retain(|fault| why_inapplicable(fault, lock).is_none());
     for RareFaults { stream, percent, kinds, triggers } in RARE {
         let mut chance = Chance::new(number, &(stream, lock.name()));
         if !chance.percent(percent) {
@@ -191,7 +197,7 @@ fn with_rare_faults(
         }
         let draw = FaultDraw::new(&mut chance, &scenario, lock, 100);
         let drawn = draw.of_kinds(kinds, triggers).draw(&[]);
-        if let Some(fault) = drawn.filter(|fault| is_rare(fault) && can_strike(fault, lock)) {
+        if let Some(fault) = drawn.filter(|fault| is_rare(fault) && is_relevant(fault)) {
             scenario.faults.push(fault);
             if aim.is_some_and(|promise| promise::inside(promise, &scenario).is_err()) {
                 scenario.faults.pop();

@@ -1,6 +1,7 @@
 //! Tests of this crate from the outside, in one program: to link one for each file takes longer than
 //! to compile it, and so the files share the cores. `cargo test --test all NAME` runs those of a file.
 
+mod applicability;
 mod borders;
 mod budget;
 #[cfg(unix)]
@@ -8,6 +9,7 @@ mod compared;
 mod correct_locks;
 mod determinism;
 mod expectations;
+mod field_reports;
 mod load;
 mod lock_settings;
 mod own_lock;

@@ -156,7 +156,7 @@ pub struct ReportRuns {
     pub grants: Vec<u64>,
     /// The number of messages that were sent, those of the storage left out.
     pub messages: Vec<u64>,
-    /// The number of these messages that are heartbeats between servers, or responses to them; omitted if there were none.
+    /// The number of messages due to heartbeats between servers (two for each, with its response); omitted if there were none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub heartbeats: Vec<u64>,
     /// The number of critical sections that were aborted because their lock was lost; omitted if none was.

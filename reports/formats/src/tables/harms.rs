@@ -63,5 +63,7 @@ fn missed(row: &ReportMeasures) -> Option<String> {
 /// The critical sections that did not finish because the lock was lost.
 fn aborted(row: &ReportMeasures) -> Option<String> {
     let count = row.by_run.aborted.iter().copied().fold(0, u64::saturating_add);
-    (count > 0).then(|| format!("a lost lock aborted {} in {}", many(count, "job"), many(row.grants, "grant")))
+    (count > 0).then(|| {
+        format!("a lost lock aborted {} in {}", many(count, "job"), many(row.grants, "grant"))
+    })
 }

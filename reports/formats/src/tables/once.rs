@@ -127,7 +127,7 @@ pub fn several(report: &Report, terminal: &Terminal) -> String {
 fn open(report: &Report) -> Vec<(Vec<&str>, String)> {
     let mut open: Vec<(Vec<&str>, String)> = Vec::new();
     for cell in report.sampled() {
-        for why in not_counted(cell) {
+        for why in not_counted(cell).into_iter().chain(witness(cell, report)) {
             match open.iter_mut().find(|(_, known)| *known == why) {
                 Some((guarantees, _)) => guarantees.push(&cell.guarantee),
                 None => open.push((vec![&cell.guarantee], why)),
@@ -135,6 +135,13 @@ fn open(report: &Report) -> Vec<(Vec<&str>, String)> {
         }
     }
     open
+}
+
+/// A note on a violation that only a seed outside the requested ones shows.
+fn witness(cell: &ReportCell, report: &Report) -> Option<String> {
+    let seed = cell.first_broken_seed?;
+    let is_witness = report.measures.iter().all(|row| !row.by_run.seed.contains(&seed));
+    is_witness.then(|| format!("the expected violation needs another seed; seed {seed} shows it"))
 }
 
 /// The reasons why runs did not count for a guarantee.
@@ -163,7 +170,11 @@ fn row(one: &ReportCell, last: String) -> Vec<comfy_table::Cell> {
     let alarm = if one.is_alarm() { "!" } else { "" };
     let promised = if one.promised { "promised" } else { "" };
     let by_rule = one.promised && one.expected == Some(ReportVerdict::Held);
-    let expected = one.expected.filter(|_| !by_rule).map_or("", ReportVerdict::name);
+    // The lock is known to miss a goal of the scenario, which says nothing about this verdict.
+    let by_goal = one.verdict == ReportVerdict::Held
+        && one.expected == Some(ReportVerdict::NotExercised)
+        && one.standing == CellAssessment::AsExpected;
+    let expected = one.expected.filter(|_| !by_rule && !by_goal).map_or("", ReportVerdict::name);
     let both = [promised, expected].into_iter().filter(|said| !said.is_empty());
     let standing = match one.standing {
         CellAssessment::AsExpected => TextStyle::Plain,
@@ -181,14 +192,18 @@ fn row(one: &ReportCell, last: String) -> Vec<comfy_table::Cell> {
 
 /// The cells that are not as they should be, one line each.
 pub fn complaints(report: &Report, terminal: &Terminal) -> String {
-    let mut page = String::new();
+    let (mut page, mut previous) = (String::new(), String::new());
     for cell in report.sampled().filter(|cell| cell.is_complaint()) {
         let place = match report.measures.len() {
             0 | 1 => String::new(),
             _ => format!("{} in {}: ", cell.protocol, cell.scenario),
         };
         let line = format!("NOT AS IT SHOULD BE: {place}{}", complaint(cell));
-        page += &format!("{}\n", terminal.paint(TextStyle::Bad, &terminal.wrap(&line, 4)));
+        // A missed goal is the same complaint for every guarantee.
+        if line != previous {
+            page += &format!("{}\n", terminal.paint(TextStyle::Bad, &terminal.wrap(&line, 4)));
+        }
+        previous = line;
     }
     page
 }

@@ -12,6 +12,7 @@
 use super::faults::FaultDraw;
 use super::{Draw, TRIES, millis, name, text};
 use crate::any_lock::AnyLock;
+use crate::any_lock::applicability::why_inapplicable;
 use crate::registry::RegisteredLock;
 use crate::scenario::{COMMON, ClientSettings, KnownLocks, Scenario, ServerSettings};
 use locklab_protocols::application::{Arrivals, LockDistribution, LockOrder, Workload};
@@ -258,6 +259,7 @@ impl Draw {
             with.faults.push(fault);
             scenario = with.checked(known).unwrap_or(scenario);
         }
+        scenario.faults.retain(|fault| why_inapplicable(fault, lock).is_none());
         scenario
     }
 }

@@ -1,0 +1,129 @@
+//! Whether a fault can apply to a lock at all.
+//!
+//! A run in which a fault does nothing says nothing about that fault, so such a pair of a lock and a
+//! scenario is rejected before it runs. A fault that applies but happens to have no effect, such as a
+//! jump of a wall clock that the lock never reads, is not rejected: its runs are `not-exercised`.
+
+use super::AnyLock;
+use crate::promise;
+use crate::scenario::{Scenario, granted};
+use locklab_protocols::application::Workload;
+use locklab_protocols::contract::{OperatorAct, Trigger};
+use locklab_sim::Recording;
+use locklab_sim::fault::{
+    DeleteLock, EndSession, Fault, FaultAction, FaultDuration, FaultSpec, LinkSelector, Target,
+};
+use std::time::Duration;
+
+/// The minimum number of servers for a partition `shape`, and for a minority that is not empty.
+const QUORUM_SERVERS: usize = 3;
+
+/// Returns why one of the scenario's faults cannot apply to the lock, and how to fix that.
+pub(super) fn inapplicable_fault(scenario: &Scenario, lock: &dyn AnyLock) -> Option<String> {
+    scenario.faults.iter().zip(1..).find_map(|(fault, number)| {
+        let why = why_inapplicable(fault, lock)?;
+        Some(format!("fault {number} ({}) cannot apply: {why}", fault.kind.name()))
+    })
+}
+
+/// Returns why a fault cannot apply to the lock, if it cannot.
+pub(crate) fn why_inapplicable(fault: &Fault, lock: &dyn AnyLock) -> Option<String> {
+    missing_nodes(fault, lock).or_else(|| missing_mechanism(fault, lock))
+}
+
+fn missing_nodes(fault: &Fault, lock: &dyn AnyLock) -> Option<String> {
+    let servers = lock.servers();
+    if servers == 0 && promise::is_for_servers(fault) {
+        return Some("the lock has no servers; target its clients instead".to_owned());
+    }
+    let groups = match fault.kind.does() {
+        FaultAction::ToLinks(LinkSelector::Shape(_), _) => {
+            return (servers < QUORUM_SERVERS)
+                .then(|| format!("a `shape` needs {QUORUM_SERVERS} servers; use `sides` instead"));
+        }
+        // A fault on nodes is injected only if every one of its targets exists.
+        FaultAction::ToNodes(targets, _) => targets.0.chunks(1).collect(),
+        FaultAction::ToLinks(
+            LinkSelector::OneWay(from, to) | LinkSelector::BothWays(from, to),
+            _,
+        ) => {
+            vec![&from.0[..], &to.0[..]]
+        }
+        FaultAction::ToLinks(LinkSelector::Sides(sides), _) => {
+            let exists = |target: &Target| servers_needed(*target) <= servers;
+            let occupied = sides.iter().filter(|side| side.0.iter().any(exists)).count();
+            sides.iter().filter(|_| occupied < 2).map(|side| &side.0[..]).collect()
+        }
+    };
+    let trigger_nodes = fault.when.event().map(|(_, nodes)| &nodes.0[..]);
+    let mut groups = groups.into_iter().chain(trigger_nodes);
+    groups.find_map(|group| {
+        let target = group.iter().min_by_key(|target| servers_needed(**target))?;
+        let needed = servers_needed(*target);
+        (needed > servers).then(|| {
+            format!("the lock has too few servers for `{target}`, which needs {needed}; change the target")
+        })
+    })
+}
+
+/// Returns the minimum number of servers with which a target selects any node.
+fn servers_needed(target: Target) -> usize {
+    match target {
+        Target::Server(id) => id.index() + 1,
+        Target::Minority | Target::OtherMinority => QUORUM_SERVERS,
+        Target::Followers | Target::OtherMajority => 2,
+        Target::Leader
+        | Target::Servers
+        | Target::Majority
+        | Target::LeaderMinority
+        | Target::LeaderMajority => 1,
+        Target::Holder
+        | Target::NextWaiter
+        | Target::Subject
+        | Target::Client(_)
+        | Target::Clients
+        | Target::ClientMinority
+        | Target::ClientMajority
+        | Target::Storage
+        | Target::All => 0,
+    }
+}
+
+fn missing_mechanism(fault: &Fault, lock: &dyn AnyLock) -> Option<String> {
+    let trigger = fault.when.event().map(|(trigger, _)| trigger);
+    let needs_session = matches!(trigger, Some(Trigger::SessionOpened | Trigger::SessionEnded));
+    let act = fault.kind.harm().operator;
+    let why = if matches!(fault.kind, FaultSpec::RenewalLoss(_)) && !lock.semantics().renews {
+        "the lock sends no renewals; use `cut` or `loss` instead"
+    } else if (needs_session || act == Some(OperatorAct::EndSession))
+        && !supports(lock, OperatorAct::EndSession)
+    {
+        "the lock has no session that an operator could end; for a stored record use `delete-lock`"
+    } else if act == Some(OperatorAct::DeleteLocks) && !supports(lock, OperatorAct::DeleteLocks) {
+        "the lock is not a record that an operator could delete; for a session use `end-session`"
+    } else {
+        return None;
+    };
+    Some(why.to_owned())
+}
+
+/// Returns true if an operator can do this to a holder of the lock.
+///
+/// A lock implements that in its client (`Node::operated`) and declares it nowhere, so this tries it
+/// on one holder in a short run. If the lock is not granted in that time, it is assumed to work.
+fn supports(lock: &dyn AnyLock, act: OperatorAct) -> bool {
+    const PROBE_TIME: Duration = Duration::from_secs(5);
+    let (target, lasting) = (Target::Subject.into(), FaultDuration::For(Duration::ZERO));
+    let fault = match act {
+        OperatorAct::EndSession => FaultSpec::from(EndSession { target, lasting }),
+        OperatorAct::DeleteLocks => FaultSpec::from(DeleteLock { target, lasting }),
+    };
+    let probe = Scenario::new("probe")
+        .clients(1)
+        .workload(Workload { hold: PROBE_TIME.into(), ..Workload::default() })
+        .heal_at(PROBE_TIME)
+        .settle(Duration::ZERO)
+        .fault(granted(), fault);
+    let outcome = lock.run(&probe, 1, Recording::Nothing);
+    outcome.bites.iter().all(|fault| fault.struck.is_none() || fault.count > 0)
+}
