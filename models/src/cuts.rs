@@ -59,10 +59,10 @@ impl Bound {
     /// it allows some, or is about how much there is at once.
     fn untried(self, bounds: &Bounds) -> Option<&'static str> {
         let (allowed, what) = match self {
-            Self::Retries => (bounds.retries, "clients that ask again"),
-            Self::Failures => (bounds.failures, "clients that give up"),
-            Self::Expiries => (bounds.expiries, "leases that end"),
-            Self::ServerTimers => (bounds.server_timers, "servers that ask again"),
+            Self::Retries => (bounds.retries, "client retries"),
+            Self::Failures => (bounds.failures, "client timeouts"),
+            Self::Expiries => (bounds.expiries, "lease expiries"),
+            Self::ServerTimers => (bounds.server_timers, "server retries"),
             Self::Acquires | Self::LinkRoom | Self::InFlight | Self::Constraint => return None,
         };
         (allowed == 0).then_some(what)

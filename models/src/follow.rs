@@ -91,14 +91,14 @@ impl TraceValidator {
         let lost = |state: &SystemState| self.model.without(state, (from, to, message));
         let next: Vec<SystemState> = self.states.iter().filter_map(lost).collect();
         if next.is_empty() {
-            return Err(format!("{message} from {from} to {to} is not on its way").into());
+            return Err(format!("{message} from {from} to {to} is not in flight").into());
         }
         self.states = next;
         Ok(())
     }
 
     fn instead(&self, step: &TraceStep) -> String {
-        let mut text = format!("no step of the model looks like {step:?}");
+        let mut text = format!("no model step matches {step:?}");
         for state in &self.states {
             let causes = self.model.causes(state, step);
             if causes.is_empty() {

@@ -45,7 +45,7 @@ impl<P: Protocol> LockModel<P> {
 impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
     pub(crate) fn with_timing(config: ModelConfig<P>, timing: T) -> Self {
         let nodes: Vec<NodeId> = System::new(&config.setting).nodes().collect();
-        assert!(nodes.len() <= MOST_NODES, "a state has room for {MOST_NODES} nodes");
+        assert!(nodes.len() <= MOST_NODES, "a state supports at most {MOST_NODES} nodes");
         let symmetry = Symmetry::new(&nodes, &config.alike);
         let mut model = Self {
             expander: Expander::new(config, timing, nodes, symmetry),

@@ -83,24 +83,24 @@ impl fmt::Display for StepKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Delivered { from, to, message, again } => {
-                let copy = if *again { " (and a copy stays in the network)" } else { "" };
-                write!(f, "{to} hears {message} from {from}{copy}")
+                let copy = if *again { " (a duplicate remains in flight)" } else { "" };
+                write!(f, "{to} receives {message} from {from}{copy}")
             }
             Self::Lost { from, to, message } => write!(f, "{message} from {from} to {to} is lost"),
             Self::Fired { node, timer } => write!(f, "{node}: timer {timer}"),
             Self::Died { node, during, power } => {
-                let how = if *power { "loses power" } else { "dies" };
+                let how = if *power { "loses power" } else { "crashes" };
                 match during {
                     None => write!(f, "{node} {how}"),
                     Some((kind, after)) => {
-                        write!(f, "{kind}; {node} {how} after {after} effects of this")
+                        write!(f, "{kind}; {node} {how} after {after} effects of this step")
                     }
                 }
             }
-            Self::Paused { node } => write!(f, "{node} stands still"),
-            Self::Resumed { node } => write!(f, "{node} goes on"),
+            Self::Paused { node } => write!(f, "{node} pauses"),
+            Self::Resumed { node } => write!(f, "{node} resumes"),
             Self::TimePassed => f.write_str("time passes"),
-            Self::Restarted { node } => write!(f, "{node} starts again"),
+            Self::Restarted { node } => write!(f, "{node} restarts"),
         }
     }
 }

@@ -125,7 +125,7 @@ mod tests {
         assert_eq!(all().collect::<BTreeSet<_>>().len(), all().count());
         for lock in &locks {
             let told = |setting: &Setting| setting.about != UNDOCUMENTED;
-            assert!(lock.settings.iter().all(told), "{} has a setting without a word", lock.name);
+            assert!(lock.settings.iter().all(told), "{} has a setting no message", lock.name);
             for drawn in &lock.draws {
                 let setting = lock.settings.iter().find(|setting| setting.key == drawn.key);
                 assert!(setting.is_some(), "{} has no setting `{}`", lock.name, drawn.key);

@@ -142,7 +142,7 @@ impl Artifact {
         if finding.schema != SCHEMA {
             let (path, schema) = (folder.display(), &finding.schema);
             return Err(format!(
-                "`{path}/finding.json` is `{schema}`; this Locklab reads `{SCHEMA}`"
+                "`{path}/finding.json` has schema `{schema}`; this version reads `{SCHEMA}`"
             )
             .into());
         }
@@ -197,8 +197,9 @@ fn pretty(to: &mut dyn Write, value: &impl Serialize) -> io::Result<()> {
 fn read_json<T: serde::de::DeserializeOwned>(folder: &Path, name: &str) -> Result<T, String> {
     let file = folder.join(name);
     let path = file.display();
-    let text = read_input(&file)
-        .map_err(|error| format!("cannot read `{path}`: {error}; an artifact is a folder"))?;
+    let text = read_input(&file).map_err(|error| {
+        format!("cannot read `{path}`: {error}; expected the directory of a recorded failure")
+    })?;
     serde_json::from_slice(&text).map_err(|error| format!("`{path}`: {error}"))
 }
 

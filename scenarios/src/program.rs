@@ -35,7 +35,7 @@ static CALL: LazyLock<String> = LazyLock::new(|| {
 pub fn knows(locks: Registry) {
     KnownLocks::add_to_program(locks.descriptions());
     let known = LOCKS.set(locks);
-    assert!(known.is_ok(), "the locks of a program are named once, before anything else");
+    assert!(known.is_ok(), "a program's locks must be registered once, before any other call");
 }
 
 /// The locks that this program knows: those on the shelf, unless it said others.

@@ -114,13 +114,11 @@ pub fn shrink(
     let lock = entry.build(scenario);
     let first = run(entry, scenario, source, Recording::Nothing);
     if let Some(Verdict::Unknown { reason }) = first.verdicts.get(&guarantee) {
-        return Err(
-            format!("it is not known whether {guarantee} breaks in this run: {reason}").into()
-        );
+        return Err(format!("the verdict for {guarantee} is unknown in this run: {reason}").into());
     }
     if !breaks(&first, guarantee) {
         return Err(format!(
-            "{guarantee} does not break in this run, so there is nothing to shrink"
+            "{guarantee} is not violated in this run, so there is nothing to shrink"
         )
         .into());
     }

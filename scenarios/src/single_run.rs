@@ -64,7 +64,10 @@ impl SingleRun<'_> {
             broken.iter().map(|guarantee| format!("{guarantee}: {:?}\n", self.verdicts[guarantee]));
         let (lock, scenario, seed) = (self.lock.name(), &self.scenario.name, self.outcome.seed);
         let reasons: String = reasons.collect();
-        panic!("{lock} broke a promise in {scenario}, seed {seed}\n{reasons}\n{}", self.story());
+        panic!(
+            "{lock} violated a promised guarantee in {scenario}, seed {seed}\n{reasons}\n{}",
+            self.story()
+        );
     }
 }
 

@@ -1,22 +1,19 @@
-//! The story of a run: what happened, told for readers that have not read the code.
+//! Stories: readable accounts of a run.
 //!
-//! A trace says what every node saw. A story says what it means: one line for each event that
-//! matters, in order, with its time and its node, and the moment at which each guarantee broke.
-//! To say what an event means it follows the run as an observer would: which client believes since
-//! when that it holds what, whose lease the servers ended, which node waits or stands still, which
-//! write the data stem from.
+//! A trace records what every node observed. A story interprets the trace: it has one line for each
+//! significant event, with its time and node, and marks the point at which each guarantee was
+//! violated. To do this it tracks which clients believe they hold which locks, which leases have
+//! expired, which nodes are waiting or paused, and which write produced the current data.
 //!
-//! What matters is decided by *sections*. A section is what an application does from asking for a
-//! lock to giving it back. If nothing comes of it that a reader should know, its lines are folded
-//! into a count; if something does (a pause in it, a lease that ends under it, a second holder, a
-//! refused write), they are all told. The same consequence is told in full once; after that it
-//! counts as more of the same. [`StoryDetail::Everything`] folds nothing.
+//! Lines are grouped by *critical section*, from a client's lock request to its release. An
+//! uneventful section is folded into a count. A section with a pause, an expired lease, a second
+//! holder or a rejected write is printed in full. Each kind of consequence is printed in full once,
+//! and later occurrences are counted as repeats. [`StoryDetail::Everything`] disables folding.
 //!
-//! Words are chosen, never numbers made up: everything in a story stands in the
-//! [run](RecordedRun) that it is told from.
+//! Every fact in a story comes from the [recorded run](RecordedRun).
 //!
-//! A story is told while the run is heard, so it takes a bounded amount of memory, however long the run
-//! is. What is told may still be long: an [`excerpt`] has a bounded number of lines.
+//! Stories are streamed, so memory use is bounded regardless of the length of the run. Use
+//! [`excerpt`] to bound the number of lines as well.
 
 mod clients;
 mod excerpt;

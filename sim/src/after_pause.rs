@@ -1,4 +1,5 @@
-//! The order in which a node takes what came while it stood still.
+//! The order in which a resumed node processes the messages and timers that accumulated during its
+//! pause.
 
 use crate::chance::Chance;
 use serde::{Deserialize, Serialize};

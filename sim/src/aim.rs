@@ -1,4 +1,4 @@
-//! Aiming: the nodes that targets stand for at the moment of a strike.
+//! Resolves fault targets to nodes at injection time.
 
 pub use crate::node_set::NodeSet;
 

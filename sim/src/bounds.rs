@@ -1,5 +1,4 @@
-//! The bounds of the numbers in a scenario file: stated once, for those who check them and for those
-//! who show them.
+//! Valid ranges of the numbers in a scenario file, shared by validation and documentation.
 
 use locklab_core::text::UsageError;
 
@@ -38,7 +37,7 @@ impl NumberBounds {
     /// Returns the sentence that refuses a number.
     pub fn refusal(&self, number: &str) -> String {
         let (key, Self { least, most, .. }) = (self.key(), self);
-        format!("`{key}` is {number}, but takes a whole number from {least} to {most}")
+        format!("`{key}` is {number}, but must be an integer from {least} to {most}")
     }
 }
 
@@ -49,27 +48,27 @@ const fn share(path: &'static str, about: &'static str, least: u64) -> NumberBou
 /// The event that a fault waits for, counted.
 pub(crate) const NTH: NumberBounds = NumberBounds {
     path: "fault.when.nth",
-    about: "The number of the event among those of its kind.",
+    about: "Which occurrence of the event triggers the fault.",
     least: 1,
     most: 1_000_000_000,
 };
 
 /// The share of messages that a fault loses.
 pub(crate) const LOSS: NumberBounds =
-    share("fault.loss.percent", "The number of messages of a hundred that are lost.", 1);
+    share("fault.loss.percent", "Percentage of messages that are lost.", 1);
 
 /// The share of messages that a fault doubles.
 pub(crate) const DUPLICATE: NumberBounds =
-    share("fault.duplicate.percent", "The number of messages of a hundred that arrive twice.", 1);
+    share("fault.duplicate.percent", "Percentage of messages that are duplicated.", 1);
 
 /// The share of messages that a fault holds back.
 pub(crate) const REORDER: NumberBounds =
-    share("fault.reorder.percent", "The number of messages of a hundred that are held back.", 1);
+    share("fault.reorder.percent", "Percentage of messages that are delayed.", 1);
 
 /// The rate of clocks.
 pub(crate) const CLOCK_RATE: NumberBounds = NumberBounds {
     path: "fault.clock-rate.percent",
-    about: "The seconds that clocks count in a hundred true ones.",
+    about: "Clock rate, as a percentage of real time.",
     least: 1,
     most: 10_000,
 };
@@ -77,7 +76,8 @@ pub(crate) const CLOCK_RATE: NumberBounds = NumberBounds {
 /// The irregularity of a network.
 pub(crate) const SIGMA: NumberBounds = NumberBounds {
     path: "delay.log-normal.sigma_percent",
-    about: "The standard deviation of the logarithm of a delay, in percent; for each delay.",
+    about: "Standard deviation of the logarithm of a delay, in percent. Applies to any log-normal \
+         delay.",
     least: 0,
     most: 1_000,
 };
@@ -85,14 +85,14 @@ pub(crate) const SIGMA: NumberBounds = NumberBounds {
 /// The share of messages that get lost without any fault.
 pub const LOST: NumberBounds = share(
     "network.loss_percent",
-    "The number of messages of a hundred that are lost; for a `[[network.link]]`, too.",
+    "Percentage of messages that are lost. Also valid in `[[network.link]]`.",
     0,
 );
 
 /// The share of messages that arrive twice without any fault.
 pub const DOUBLED: NumberBounds = share(
     "network.duplicate_percent",
-    "The number of messages of a hundred that arrive twice; for a `[[network.link]]`, too.",
+    "Percentage of messages that are duplicated. Also valid in `[[network.link]]`.",
     0,
 );
 

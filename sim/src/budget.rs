@@ -1,10 +1,10 @@
-//! The budget of a run: what it may use up before it ends by itself.
+//! Event and memory limits of a run.
 //!
-//! A plan from a stranger, or one that was drawn, may repeat something every microsecond, go on
-//! for a hundred years, or fill the memory of the machine. Such a run ends, and nothing that did not
-//! break in it counts as held.
+//! An untrusted or generated plan may repeat an action every microsecond, last a hundred years, or
+//! exhaust the machine's memory. Such a run stops at its limit, and guarantees that it has not
+//! violated are reported as unknown.
 //!
-//! Memory is not measured but counted, by what the run keeps: so a run that is given up ends at the
+//! Memory use is estimated from the data that the run retains, not measured, so a run stops at the
 //! same event on every machine.
 
 use crate::plan::Plan;
@@ -172,13 +172,13 @@ impl fmt::Display for EarlyEnd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Events(most) => {
-                write!(f, "the budget of {most} events (`most_events`) was used up")
+                write!(f, "the limit of {most} events (`max_events`) was reached")
             }
-            Self::AtOnce(events) => write!(f, "{events} events had happened at one moment,"),
+            Self::AtOnce(events) => write!(f, "{events} events occurred without time advancing"),
             Self::Memory(most) => {
-                write!(f, "the budget of {most} MiB of memory (`most_memory`) was used up")
+                write!(f, "the memory limit of {most} MiB (`max_memory`) was reached")
             }
-            Self::Stopped => f.write_str("somebody stopped it"),
+            Self::Stopped => f.write_str("an interrupt was received"),
         }
     }
 }

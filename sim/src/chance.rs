@@ -1,11 +1,10 @@
-//! Chance, in separate streams.
+//! Independent random number streams.
 //!
-//! Every source of chance (the network of a node, its timers, its workload, a fault) draws from a
-//! stream of its own, derived from the seed and the name of the source. Taking a fault out of a
-//! plan therefore does not reshuffle what the others draw. The generator is xoshiro256++ (Blackman
-//! and Vigna 2019), whose stream is specified and whose state is 32 bytes, for a thousand nodes
-//! have thousands of streams; how numbers are made of it is written here, so that no release of
-//! another crate can change a run.
+//! Each source of randomness (a node's network, timers and workload, or a fault) has its own
+//! stream, derived from the seed and the source's name. Removing a fault from a plan therefore does
+//! not change the other sources' values. The generator is xoshiro256++ (Blackman and Vigna 2019):
+//! its output is specified, and its 32-byte state keeps thousands of streams cheap. Sampling is
+//! implemented here so that a dependency update cannot change a run.
 
 use locklab_core::stable_hash::StableHasher;
 use locklab_core::time::nanos;

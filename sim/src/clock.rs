@@ -1,8 +1,8 @@
-//! The clocks of a node: what they show, and when they will show something.
+//! A node's clocks: their current readings, and when they will reach a given reading.
 //!
-//! A clock is a line: from a moment on it counts at a rate. Every change (a new rate, a jump, a
-//! freeze) starts a new line, and the world asks again when each timer on it is due. Rates are
-//! whole percents and readings whole nanoseconds, so nothing is ever rounded differently.
+//! A clock is piecewise linear. Each rate change, jump or freeze starts a new segment, and the
+//! simulator then reschedules the clock's timers. Rates are integer percentages and readings are
+//! integer nanoseconds, so rounding is deterministic.
 
 use crate::text::SignedDuration;
 use locklab_core::contract::{Clock, Reading};

@@ -1,5 +1,5 @@
-//! The things that a run comes by: the situations in which faults strike, and the events that
-//! follow on each other.
+//! Coverage of a run: the situations in which faults were injected, and the event sequences that
+//! occurred.
 
 use crate::outcome::{Coverage, Situation};
 use locklab_core::contract::Trigger;

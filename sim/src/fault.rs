@@ -1,14 +1,14 @@
-//! Faults: the one vocabulary of what can go wrong.
+//! Fault definitions.
 //!
-//! A fault is data: [when](StrikeTime) it strikes, and [what](FaultSpec) it does, to
-//! [which nodes](Target) and for [how long](FaultDuration). It is written in scenario files, drawn by
-//! generators, shrunk and replayed. Every fault knows its heal: at the end of its time, or when all
-//! faults end, whatever it did is undone.
+//! A fault is data: [when](StrikeTime) it is injected, [what](FaultSpec) it does, [which
+//! nodes](Target) it affects and [how long](FaultDuration) it lasts. Faults can be written in
+//! scenario files, generated, shrunk and replayed. A fault is undone when its duration elapses or
+//! when all faults are healed.
 //!
-//! A kind of fault is one file below `kinds/`: all that is to be known of it without a host stands
-//! there ([`FaultKind`]). What it [does](FaultAction) is said in the few terms that hosts know, and the
-//! [engine](crate::fault_engine) decides when it happens, where, and until when. So the simulator and the live host
-//! have one behaviour, and only carry it out.
+//! Each kind of fault has one file under `kinds/` with its host-independent behaviour
+//! ([`FaultKind`]). It maps to one of a few [actions](FaultAction) that hosts implement, and the
+//! [engine](crate::fault_engine) decides when and where each action applies. The simulator and the
+//! process hosts therefore share the same fault semantics.
 
 mod does;
 mod extremes;

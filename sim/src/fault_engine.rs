@@ -1,12 +1,13 @@
-//! The fault engine: when and where faults strike, and when they are over, the same for every host.
+//! The fault engine: decides when and where faults start and end, identically for every host.
 //!
-//! The engine waits for events, aims, strikes, counts what is felt, and ends it again. It knows no
-//! time, no nodes and no links of its own: a [`Host`] says what it means there to stop a node, to
-//! cut a link or to set a clock, and brings back what is [due](ScheduledAction) when its time has come.
+//! The engine waits for trigger events, resolves targets, injects faults, counts their effects and
+//! ends them. It has no clock, nodes or links. A [`Host`] implements actions such as pausing a
+//! node, cutting a link or setting a clock, and calls back when a [scheduled
+//! action](ScheduledAction) is due.
 //!
-//! While a host carries something out, an event may happen at which the next fault strikes. So the
-//! functions of this module take the host, whose engine is a part of it, and leave the engine
-//! ready for the next one before they ask the host for anything.
+//! An action may produce an event that triggers another fault. The functions here therefore take
+//! the host, which owns the engine, and leave the engine in a consistent state before each call
+//! into the host.
 
 use crate::chance::Chance;
 use crate::fault::LinkFault;

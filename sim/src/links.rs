@@ -1,7 +1,7 @@
-//! The links between nodes: whether a message arrives, how often, and when.
+//! Links between nodes: whether, how often and when a message arrives.
 //!
-//! The policy is a chain of rules: those that faults have put on links are asked first for a cut,
-//! then for a loss, then for doubling and delay; the links' own quality comes last.
+//! Rules installed by faults are applied first (cuts, then loss, then duplication and delay),
+//! followed by the link's base settings.
 
 use crate::chance::Chance;
 use crate::fault::{LinkFault, Target, Targets};

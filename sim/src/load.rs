@@ -1,10 +1,10 @@
-//! The load of servers: the time that each message takes a server, and the line of messages before it.
+//! Server load: service time per message, and queueing.
 //!
-//! A server takes one message after the other. What arrives meanwhile stands in line, and so a server that
-//! is busy for much of the time answers late long before it cannot keep up. The line is measured in two ways
-//! that know nothing of each other: how long it is at each moment, and how long each message stood in it.
-//! Little's law ("A proof for the queuing formula L = λW", 1961) says that both add up to the same, in every
-//! run. If they do not, a message was lost on the way from the line to the server, or served twice.
+//! A server processes one message at a time while the others queue, so a busy server responds
+//! slowly well before it saturates. The queue is measured in two independent ways: its length over
+//! time, and the waiting time of each message. By Little's law ("A proof for the queuing formula L
+//! = λW", 1961) both totals are equal in every run. A mismatch means that a message was dropped
+//! from the queue or served twice.
 
 mod over_time;
 

@@ -1,4 +1,4 @@
-//! Names that people type, and what they may have meant.
+//! Suggestions for misspelled names.
 
 /// So many letters are the beginning of a name.
 const BEGINNING: usize = 4;
@@ -21,7 +21,7 @@ pub fn unknown<'a>(kind: &str, typed: &str, known: impl IntoIterator<Item = &'a 
     let known: Vec<&str> = known.into_iter().collect();
     match nearest(typed, known.iter().copied()) {
         Some(name) => format!("unknown {kind} `{typed}`; did you mean `{name}`?"),
-        None => format!("unknown {kind} `{typed}`; there are: {}", known.join(", ")),
+        None => format!("unknown {kind} `{typed}`; expected one of: {}", known.join(", ")),
     }
 }
 

@@ -1,4 +1,4 @@
-//! The network: how long a message takes, and whether it arrives at all.
+//! The network model: message delay and loss.
 
 mod delay;
 mod topology;

@@ -1,4 +1,4 @@
-//! Sets of nodes: those that a fault strikes, and the two ends of a rule on links.
+//! Sets of nodes, used for fault targets and link endpoints.
 
 /// A set of nodes, by their positions.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

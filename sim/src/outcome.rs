@@ -71,7 +71,7 @@ impl fmt::Display for TruncatedFault {
         let millis = |time: Duration| Duration::from_millis(time.as_millis() as u64);
         let (after, whole) = (millis(self.after), millis(self.whole));
         let (after, whole) = (humantime::format_duration(after), humantime::format_duration(whole));
-        write!(f, "cut short by the heal after {after} of {whole}")
+        write!(f, "healed early, after {after} of {whole}")
     }
 }
 
@@ -110,8 +110,8 @@ pub fn never_felt(bites: &[Bites]) -> Option<String> {
     let Bites { kind, struck, .. } = &bites[position];
     let number = position + 1;
     Some(match struck {
-        Some(at) => format!("fault {number} ({kind}) struck at {at} and bit nothing"),
-        None => format!("fault {number} ({kind}) never struck"),
+        Some(at) => format!("fault {number} ({kind}) was injected at {at} but had no effect"),
+        None => format!("fault {number} ({kind}) was never injected"),
     })
 }
 

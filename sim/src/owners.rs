@@ -1,4 +1,4 @@
-//! The servers' account of their locks, as a host follows it while the servers take their steps.
+//! Tracks server-side lock ownership as the servers take steps.
 
 use locklab_core::account::Account;
 use locklab_core::contract::{Event, LeaseEvent, ServerView};

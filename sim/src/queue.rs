@@ -1,11 +1,11 @@
-//! The event queue: what happens next.
+//! The event queue.
 //!
-//! Events at the same moment happen in the order in which they were put in. The queue is a wheel
-//! of buckets, each a quarter of a millisecond wide, for about the next second, where messages
-//! and most timers are; a heap for what is later; and a small heap for the bucket at hand, the
-//! only place where order costs anything. What is to happen lies in a slab, so that a large message
-//! is moved twice and not at every comparison. A bucket is a list that is linked through the slab:
-//! the wheel allocates nothing, and stays in the processor's cache.
+//! Events scheduled for the same time run in insertion order. The queue has three parts: a timing
+//! wheel with 0.25 ms buckets for roughly the next second, which holds messages and most timers; a
+//! heap for later events; and a small heap for the current bucket, the only place where events are
+//! sorted. Payloads live in a slab, so a large message is moved twice rather than on every
+//! comparison. Buckets are linked lists through the slab, so the wheel does not allocate and stays
+//! in cache.
 
 use locklab_core::time::Time;
 use std::cmp::Reverse;

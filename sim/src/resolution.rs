@@ -1,4 +1,4 @@
-//! The resolution in which a run is counted: moments by their seconds, durations by rounded lengths.
+//! Bucketing for metrics: times by second, durations by rounded length.
 
 use locklab_core::time::Time;
 

@@ -1,8 +1,7 @@
-//! Plays one run.
+//! Executes one run.
 //!
-//! Each run has a fresh OS thread, so that nothing is left of the run before it: not the order of a
-//! standard hash map, not a thread-local counter. With `--cfg madsim` it has a runtime of its own as
-//! well (see `runtime`).
+//! Each run uses a fresh OS thread, so thread-local state such as hash map ordering cannot leak
+//! from an earlier run. With `--cfg madsim` it also gets its own runtime (see `runtime`).
 
 use crate::outcome::{RunOutcome, TraceEntry};
 use crate::plan::Plan;

@@ -1,19 +1,22 @@
-//! A schedule: what chance decides in a run, written down.
+//! Schedules: a run's random decisions, recorded explicitly.
 //!
-//! A seed says it too, but only for as long as nobody changes how chance is drawn. A schedule says
-//! it by meaning: the third message from `c1` to `s1` arrives after 4 ms; the second time that
-//! `c2` waits at random it waits 130 ms. So a run that is [played](crate::play) from it stays the
-//! same run when other code draws more, less, or otherwise than before.
+//! A seed reproduces a run only while the code consumes random numbers in the same way. A schedule
+//! records each decision by meaning instead: the third message from `c1` to `s1` arrives after 4
+//! ms; the second random wait of `c2` lasts 130 ms. A run [replayed](crate::play) from a schedule
+//! is therefore unaffected by changes to sampling elsewhere.
 //!
-//! A schedule need not be complete. What it leaves out is decided the plain way, without any seed:
-//! a message arrives after the link's least delay (or, where there is none, the usual one) and is
-//! neither lost nor doubled, unless all are; an application takes the first of its choices; a node
-//! that stood still takes due timers before the messages that wait; a message takes a server the least
-//! time, or the usual one. A timer takes the least of its
-//! range, and each node a fixed share of the range more, or nodes that draw a time to get out of
-//! each other's way (candidates of an election) never would. A schedule from which everything that
-//! does not matter has been taken out is therefore short, and shows what a failure needs of chance;
-//! often that is nothing.
+//! A schedule may be partial. Missing decisions get deterministic defaults:
+//!
+//! - A message arrives after the link's minimum delay (or its typical delay if it has no minimum),
+//!   and is not lost or duplicated unless all messages are.
+//! - An application takes its first choice.
+//! - A resumed node handles due timers before queued messages.
+//! - A server processes a message in the minimum (or typical) service time.
+//! - A timer uses the minimum of its range plus a fixed offset per node. Without the offset, nodes
+//!   that rely on random timeouts, such as election candidates, would collide forever.
+//!
+//! A shrunk schedule is therefore short, often empty, and shows which random decisions a failure
+//! depends on.
 
 use crate::text::duration;
 use locklab_core::id::NodeId;
@@ -142,7 +145,7 @@ impl TryFrom<Form> for Schedule {
             if arrives.len() > 2 {
                 let times = arrives.len();
                 return Err(format!(
-                    "message {nth} from {from} to {to} arrives {times} times; at most 2"
+                    "message {nth} from {from} to {to} arrives {times} times; the maximum is 2"
                 ));
             }
             let arrives = arrives.into_iter().map(|Arrival(after)| after).collect();
@@ -157,7 +160,7 @@ impl TryFrom<Form> for Schedule {
         }
         for Draw { node, nth, drawn } in form.draws {
             if schedule.draws.insert((node, nth), drawn).is_some() {
-                return Err(format!("draw {nth} of {node} is listed twice"));
+                return Err(format!("random choice {nth} of {node} is listed twice"));
             }
         }
         for Ahead { node, nth, messages } in form.ahead {

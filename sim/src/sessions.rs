@@ -1,7 +1,7 @@
-//! Events of the servers together that no node reports: a server begins to lead, a session is opened or ended.
+//! Cluster-level events that no node reports: a new leader, or a session that opens or ends.
 //!
-//! Such an event would be one more in the stream of every run, and change its hash. So a host looks at the states of
-//! the servers after each of their steps, and only while a fault waits for something of the kind.
+//! Adding them to the observation stream would change every trace hash. Instead, the host inspects
+//! server state after each step, and only while a fault is waiting for such an event.
 
 use locklab_core::contract::{Role, ServerView, Trigger};
 use locklab_core::id::{ClientId, NodeId, ServerId};

@@ -1,8 +1,7 @@
-//! Ends the runs of this process before their time.
+//! Interrupts the runs of this process.
 //!
-//! A run may simulate a century, and whoever asks it to stop does not want to wait for its end. A request
-//! to stop, such as Ctrl-C, concerns the whole process, and so does this. What a run says that was
-//! stopped must not be counted: it would be another one each time.
+//! A run may simulate a century, so Ctrl-C cannot wait for it to finish. The stop request applies
+//! to the whole process. Results of an interrupted run are not reproducible and must be discarded.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

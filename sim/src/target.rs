@@ -1,4 +1,4 @@
-//! Targets: nodes by number, or by the role that they have when a fault strikes.
+//! Fault targets: nodes selected by number, or by their role at injection time.
 
 use crate::names;
 use locklab_core::id::{ClientId, NodeId, ServerId};
@@ -132,8 +132,8 @@ impl FromStr for Target {
 
 fn parse_number(text: &str, number: &str) -> Result<u32, String> {
     match number.parse() {
-        Ok(0) => Err(format!("`{text}` names no node; numbers start at 1")),
-        Err(_) => Err(format!("`{text}` names no node: it has no such number")),
+        Ok(0) => Err(format!("`{text}` is not a node; numbers start at 1")),
+        Err(_) => Err(format!("`{text}` is not a node: invalid number")),
         Ok(number) => Ok(number),
     }
 }
@@ -234,7 +234,7 @@ impl<'de> Deserialize<'de> for Targets {
                     targets.push(text.parse().map_err(serde::de::Error::custom)?);
                 }
                 if targets.is_empty() {
-                    return Err(serde::de::Error::custom("a list of targets needs at least one"));
+                    return Err(serde::de::Error::custom("a list of targets must not be empty"));
                 }
                 Ok(Targets(targets))
             }

@@ -1,8 +1,8 @@
-//! The trace of a run in the making: kept, or handed on while the run goes on.
+//! Collects or streams the trace of a run.
 //!
-//! A trace grows with its run, and a simulated hour of a busy lock is a gigabyte. So whoever wants
-//! to hear a long run listens: what happens goes in batches to the thread that asked for the run, a
-//! few of them at a time, and is gone when it was heard.
+//! One simulated hour of a busy lock produces about a gigabyte of trace. A listener therefore
+//! receives events in batches on the calling thread, through a bounded channel, and each batch is
+//! dropped after use.
 
 use crate::outcome::TraceEntry;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};

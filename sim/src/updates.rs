@@ -1,7 +1,7 @@
-//! The updates of a run, and those of them that were lost.
+//! Counts the updates of a run, and those that were lost.
 //!
-//! A write builds on the version that its writer had read. What others wrote since is not in the new value: it
-//! is lost, whether it was one write or several that built on each other.
+//! A write is based on the version that its writer read. Every write made since that version is
+//! missing from the new value and counts as lost.
 
 use locklab_core::id::{LockId, Version};
 use std::collections::BTreeMap;

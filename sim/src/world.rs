@@ -1,13 +1,12 @@
-//! The world of one run: nodes, network, faults, and the loop that plays them.
+//! The state and event loop of one run.
 //!
-//! The loop pops the next event, moves the clocks to it, and lets it happen: a message arrives, a
-//! timer is due, a fault strikes or ends. A node that is up and not held up takes its step in
-//! place. Its effects wait in a queue of the node's own and are applied one by one, because a
-//! fault can fall between any two of them: a crash drops the rest, a pause or a slow disk keeps
-//! the rest until the node goes on.
+//! The loop pops the next event, advances the clocks and handles it: a message arrives, a timer
+//! fires, or a fault starts or ends. A running node takes its step immediately. Its effects are
+//! queued and applied one at a time, because a fault can occur between any two: a crash drops the
+//! remaining effects, and a pause or a slow disk defers them.
 //!
-//! The world knows no type of any lock. Nodes, messages and timers are in an [`AnySystem`], and what travels here are
-//! handles of them.
+//! The world is not generic over the lock. Nodes, messages and timers live in an [`AnySystem`], and
+//! the world passes handles to them.
 
 mod faults;
 mod group_commit;

@@ -65,13 +65,13 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
             };
             let local = symmetry.locals.get(permutation, local);
             let (Some(local), Some(cause)) = (local, cause) else {
-                symmetry.contradict(|| "a step has no counterpart".to_owned());
+                symmetry.contradict(|| "a step has no symmetric counterpart".to_owned());
                 return choice;
             };
             choices.push(self.choices.get(bare(usize::from(places[slot]), local, cause)));
         }
         if choices.iter().any(|choice| choice.len() != choices[0].len()) {
-            symmetry.contradict(|| "a step can go more ways at one node".to_owned());
+            symmetry.contradict(|| "a step has more outcomes at one node".to_owned());
             return choice;
         }
         for way in 0..choices[0].len() {
@@ -119,7 +119,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
                 let mut there = sent.iter().filter(|other| self.ends(**other) == link);
                 let Some(counterpart) = there.nth(rank) else {
                     symmetry.contradict(|| {
-                        format!("no counterpart is sent of {:?}", self.message(*message))
+                        format!("no symmetric counterpart of {:?} is sent", self.message(*message))
                     });
                     return;
                 };
@@ -144,7 +144,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         let image = |permutation| self.readiness(symmetry.locals.get(permutation, now)?).later;
         match permutations.map(image).collect::<Option<Vec<u32>>>() {
             Some(orbit) => self.pair_locals(symmetry, &orbit),
-            None => symmetry.contradict(|| "time passes at a node alone".to_owned()),
+            None => symmetry.contradict(|| "time advances at only one node".to_owned()),
         }
     }
 
@@ -185,7 +185,8 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
     fn pair_observers(&self, symmetry: &Symmetry, orbit: &[u32]) {
         let broken = |observer: &u32| &self.observers.get(*observer).broken;
         if orbit.iter().any(|observer| broken(observer) != broken(&orbit[0])) {
-            symmetry.contradict(|| "what breaks for one does not for another".to_owned());
+            symmetry
+                .contradict(|| "a violation at one node has no symmetric counterpart".to_owned());
         }
         symmetry.state(&symmetry.observers, "view", orbit);
     }
@@ -206,7 +207,9 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
             };
             let (observer, goals) = bare(key);
             if goals != observed.1 {
-                symmetry.contradict(|| "what one reaches another does not".to_owned());
+                symmetry.contradict(|| {
+                    "a goal reached by one node is not reached by its counterpart".to_owned()
+                });
             }
             orbit.push(observer);
         }

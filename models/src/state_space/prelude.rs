@@ -109,7 +109,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         let ways = self.expander().bare(slot, state.nodes[slot], cause);
         let transition = ways.first().copied();
         let transition =
-            transition.unwrap_or_else(|| panic!("{cause:?} of a prelude cannot happen"));
+            transition.unwrap_or_else(|| panic!("{cause:?} of a prelude is not enabled"));
         SystemAction::Step { node: slot as u8, cause, transition, keep: false }
     }
 }

@@ -84,7 +84,7 @@ impl<P: Protocol> Timing<P> for Timed<P> {
                 let name = self.protocol;
                 assert!(
                     arming.has_read_clock,
-                    "{name} keeps readings of clocks: the timed model cannot tell its time"
+                    "{name} stores clock readings, which the timed model does not support"
                 );
                 Span::from(Duration::from_nanos(reading.0 - ALWAYS.0))
             }

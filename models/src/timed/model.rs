@@ -18,13 +18,13 @@ impl<P: Protocol> TimedModel<P> {
     /// still, or if messages take longer than they may.
     pub fn new(config: TimedConfig<P>) -> Self {
         let TimedConfig { untimed, times, is_measured } = config;
-        assert!(times.rate_percent < 100, "a clock that stands still has no bound");
+        assert!(times.rate_percent < 100, "the drift of a stopped clock is unbounded");
         assert!(times.tick.as_nanos() > 1, "a tick has two halves");
         assert!(
             !times.takes_time || times.delay != Some(0),
-            "a message takes time, and takes none"
+            "the minimum message delay exceeds the maximum"
         );
-        assert!(!untimed.bounds.in_order, "the timed model has no links that keep an order");
+        assert!(!untimed.bounds.in_order, "the timed model does not support ordered links");
         let untimed = ModelConfig {
             bounds: Bounds { server_timers: u8::MAX, ..untimed.bounds },
             readings: vec![ALWAYS],

@@ -74,7 +74,7 @@ fn has(story: Option<Vec<String>>, what: &str) -> bool {
 fn crashes_and_restarts_break_what_forgets() {
     let crash = Bounds { crashes: 1, crashing: CrashingNodes::Servers, ..Bounds::default() };
     let story = token_order(Keeps::Nothing, crash);
-    assert!(has(story.clone(), "dies") && has(story, "starts again"));
+    assert!(has(story.clone(), "dies") && has(story, "restarts"));
     assert_eq!(token_order(Keeps::Nothing, Bounds::default()), None);
     assert_eq!(token_order(Keeps::Unsynced, crash), None, "a disk outlives a process");
 }
@@ -112,7 +112,7 @@ fn a_crash_falls_between_two_effects() {
 #[test]
 fn duplicates_break_what_counts_messages() {
     let twice = Bounds { duplicates: 1, ..Bounds::default() };
-    assert!(has(token_order(Keeps::Synced, twice), "a copy stays in the network"));
+    assert!(has(token_order(Keeps::Synced, twice), "a duplicate remains in flight"));
     assert_eq!(token_order(Keeps::Synced, Bounds::default()), None);
 }
 

@@ -191,7 +191,7 @@ fn redlock_forgets_a_vote_with_a_crash() {
     // That nothing breaks where no lease ends is no proof for leases, and does not read like one.
     let (_, exclusion) = &report.outcomes[1];
     let CheckOutcome::Exhausted { untried } = exclusion else { panic!("{exclusion:?}") };
-    assert!(untried.contains(&"leases that end"), "{untried:?}");
+    assert!(untried.contains(&"lease expiries"), "{untried:?}");
 }
 
 /// By the servers' account one client has the lock, also when a server ends its lease early. The

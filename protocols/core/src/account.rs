@@ -1,26 +1,24 @@
-//! The servers' account of their locks, followed as it changes.
+//! Tracks server-side lock ownership.
 //!
-//! A protocol derives the owners of a lock from the states of its live servers
-//! ([`Protocol::owners`](crate::contract::Protocol::owners)). An [`Account`] keeps the last answer for each lock and reports every
-//! change as [`Event::Owners`], after the modes of the owners if the lock has any. If an owner
-//! disappears because its lease ran out on a server, the servers ended the lease, and
-//! [`Event::LeaseEnded`] is reported first. If it disappears in any other way without having
-//! released the lock (a crash, a failover), the lock was simply lost.
+//! A protocol derives the owners of a lock from the state of its running servers
+//! ([`Protocol::owners`](crate::contract::Protocol::owners)). An [`Account`] caches the result for
+//! each lock and reports every change as [`Event::Owners`], preceded by the owners' modes if the
+//! lock has modes. If an owner disappears because its lease expired on a server,
+//! [`Event::LeaseEnded`] is reported first. If it disappears for any other reason without releasing
+//! the lock, such as a crash or failover, the lock was lost.
 //!
-//! The host knows whether a lease ran out: from a [`LeaseEvent::Expired`] of the current step, or
-//! from one that has not left its server yet, because the server waits for its disk.
+//! The host detects expiry from a [`LeaseEvent::Expired`] in the current step, or from one that is
+//! still waiting for its server's disk.
 //!
-//! A lease may run out while the live servers together have no account: the last server of a
-//! majority is down by the time the leader hears that it agreed, or a new leader does not know yet
-//! what is committed. The lease has ended all the same, and this is reported at once; the change of
-//! owners follows when there is an account again. A grant may fall into such a time as well. If its
-//! lease runs out before there is an account again, or in the very step that brings the account
-//! back, the account never lists the owner, but the lease has ended all the same. So it is with a
-//! lease that began before its grant, and ends in the same step.
+//! Ownership can be temporarily undefined: the last server of a majority may be down by the time
+//! the leader receives its acknowledgement, or a new leader may not yet know what is committed. A
+//! lease that expires during such a period is reported immediately, and the change of owners
+//! follows once ownership is defined again. If a lease is both granted and expired during that
+//! period, or in the step that ends it, its owner is never listed but the expiry is still reported.
+//! The same applies to a lease that started before its grant and expires in the same step.
 //!
-//! A lock without servers has no state of theirs to look at: its clients are peers, and their own
-//! reports are the account. What a peer holds ends with its life, for nobody else can know that it
-//! died: others wait until it is back.
+//! For a lock without servers, ownership comes from the peers' own reports. A peer's ownership ends
+//! with its incarnation. Other peers cannot know that it crashed, and wait until it restarts.
 
 #[cfg(test)]
 mod tests;

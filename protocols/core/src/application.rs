@@ -1,12 +1,12 @@
-//! The application that uses the locks: critical sections around reads and writes of a resource.
+//! The simulated application: critical sections that read and write a shared resource.
 //!
-//! The application is the same for all protocols. It acquires a lock (or several), reads the
-//! guarded resource, works, checks that it still holds the lock, writes the resource back with its
-//! token, releases the lock, waits, and starts again. The check and the write are two steps: a
-//! process can stop between any two instructions, and no check closes that window.
+//! All protocols run the same application. It acquires one or more locks, reads the protected
+//! resource, works, checks that it still holds the lock, writes the resource with its token,
+//! releases the lock, waits, and repeats. The check and the write are separate steps, because a
+//! process can pause between any two instructions.
 //!
-//! It stops relying on a lock when its client says that the lock is lost, or when the storage
-//! says that its token is stale; a write that it has already decided on still goes out.
+//! The application stops using a lock when its client reports the lock as lost, or when the storage
+//! rejects its token as stale. A write that has already passed the check is still sent.
 
 mod arrivals;
 mod purpose;

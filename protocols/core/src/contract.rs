@@ -1,49 +1,48 @@
-//! The contract between a lock and whatever runs it.
+//! The interface between a lock and the host that runs it.
 //!
-//! A lock is a set of nodes, and a node is a value with one transition: [`Node::step`] takes one
-//! [`Input`] and leaves an ordered list of [`Effect`]s. Nothing else goes in or out: no socket, no
-//! clock, no random number. The same node therefore runs in a simulator, in a model checker and
-//! on a real network, and what one of them finds is true of the code that the others run.
+//! A lock is a set of nodes, and each node is a state machine: [`Node::step`] takes one [`Input`]
+//! and produces an ordered list of [`Effect`]s. A node has no other access to the network, clocks
+//! or randomness. The same code therefore runs in the simulator, in the model checker and as a real
+//! process.
 //!
-//! A [`Protocol`] is a configuration value that builds the nodes. Its *servers* keep the locks;
-//! its *clients* speak to them on behalf of an [application](crate::application), which lives in
-//! the client's process, hears [`LockEvent`]s and gives [`Command`]s. The resource that the lock
-//! guards lives on a [storage](crate::storage) node. [`System`](crate::system::System) puts all of
-//! them together.
+//! A [`Protocol`] is a configuration value that builds the nodes. Its *servers* store the locks.
+//! Its *clients* talk to them on behalf of an [application](crate::application), which runs in the
+//! client's process, issues [`Command`]s and receives [`LockEvent`]s. The resource that the lock
+//! protects is on a [storage](crate::storage) node. [`System`](crate::system::System) combines them
+//! all.
 //!
-//! # Time and chance
+//! # Time and randomness
 //!
-//! A node learns of time only by its timers. It says which of its clocks a timer runs on: the
-//! monotonic one, or the wall clock, on which a timer fires early when the clock jumps forward
-//! and late when it jumps back. Chance enters as the range of a timer, or as a
-//! [draw](Effects::draw), and the host samples it. A protocol that must compare readings (an
-//! absolute expiry that it writes to disk, say) asks with [`Effects::read_clock`] and hears
-//! [`Input::Clock`] next; there is no other way to read a clock.
+//! A node observes time through timers. Each timer runs on either the monotonic clock or the wall
+//! clock; a wall-clock timer fires early if the clock jumps forward and late if it jumps back. For
+//! randomness, a node gives a timer a range or requests a [random value](Effects::draw), and the
+//! host samples it. A protocol that needs clock readings, for example to persist an absolute expiry
+//! time, calls [`Effects::read_clock`] and receives [`Input::Clock`] as its next input. There is no
+//! other way to read a clock.
 //!
-//! # Duties of a host
+//! # What a host guarantees
 //!
-//! 1. One step at a time. The effects of a step are applied in their order. After a `sync`, every
-//!    earlier write is durable before any later effect leaves the node. A crash may fall between
-//!    any two effects: those before it happened, those after it did not.
-//! 2. A node that stood still is handed what came meanwhile: the timers in the order in which they
-//!    fell due, the messages in the order in which they came, and both mixed in *any* way. Votes or
-//!    a grant may so come before the timer that ended their validity long ago. Nor may a protocol
-//!    depend on the order of the timers for its safety: the model checker does not grant it.
-//! 3. A restarted node is built by its [`Protocol`] from what is left of its [`Disk`], and from
-//!    nothing else. Its first input is [`Input::Started`], with an incarnation that this node
-//!    never had before.
-//! 4. Arming a timer that is armed replaces it. A late fire is harmless, and so is a spurious
-//!    one: a host may deliver a timer that has just been disarmed or replaced.
-//! 5. Check, then act, is two steps: between an application's check that it still holds the lock
-//!    and its write leaving the process, a pause may fall.
-//! 6. The answers to [`Effects::read_clock`] and [`Effects::draw`] are the very next inputs of
-//!    the node, in the order of the questions. A crash may fall before them, a pause too.
+//! 1. A node takes one step at a time, and its effects are applied in order. After a `sync`, every
+//!    earlier write is durable before any later effect leaves the node. A crash may occur between
+//!    any two effects, in which case only the earlier ones take place.
+//! 2. A resumed node receives its overdue timers in deadline order and its queued messages in
+//!    arrival order, interleaved *arbitrarily*. A vote or grant may therefore arrive before the
+//!    timer that invalidated it. Safety must not depend on the order of timers either, because the
+//!    model checker does not preserve it.
+//! 3. A restarted node is built by its [`Protocol`] solely from what remains on its [`Disk`]. Its
+//!    first input is [`Input::Started`], with a new incarnation number.
+//! 4. Arming an armed timer replaces it. Protocols must tolerate late and spurious firings: a host
+//!    may deliver a timer that has just been disarmed or replaced.
+//! 5. Check-then-act takes two steps. A pause may occur between an application's check that it
+//!    holds the lock and its write.
+//! 6. The results of [`Effects::read_clock`] and [`Effects::draw`] are the node's next inputs, in
+//!    request order. A crash or a pause may occur before they are delivered.
 //!
-//! # A whole lock
+//! # A complete example
 //!
-//! The smallest lock that is one: a server that grants it to the first client that asks, until
-//! that client returns it. It is no good (a dead owner keeps it for ever; it repeats its tokens
-//! after a crash), and the suite says so.
+//! This minimal lock has one server, which grants the lock to the first client that requests it
+//! until that client releases it. The test suite finds both of its flaws: a crashed owner keeps the
+//! lock forever, and the server reuses tokens after a crash.
 //!
 //! ```
 //! use locklab_core::prelude::*;

@@ -1,9 +1,9 @@
-//! A family: the locks of one folder, as hosts, checkers and suites see them.
+//! Lock families: the metadata that hosts, checkers and suites need about the locks in one
+//! directory.
 //!
-//! Locks of a family share one protocol type and differ by a value of it. The folder says here,
-//! once, all that others need to know of them besides the protocol itself: names, settings, what a
-//! search draws, what a model checks. No code outside the folder asks for the name of a lock to
-//! know what it is.
+//! The locks of a family share a protocol type and differ in its value. The family declares their
+//! names, their settings, the values that a search generates, and the model configurations to
+//! check. Code outside the directory never branches on a lock's name.
 
 mod compiled;
 mod settings;
@@ -339,12 +339,12 @@ fn check_keys(
     voids: &[(&str, &[&str])],
 ) -> Result<(), (String, String)> {
     if let Some(key) = values.keys().find(|key| unused.contains(&key.as_str())) {
-        return Err((key.clone(), "is no setting of this lock".to_owned()));
+        return Err((key.clone(), "is not a setting of this lock".to_owned()));
     }
     for (flag, voided) in voids {
         let key = voided.iter().find(|key| values.contains_key(**key));
         if let Some(key) = key.filter(|_| values.get(*flag) == Some(&Value::Bool(true))) {
-            return Err(((*key).to_owned(), format!("has no meaning where `{flag}` is true")));
+            return Err(((*key).to_owned(), format!("has no effect when `{flag}` is true")));
         }
     }
     Ok(())

@@ -1,8 +1,7 @@
-//! The names of nodes, locks and tokens.
+//! Identifiers of nodes, locks and tokens.
 //!
-//! Every id is a newtype over a number that starts at 1, so that the numbers that people read
-//! (`c1`, `s2`, `L1`) are those that programs store. Nothing here is a wall-clock time, a random
-//! value or an address.
+//! Each is a newtype over a number that starts at 1, so displayed names (`c1`, `s2`, `L1`) match
+//! stored values. None depends on wall-clock time, randomness or addresses.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

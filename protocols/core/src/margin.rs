@@ -1,5 +1,4 @@
-//! The margin of a lease when clocks are wrong: the arithmetic that every lock with leases needs
-//! for its promises.
+//! Computes the safety margin of a lease under clock drift.
 
 use crate::time::nanos;
 use std::time::Duration;
@@ -23,8 +22,10 @@ pub fn check_validity(lease: Duration, validity: Duration) -> Result<(), (String
     if validity >= LEAST_VALIDITY {
         return Ok(());
     }
-    let why =
-        format!("is {lease:?}, of which the margin (`drift_percent`) leaves clients {validity:?}");
+    let why = format!(
+        "is {lease:?}, which leaves clients only {validity:?} after the drift margin \
+             (`drift_percent`)"
+    );
     Err(("lease".to_owned(), why))
 }
 

@@ -1,9 +1,7 @@
-//! Configurations for a model checker, as data: a protocol in a setting, bounds, and what must be
-//! found.
+//! Model checker configurations: a protocol, its environment, bounds and expected results.
 //!
-//! Nothing here searches, so the folder of a lock can hold its configurations without depending on
-//! the crate that does. An untimed search takes a [`ModelConfig`], a search in which time passes a
-//! [`TimedConfig`].
+//! These are plain data, so a lock can define its configurations without depending on the model
+//! checker. An untimed search takes a [`ModelConfig`], and a timed search a [`TimedConfig`].
 
 mod border;
 mod bounds;

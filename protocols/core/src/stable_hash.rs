@@ -1,10 +1,9 @@
-//! A hash that is the same for ever: on every platform, in every build, in every version of Rust.
+//! A hash that is stable across platforms, builds and Rust versions.
 //!
-//! The hash of a run is its identity ("one seed, one run"), so it must not come from a hasher
-//! whose stream may change with a release. Each word is folded in with one 128-bit
-//! multiplication, as in wyhash (Wang Yi, public domain); widths are fixed, `usize` counts as
-//! 64 bits, bytes are little-endian. It is fast and well mixed, and no protection against an
-//! attacker who wants collisions.
+//! A trace hash identifies a run, so it cannot use a hasher whose output may change between
+//! releases. Each word is mixed in with one 128-bit multiplication, as in wyhash (Wang Yi, public
+//! domain). Widths are fixed, `usize` is treated as 64 bits, and bytes are little-endian. The hash
+//! is fast and well distributed but not collision-resistant.
 
 use std::hash::{Hash, Hasher};
 

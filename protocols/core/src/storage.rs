@@ -1,18 +1,17 @@
-//! The storage: the node that keeps the resources that the locks guard.
+//! The storage node, which holds the resources that the locks protect.
 //!
-//! One storage node keeps one resource for each lock. Applications read a resource, work, and write
-//! it back; if two of them overlap, an update is lost, which is what the lock is there to prevent.
+//! There is one resource per lock. Applications read a resource, work, and write it back. If two of
+//! them overlap, an update is lost.
 //!
-//! A storage can defend itself with *fencing* (Kleppmann 2016; the rules are those of
-//! [`Fencing`]): every operation carries the token of the grant that it relies on, and the storage
-//! refuses a token smaller than one that it has seen. The check, the new maximum and the write
-//! are one atomic step, and the maximum is durable before the answer leaves. Which operations
-//! carry the token makes a difference: with writes alone, an old holder's write can land between
-//! a new holder's read and its first write, and is overwritten unseen; where reads carry it too,
-//! the read raises the fence before the new holder sees the data that it will build on.
+//! The storage can protect itself with *fencing* (Kleppmann 2016; see [`Fencing`]): each operation
+//! carries the token of its grant, and the storage rejects any token smaller than the highest that
+//! it has seen. The check, the update of the highest token and the write are atomic, and the token
+//! is durable before the response is sent. If only writes are fenced, a stale holder's write can
+//! arrive between a new holder's read and its first write, and is then lost. If reads are fenced
+//! too, the new holder's read raises the token before it sees the data.
 //!
-//! Requests are repeated when no answer comes, and networks duplicate messages, so the storage
-//! executes each at most once: an application numbers its requests and has one outstanding.
+//! Requests may be retried or duplicated, so the storage executes each at most once. An application
+//! numbers its requests and has at most one outstanding.
 
 #[cfg(test)]
 mod tests;

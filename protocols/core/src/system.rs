@@ -1,9 +1,8 @@
-//! Everything together: servers, clients with their applications, and storage.
+//! A complete system: servers, clients with their applications, and the storage.
 //!
-//! [`System`] is the one transition that both the simulator and the model checker drive, so what
-//! is checked is what is simulated. It holds what nodes are (their state in memory, what is on
-//! their disks), and nothing of how the world treats them: messages on their way, armed timers
-//! and true time belong to the host.
+//! [`System`] is the transition function shared by the simulator and the model checker, so both run
+//! the same code. It holds each node's memory and disk. Messages in flight, armed timers and real
+//! time belong to the host.
 
 mod any_system;
 mod handles;
@@ -215,7 +214,7 @@ impl<P: Protocol> System<P> {
                 self.clients[id.index()].restore(disk, next_life);
             }
             (NodeId::Storage, SystemDisk::Storage(disk)) => self.storage.restore(disk, next_life),
-            (node, disk) => panic!("{node} cannot keep {disk:?}"),
+            (node, disk) => panic!("{node} cannot persist {disk:?}"),
         }
     }
 

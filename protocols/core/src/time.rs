@@ -1,6 +1,6 @@
-//! True time, which only the observer of a run knows.
+//! Global simulated time, visible only to the observer of a run.
 //!
-//! Nodes never see it: they learn of time by fired timers and readings of their own clocks.
+//! Nodes observe time only through their timers and their own clocks.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

@@ -14,7 +14,7 @@ use serde_json::Value;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Helps to write an adapter for a lock library.
+/// Tools for writing a lock library adapter.
 #[derive(Args, Debug)]
 pub(super) struct AdapterCommand {
     #[command(subcommand)]
@@ -23,13 +23,13 @@ pub(super) struct AdapterCommand {
 
 #[derive(Subcommand, Debug)]
 enum AdapterAction {
-    /// Check that an adapter does what the line protocol asks, on real servers
+    /// Check that an adapter implements the line protocol correctly, using real servers
     Check(CheckAdapter),
-    /// Copy an adapter that comes with Locklab into a new folder, to be changed
+    /// Copy a built-in adapter into a new directory as a starting point
     New(NewAdapter),
-    /// Print a recipe of servers that comes with Locklab, to be changed
+    /// Print a built-in server definition as a starting point
     Servers {
-        /// The recipe
+        /// Name of the server definition
         recipe: String,
     },
     /// Print the JSON Schema of the line protocol
@@ -38,7 +38,7 @@ enum AdapterAction {
 
 /// An option for an adapter: JSON, or text.
 pub(super) fn option(text: &str) -> Result<(String, Value), String> {
-    let (key, value) = text.split_once('=').ok_or("write one such as `cautious=true`")?;
+    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE, such as `cautious=true`")?;
     let value = serde_json::from_str(value).unwrap_or_else(|_| Value::from(value));
     Ok((key.to_owned(), value))
 }
@@ -47,7 +47,7 @@ pub(super) fn option(text: &str) -> Result<(String, Value), String> {
 pub(super) fn lease(text: &str) -> Result<Duration, String> {
     let lease = parse_duration(text)?;
     if lease < Duration::from_millis(100) {
-        return Err("a real lease lasts for 100ms at least".to_owned());
+        return Err("the lease must be at least 100ms".to_owned());
     }
     Ok(lease)
 }
@@ -55,19 +55,19 @@ pub(super) fn lease(text: &str) -> Result<Duration, String> {
 /// Checks an adapter.
 #[derive(Args, Debug)]
 struct CheckAdapter {
-    /// The adapter: the path of its folder, or one that comes with Locklab
+    /// Path to an adapter directory, or the name of a built-in adapter
     #[arg(required_unless_present = "command")]
     adapter: Option<String>,
-    /// The servers: a recipe that comes with Locklab, or the path of one
+    /// Name of a built-in server definition, or the path to one
     #[arg(long, value_name = "RECIPE")]
     server: Option<String>,
-    /// The lease
+    /// Lease duration
     #[arg(long, value_name = "TIME", value_parser = lease)]
     lease: Option<Duration>,
-    /// An option for the adapter, such as `cautious=true`; may be given several times
+    /// Pass an option to the adapter, such as `cautious=true` (repeatable)
     #[arg(long = "option", value_name = "KEY=VALUE", value_parser = option)]
     options: Vec<(String, Value)>,
-    /// A command that is the adapter, in place of a folder with its description
+    /// Command to run as the adapter, instead of an adapter directory
     #[arg(last = true, value_name = "COMMAND", conflicts_with = "adapter")]
     command: Vec<String>,
 }
@@ -75,9 +75,9 @@ struct CheckAdapter {
 /// Copies an adapter.
 #[derive(Args, Debug)]
 struct NewAdapter {
-    /// The folder, which must not exist yet
+    /// Directory to create
     folder: PathBuf,
-    /// The adapter that is copied
+    /// Adapter to copy
     #[arg(long, value_name = "ADAPTER", default_value = "redis-py")]
     from: String,
 }
@@ -108,8 +108,9 @@ impl CheckAdapter {
             Some(name) => host::adapter(name).map_err(CliError::asked)?,
             None => {
                 let folder = std::env::current_dir();
-                let folder =
-                    folder.map_err(|error| CliError::asked(format!("no folder: {error}")))?;
+                let folder = folder.map_err(|error| {
+                    CliError::asked(format!("cannot create a directory: {error}"))
+                })?;
                 let name = "adapter".to_owned();
                 Adapter::of_command(name, self.command.clone(), folder, &[server])
             }
@@ -121,8 +122,9 @@ impl CheckAdapter {
         let server = self.server.as_ref().or(adapter.about.servers.first()).cloned();
         let recipe = host::recipe(&server.unwrap_or_else(|| "redis".to_owned()));
         let recipe = recipe.map_err(CliError::asked)?;
-        let program = std::env::current_exe()
-            .map_err(|error| CliError::Asked(format!("cannot find this program: {error}")))?;
+        let program = std::env::current_exe().map_err(|error| {
+            CliError::Asked(format!("cannot locate the current executable: {error}"))
+        })?;
         let site = Site::new(&program).map_err(CliError::asked)?;
         if let Some(why) = site.why_not(&adapter).or_else(|| recipe.why_not()) {
             return Err(CliError::Asked(why));
@@ -132,7 +134,8 @@ impl CheckAdapter {
         let failed = checks.iter().filter(|check| check.is_failed()).count();
         let said = match failed {
             0 => format!(
-                "{0}: the adapter can be believed. If the lock is right is another question, which `{1} real {0}` asks\n",
+                "{0}: the adapter conforms to the protocol. To test the lock itself, run `{1} \
+                 real {0}`\n",
                 adapter.about.name,
                 program::call()
             ),
@@ -162,8 +165,8 @@ impl NewAdapter {
         host::copy_adapter(&self.from, &self.folder).map_err(CliError::asked)?;
         let (folder, call) = (self.folder.display(), program::call());
         output::print(&format!(
-            "{folder} has a copy of `{}`. Put your lock in its place, say in adapter.toml what it is, then\n  \
-             {call} adapter check {folder}\n  {call} real {folder}\n",
+            "Copied `{}` to {folder}. Replace the lock with your own, describe it in \
+             adapter.toml, then run\n  {call} adapter check {folder}\n  {call} real {folder}\n",
             self.from
         ));
         Ok(Exit::Fine)

@@ -12,14 +12,14 @@ use tiny_http::{Header, Method, Request, Response, Server};
 /// Opens the explorer.
 #[derive(Args, Debug)]
 pub(super) struct Explore {
-    /// The lock
+    /// Lock to explore
     protocol: String,
-    /// The number of the configuration, in the order of `locklab check`
+    /// Configuration number, in the order printed by `locklab check`
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u16).range(1..))]
     configuration: u16,
     #[command(flatten)]
     size: check::SizeArguments,
-    /// The port on this machine at which a browser finds it; 0 for any that is free
+    /// Local port to listen on; 0 selects a free port
     #[arg(long, default_value_t = 3000)]
     port: u16,
 }
@@ -30,19 +30,24 @@ impl Explore {
         let wanted = usize::from(self.configuration);
         let Some(subject) = subjects.get(wanted - 1) else {
             let (protocol, there) = (&self.protocol, subjects.len());
-            let message = format!("`{protocol}` has {there} configurations, not {wanted}");
+            let message = format!(
+                "configuration {wanted} does not exist: `{protocol}` has {there} configurations"
+            );
             return Err(CliError::Asked(message));
         };
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.port));
         let server = Server::http(address).map_err(|error| {
-            CliError::Asked(format!("cannot listen at {address}: {error}; try another --port"))
+            CliError::Asked(format!("cannot listen on {address}: {error}; try another --port"))
         })?;
         let about = subject.about();
         let breaks: Vec<&str> = subject.breaks().iter().copied().map(Guarantee::name).collect();
         let page = html::explorer(subject.protocol(), &format!("{about}."), &breaks);
         let explorer = subject.explorer();
         note(false, &format!("{} with {about}", subject.protocol()));
-        note(false, &format!("open http://{}/ in a browser; Ctrl-C ends it", server.server_addr()));
+        note(
+            false,
+            &format!("open http://{}/ in a browser; press Ctrl-C to stop", server.server_addr()),
+        );
         for request in server.incoming_requests() {
             answer(request, &page, &explorer);
         }
@@ -60,9 +65,9 @@ fn answer(request: Request, page: &str, model: &locklab_models::Explorer) {
         (Method::Get, "/") => typed(page.to_owned(), "text/html; charset=utf-8"),
         (Method::Get, address) => match explorer::answer(model, address) {
             Some(answer) => typed(answer.to_string(), "application/json"),
-            None => Response::from_string("there is nothing here").with_status_code(404),
+            None => Response::from_string("not found").with_status_code(404),
         },
-        _ => Response::from_string("this is only for reading").with_status_code(405),
+        _ => Response::from_string("method not allowed").with_status_code(405),
     };
     let _ = request.respond(response);
 }

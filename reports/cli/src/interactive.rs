@@ -14,15 +14,15 @@ use std::io::{IsTerminal, stdin, stdout};
 use std::path::PathBuf;
 use tokio::sync::mpsc;
 
-/// The arguments that all members of one service must share.
+/// Arguments that must be the same for all nodes of a service.
 #[derive(Args, Debug)]
 struct Service {
-    /// The lock
+    /// Lock to run
     protocol: String,
-    /// Number of servers, for locks that can choose
+    /// Number of servers, for locks with a configurable cluster size
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=15))]
     servers: Option<u16>,
-    /// The port that the ports of servers (plus 1, 2, ...) and clients (plus 101, ...) count from
+    /// Base port: server N listens on PORT + N, and client N on PORT + 100 + N
     #[arg(long, value_name = "PORT", default_value_t = 7400, value_parser = value_parser!(u16).range(1024..=65_000))]
     port: u16,
 }
@@ -37,15 +37,15 @@ impl Service {
     }
 }
 
-/// Is one server of a lock service, on this machine, until Ctrl-C.
+/// Runs one server of a lock service locally until Ctrl-C.
 #[derive(Args, Debug)]
 pub(super) struct Serve {
     #[command(flatten)]
     service: Service,
-    /// The number of the server
+    /// Number of this server, starting at 1
     #[arg(long, value_name = "K", default_value_t = 1)]
     server: u32,
-    /// The folder in which the server keeps its disk
+    /// Data directory of this server
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
 }
@@ -57,9 +57,11 @@ impl Serve {
             let protocol = &self.service.protocol;
             let message = match lock.servers() {
                 0 => format!("`{protocol}` has no servers"),
-                1 => format!("`{protocol}` has one server here, so `--server` must be 1"),
+                1 => format!("`{protocol}` is configured with one server, so `--server` must be 1"),
                 servers => {
-                    format!("`--server` must be between 1 and {servers} for `{protocol}` here")
+                    format!(
+                        "`--server` must be between 1 and {servers} for this `{protocol}` cluster"
+                    )
                 }
             };
             return Err(CliError::Asked(message));
@@ -68,8 +70,8 @@ impl Serve {
         let server = ServerId(self.server);
         let servers = lock.servers();
         output::tell(&format!(
-            "{server} of {servers} at {}; Ctrl-C ends it. For learning, not for production: nobody \
-             is asked for an identity.",
+            "{server} of {servers} listening on {}; press Ctrl-C to stop. Not for production use: \
+             there is no authentication.",
             base.address(server.into())
         ));
         let tell = Box::new(|event: &str| output::print(&format!("{event}\n")));
@@ -78,12 +80,12 @@ impl Serve {
     }
 }
 
-/// Talks to a lock service that `locklab serve` runs, line by line.
+/// Interactive client for a service started with `locklab serve`.
 #[derive(Args, Debug)]
 pub(super) struct Client {
     #[command(flatten)]
     service: Service,
-    /// The number of the client: every one that runs has another number
+    /// Number of this client; must be unique among running clients
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u32).range(1..=i64::from(CLIENTS)))]
     client: u32,
 }
@@ -92,7 +94,9 @@ impl Client {
     pub(super) fn run(&self) -> Result<Exit, CliError> {
         let lock = self.service.lock()?;
         if stdin().is_terminal() && stdout().is_terminal() {
-            output::tell("`acquire 1` asks for L1, `release 1` gives it back, `quit` ends.");
+            output::tell(
+                "Commands: `acquire 1` acquires L1, `release 1` releases it, `quit` exits.",
+            );
         }
         let (lines, commands) = mpsc::unbounded_channel();
         std::thread::spawn(move || {

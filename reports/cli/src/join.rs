@@ -8,11 +8,11 @@ use locklab_formats::report::{JoinResult, Report};
 use locklab_formats::visible::visible_path;
 use std::path::{Path, PathBuf};
 
-/// Checks that join a report.
+/// Model-checking results to add to a report.
 #[derive(Args, Debug)]
 pub(super) struct Join {
-    /// Take in what the model checker found, from a file that `check --json` wrote; may be given
-    /// several times. Locks that the report does not have are left out
+    /// Include model-checking results from a file written by `check --json` (repeatable). Locks
+    /// that are not in the report are skipped
     #[arg(long = "check", value_name = "CHECK.json")]
     checks: Vec<PathBuf>,
 }
@@ -22,24 +22,21 @@ impl Join {
     pub(super) fn to(&self, report: &mut Report, quiet: bool) -> Result<(), CliError> {
         for path in &self.checks {
             let joined = report.join(load(path)?).map_err(|why| {
-                CliError::File(format!("`{}` cannot join the report: {why}", visible_path(path)))
+                CliError::File(format!("cannot add `{}` to the report: {why}", visible_path(path)))
             })?;
             let name = visible_path(path);
             let JoinResult { added, known, left_out } = joined;
             if !left_out.is_empty() {
                 let left_out = left_out.join(", ");
                 let text =
-                    format!("`{name}`: left out, for the report does not have it: {left_out}");
+                    format!("`{name}`: skipped locks that are not in the report: {left_out}");
                 note(quiet, &text);
             }
             if known > 0 {
-                note(
-                    quiet,
-                    &format!("`{name}`: {known} of its checks had joined the report before"),
-                );
+                note(quiet, &format!("`{name}`: {known} of its checks are already in the report"));
             }
             if added + known == 0 {
-                note(quiet, &format!("`{name}` says nothing of the locks of this report"));
+                note(quiet, &format!("`{name}` has no results for the locks in this report"));
             }
         }
         Ok(())
@@ -50,5 +47,5 @@ impl Join {
 fn load(path: &Path) -> Result<checks::ModelReport, CliError> {
     let text = read_text(path)?;
     checks::ModelReport::from_json(&text)
-        .map_err(|why| CliError::unfit("a check of the model", path, &why))
+        .map_err(|why| CliError::unfit("a model-checking report", path, &why))
 }

@@ -23,28 +23,29 @@ use std::time::Duration;
 /// So long an owner works, if nobody says otherwise.
 const USUAL_HOLD: Duration = Duration::from_secs(1);
 
-/// Finds what a longer lease buys, and what it costs. An owner works for a second, if `--hold` says nothing else.
+/// Measures the trade-off between pause tolerance and failover time for several lease durations.
+/// Critical sections last one second unless `--hold` is given.
 #[derive(Args, Debug)]
 pub(super) struct Lease {
-    /// The locks
+    /// Locks to measure
     #[arg(value_name = "PROTOCOL", default_value = "ttl")]
     protocols: Vec<String>,
-    /// The leases
+    /// Lease durations to compare
     #[arg(long, value_name = "TIME", value_delimiter = ',', value_parser = parse_duration, default_value = "2s,5s,10s,20s,30s,60s")]
     leases: Vec<Duration>,
-    /// The longest pause that you expect; shows which of the leases tolerate it
+    /// Longest pause that you expect; the output shows which leases tolerate it
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pause: Option<Duration>,
-    /// Number of seeds that each amount is run with
+    /// Number of seeds per fault magnitude
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u64).range(1..=100_000))]
     seeds: u64,
-    /// Write the result for programs to this file
+    /// Write a JSON report to FILE
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Write a page with the chart to this file
+    /// Write an HTML chart to FILE
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// No notes
+    /// Do not print notes
     #[arg(long, short)]
     quiet: bool,
     #[command(flatten)]
@@ -83,7 +84,7 @@ impl Lease {
         };
         let rows: Vec<LeaseRow> = pairs.par_iter().map(of_pair).while_some().collect();
         if rows.len() < pairs.len() {
-            super::note(self.quiet, "stopped; nothing was written");
+            super::note(self.quiet, "interrupted; no output was written");
             return Ok(Exit::Stopped);
         }
         let report =
@@ -114,7 +115,7 @@ impl Lease {
             Some(lease) => {
                 let (lease, least, most) = (span(*lease), span(least), span(most));
                 Err(CliError::Asked(format!(
-                    "a lease of {lease} is not between {least} and {most}"
+                    "the lease {lease} is out of range: it must be between {least} and {most}"
                 )))
             }
             None => Ok(()),

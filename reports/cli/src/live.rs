@@ -28,50 +28,50 @@ use std::time::Duration;
 /// No soak lasts longer: its record has to fit into memory.
 const LONGEST_SOAK: Duration = Duration::from_secs(24 * 3600);
 
-/// Runs a lock as processes of this machine, in real time.
+/// Runs a lock as local processes, in real time.
 #[derive(Args, Debug)]
 pub(super) struct Live {
-    /// The lock; with --all or --bench every lock if it is left out
+    /// Lock to run [default with --all or --bench: every lock]
     #[arg(required_unless_present_any = ["all", "bench"])]
     protocol: Option<String>,
-    /// A scenario of the catalogue, or the path of a scenario file; with --all every one of the
-    /// catalogue if it is left out, otherwise `calm`
+    /// Built-in scenario name or path to a scenario file [default: `calm`; with --all, every
+    /// built-in scenario]
     #[arg(long)]
     scenario: Option<String>,
-    /// Number of servers, for locks that can choose
+    /// Number of servers, for locks with a configurable cluster size
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=15))]
     servers: Option<u16>,
     /// Number of clients
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=30))]
     clients: Option<u16>,
-    /// The time until all faults end, instead of what the scenario says
+    /// Time at which faults are healed, overriding the scenario
     #[arg(long = "for", value_name = "TIME", value_parser = parse_duration)]
     lasts: Option<Duration>,
-    /// Write the report for programs to this file
+    /// Write a JSON report to FILE
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Write a page with the story and a picture of the run to this file
+    /// Write an HTML page with the story and timeline of the run to FILE
     #[arg(long, value_name = "FILE", conflicts_with_all = ["all", "bench", "soak"])]
     html: Option<PathBuf>,
-    /// Run the catalogue live, and compare the results with the simulator's predictions
+    /// Run the built-in scenarios and compare the results with the simulator's predictions
     #[arg(long, conflicts_with_all = ["bench", "json", "servers", "clients", "lasts"])]
     all: bool,
-    /// Write what --all finds to this file too, as a table in Markdown
+    /// Also write the results of --all to FILE as a Markdown table
     #[arg(long, value_name = "FILE", requires = "all")]
     markdown: Option<PathBuf>,
-    /// Measure grants a second and waits on this machine, and the simulator's costs beside them
+    /// Measure throughput and latency on this machine, next to the simulated costs
     #[arg(long, conflicts_with_all = ["all", "json", "scenario", "servers", "clients"])]
     bench: bool,
-    /// Kill and stop servers every few seconds, for as long as --for says
+    /// Kill or pause servers every few seconds for the duration of --for
     #[arg(long, conflicts_with_all = ["all", "bench", "scenario"])]
     soak: bool,
-    /// Send each message in a datagram, not over connections
+    /// Use UDP instead of TCP
     #[arg(long)]
     udp: bool,
-    /// Number of runs of --all that go on at the same time
+    /// Number of parallel runs with --all
     #[arg(long, value_name = "N", default_value_t = 8, requires = "all", value_parser = value_parser!(u16).range(1..=64))]
     jobs: u16,
-    /// No notes, and no story: verdicts only
+    /// Print only the verdicts
     #[arg(long, short)]
     quiet: bool,
 }
@@ -80,8 +80,9 @@ impl Live {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let stop = Arc::new(AtomicBool::new(false));
         on_ctrl_c(&stop)?;
-        let program = std::env::current_exe()
-            .map_err(|error| CliError::Asked(format!("cannot find this program: {error}")))?;
+        let program = std::env::current_exe().map_err(|error| {
+            CliError::Asked(format!("cannot locate the current executable: {error}"))
+        })?;
         let transport = if self.udp { Transport::Udp } else { Transport::Tcp };
         let options = Options {
             program,
@@ -107,7 +108,7 @@ impl Live {
         let shelf = program::locks().only(&[protocol]).map_err(CliError::asked)?;
         let scenario = if self.soak {
             if self.lasts.is_some_and(|lasts| lasts > LONGEST_SOAK) {
-                return Err(CliError::Asked("a soak lasts a day at the most".to_owned()));
+                return Err(CliError::Asked("a soak test can last at most one day".to_owned()));
             }
             let plain = named::checked(self.set(Scenario::default()), &shelf)?;
             let servers = shelf.build(protocol, &plain).map_err(CliError::asked)?.servers();
@@ -130,7 +131,7 @@ impl Live {
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let page_file = self.html.as_deref().map(Output::at).transpose()?;
         let (heal, settle) = (story::span(scenario.heal_at), story::span(scenario.settle));
-        let said = format!("this takes {heal}, and up to {settle} more until all is well again");
+        let said = format!("this run takes {heal}, plus up to {settle} for recovery");
         note(self.quiet, &said);
         let options = Options { traces: !self.soak, ..options.clone() };
         let run = host::run(&erased, &scenario, &options).map_err(cli_error)?;
@@ -219,7 +220,7 @@ impl Live {
         }
         page.extend(report.measures.iter().map(live::costs));
         for emulated in &run.emulated {
-            page += &format!("not by the machine itself: {emulated}\n");
+            page += &format!("emulated faults: {emulated}\n");
         }
         for said in &run.notes {
             page += &format!("note: {said}\n");

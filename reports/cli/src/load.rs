@@ -23,54 +23,55 @@ use std::sync::atomic::{AtomicBool, Ordering};
 /// The lightest load, in locks a second, unless somebody says which loads there are to be.
 const LIGHTEST: u32 = 10;
 
-/// Finds how many locks a second each lock serves, and how long they take.
+/// Measures the throughput and acquire latency of each lock.
 #[derive(Args, Debug)]
 pub(super) struct Load {
-    /// The locks [default: all]
+    /// Locks to measure [default: all]
     #[arg(value_name = "PROTOCOL")]
     protocols: Vec<String>,
-    /// The scenario, by name or file, whose clients, locks, network and servers are meant; its faults are left out
-    /// [default: 200 clients in one zone, 10,000 locks, and servers that need 0.1 ms for a message and 1 ms for a sync]
+    /// Scenario (name or file) that defines the clients, locks, network and servers; its faults are
+    /// ignored [default: 200 clients in one zone, 10,000 locks, 0.1 ms per message and 1 ms per
+    /// sync]
     #[arg(long, value_name = "SCENARIO")]
     scenario: Option<String>,
-    /// How many locks are asked for in a second, by all clients together; may be given several times
-    /// [default: from 10 up to more than the lock keeps up with]
+    /// Total lock requests per second (repeatable) [default: increase from 10 until the lock
+    /// saturates]
     #[arg(long, value_name = "LOCKS", value_parser = value_parser!(u32).range(1..=1_000_000))]
     rate: Vec<u32>,
-    /// Put the clients in this place; may be given several times, for one curve each. Servers stay where the
-    /// scenario has them, or are in `zone-1` or `america`
+    /// Location of the clients (repeatable; one curve each). Servers stay at the scenario's
+    /// locations, or default to `zone-1` or `america`
     #[arg(long, value_name = "PLACE")]
     clients_in: Vec<String>,
-    /// Put the servers in these places, in turn, such as `america,europe,asia`. Clients stay where the scenario has
-    /// them, or are in `zone-1` or `america`
+    /// Locations of the servers, assigned round-robin, such as `america,europe,asia`. Clients stay
+    /// at the scenario's locations, or default to `zone-1` or `america`
     #[arg(long, value_name = "PLACES", value_delimiter = ',')]
     servers_in: Vec<String>,
-    /// Let servers work on while their disks sync, and sync many writes at once
+    /// Batch disk syncs, and let servers keep working during a sync
     #[arg(long)]
     group_commit: bool,
-    /// Show each second of the runs, too
+    /// Also show per-second results
     #[arg(long, requires = "rate")]
     over_time: bool,
-    /// Divide the locks among so many groups of servers that know nothing of each other; may be given several times, for
-    /// one curve each. One group is played, with its part of the clients and locks, and counts for all
+    /// Shard the locks across N independent server groups (repeatable; one curve each). One group
+    /// is simulated with its share of the clients and locks, and the result is scaled
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=4_096))]
     groups: Vec<u32>,
-    /// Number of seeds that each load is run with
+    /// Number of seeds per request rate
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = value_parser!(u64).range(1..=100_000))]
     seeds: u64,
-    /// The first of these seeds
+    /// First seed
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u64).range(..=1 << 62))]
     first_seed: u64,
-    /// Write the curves for programs to this file
+    /// Write a JSON report to FILE
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Write a page with the charts to this file
+    /// Write HTML charts to FILE
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// An earlier report of `--json`: exit with 1 if a lock keeps up with less than it did, or takes longer
+    /// Compare with an earlier `--json` report, and exit with 1 if throughput or latency is worse
     #[arg(long, value_name = "REPORT")]
     baseline: Option<PathBuf>,
-    /// No notes
+    /// Do not print notes
     #[arg(long, short)]
     quiet: bool,
 }
@@ -96,7 +97,8 @@ impl Load {
         if scenario.workload.sections.is_some()
             || scenario.client.values().any(|own| own.sections.is_some())
         {
-            let why = "clients stop after so many `sections`, and a load goes on: leave that out";
+            let why = "`sections` limits the requests of each client, but a load test needs a \
+                 continuous workload: remove it";
             return Err(CliError::Asked(format!("in `{}` {why}", scenario.name)));
         }
         scenario.group_commit |= self.group_commit;
@@ -144,7 +146,7 @@ impl Load {
                 page += &terminal.paint(TextStyle::Bad, &format!("\nWORSE: {change}"));
             }
             page += if changes.is_empty() && !is_open {
-                "\nNothing is worse than before.\n"
+                "\nNo regressions compared with the baseline.\n"
             } else {
                 "\n"
             };
@@ -234,7 +236,7 @@ impl Load {
             let names: Vec<&str> = left_out.into_iter().collect();
             super::note(
                 self.quiet,
-                &format!("left out, for the scenario is not for them: {}", names.join(", ")),
+                &format!("skipped because the scenario does not apply: {}", names.join(", ")),
             );
         }
         let found = pairs.par_iter().map(|(entry, situation)| {
@@ -278,9 +280,9 @@ fn topology(scenario: &Scenario, place: &str) -> Result<Topology, String> {
 
 /// The earlier report in this file, with which one of the same situation as `now` can be compared.
 fn baseline(path: &Path, now: &LoadReport) -> Result<LoadReport, CliError> {
-    let unfit = |why| CliError::unfit("a report of locks under load", path, &why);
+    let unfit = |why| CliError::unfit("a load report", path, &why);
     let earlier = LoadReport::from_json(&read_text(path)?).map_err(unfit)?;
-    let other = |why| CliError::unfit("a report to compare with", path, &why);
+    let other = |why| CliError::unfit("a comparable baseline", path, &why);
     now.is_comparable(&earlier).map_err(other)?;
     Ok(earlier)
 }

@@ -18,20 +18,21 @@ use std::path::PathBuf;
 /// The prefix of the schema of every summary of a search.
 const OF_A_SEARCH: &str = "locklab/search/";
 
-/// Puts the parts of a comparison or of a search together: the same bytes as from one machine. Whole searches that began at
-/// different numbers are added up.
+/// Merges the shards of a comparison or search into the report that an unsharded run would produce.
+/// Also sums complete searches with different first seeds.
 #[derive(Args, Debug)]
 pub(super) struct Merge {
-    /// The reports of all parts, in any order; or the summaries of all parts of a search, or of several searches
+    /// Reports or search summaries of all shards, in any order, or the summaries of several
+    /// complete searches
     #[arg(value_name = "REPORT", required = true)]
     parts: Vec<PathBuf>,
-    /// Write the report of the whole to this file
+    /// Write the merged report to FILE
     #[arg(long, short = 'o', value_name = "FILE")]
     output: PathBuf,
-    /// Write a page for people to this file: one HTML file that needs no network
+    /// Write a self-contained HTML report to FILE
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// No notes
+    /// Do not print notes
     #[arg(long, short)]
     quiet: bool,
 }
@@ -53,7 +54,7 @@ impl Merge {
             let text = html::report(&report);
             page.write(|file| file.write_all(text.as_bytes()));
         }
-        super::note(self.quiet, &format!("{} parts make one whole", self.parts.len()));
+        super::note(self.quiet, &format!("merged {} shards", self.parts.len()));
         output::print(&in_short(&report, terminal));
         Ok(Exit::of(&report))
     }
@@ -82,7 +83,7 @@ impl Merge {
     ) -> Result<Exit, CliError> {
         let read = |path: &PathBuf| {
             let summary = Summary::from_json(&read_text(path)?);
-            let unfit = |why| CliError::unfit("the summary of a search", path, &why);
+            let unfit = |why| CliError::unfit("a search summary", path, &why);
             Ok((visible_path(path), summary.map_err(unfit)?))
         };
         let parts =
@@ -94,14 +95,14 @@ impl Merge {
             let text = html::search(&whole, None);
             page.write(|file| file.write_all(text.as_bytes()));
         }
-        super::note(self.quiet, &format!("{} parts make one whole", self.parts.len()));
+        super::note(self.quiet, &format!("merged {} shards", self.parts.len()));
         let whole = &*visible_record(&whole);
         let mut page = String::new();
         for finding in &whole.findings {
             let summary::FindingRow { protocol, guarantee, seed, run, times, reason, .. } = finding;
             page += &format!(
-                "{protocol}: {guarantee} is promised and broke in {times} of {} runs, first in \
-                 run {run} (seed {seed}): {reason}\n",
+                "{protocol}: promised guarantee {guarantee} was violated in {times} of {} runs, \
+                 first in run {run} (seed {seed}): {reason}\n",
                 whole.runs
             );
         }

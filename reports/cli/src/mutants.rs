@@ -28,47 +28,47 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// Plants known mistakes in the locks, and sees whether they are caught.
+/// Seeds known bugs into the locks and checks that they are caught.
 #[derive(Args, Debug)]
 pub(super) struct Mutants {
-    /// Only this mutant; may be given several times [default: all]
+    /// Test only this mutant (repeatable) [default: all]
     #[arg(long, value_name = "ID")]
     only: Vec<String>,
-    /// List the mutants, and plant none
+    /// List the mutants without testing them
     #[arg(long, conflicts_with_all = ["json", "record"])]
     list: bool,
-    /// With how many seeds each scenario of the catalogue is run
+    /// Number of seeds per built-in scenario
     #[arg(long, value_name = "N", default_value_t = ALL_SEEDS, value_parser = value_parser!(u64).range(1..=1000))]
     seeds: u64,
-    /// From how many seeds a search begins
+    /// Number of searches, each with a different first seed
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=1000))]
     searches: u64,
-    /// Largest number of runs of each search [default: as many as take a few seconds, by lock]
+    /// Maximum number of runs per search [default: a few seconds' worth, depending on the lock]
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=100_000))]
     runs: Option<u64>,
-    /// To how many thousand states each model is checked
+    /// State limit per model, in thousands
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = value_parser!(u32).range(1..=3000))]
     thousand_states: u32,
-    /// Number of trials that are made at once [default: one for each core]
+    /// Number of parallel trials [default: one per core]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
-    /// The longest time for one trial: a mistake that takes longer hangs the lock, and is caught by that
+    /// Timeout per trial; a mutant that exceeds it counts as caught
     #[arg(long, value_name = "TIME", default_value = "15m", value_parser = parse_duration)]
     time_limit: Duration,
-    /// The most memory for one trial, in MiB: a mistake that takes more is caught by that
+    /// Memory limit per trial, in MiB; a mutant that exceeds it counts as caught
     #[arg(long, value_name = "MIB", default_value_t = 4096, value_parser = value_parser!(u64).range(64..=1 << 24))]
     memory_limit: u64,
-    /// The source tree of Locklab
+    /// Source tree to mutate
     #[arg(long, value_name = "DIR", default_value = ".")]
     tree: PathBuf,
-    /// Write the score for programs to this file after each trial, and go on from what is in it already
-    /// if the source tree is still the same
+    /// Write JSON results to FILE after each trial, and resume from it if the source tree is
+    /// unchanged
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Write the track record, as Markdown, to this file; what is not tried stays as it is there
+    /// Write Markdown results to FILE, keeping the rows of mutants that are not tested
     #[arg(long, value_name = "FILE")]
     record: Option<PathBuf>,
-    /// No progress and no notes
+    /// Do not print progress or notes
     #[arg(long, short)]
     quiet: bool,
 }
@@ -117,7 +117,7 @@ impl Mutants {
             file.write(|file| file.write_all(text.as_bytes()));
         }
         if score.missing > 0 && self.json.is_some() {
-            note(self.quiet, "the same command goes on from here");
+            note(self.quiet, "run the same command to resume");
         }
         match (impossible, score.exit()) {
             (Some(why), _) => Err(CliError::Asked(why)),
@@ -131,7 +131,8 @@ impl Mutants {
         for id in &self.only {
             if !all.iter().any(|mutant| mutant.id == *id) {
                 let known: Vec<&str> = all.iter().map(|mutant| mutant.id.as_str()).collect();
-                let message = format!("there is no mutant `{id}`; there are: {}", known.join(", "));
+                let message =
+                    format!("unknown mutant `{id}`; expected one of: {}", known.join(", "));
                 return Err(CliError::Asked(message));
             }
         }
@@ -164,7 +165,7 @@ impl Mutants {
         }
         let known = score.mutants.len() + score.unplanted.len();
         if known > 0 {
-            note(self.quiet, &format!("going on: {known} trials are known already"));
+            note(self.quiet, &format!("resuming with {known} saved trials"));
         }
         let rows = Rows::new(score, chosen, json.filter(|_| file.is_some()), self.quiet);
         let needed = |place: &usize| jobs.iter().any(|job| job.batch == *place);
@@ -172,7 +173,7 @@ impl Mutants {
         let bar = self.bar(jobs.len() + needed.len());
         let (mut programs, mut unbuilt) = (BTreeMap::new(), None);
         for (built, place) in needed.iter().enumerate() {
-            bar.set_message(format!("builds {} of {}", built + 1, needed.len()));
+            bar.set_message(format!("building {} of {}", built + 1, needed.len()));
             match build_folder.build(&batches[*place]) {
                 Ok(program) => drop(programs.insert(*place, program)),
                 Err(_) if stop.load(Ordering::Relaxed) => break,

@@ -7,16 +7,16 @@ use locklab_formats::report::Report;
 use locklab_formats::{html, junit, markdown};
 use std::path::PathBuf;
 
-/// The files that a report can be written to.
+/// Output files for a report.
 #[derive(Args, Debug)]
 pub(super) struct OutputFiles {
-    /// Write a page for people to this file: one HTML file that needs no network
+    /// Write a self-contained HTML report to FILE
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// Write a report for the test page of a CI to this file, in JUnit's XML
+    /// Write a JUnit XML report to FILE
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
-    /// Write a comment for a pull request to this file, in Markdown
+    /// Write a Markdown summary, suitable for a pull request comment, to FILE
     #[arg(long, value_name = "FILE")]
     markdown: Option<PathBuf>,
 }

@@ -14,16 +14,19 @@ use locklab_scenarios::program;
 use locklab_scenarios::recorded_run::RecordedRun;
 use std::path::PathBuf;
 
-/// Plays a failure again and says whether it still breaks.
+/// Replays a recorded failure and reports whether it still reproduces.
 #[derive(Args, Debug)]
-#[command(after_help = "Exit codes: 1 if it still breaks, 0 if it holds, 3 if that cannot be said")]
+#[command(
+    after_help = "Exit codes: 1 if the guarantee is still violated, 0 if it holds, 3 if the result is \
+     inconclusive"
+)]
 pub(super) struct Replay {
-    /// The folder of the failure
+    /// Directory of the recorded failure
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     #[command(flatten)]
     run_budget: BudgetOptions,
-    /// The verdict only, and no story
+    /// Print only the verdict
     #[arg(long, short)]
     quiet: bool,
 }
@@ -47,14 +50,14 @@ impl Replay {
         let name = format!("{}: {}", finding.protocol, finding.guarantee);
         let (told, exit) = match outcome.verdicts.get(&finding.guarantee) {
             Some(Verdict::Broken { at, reason }) => {
-                (format!("{name} still breaks, at {at}: {reason}"), Exit::Broken)
+                (format!("{name} is still violated at {at}: {reason}"), Exit::Broken)
             }
-            Some(Verdict::Held) => (format!("{name} holds now"), Exit::Fine),
+            Some(Verdict::Held) => (format!("{name} now holds"), Exit::Fine),
             Some(Verdict::Unknown { reason } | Verdict::NotExercised { reason }) => (
-                format!("{name} does not break, but is not put to the test: {reason}"),
+                format!("{name} is not violated, but was not exercised: {reason}"),
                 Exit::Undecided,
             ),
-            None => (format!("{name} is not judged"), Exit::Undecided),
+            None => (format!("{name} was not checked"), Exit::Undecided),
         };
         page += &format!("{told}\n");
         let known = visible(&finding.hash);

@@ -13,20 +13,20 @@ use locklab_formats::tables::{comparison, in_short};
 use locklab_formats::terminal::Terminal;
 use std::path::PathBuf;
 
-/// Shows a report that was written before.
+/// Shows a saved report.
 #[derive(Args, Debug)]
 pub(super) struct Report {
-    /// A report, as `compare --json`, `run --json` or `live --json` writes it
+    /// Report written by `compare --json`, `run --json` or `live --json`
     #[arg(value_name = "REPORT.json")]
     report: PathBuf,
     #[command(flatten)]
     join: Join,
-    /// Write the report for programs to this file, with the checks that joined it
+    /// Write the report, including any results added with --check, to FILE as JSON
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     #[command(flatten)]
     outputs: OutputFiles,
-    /// The format of the output
+    /// Output format
     #[arg(long, value_enum, default_value = "table")]
     format: Format,
 }
@@ -34,13 +34,13 @@ pub(super) struct Report {
 /// The format of printed results.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub(super) enum Format {
-    /// Tables for a terminal; of all locks in all scenarios, only the answers and what is wrong
+    /// Terminal tables; for a full comparison, only the summary and unexpected results
     Table,
-    /// All tables: what holds, what breaks where, what it costs
+    /// All tables: guarantees, violations by scenario, and costs
     Details,
-    /// The record itself, for programs
+    /// The full report as JSON
     Json,
-    /// Text for a pull request
+    /// Markdown for a pull request comment
     Markdown,
 }
 
@@ -53,8 +53,13 @@ impl Report {
         let open = self.outputs.open()?;
         let (_, wants_page) = open.wants();
         if wants_page && report.is_of_processes() {
-            let why = "real processes were run; `live --html` makes a page of a run";
-            return Err(CliError::unfit("a report that a page can be made of", &self.report, &why));
+            let why = "it was recorded with real processes; use `live --html` to get a page for such a \
+                 run";
+            return Err(CliError::unfit(
+                "a report that can be converted to HTML",
+                &self.report,
+                &why,
+            ));
         }
         if let Some(json) = json {
             let text = report.to_json();
@@ -72,7 +77,7 @@ impl Report {
             super::note(
                 false,
                 &format!(
-                    "this is only part {} of {}; `merge` makes a whole of all parts",
+                    "this is only shard {} of {}; use `merge` to combine all shards",
                     shard.number, shard.of
                 ),
             );

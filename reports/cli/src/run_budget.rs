@@ -1,32 +1,35 @@
-//! Options that say what a run may use up.
+//! Options that limit the events and memory of a run.
 
 use clap::{Args, value_parser};
 use locklab_formats::ReplayCommands;
 use locklab_scenarios::scenario::RunBudget;
 
-/// The budget of each run, in place of what its scenario says.
+/// Per-run limits that override those of the scenario.
 #[derive(Args, Debug)]
 pub(super) struct BudgetOptions {
-    /// Give each run up after so many events, whatever its scenario says: what did not break by then
-    /// is unknown
-    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000_000_000))]
-    most_events: Option<u64>,
-    /// Give each run up when it keeps so many MiB of memory, whatever its scenario says
-    #[arg(long, value_name = "MIB", value_parser = value_parser!(u64).range(1..=1_000_000))]
-    most_memory: Option<u64>,
+    /// Stop each run after N events, overriding the scenario's limit. Guarantees not yet violated
+    /// are reported as unknown
+    #[arg(long, alias = "most-events", value_name = "N")]
+    #[arg(value_parser = value_parser!(u64).range(1..=1_000_000_000_000))]
+    max_events: Option<u64>,
+    /// Stop each run when its estimated memory use reaches MIB mebibytes, overriding the scenario's
+    /// limit
+    #[arg(long, alias = "most-memory", value_name = "MIB")]
+    #[arg(value_parser = value_parser!(u64).range(1..=1_000_000))]
+    max_memory: Option<u64>,
 }
 
 impl BudgetOptions {
-    /// Lets the commands that play a run again give it the same budget.
+    /// Adds these limits to the replay commands.
     pub(super) fn add_to(&self, calls: &mut ReplayCommands) {
-        let both = [("events", self.most_events), ("memory", self.most_memory)];
-        let said =
-            both.into_iter().filter_map(|(what, most)| Some(format!(" --most-{what} {}", most?)));
-        calls.with_options(&format!("{}{}", calls.options(), said.collect::<String>()));
+        let both = [("events", self.max_events), ("memory", self.max_memory)];
+        let options =
+            both.into_iter().filter_map(|(what, max)| Some(format!(" --max-{what} {}", max?)));
+        calls.with_options(&format!("{}{}", calls.options(), options.collect::<String>()));
     }
 
-    /// The budget that they say.
+    /// Returns the limits that were given.
     pub(super) fn budget(&self) -> RunBudget {
-        RunBudget { most_events: self.most_events, most_memory: self.most_memory }
+        RunBudget { most_events: self.max_events, most_memory: self.max_memory }
     }
 }

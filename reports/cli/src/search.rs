@@ -32,52 +32,51 @@ use std::time::Duration;
 /// The default duration of a search.
 const USUAL_TIME: Duration = Duration::from_secs(60);
 
-/// Looks for promises that do not hold, in scenarios that nobody wrote.
+/// Searches random scenarios for violations of promised guarantees.
 #[derive(Args, Debug)]
 pub(super) struct Search {
-    /// A lock; may be given several times [default: all]
+    /// Lock to test (repeatable) [default: all]
     #[arg(long = "protocol", value_name = "PROTOCOL")]
     protocols: Vec<String>,
-    /// The time to search, such as `60s` or `1h` [default: 60s]
+    /// How long to search, such as `60s` or `1h` [default: 60s]
     #[arg(long, value_name = "TIME", value_parser = locklab_scenarios::sim::text::parse_duration, conflicts_with = "runs")]
     time: Option<Duration>,
-    /// Number of runs to make, those of all locks together
+    /// Total number of runs, across all locks
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
     runs: Option<u64>,
-    /// Number of threads to use [default: one for each core]
+    /// Number of threads [default: one per core]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
-    /// The number of the first scenario
+    /// Seed of the first generated scenario
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u64).range(..=1 << 62))]
     first_seed: u64,
-    /// Keep plans that reach something new in this folder, and mutate those that are there
+    /// Save scenarios that reach new coverage in this directory, and mutate those already in it
     #[arg(long, value_name = "DIR")]
     corpus: Option<PathBuf>,
-    /// Make one of several parts of the runs, such as `3/8`; `locklab merge` puts their summaries
-    /// together
+    /// Run only shard I of N, such as `3/8`; combine the summaries with `locklab merge`
     #[arg(long, value_name = "I/N", requires_all = ["runs", "json"], conflicts_with_all = ["corpus", "first"])]
     shard: Option<Shard>,
-    /// The folder for the folders of findings
+    /// Directory in which to save failures
     #[arg(long, value_name = "DIR", default_value = "findings")]
     out: PathBuf,
-    /// Write the summary for programs to this file
+    /// Write a JSON summary to FILE
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Write a page for people to this file: one HTML file that needs no network
+    /// Write a self-contained HTML report to FILE
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// If the check of a history is inconclusive, retry it with TIMES the usual number of steps
+    /// Retry an inconclusive linearizability check with TIMES the default step limit
     #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
     budget: u32,
     #[command(flatten)]
     run_budget: BudgetOptions,
-    /// Leave findings as they were found
+    /// Do not shrink failures
     #[arg(long)]
     no_shrink: bool,
-    /// Stop at the first finding
+    /// Stop at the first failure
     #[arg(long)]
     first: bool,
-    /// No progress and no notes
+    /// Do not print progress or notes
     #[arg(long, short)]
     quiet: bool,
 }
@@ -180,7 +179,7 @@ impl Search {
                 enough.store(true, Ordering::Relaxed);
             }
             bar.set_position(found.runs);
-            let plans = before.map(|before| format!(", {} plans kept", before + added));
+            let plans = before.map(|before| format!(", {} plans saved", before + added));
             let plans = plans.unwrap_or_default();
             bar.set_message(format!("{} findings{plans}", found.findings.len()));
         };
@@ -249,7 +248,7 @@ impl Search {
             let runs = found.coverage.runs.get(&finding.protocol).copied().unwrap_or_default();
             let without_faults = self.save(registry, finding, runs, &folder, stop)?;
             if !self.no_shrink && !stop.load(Ordering::Relaxed) {
-                note(self.quiet, &format!("made {} small", folder.display()));
+                note(self.quiet, &format!("shrunk {}", folder.display()));
             }
             all.push(Saved { folder, without_faults });
         }

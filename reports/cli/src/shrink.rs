@@ -17,18 +17,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Makes a failure small.
+/// Shrinks a recorded failure.
 #[derive(Args, Debug)]
 pub(super) struct Shrink {
-    /// The folder of the failure; it is written anew
+    /// Directory of the recorded failure; its files are overwritten
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// About how many runs to make at the most
+    /// Approximate maximum number of runs
     #[arg(long, value_name = "N", default_value_t = USUAL_RUNS)]
     runs: u64,
     #[command(flatten)]
     run_budget: BudgetOptions,
-    /// No progress
+    /// Do not print progress
     #[arg(long, short)]
     quiet: bool,
 }
@@ -80,7 +80,7 @@ impl Shrink {
                 many(locks, "lock"),
                 many(steps, "step"),
             ];
-            format!("{}, {} of chance", counts.join(", "), many(decisions, "decision"))
+            format!("{}, {} in the schedule", counts.join(", "), many(decisions, "decision"))
         };
         let (before, after, runs) = (told(shrunk.before), told(shrunk.after), shrunk.runs);
         output::print(&format!("before  {before}\nafter   {after}\n{runs} runs\n\n{story}"));

@@ -8,11 +8,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// The answer to the first request.
-const STOPPING: &str = "stopping: what has begun is finished, and what there is by then is shown; a second \
-                        Ctrl-C stops at once";
+const STOPPING: &str = "stopping after the current work and printing partial results; press Ctrl-C again to exit \
+     immediately";
 
 /// The same where nothing that has begun is worth waiting for.
-const STOPPED: &str = "stopping: what there is by now is shown; a second Ctrl-C ends without it";
+const STOPPED: &str =
+    "stopping and printing partial results; press Ctrl-C again to exit immediately";
 
 /// Sets `stop` when somebody asks for it: by Ctrl-C (SIGINT), `kill` (SIGTERM) or the end of the
 /// terminal (SIGHUP). A second request ends the process at once.
@@ -68,7 +69,7 @@ fn at_first_request(
 }
 
 fn unheard(error: impl std::fmt::Display) -> CliError {
-    CliError::Asked(format!("cannot listen for Ctrl-C: {error}"))
+    CliError::Asked(format!("cannot install the Ctrl-C handler: {error}"))
 }
 
 #[cfg(unix)]

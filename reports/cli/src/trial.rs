@@ -11,7 +11,7 @@ use locklab_mutation_testing::trial::TrialTask;
 pub(super) fn run() -> Result<Exit, CliError> {
     let task = serde_json::from_reader(std::io::stdin().lock());
     let task: TrialTask =
-        task.map_err(|error| CliError::Asked(format!("this is no task: {error}")))?;
+        task.map_err(|error| CliError::Asked(format!("invalid trial input: {error}")))?;
     #[cfg(unix)]
     bound(&task);
     // A lock that panics is a result like any other.

@@ -119,7 +119,7 @@ impl ReportBorderCell {
     fn word(&self) -> String {
         let word = match self.verdict {
             BorderVerdict::Exhausted => "holds",
-            BorderVerdict::Broken => "breaks",
+            BorderVerdict::Broken => "broken",
             BorderVerdict::Unknown => "unknown",
         };
         let wrong = if self.exit() == Exit::Broken { " (!)" } else { "" };
@@ -171,7 +171,8 @@ impl LockBorder {
     /// As a table, and one run beyond the border if it is wanted.
     pub fn page(&self, terminal: &Terminal, with_story: bool) -> String {
         let Self { protocol, lease_ticks, .. } = self;
-        let title = format!("{protocol}: when a lease of {lease_ticks} ticks excludes");
+        let title =
+            format!("{protocol}: when a lease of {lease_ticks} ticks guarantees mutual exclusion");
         let mut page = format!("{}\n\n", terminal.paint(TextStyle::Bold, &title));
         page += &self.table(terminal);
         let states: usize = self.cells.iter().map(|cell| cell.states).sum();
@@ -181,11 +182,11 @@ impl LockBorder {
         };
         let delay = match self.delay_ticks {
             Some(ticks) => format!("up to {}", some(ticks.into(), "tick")),
-            None => "as long as they like".to_owned(),
+            None => "arbitrarily long".to_owned(),
         };
         let about = format!(
-            "  {} and {}; clocks off by up to so much either way, at any moment; clients stand still \
-             for up to so many ticks, as often as they like; messages take {delay}",
+            "  {} and {}; clocks may drift either way by up to the given rate; clients may pause \
+             repeatedly, for up to the given number of ticks; messages take {delay}",
             some(self.servers, "server"),
             some(self.clients, "client"),
         );
@@ -211,7 +212,7 @@ impl LockBorder {
         let mut pauses: Vec<u16> = self.cells.iter().map(|cell| cell.pause_ticks).collect();
         pauses.sort_unstable();
         pauses.dedup();
-        let heads = ["margin".to_owned(), "clocks off by".to_owned()].into_iter();
+        let heads = ["margin".to_owned(), "clock drift".to_owned()].into_iter();
         let pause = |ticks: &u16| format!("pause {ticks}");
         let rows = self.rows().into_iter().map(|cells| {
             let ReportBorderCell { margin_percent, clock_rate_percent, .. } = *cells[0];
@@ -246,8 +247,8 @@ impl LockBorder {
 fn told(cell: &ReportBorderCell, terminal: &Terminal) -> String {
     let ReportBorderCell { clock_rate_percent, pause_ticks, margin_percent, .. } = cell;
     let title = format!(
-        "How it breaks with a margin of {margin_percent} %, clocks off by {clock_rate_percent} % and \
-         a pause of {pause_ticks}"
+        "Counterexample with a margin of {margin_percent} %, a clock drift of \
+         {clock_rate_percent} % and a pause of {pause_ticks}"
     );
     let mut text = format!("{}\n", terminal.paint(TextStyle::Bold, &title));
     for line in &cell.story {
@@ -277,11 +278,12 @@ impl Borders {
         let covered = cells().filter(|cell| cell.covered).count();
         match cells().filter(|cell| cell.exit() != Exit::Fine).count() {
             0 => format!(
-                "{all} combinations: the {covered} that the settings cover hold, the other {} break.",
+                "{all} combinations: the {covered} within the lock's assumptions hold, and the \
+                 other {} are violated.",
                 all - covered
             ),
-            1 => format!("{all} combinations; 1 is NOT as it should be."),
-            wrong => format!("{all} combinations; {wrong} are NOT as they should be."),
+            1 => format!("{all} combinations; 1 result is UNEXPECTED."),
+            wrong => format!("{all} combinations; {wrong} results are UNEXPECTED."),
         }
     }
 }

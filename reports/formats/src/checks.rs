@@ -259,9 +259,9 @@ pub fn summary(checks: &[CheckedConfiguration]) -> String {
     let states = checks.iter().fold(0_u64, |sum, check| sum.saturating_add(check.states));
     let wrong = checks.iter().filter(|check| check.exit() != Exit::Fine).count();
     let outcome = match wrong {
-        0 => "all is as expected".to_owned(),
-        1 => "1 is NOT as it should be".to_owned(),
-        _ => format!("{wrong} are NOT as they should be"),
+        0 => "all results are as expected".to_owned(),
+        1 => "1 result is UNEXPECTED".to_owned(),
+        _ => format!("{wrong} results are UNEXPECTED"),
     };
     let configurations = many(checks.len(), "configuration");
     format!("{configurations}, {}; {outcome}.", many(states, "state"))
@@ -310,12 +310,12 @@ mod tests {
 
     #[test]
     fn what_a_bound_left_out_stands_beside_the_verdict() {
-        let untried = vec!["leases that end", "clients that ask again"];
+        let untried = vec!["lease expiries", "client retries"];
         let check = checked(&CheckOutcome::Exhausted { untried }, &[]);
         assert_eq!(check.exit(), Exit::Fine);
         assert_eq!(
             check.says(&check.guarantees[0]),
-            "exhausted, but not tried against leases that end or clients that ask again"
+            "holds within bounds, which exclude lease expiries or client retries"
         );
     }
 

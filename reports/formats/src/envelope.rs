@@ -148,35 +148,39 @@ impl EnvelopeRow {
             None => format!("{amount} {}", self.unit),
         };
         let found = match (self.tolerates, self.breaks_at) {
-            (None, None) if self.stuck => "gets stuck without the fault: proves nothing".to_owned(),
-            (None, None) => "never put to the test".to_owned(),
-            (Some(0), None) => "the fault is never felt".to_owned(),
-            (Some(held), None) if held >= self.most => format!("never, up to {}", amount(held)),
-            (Some(held), None) => format!("held to {}, untested beyond", amount(held)),
-            (_, Some(0)) => "breaks without the fault".to_owned(),
+            (None, None) if self.stuck => {
+                "inconclusive: makes no progress even without the fault".to_owned()
+            }
+            (None, None) => "not exercised".to_owned(),
+            (Some(0), None) => "the fault has no effect".to_owned(),
+            (Some(held), None) if held >= self.most => {
+                format!("holds throughout, up to {}", amount(held))
+            }
+            (Some(held), None) => format!("holds up to {}, not exercised beyond", amount(held)),
+            (_, Some(0)) => "violated without the fault".to_owned(),
             (held, Some(breaks)) => {
                 let held = held.map_or("-".to_owned(), amount);
                 let share = match self.broken_runs {
                     0 => String::new(),
                     broken => format!(" ({broken}/{seeds})"),
                 };
-                format!("{held}, not {}{share}", amount(breaks))
+                format!("holds at {held}, fails at {}{share}", amount(breaks))
             }
         };
         let again = match self.holds_again.first() {
-            Some(first) => format!("; again at {}", amount(*first)),
+            Some(first) => format!("; holds again at {}", amount(*first)),
             None => String::new(),
         };
         let promise = match self.promised {
-            _ if self.breaks_its_promise() => "; BROKEN PROMISE".to_owned(),
+            _ if self.breaks_its_promise() => "; PROMISE VIOLATED".to_owned(),
             Some(promised) if promised >= self.most => "; promised".to_owned(),
-            Some(promised) => format!("; promised {}", amount(promised)),
+            Some(promised) => format!("; promised up to {}", amount(promised)),
             None => String::new(),
         };
         let yours = self.yours.map(|yours| match (amount(yours.amount), yours.held) {
-            (own, Some(true)) => format!("; with your {own} it held"),
-            (own, Some(false)) => format!("; with your {own} it BROKE"),
-            (own, None) => format!("; your {own} was not put to the test"),
+            (own, Some(true)) => format!("; held at your {own}"),
+            (own, Some(false)) => format!("; VIOLATED at your {own}"),
+            (own, None) => format!("; not exercised at your {own}"),
         });
         let yours = yours.unwrap_or_default();
         format!("{found}{again}{promise}{yours}")
@@ -201,12 +205,14 @@ impl EnvelopeReport {
         let scenario = row.fault()?.scenario(0);
         let Span { shortest, longest } = scenario.workload.hold;
         let hold = match self.numbers.contains("--lease") && row.fault()?.outlasts_leases() {
-            true => "Some holders work for longer than a lease (--hold).".to_owned(),
-            false => format!("Holders work for {} to {} (--hold).", span(shortest), span(longest)),
+            true => "Some critical sections last longer than the lease (--hold).".to_owned(),
+            false => {
+                format!("Critical sections last {} to {} (--hold).", span(shortest), span(longest))
+            }
         };
         let hold = (!self.numbers.contains("--hold")).then_some(hold);
         let fence = Guarantee::named(&row.measure).filter(|one| FENCE_DECIDES.contains(one));
-        let fence = fence.map(|_| "With a fence: the storage refuses old tokens.".to_owned());
+        let fence = fence.map(|_| "With fencing: the storage rejects stale tokens.".to_owned());
         let said: Vec<String> = fence.into_iter().chain(hold).collect();
         (!said.is_empty()).then(|| said.join(" "))
     }
@@ -214,7 +220,7 @@ impl EnvelopeReport {
     /// Says how much is missing, if it was stopped.
     pub fn progress(&self) -> Option<String> {
         let (missing, found) = (self.missing?, self.rows.len());
-        Some(format!("PARTIAL: it was stopped after {found} of {} borders.", found + missing))
+        Some(format!("PARTIAL: interrupted after {found} of {} thresholds.", found + missing))
     }
 
     /// The text of the report.

@@ -67,8 +67,8 @@ fn next(step: &ExploredStep) -> Value {
     let told = moves(std::slice::from_ref(&step.story)).concat();
     let text = match &step.story.kind {
         StepKind::Delivered { from, to, message, again } if told == full => {
-            let copy = if *again { ", and a copy stays in the network" } else { "" };
-            format!("{to} hears {} from {from}{copy}", gist(message))
+            let copy = if *again { ", and a duplicate remains in flight" } else { "" };
+            format!("{to} receives {} from {from}{copy}", gist(message))
         }
         StepKind::Lost { from, to, message } => {
             format!("the message {} from {from} to {to} is lost", gist(message))

@@ -125,13 +125,13 @@ pub fn run(
                 p { (prose(&one_line(line))) }
             }
             div id="diagram" {
-                noscript { "The picture needs scripts; the story says the same." }
+                noscript { "The timeline requires JavaScript. The story below has the same information." }
             }
             @if failure.breaks.is_empty() {
-                p class="banner good" { "Nothing broke in this run." }
+                p class="banner good" { "No guarantee was violated in this run." }
             } @else {
                 div class="banner bad" {
-                    "Broke in this run:"
+                    "Violated in this run:"
                     ul {
                         @for broke in &failure.breaks {
                             li { b { (broke.guarantee) } ": " (broke.reason) }
@@ -143,7 +143,7 @@ pub fn run(
             @for line in about.iter().skip(1).filter(|line| !line.is_empty()) {
                 p class="dim" { (prose(&one_line(line))) }
             }
-            h2 { "The whole run as a story" }
+            h2 { "Full story of the run" }
             ol class="story" id="story" { (story(failure)) }
         }
     };
@@ -219,7 +219,7 @@ fn page_with(
                 style { (PreEscaped(STYLE)) }
             }
             body {
-                a class="skip" href="#content" { "To the content" }
+                a class="skip" href="#content" { "Skip to content" }
                 (body)
                 script type="application/json" id="data" { (PreEscaped(data)) }
                 script { (PreEscaped(scripts)) }

@@ -82,7 +82,7 @@ pub fn stage(play: &StagedRun<'_>) -> Result<(Artifact, RunOutcome), UsageError>
             let artifact = Artifact::new(entry, scenario, schedule, play.guarantee, &outcome);
             Ok((artifact, outcome))
         }
-        other => Err(format!("it was played, and {} is {other:?}", play.guarantee).into()),
+        other => Err(format!("in the simulated run, {} is {other:?}", play.guarantee).into()),
     }
 }
 
@@ -97,7 +97,7 @@ pub fn scenery(subject: &dyn ModelCheck, guarantee: Guarantee, story: &[StorySte
     };
     let mut scenario = Scenario {
         name: format!("{}-{checks}-breaks-{guarantee}", subject.protocol()),
-        about: format!("As in the model: {}.", moves(story).join(", ")),
+        about: format!("Replays this model counterexample: {}.", moves(story).join(", ")),
         servers: (servers > 1).then_some(servers),
         clients,
         fencing,

@@ -279,9 +279,9 @@ impl Summary {
     pub fn never(&self) -> Vec<String> {
         let mut never = Vec::new();
         if self.runs == 0 {
-            never.push("a run".to_owned());
+            never.push("any run".to_owned());
         } else if self.controls == 0 {
-            never.push("a run without faults".to_owned());
+            never.push("a fault-free run".to_owned());
         }
         let can_be_reached = |row: &&GoalRow| {
             self.runs < ENOUGH_RUNS_FOR_GOALS
@@ -311,7 +311,7 @@ impl Summary {
         let never = self.never();
         if !never.is_empty() {
             let never = never.join(", ");
-            lines.push(format!("Never looked at, so nothing is said of it: {never}."));
+            lines.push(format!("Not covered by this search: {never}."));
         }
         for row in self.promises.iter().filter(|row| row.unknown > 0) {
             let PromiseRow { protocol, guarantee, promised, unknown, .. } = row;
@@ -319,11 +319,11 @@ impl Summary {
             // More steps for a check do not help a run that was given up.
             let advice = match why.contains("the run ended there") {
                 true => "",
-                false => " `search --budget 10` lets the check go on for ten times as long.",
+                false => " `search --budget 10` gives the checker ten times as many steps.",
             };
             lines.push(format!(
-                "Not decided: {guarantee} of {protocol} in {unknown} of {promised} runs, which do \
-                 not count as held: {why}.{advice}"
+                "Inconclusive: {guarantee} of {protocol} in {unknown} of {promised} runs, which \
+                 do not count as held: {why}.{advice}"
             ));
         }
         let runs = many(self.runs, "run");
@@ -356,13 +356,13 @@ impl Summary {
     /// If the text is cut short, is no summary, or is of another version.
     pub fn from_json(text: &str) -> Result<Self, SummaryError> {
         let summary: Self = serde_json::from_str(text).map_err(|error| {
-            let why = if error.is_eof() { "it is cut short" } else { "it is no summary" };
+            let why = if error.is_eof() { "the file is truncated" } else { "unrecognized format" };
             SummaryError(format!("{why}: {error}"))
         })?;
         if summary.schema != SCHEMA {
             let other = &summary.schema;
             return Err(SummaryError(format!(
-                "its schema is `{other}`; this program reads `{SCHEMA}`"
+                "its schema is `{other}`; this version reads `{SCHEMA}`"
             )));
         }
         Ok(summary)
@@ -431,7 +431,9 @@ mod tests {
         let mut blind = searched(0);
         blind.faults[0].bit = 0;
         assert_eq!(blind.exit(), Exit::Undecided);
-        assert!(blind.conclusion(&Terminal::plain(100)).contains("nothing is said of it: loss."));
+        assert!(
+            blind.conclusion(&Terminal::plain(100)).contains("Not covered by this search: loss.")
+        );
         blind.runs = ENOUGH_RUNS;
         assert_eq!(blind.never(), ["loss"]);
         blind.faults[0].drawn = 0;

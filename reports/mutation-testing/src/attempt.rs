@@ -45,11 +45,11 @@ pub fn attempt(
     task: &TrialTask,
     stop: &AtomicBool,
 ) -> Result<Trial, TrialError> {
-    let name = planted.unwrap_or("the tree as it is");
+    let name = planted.unwrap_or("unmodified source");
     let impossible = |what: String| TrialError::Impossible(format!("{name}: {what}"));
     // Files and not pipes: a trial that says much would wait for somebody to read it.
     let file = || tempfile::tempfile().and_then(|file| Ok((file.try_clone()?, file)));
-    let unwritable = |error| impossible(format!("cannot make a temporary file: {error}"));
+    let unwritable = |error| impossible(format!("cannot create a temporary file: {error}"));
     let (output, mut said) = file().map_err(unwritable)?;
     let (errors, mut complained) = file().map_err(unwritable)?;
     let mut command = Command::new(program);
@@ -83,10 +83,10 @@ pub fn attempt(
     let cut_off = if in_time { how(status, &mut complained) } else { Some(End::Late) };
     match (cut_off, trial) {
         (None, Some(trial)) => Ok(trial),
-        (None, None) => Err(impossible("its trial has no result".to_owned())),
+        (None, None) => Err(impossible("its trial produced no result".to_owned())),
         (Some(End::Refused(why)), _) => Err(impossible(why)),
         (Some(End::Killed(signal)), _) => {
-            Err(TrialError::Killed(format!("{name}: something else killed its trial, by {signal}")))
+            Err(TrialError::Killed(format!("{name}: its trial was killed externally by {signal}")))
         }
         (Some(End::Late), trial) => {
             let cut_off = Some(CutOff::TimedOut);

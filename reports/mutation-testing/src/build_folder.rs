@@ -73,7 +73,7 @@ impl BuildFolder {
             let lines: Vec<&str> = said.lines().collect();
             let last = lines[lines.len().saturating_sub(SHOWN)..].join("\n");
             let ids = batch.ids.join(", ");
-            return Err(format!("the tree with {ids} in it does not build:\n{last}"));
+            return Err(format!("the source tree does not build with {ids} applied:\n{last}"));
         }
         let suffix = std::env::consts::EXE_SUFFIX;
         let from = self.target.join("debug").join(format!("{}{suffix}", layout.program));

@@ -38,7 +38,10 @@ impl Layout {
         let manifest = tree.join("Cargo.toml");
         let no_tree = |why: String| {
             let name = manifest.display();
-            format!("`{name}` is no tree of a lock: {why}; run this in one, or say --tree")
+            format!(
+                "`{name}` is not the source tree of a lock: {why}; run this command in one, or \
+                 pass --tree"
+            )
         };
         let text = fs::read_to_string(&manifest).map_err(|error| no_tree(error.to_string()))?;
         let read: toml::Table =
@@ -57,10 +60,10 @@ impl Layout {
             });
         }
         let name = read.get("package").and_then(|package| package.get("name")?.as_str());
-        let name = name.ok_or_else(|| no_tree("it is of no package".to_owned()))?;
+        let name = name.ok_or_else(|| no_tree("it is not a Cargo package".to_owned()))?;
         let library = "src/lib.rs";
         if !tree.join(library).exists() {
-            return Err(no_tree(format!("there is no `{library}`")));
+            return Err(no_tree(format!("`{library}` does not exist")));
         }
         Ok(Self {
             library: library.to_owned(),

@@ -122,7 +122,7 @@ pub fn load(tree: &Path) -> Result<Vec<Mutant>, String> {
             .map_err(|error| format!("cannot read `{name}`: {error}"))?;
         let mutant = Mutant::parse(&text).map_err(|wrong| format!("`{name}`: {wrong}"))?;
         if mutants.iter().any(|other| other.id == mutant.id) {
-            return Err(format!("`{name}`: there is another one with the id {}", mutant.id));
+            return Err(format!("`{name}`: duplicate mutant id {}", mutant.id));
         }
         mutants.push(mutant);
     }
@@ -144,17 +144,21 @@ impl Mutant {
     ///
     /// Returns what is wrong with it.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let cut = text.find("\n--- ").ok_or("there is no diff: no line begins with `--- `")?;
+        let cut = text.find("\n--- ").ok_or("missing diff: no line begins with `--- `")?;
         let (head, diff) = (&text[..cut], &text[cut + 1..]);
         let mut fields = fields(head)?;
         let mut take = |name: &str| fields.remove(name).filter(|value| !value.is_empty());
         let mut needed =
-            |name: &str| take(name).ok_or(format!("the header has no line `{name}: ...`"));
+            |name: &str| take(name).ok_or(format!("missing header line `{name}: ...`"));
         let kind = match needed("kind")?.as_str() {
             "fault" => MutantKind::Fault,
             "benign" => MutantKind::Benign,
             "open" => MutantKind::Open,
-            other => return Err(format!("kind `{other}` is none of `fault`, `benign`, `open`")),
+            other => {
+                return Err(format!(
+                    "unknown kind `{other}`; expected `fault`, `benign` or `open`"
+                ));
+            }
         };
         let (why, known) = match kind {
             MutantKind::Fault => (String::new(), needed("caught by")?),
@@ -173,7 +177,7 @@ impl Mutant {
             diff: diff.to_owned(),
         };
         if let Some((name, _)) = fields.pop_first() {
-            return Err(format!("the header has a line `{name}: ...` that nobody knows"));
+            return Err(format!("unknown header line `{name}: ...`"));
         }
         mutant.look_up()?;
         Ok(mutant)
@@ -197,7 +201,7 @@ impl Mutant {
         }
         let others = self.diff.matches("planted::is(").count();
         if others != self.diff.matches(&switch).count() {
-            return Err("it asks for another switch than its own".to_owned());
+            return Err("it uses the switch of another mutant".to_owned());
         }
         Ok(())
     }
@@ -214,13 +218,15 @@ impl Mutant {
         let id = &self.id;
         let mut changed = BTreeMap::new();
         for file in PatchSet::parse(&self.diff, ParseOptions::unidiff()) {
-            let file = file.map_err(|error| format!("{id} is no unified diff: {error}"))?;
+            let file = file.map_err(|error| format!("{id} is not a unified diff: {error}"))?;
             let operation = file.operation().strip_prefix(1);
             let FileOperation::Modify { original, .. } = &operation else {
-                return Err(format!("{id} makes or removes a file; it may only change files"));
+                return Err(format!(
+                    "{id} creates or removes a file; a mutant may only modify files"
+                ));
             };
             let Some(patch) = file.patch().as_text() else {
-                return Err(format!("{id} changes `{original}`, which is no text"));
+                return Err(format!("{id} modifies `{original}`, which is not a text file"));
             };
             let before = text_of(original)?;
             let applied = applied(&before, patch);
@@ -251,8 +257,10 @@ fn applied(before: &str, patch: &Patch<'_, str>) -> Result<String, String> {
         let first = wanted.first().map_or("", |line| line.trim());
         match places.count() {
             1 => {}
-            0 => return Err(format!("the lines from `{first}` on are not there (any more)")),
-            places => return Err(format!("the lines from `{first}` on are there {places} times")),
+            0 => return Err(format!("the context starting at `{first}` was not found")),
+            places => {
+                return Err(format!("the context starting at `{first}` occurs {places} times"));
+            }
         }
     }
     diffy::apply(before, patch).map_err(|error| error.to_string())
@@ -270,7 +278,7 @@ fn fields(head: &str) -> Result<BTreeMap<String, String>, String> {
             _ => {
                 let (name, value) = line
                     .split_once(':')
-                    .ok_or(format!("the header has the line `{line}`, which is not `name: ...`"))?;
+                    .ok_or(format!("invalid header line `{line}`; expected `name: ...`"))?;
                 fields.push((name.to_owned(), value.trim().to_owned()));
             }
         }
@@ -319,7 +327,7 @@ caught by: calm
         let wrong = apply("one\n2\nthree\n").unwrap_err();
         assert_eq!(
             wrong,
-            "T9 does not apply to `f.rs`: the lines from `one` on are not there (any more)"
+            "T9 does not apply to `f.rs`: the context starting at `one` was not found"
         );
         let twice = apply("one\ntwo\nthree\none\ntwo\nthree\n").unwrap_err();
         assert!(twice.ends_with("are there 2 times"), "{twice}");
@@ -328,15 +336,15 @@ caught by: calm
     #[test]
     fn what_is_missing_or_unknown_is_said() {
         let wrong = |from: &str, to: &str| Mutant::parse(&GOOD.replace(from, to)).unwrap_err();
-        assert_eq!(wrong("source: here\n", ""), "the header has no line `source: ...`");
-        assert!(wrong("kind: fault", "kind: odd").contains("none of `fault`, `benign`"));
+        assert_eq!(wrong("source: here\n", ""), "missing header line `source: ...`");
+        assert!(wrong("kind: fault", "kind: odd").contains("expected `fault`, `benign`"));
         assert!(wrong("protocols: ttl", "protocols: tll").contains("tll"));
         assert!(wrong("caught by: calm", "caught by: clam").contains("clam"));
         assert!(wrong("planted::is(\"T9\")", "planted::is(\"T8\")").contains("not guarded"));
         assert!(wrong("kind: fault", "kind: benign").contains("`why: ...`"));
         assert!(wrong("kind: fault", "kind: open").contains("`why: ...`"));
         let both = wrong("kind: fault", "kind: open\nwhy: nobody knows");
-        assert!(both.contains("`caught by: ...` that nobody knows"), "{both}");
+        assert!(both.contains("unknown header line `caught by: ...`"), "{both}");
         assert!(wrong("source: here", "source: here\nodd: thing").contains("odd"));
     }
 

@@ -120,7 +120,7 @@ impl Batch {
             let named = |name: &str| format!("[[bin]]\nname = \"{name}\"\n");
             let renamed = manifest.replace(&named("locklab"), &named(PROGRAM));
             if renamed == manifest {
-                return Err(format!("`{name}` has no program `locklab`"));
+                return Err(format!("`{name}` has no `locklab` binary"));
             }
             self.files.insert(name.clone(), renamed);
         }
@@ -288,6 +288,6 @@ mod tests {
     #[test]
     fn what_is_no_tree_is_said() {
         let wrong = Batch::default().write(Path::new("/nowhere"), Path::new("/nowhere/copy"));
-        assert!(wrong.unwrap_err().contains("run this in one, or say --tree"));
+        assert!(wrong.unwrap_err().contains("run this command in one, or pass --tree"));
     }
 }

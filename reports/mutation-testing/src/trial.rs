@@ -236,7 +236,7 @@ impl TrialTask {
                 Err(panic) => {
                     let catch = Catch {
                         protocol: self.protocols.join(", "),
-                        scenario: "a drawn one".to_owned(),
+                        scenario: "a generated scenario".to_owned(),
                         guarantee: "panic".to_owned(),
                         seed: first_seed,
                         reason: said(&*panic),
@@ -315,7 +315,7 @@ fn millis(watch: &ProgressBar) -> u64 {
 fn said(panic: &(dyn std::any::Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
-    format!("it panicked: {}", text.unwrap_or("without a word"))
+    format!("it panicked: {}", text.unwrap_or("no message"))
 }
 
 #[cfg(test)]

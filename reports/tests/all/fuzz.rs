@@ -50,7 +50,7 @@ fn fuzz(kind: &str, read: Reader) {
         match catch_unwind(AssertUnwindSafe(|| read(&input))) {
             Ok(Ok(())) => good += 1,
             Ok(Err(why)) => {
-                assert!(!why.trim().is_empty(), "{kind} {number}: refused without a word");
+                assert!(!why.trim().is_empty(), "{kind} {number}: refused no message");
                 bad += 1;
             }
             Err(_) => panic!("{kind} {number} panicked; it is in {}", last.display()),

@@ -23,10 +23,10 @@ fn the_list_has_each_with_what_is_wrong() {
 fn what_is_not_there_is_bad_input() {
     let output = locklab(&["mutants", "--tree", TREE, "--only", "T99"]);
     assert_eq!(output.status.code(), Some(2));
-    assert!(stderr(&output).contains("there is no mutant `T99`; there are: "));
+    assert!(stderr(&output).contains("unknown mutant `T99`; expected one of: "));
     let output = locklab(&["mutants", "--tree", "/nowhere"]);
     assert_eq!(output.status.code(), Some(2));
-    assert!(stderr(&output).contains("`/nowhere/Cargo.toml` is no tree of a lock"));
+    assert!(stderr(&output).contains("`/nowhere/Cargo.toml` is not the source tree of a lock"));
 }
 
 #[test]
@@ -64,5 +64,5 @@ fn what_is_no_task_is_bad_input() {
     trial.stdin.take().expect("a pipe").write_all(b"{}").expect("it reads");
     let output = trial.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(2));
-    assert!(stderr(&output).contains("this is no task"), "{}", stderr(&output));
+    assert!(stderr(&output).contains("invalid trial input"), "{}", stderr(&output));
 }

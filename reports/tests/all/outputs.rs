@@ -92,7 +92,7 @@ fn two_outputs_at_one_place_are_refused() {
         let output = shell(folder.path(), &format!("locklab {outputs}"));
         assert_eq!(output.status.code(), Some(2), "{outputs}: {output:?}");
         let said = format!("{}{}", stderr(&output), read(folder.path(), "b"));
-        assert!(said.contains("lead to one place"), "{outputs}: {said}");
+        assert!(said.contains("refer to the same file"), "{outputs}: {said}");
         assert!(!path("a").exists() && read(folder.path(), "r.json") == report, "{outputs}");
     }
 }
@@ -232,11 +232,11 @@ fn whoever_asks_for_an_end_gets_an_answer_and_what_there_is() {
         let mut told = BufReader::new(running.stderr.take().expect("piped"));
         let mut answer = String::new();
         told.read_line(&mut answer).expect("a line");
+        assert!(answer.starts_with("stopping and printing partial results"), "{signal}: {answer}");
         assert!(
-            answer.starts_with("stopping: what there is by now is shown"),
-            "{signal}: {answer}"
+            answer.contains("partial results; press Ctrl-C again to exit immediately"),
+            "{answer}"
         );
-        assert!(answer.contains("a second Ctrl-C ends without it"), "{answer}");
         told.read_to_string(&mut answer).expect("text");
         assert_eq!(running.wait().expect("ends").code(), Some(130), "{signal}: {answer}");
         let report = Report::from_json(&read(folder.path(), &file)).expect("a report");
@@ -277,7 +277,7 @@ fn a_run_ends_in_its_middle_when_it_is_asked_to() {
     assert_eq!(names, ["century.toml", "report", "trace"], "nothing is half written");
     assert_eq!(read(folder.path(), "trace"), "of an earlier run");
     let report = Report::from_json(&read(folder.path(), "report")).expect("a report");
-    assert!(report.sampled().all(|cell| cell.reason.contains("somebody stopped it")));
+    assert!(report.sampled().all(|cell| cell.reason.contains("an interrupt was received")));
 }
 
 /// A command that has nothing to show before it is through ends at once.

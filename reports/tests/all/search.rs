@@ -14,7 +14,7 @@ fn a_failure_that_still_breaks_is_told_and_exits_with_1() {
     let text = stdout(&output);
     let story = std::fs::read_to_string(Path::new(KNOWN).join("story.txt")).expect("it is there");
     assert!(text.starts_with(&story), "{text}");
-    assert!(text.contains("ttl: mutual-exclusion still breaks, at "), "{text}");
+    assert!(text.contains("ttl: mutual-exclusion is still violated at "), "{text}");
     assert!(!text.contains("its hash is"), "{text}");
 }
 
@@ -54,9 +54,8 @@ fn a_lock_whose_turn_never_came_is_named() {
     let output =
         locklab(&[&["search", "--runs", "1", "--quiet", "--out", &out], &locks[..]].concat());
     let text = stdout(&output);
-    let said =
-        text.split_once("Never looked at, so nothing is said of it: ").expect("it says so").1;
-    assert!(said.starts_with("a run without faults, consul, dlm,"), "{text}");
+    let said = text.split_once("Not covered by this search: ").expect("it says so").1;
+    assert!(said.starts_with("a fault-free run, consul, dlm,"), "{text}");
     assert_eq!(output.status.code(), Some(3));
 }
 
@@ -73,7 +72,7 @@ fn a_search_says_what_it_looked_at() {
     let text = stdout(&output);
     // 0 or 3: whether sixty runs reach every goal is chance's affair; nothing may break.
     assert!(matches!(output.status.code(), Some(0 | 3)), "{text}{}", stderr(&output));
-    assert!(text.contains("Nothing that is promised broke."), "{text}");
+    assert!(text.contains("No promised guarantee was violated."), "{text}");
     assert!(text.contains("4.870 %   (60 runs)"), "{text}");
     assert!(text.contains("60 runs, 0 findings."), "{text}");
     let report = std::fs::read_to_string(&json).expect("it was written");

@@ -104,7 +104,7 @@ fn is_shown_later(report: &serde_json::Value) {
     let page = place.path().join("page.html").display().to_string();
     let (code, said) = show(&["--html", &page]);
     assert_eq!(code, Some(2), "{said}");
-    assert!(said.contains("`live --html` makes a page"), "{said}");
+    assert!(said.contains("use `live --html` to get a page"), "{said}");
 }
 
 pub(crate) fn a_coordinator_that_dies_for_good_blocks_two_phase_commit() {
@@ -207,7 +207,7 @@ pub(crate) fn a_torn_end_of_its_disk_is_cut_off_and_told() {
     bytes.extend([7; 30]);
     std::fs::write(folder.join("disk"), bytes).expect("written");
     let mut alone = Alone::start(NodeId::Storage, Transport::Tcp, &folder);
-    let expected = JournalEntry::Note("storage: 30 bytes of a torn write were cut off".to_owned());
+    let expected = JournalEntry::Note("storage: truncated 30 bytes of a torn write".to_owned());
     assert_eq!(alone.hear(), Some(expected));
     assert!(matches!(alone.hear(), Some(JournalEntry::Listening(_))));
     // Without its host it ends.

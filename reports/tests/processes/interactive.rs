@@ -18,23 +18,23 @@ pub(crate) fn two_clients_take_turns_and_the_server_comes_back_to_its_disk() {
     let mut one = ByHand::start(&["client", "ttl", "--port", &port]);
     let mut two = ByHand::start(&["client", "ttl", "--port", &port, "--client", "2"]);
     one.type_line("take 1");
-    one.wait_for("say `acquire 1`, `release 1` or `quit`");
+    one.wait_for("expected `acquire 1`, `release 1` or `quit`");
     one.type_line("acquire 1");
-    one.wait_for("L1 is yours, with token 1");
+    one.wait_for("L1 acquired with token 1");
     server.wait_for("L1 goes to c1 for 10 s");
     two.type_line("acquire 1");
     one.type_line("release 1");
     one.wait_for("L1 is given back");
-    two.wait_for("L1 is yours, with token 2");
+    two.wait_for("L1 acquired with token 2");
     // Killed as hard as can be, it remembers who has the lock and which token was the last.
     server.process.kill().expect("it lives");
     server.process.wait().expect("it is dead");
     let server = ByHand::start(&serve);
     two.type_line("release 1");
     two.wait_for("L1 is given back");
-    server.wait_for("L1 is free: c2 asked for it; it was with c2");
+    server.wait_for("L1 released by c2; the owner was c2");
     one.type_line("acquire 1");
-    one.wait_for("L1 is yours, with token 3");
+    one.wait_for("L1 acquired with token 3");
     one.type_line("quit");
     assert_eq!(one.process.wait().expect("it ends").code(), Some(0));
 }
@@ -71,18 +71,20 @@ pub(crate) fn what_cannot_be_gets_one_clear_message() {
     client.wait_for("L1 is yours");
     let other = folder.path().join("other").display().to_string();
     let again = ["serve", "ttl", "--port", &port, "--data"];
-    refused(&[&again[..], &[&data]].concat(), "a server that runs already uses it");
+    refused(&[&again[..], &[&data]].concat(), "it is in use by a running server");
     refused(&[&again[..], &[&other]].concat(), "cannot open its port: ");
-    refused(&["client", "ttl", "--port", &port], "cannot take the port of this client: ");
+    refused(&["client", "ttl", "--port", &port], "cannot bind this client's port: ");
     refused(&["serve", "ttl", "--server", "2", "--data", &other], "`--server` must be 1");
     // Who says another lock is not understood, and the server says why.
     let mut stranger = ByHand::start(&["client", "raft", "--port", &port, "--client", "2"]);
     stranger.type_line("acquire 1");
-    server.wait_for("it belongs to another run (do all say the same lock, servers and port?)");
+    server.wait_for(
+        "the frame belongs to another run (do all nodes use the same lock, server count and port?)",
+    );
     server.process.kill().expect("it lives");
     server.process.wait().expect("it is dead");
     let lock = ["serve", "ttl-naive", "--port", &port, "--data", &data];
-    refused(&lock, "cannot use the folder: it is that of s1 of 1 of `ttl`");
+    refused(&lock, "cannot use the directory: it belongs to s1 of 1 of `ttl`");
 }
 
 pub(crate) fn what_is_no_folder_of_a_server_is_refused_at_once() {
@@ -117,14 +119,14 @@ pub(crate) fn what_is_no_folder_of_a_server_is_refused_at_once() {
         file.set_len((1 << 30) + 1).expect("it takes no room on the disk");
     };
     for file in ["server", "lives", "disk"] {
-        let strange = "no ordinary file";
+        let strange = "not a regular file";
         refused(file, &|path| mkfifo(path, Mode::S_IRWXU).expect("made"), strange);
         refused(file, &|path| std::fs::create_dir(path).expect("made"), strange);
         refused(file, &|path| symlink("/dev/zero", path).expect("made"), strange);
         refused(file, &long, "it is longer than");
     }
-    refused("lives", &write("many"), "holds no number of lives");
-    refused("lives", &write(""), "holds no number of lives");
-    refused("lives", &write("4294967295"), "holds the largest number of lives");
-    refused("disk", &write("a letter to my aunt"), "it does not begin with LKLBDSK1");
+    refused("lives", &write("many"), "does not contain an incarnation number");
+    refused("lives", &write(""), "does not contain an incarnation number");
+    refused("lives", &write("4294967295"), "contains the maximum incarnation number");
+    refused("disk", &write("a letter to my aunt"), "missing LKLBDSK1 header");
 }

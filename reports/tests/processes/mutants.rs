@@ -129,7 +129,7 @@ pub(crate) fn what_was_tried_is_kept_and_only_the_rest_is_tried_again() {
     let output = tree.run("kill -KILL $$");
     assert_eq!(output.status.code(), Some(3), "{output:?}");
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(said.contains("T20: something else killed its trial"), "{said}");
+    assert!(said.contains("T20: its trial was killed externally"), "{said}");
     let all = tree.tried();
     assert_eq!(all.last().map(String::as_str), Some("T20"), "{all:?}");
     assert_eq!(tree.score().expect("a score")["missing"], 1);

@@ -277,7 +277,7 @@ pub(crate) fn nobody_counts_on_from_the_largest_number() {
     let (from, to) = (ServerId(2).into(), ServerId(1).into());
     let run = StableHasher::hash_of(&("by hand", "raft", 3_usize));
     connect_and_say(address, &enclose(run, &Envelope { from, to, sent: Time::ZERO, body }));
-    server.wait_for("refused what came in here, 1 times so far; the last because its payload");
+    server.wait_for("rejected 1 incoming frames so far; last reason: its payload");
 }
 
 /// The processes that have this folder in their environment.
@@ -356,7 +356,7 @@ pub(crate) fn an_interactive_server_and_client_bear_noise() {
     let mut client = ByHand::start(&["client", "ttl", "--port", &port]);
     // Both are there when this is said.
     client.type_line("acquire 1");
-    client.wait_for("L1 is yours, with token 1");
+    client.wait_for("L1 acquired with token 1");
     let mut chance = Chance::new(1, &"noise");
     for (who, number) in [(&server, 1), (&client, 101)] {
         let port = SocketAddr::from((Ipv4Addr::LOCALHOST, base + number));
@@ -366,12 +366,12 @@ pub(crate) fn an_interactive_server_and_client_bear_noise() {
         let after = memory_of(who.process.id());
         println!("interactive, port {number}: {} frames, {before} kB, then {after} kB", frames());
         assert!(after < before + GROWTH, "memory grew from {before} kB to {after} kB");
-        who.wait_for("refused what came in here, 1024 times so far; the last because it ");
+        who.wait_for("rejected 1024 incoming frames so far; last reason: it ");
     }
     // With a million it was lost long ago.
     client.type_line("release 1");
     client.type_line("acquire 2");
-    client.wait_for("L2 is yours, with token 2");
+    client.wait_for("L2 acquired with token 2");
 }
 
 /// A message of a protocol that none of its nodes ever sends: every field is some number, most of them

@@ -163,9 +163,9 @@ pub(crate) fn an_adapter_that_offends_ends_its_run_and_is_named() {
     for (mistake, words) in [
         ("prints", "no line of the protocol"),
         ("floods", "floods"),
-        ("exits", "it ended with code 7"),
+        ("exits", "it exited with code 7"),
         ("answers-twice", "which is not open"),
-        ("floods-errors", "it ended with code 7"),
+        ("floods-errors", "it exited with code 7"),
     ] {
         let output = Place::new(mistake).run(&["real", "--quiet", "--scenario", "calm"]);
         let page = text(&output);

@@ -59,7 +59,7 @@ fn a_part_of_a_run_is_told() {
     };
     let output = run(&["--from", "290s", "--to", "5m 20s", "--trace", "part.jsonl"]);
     let told = stdout(&output);
-    assert!(told.contains("mutual-exclusion breaks") && !told.contains("all faults are over"));
+    assert!(told.contains("mutual-exclusion breaks") && !told.contains("all faults are healed"));
     let (first, last) = first_and_last(&folder.path().join("part.jsonl"));
     assert!((290.0..291.0).contains(&first) && (319.0..=320.0).contains(&last), "{first} {last}");
     let output = run(&["--from", "10s", "--to", "5s"]);

@@ -103,7 +103,7 @@ fn parts_that_do_not_fit_are_refused_with_the_reason() {
     change("\"version\":\"0.1.0\"", "\"version\":\"0.0.9\"", "old.json");
     refused(
         &[one, "old.json", three],
-        "`old.json` does not fit `part-1-3.json`: it is of version 0.0.9",
+        "`old.json` does not match `part-1-3.json`: it is of version 0.0.9",
     );
     locklab_in(folder, &compare("6", "whole.json", &[]));
     refused(&[one, "whole.json", three], "`whole.json` is a whole report and no part of one");
@@ -116,7 +116,7 @@ fn parts_that_do_not_fit_are_refused_with_the_reason() {
     assert_eq!(other.status.code(), Some(0));
     refused(
         &[one, "text.json", three],
-        "`text.json` does not fit `part-1-3.json`: its scenario mine has another text",
+        "`text.json` does not match `part-1-3.json`: its scenario mine has another text",
     );
     // A part whose numbers were changed.
     let rows = read(folder, two);
@@ -169,13 +169,13 @@ fn a_search_in_parts_is_the_whole_search() {
         assert_eq!(output.status.code(), Some(2), "{said}");
         assert!(said.contains(message), "`{message}` is not in: {said}");
     };
-    refused(&["whole.json", "part-1.json"], "is a whole search and no part of one");
+    refused(&["whole.json", "part-1.json"], "is a full search, not a shard");
     let six =
         ["part-1.json", "part-2.json", "part-3.json", "part-4.json", "part-5.json", "part-6.json"];
-    refused(&six, "part 7 of 7 is missing");
-    refused(&["part-1.json", "part-1.json"], "part 1 of 7 is there twice");
+    refused(&six, "shard 7 of 7 is missing");
+    refused(&["part-1.json", "part-1.json"], "shard 1 of 7 is given twice");
     locklab_in(folder, &search("71", "other.json", &["--shard", "2/7"]));
-    refused(&["part-1.json", "other.json"], "it is a part of another search");
+    refused(&["part-1.json", "other.json"], "it is a shard of a different search");
     let text = read(folder, "part-2.json");
     std::fs::write(folder.join("cut.json"), &text[..text.len() / 2]).expect("written");
     refused(&["part-1.json", "cut.json"], "it is cut short");
@@ -196,5 +196,5 @@ fn several_searches_are_added_up_unless_they_made_the_same_runs() {
     let output = merge(folder, &["one.json", "same.json"]);
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(2), "{said}");
-    assert!(said.contains("`same.json` does not fit `one.json`: some of its runs are the same"));
+    assert!(said.contains("`same.json` does not match `one.json`: their runs overlap"));
 }

@@ -95,29 +95,24 @@ impl ScalableFault {
     /// A description, without the amount.
     pub fn about(self) -> &'static str {
         match self {
-            Self::Pause => "the holder stands still between its check and its write, for",
-            Self::ClockRate => "the clocks of servers are fast and those of clients slow, by",
-            Self::ClientClockRate => {
-                "the clocks of one client are fast and those of the others slow, by"
-            }
+            Self::Pause => "the holder pauses between its check and its write for",
+            Self::ClockRate => "server clocks run fast and client clocks run slow by",
+            Self::ClientClockRate => "one client's clock runs fast and the others run slow by",
             Self::CutOffClockRate => {
-                "a holder is cut off; its clocks are slow and those of a waiter fast, by"
+                "the holder is partitioned; its clock runs slow and a waiter's runs fast by"
             }
-            Self::ClientClockJump => {
-                "right after a grant the wall clocks of all clients are set forward, by"
-            }
-            Self::ClockJump => {
-                "right after a grant the wall clocks of all servers are set forward, by"
-            }
-            Self::Delay => "every message takes longer, by anything up to",
-            Self::Loss => "of all messages there are lost",
+            Self::ClientClockJump => "just after a grant, all client wall clocks jump forward by",
+            Self::ClockJump => "just after a grant, all server wall clocks jump forward by",
+            Self::Delay => "every message is delayed by up to",
+            Self::Loss => "the message loss rate is",
             Self::Load => {
-                "servers need 5 ms for a message, and ten clients ask for one of 100 locks"
+                "servers take 5 ms per message, and ten clients request any of 100 locks at a \
+                 rate of"
             }
-            Self::Distance => "a round trip between clients and servers takes",
+            Self::Distance => "the round-trip time between clients and servers is",
             Self::Partition => {
-                "right after a grant the holder is cut off from the servers, not from the \
-                 storage, for"
+                "just after a grant, the holder is partitioned from the servers (but not the \
+                 storage) for"
             }
         }
     }
@@ -192,7 +187,7 @@ impl ScalableFault {
     /// The scenario with so much of it. Its name says which it is, so that it can be
     /// [found](Self::find) again.
     pub fn scenario(self, amount: u64) -> Scenario {
-        let about = format!("How much a lock tolerates: {} {}.", self.about(), self.amount(amount));
+        let about = format!("Fault tolerance: {} {}.", self.about(), self.amount(amount));
         let scenario = Scenario::new(format!("{NAME}{}-{amount}", self.name()))
             .about(about)
             .workload(self.workload())

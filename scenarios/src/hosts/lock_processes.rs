@@ -134,7 +134,7 @@ pub enum LiveError {
     #[error("cannot {0}: {1}")]
     Io(&'static str, io::Error),
     /// A node ended by itself.
-    #[error("{node} is dead, and nobody killed it: {how}")]
+    #[error("{node} exited unexpectedly: {how}")]
     Died {
         /// The node.
         node: NodeId,
@@ -142,7 +142,7 @@ pub enum LiveError {
         how: String,
     },
     /// A node cannot start.
-    #[error("something else kills {0} each time that it starts")]
+    #[error("{0} is killed externally each time it starts")]
     Killed(NodeId),
     /// The nodes do not start.
     #[error("the nodes did not start within {0:?}")]
@@ -168,11 +168,11 @@ pub fn run(
 ) -> Result<LiveRun, LiveError> {
     let nodes = protocol.servers() + scenario.clients + 1;
     if nodes > MOST_NODES {
-        let why = format!("{nodes} processes are more than {MOST_NODES}: not run live");
+        let why = format!("{nodes} processes exceed the maximum of {MOST_NODES}: not run live");
         return Ok(LiveRun::not_made(&why, scenario));
     }
     if let Some(key) = scenario.key_of_simulated_servers() {
-        let why = format!("servers on this machine take the time that they take, and not `{key}`");
+        let why = format!("`{key}` cannot be applied to real processes");
         return Ok(LiveRun::not_made(&format!("{why}: not run live"), scenario));
     }
     open_many_files();
@@ -220,7 +220,7 @@ impl LiveRun {
         let mut scenario = scenario.clone();
         if !self.unplanned.is_empty() {
             scenario.faults.extend(self.unplanned.iter().cloned());
-            scenario.about += " Something else than the run killed or stopped nodes, too.";
+            scenario.about += " Nodes were also killed or paused externally.";
         }
         scenario
     }
@@ -240,9 +240,10 @@ fn fresh_number() -> u64 {
 /// One sentence, for the host to show.
 pub fn node_main(registry: &Registry) -> Result<(), UsageError> {
     let config: NodeConfig =
-        journal::hear(&mut io::stdin().lock()).ok_or("a node is started by its host alone")?;
+        journal::hear(&mut io::stdin().lock()).ok_or("a node can only be started by its host")?;
     process::die_with(config.host);
-    let run_folder = config.folder.parent().ok_or("a node has a folder in that of its run")?;
+    let run_folder =
+        config.folder.parent().ok_or("a node's directory must be inside its run's directory")?;
     let _in_use =
         super::supervision::folder::lock(run_folder).map_err(|error| error.to_string())?;
     let known = registry.known().among_others();

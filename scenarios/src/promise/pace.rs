@@ -28,7 +28,7 @@ pub(super) fn fits(pace: Pace, scenario: &Scenario) -> Result<(), String> {
         return Ok(());
     }
     let [needed, within] = [needed, scenario.progress_within].map(humantime::format_duration);
-    Err(format!("it may take {needed}, and progress is demanded within {within}"))
+    Err(format!("a grant may take {needed}, but the progress bound is {within}"))
 }
 
 /// The time within which nearly every client that waits has the lock.
@@ -56,7 +56,7 @@ pub(crate) fn needed(pace: Pace, scenario: &Scenario) -> Result<Duration, String
     }
     let Some(poll) = pace.poll else {
         let patience = humantime::format_duration(pace.patience);
-        return Err(format!("clients leave the line after {patience}, before the others are done"));
+        return Err(format!("waiters time out after {patience}, before earlier clients finish"));
     };
     let rest = poll / 3;
     let think = match workload.arrivals {
@@ -68,7 +68,8 @@ pub(crate) fn needed(pace: Pace, scenario: &Scenario) -> Result<Duration, String
     if think < rest {
         let [think, rest] = [think, rest].map(humantime::format_duration);
         return Err(format!(
-            "who had the lock may ask again after {think}, and others find it free in {rest}"
+            "the previous holder may retry after {think}, but other clients need {rest} to see \
+             that the lock is free"
         ));
     }
     let hold = (shortest / 2).saturating_add(longest / 2);
@@ -87,7 +88,7 @@ pub(super) fn keeps_up(repeat: Duration, scenario: &Scenario) -> Result<(), Stri
     }
     let [asked, repeat] = [asked, repeat].map(humantime::format_duration);
     Err(format!(
-        "a server needs {asked} for one request of each client, and clients ask again after {repeat}"
+        "a server needs {asked} to handle one request per client, but clients retry after {repeat}"
     ))
 }
 

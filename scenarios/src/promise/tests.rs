@@ -279,7 +279,7 @@ fn a_server_has_time_for_what_clients_repeat() {
     kept(Assumption::TimeFor(pace), &served_in(166));
     let late = held_against(Assumption::TimeFor(pace), &served_in(167));
     let why = late.expect_err("501 ms are more than half a second");
-    assert!(why.contains("a server needs 501ms for one request of each client"), "{why}");
+    assert!(why.contains("a server needs 501ms to handle one request per client"), "{why}");
 }
 
 /// Messages take 10 ms, and a turn 300 ms and ten messages.
@@ -303,7 +303,7 @@ fn the_time_that_clients_need_for_their_turns() {
         kept(Assumption::TimeFor(pace), &within(millis, rest));
         let beyond = held_against(Assumption::TimeFor(pace), &within(millis - 1, rest));
         let why = beyond.expect_err("a millisecond is missing");
-        assert!(why.contains(": it may take "), "{why}");
+        assert!(why.contains(": a grant may take "), "{why}");
     };
     // Recovery, what the storage never heard, the break of a client, and one turn for each of three clients.
     border(pace, 2_000 + 500 + 150 + 3 * 400, "");
@@ -319,9 +319,9 @@ fn the_time_that_clients_need_for_their_turns() {
         Assumption::TimeFor(Pace { poll: None, ..hasty }),
         &within(500_000, "think = \"200ms\""),
     );
-    assert!(unfair.expect_err("one starves").contains("clients leave the line after 799ms"));
+    assert!(unfair.expect_err("one starves").contains("waiters time out after 799ms"));
     let greedy = held_against(Assumption::TimeFor(polls), &within(500_000, "think = \"199ms\""));
-    assert!(greedy.expect_err("others starve").contains("may ask again after 199ms"));
+    assert!(greedy.expect_err("others starve").contains("may retry after 199ms"));
     let deaf = within(500_000, "").replace("delay = \"10ms\"", "loss_percent = 100");
     assert!(held_against(Assumption::TimeFor(pace), &deaf).is_err());
 }

@@ -7,39 +7,43 @@ const fn up_to(path: &'static str, most: u64, about: &'static str) -> NumberBoun
 }
 
 pub(super) const SERVERS: NumberBounds =
-    up_to("servers", 100, "The number of servers, for locks that can choose.");
-pub(super) const CLIENTS: NumberBounds = up_to("clients", 10_000, "The number of clients.");
+    up_to("servers", 100, "Number of servers, for locks with a configurable cluster size.");
+pub(super) const CLIENTS: NumberBounds = up_to("clients", 10_000, "Number of clients.");
 pub(super) const MOST_EVENTS: NumberBounds = up_to(
-    "most_events",
+    "max_events",
     1_000_000_000_000,
-    "The number of events after which a run is given up, and what did not break in it is unknown.",
+    "Event limit per run. A run stops at the limit, and guarantees not yet violated are unknown.",
 );
 pub(super) const MOST_MEMORY: NumberBounds = up_to(
-    "most_memory",
+    "max_memory",
     1_000_000,
-    "The memory in MiB, roughly counted, beyond which a run is given up in the same way.",
+    "Estimated memory limit per run, in MiB. A run stops at the limit, as for `max_events`.",
 );
-pub(super) const LOCKS: NumberBounds = up_to("workload.locks", 100_000, "The number of locks.");
+pub(super) const LOCKS: NumberBounds =
+    up_to("workload.locks", 100_000, "Number of distinct locks.");
 pub(super) const LOCKS_AT_ONCE: NumberBounds =
-    up_to("workload.locks_at_once", 100, "The number of locks that a client holds at once.");
-pub(super) const DEPTH: NumberBounds =
-    up_to("workload.depth", 1_000, "The number of times that a client takes each of them.");
+    up_to("workload.locks_at_once", 100, "Number of locks that a client holds at once.");
+pub(super) const DEPTH: NumberBounds = up_to(
+    "workload.depth",
+    1_000,
+    "Number of times that a client acquires each of its locks (reentrancy depth).",
+);
 pub(super) const READS: NumberBounds = NumberBounds {
     path: "workload.reads",
-    about: "The share of sections, in percent, that only read: they take a read-write lock to read.",
+    about: "Percentage of critical sections that are read-only and acquire the lock in read mode.",
     least: 0,
     most: 100,
 };
 pub(super) const UPGRADES: NumberBounds = NumberBounds {
     path: "workload.upgrades",
-    about: "The share of these, in percent, that write after all: they ask for the lock that they have to read once more.",
+    about: "Percentage of read-only critical sections that then upgrade the lock and write.",
     least: 0,
     most: 100,
 };
 pub(super) const SECTIONS: NumberBounds = up_to(
     "workload.sections",
     1_000_000_000,
-    "The number of critical sections of each client; without end if left out.",
+    "Number of critical sections per client; unlimited if omitted.",
 );
 
 /// Those at the top of a file and in `[workload]`.
@@ -81,67 +85,66 @@ const fn lasts(path: &'static str, least: &'static str, about: &'static str) -> 
 
 /// The bounds of all durations of a scenario file, but for those of locks.
 pub const DURATIONS: [DurationBounds; 23] = [
-    lasts("heal_at", "1ns", "The moment at which all faults end."),
-    lasts("settle", "1ns", "The time for which a run goes on after that."),
+    lasts("heal_at", "1ns", "Time at which all faults are healed."),
+    lasts("settle", "1ns", "How long the run continues after faults are healed."),
     lasts(
         "progress_within",
         "0s",
-        "The time after the heal within which a waiting client must be granted; shorter than `settle`.",
+        "Progress bound: after faults are healed, a waiting client must be granted the lock \
+         within this time. Must be less than `settle`.",
     ),
-    lasts("sync_time", "0s", "The duration of a sync."),
+    lasts("sync_time", "0s", "Duration of a disk sync."),
     lasts(
         "storage_sync_time",
         "0s",
-        "The duration of a sync of the storage, which the locks guard; usually the same.",
+        "Duration of a sync on the storage that the locks protect; defaults to `sync_time`.",
     ),
     lasts(
         "service_time",
         "0s",
-        "The time that a message takes a server, which serves one after the other; a delay like `network.delay`.",
+        "Time for a server to process one message; messages are processed serially. Same format \
+         as `network.delay`.",
     ),
     lasts(
         "workload.arrivals.fixed",
         "1ns",
-        "The time from one section of a client to the next, however long the last one takes.",
+        "Fixed interval between a client's critical sections, regardless of how long each takes.",
     ),
     lasts(
         "workload.arrivals.poisson",
         "1ns",
-        "The mean of this time, if sections come at random and independently of each other.",
+        "Mean interval between a client's critical sections, with Poisson arrivals.",
     ),
     lasts(
         "workload.arrivals.scheduled",
         "1ns",
-        "The time from one moment to the next at which a scheduled job is due, by the wall clock of each client.",
+        "Period of a scheduled job, measured on each client's wall clock.",
     ),
     lasts(
         "workload.think",
         "0s",
-        "The wait of a client before each critical section; this and the next two may be `{ least, most }`.",
+        "Think time before each critical section. Like `hold` and the retry delay, it may be a \
+         range: `{ min, max }`.",
     ),
-    lasts("workload.hold", "0s", "The duration of the work in a critical section."),
-    lasts("workload.retry", "0s", "The wait after a refusal before a client asks again."),
-    lasts(
-        "workload.storage_timeout",
-        "1ns",
-        "The time without an answer after which a request to the storage is repeated.",
-    ),
+    lasts("workload.hold", "0s", "Duration of the work in a critical section."),
+    lasts("workload.retry", "0s", "Delay before a client retries a denied request."),
+    lasts("workload.storage_timeout", "1ns", "Timeout after which a storage request is retried."),
     lasts(
         "workload.works_on",
         "0s",
-        "The time for which an application works on after it was told that its lock is lost.",
+        "How long an application keeps working after it is notified that it lost the lock.",
     ),
     lasts(
         "network.topology.round_trips.PLACE.PLACE",
         "0s",
-        "The time of a round trip between two places, if none of the known topologies has them.",
+        "Round-trip time between two locations of a custom topology.",
     ),
-    lasts("network.delay", "0s", "The time that a message takes; for a `[[network.link]]`, too."),
-    lasts("fault.when", "0s", "The moment at which a fault strikes; before `heal_at`."),
-    lasts("fault.when.after", "0s", "The time between an event and the fault that waits for it."),
-    lasts("fault.when.every", "10ms", "The time from one strike of a fault to the next."),
-    lasts("fault.KIND.for", "0s", "The time for which a fault lasts; it is over by `heal_at`."),
-    lasts("fault.KIND.by", "0s", "The size of a delay, or of the jump of a clock."),
-    lasts("fault.clock-strobe.every", "1ns", "The time between two jumps."),
-    lasts("fault.slow.step", "0s", "The time that each step of a slow node takes."),
+    lasts("network.delay", "0s", "One-way message delay. Also valid in `[[network.link]]`."),
+    lasts("fault.when", "0s", "Time at which a fault is injected; must be before `heal_at`."),
+    lasts("fault.when.after", "0s", "Delay between a trigger event and its fault."),
+    lasts("fault.when.every", "10ms", "Interval between injections of a recurring fault."),
+    lasts("fault.KIND.for", "0s", "Duration of a fault; it must end by `heal_at`."),
+    lasts("fault.KIND.by", "0s", "Size of a message delay or clock jump."),
+    lasts("fault.clock-strobe.every", "1ns", "Interval between clock jumps."),
+    lasts("fault.slow.step", "0s", "Duration of each step of a slow node."),
 ];

@@ -103,7 +103,7 @@ impl ScenarioError {
 
     /// The file is no text.
     pub(crate) fn not_text(file: &str) -> Self {
-        Self::unplaced(file, "is no text in UTF-8".to_owned(), "it is to be written in TOML")
+        Self::unplaced(file, "is not valid UTF-8".to_owned(), "a scenario file must be TOML")
     }
 
     /// The text is no TOML, or no scenario.
@@ -124,7 +124,8 @@ fn beyond_bounds(text: &str, span: &Range<usize>) -> Option<String> {
     let before = text[..span.start].trim_end().strip_suffix('=')?.trim_end();
     let is_of_key = |sign: char| sign.is_ascii_lowercase() || sign == '_';
     let key = &before[before.trim_end_matches(is_of_key).len()..];
-    // Several tables may have such a key: this one is in the table that was named last.
+    let key = key.replace("most_", "max_");
+    // Several tables may have this key; choose the table that was opened last.
     let known = numbers().filter(|bounds| bounds.key() == key);
     let bounds = known.max_by_key(|bounds| {
         let table = bounds.path.rsplit('.').nth(1);
@@ -138,7 +139,7 @@ fn beyond_bounds(text: &str, span: &Range<usize>) -> Option<String> {
 /// The place of a number that a message refuses, where only that of its table is known.
 fn place_of_number(text: &str, table: &Range<usize>, message: &str) -> Option<Range<usize>> {
     let (key, rest) = message.strip_prefix('`')?.split_once("` is ")?;
-    let number = rest.split_once(", but takes")?.0;
+    let number = rest.split_once(", but must be")?.0;
     if text.get(table.clone())? == number {
         return None;
     }
@@ -164,9 +165,9 @@ fn plain(message: &str) -> String {
         }
     }
     if let Some(rest) = message.strip_prefix("missing field `") {
-        return format!("the key `{} is missing", rest);
+        return format!("missing key `{}", rest);
     }
     message
-        .replace("expected usize", "expected a whole number from 0")
-        .replace("expected u32", "expected a whole number from 0")
+        .replace("expected usize", "expected a non-negative integer")
+        .replace("expected u32", "expected a non-negative integer")
 }

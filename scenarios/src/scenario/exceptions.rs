@@ -73,7 +73,7 @@ fn entries(table: &DeTable<'_>, protocols: &[&str]) -> Result<Vec<ExceptionsEntr
         table.iter().partition(|(name, _)| name.get_ref() == "locks");
     for (_, list) in lists {
         let DeValue::Array(list) = list.get_ref() else {
-            return Err(FormError::new(list.span(), "`locks` is a list of locks"));
+            return Err(FormError::new(list.span(), "`locks` must be a list of lock names"));
         };
         for lock in list.iter() {
             let name = Spanned::new(lock.span(), text(lock)?);
@@ -120,13 +120,13 @@ fn entry<'t>(
 
 fn of<'t>(value: &'t Spanned<DeValue<'t>>) -> Result<&'t DeTable<'t>, FormError> {
     value.get_ref().as_table().ok_or_else(|| {
-        FormError::new(value.span(), "a table called after a scenario or a lock stands here")
+        FormError::new(value.span(), "expected a table named after a scenario or a lock")
     })
 }
 
 fn text(value: &Spanned<DeValue<'_>>) -> Result<String, FormError> {
     let text = value.get_ref().as_str().map(str::to_owned);
-    text.ok_or_else(|| FormError::new(value.span(), "a text stands here, such as \"broken\""))
+    text.ok_or_else(|| FormError::new(value.span(), "expected a string such as \"broken\""))
 }
 
 impl Exceptions {
@@ -142,7 +142,8 @@ impl Exceptions {
             return Ok(());
         }
         if becomes == ExpectedVerdict::Broken {
-            let text = "what a lock promises does not break; it may be `not-exercised`";
+            let text = "a promised guarantee cannot be expected to be violated; only `not-exercised` is \
+                 allowed";
             return Err(FormError::new(value.span(), text));
         }
         self.promised = Some(becomes);
@@ -165,11 +166,11 @@ impl Exceptions {
     fn join(&mut self, other: Self) -> Result<(), String> {
         for (guarantee, becomes) in other.guarantees {
             if self.guarantees.insert(guarantee, becomes).is_some() {
-                return Err(format!("`{guarantee}` is written down twice"));
+                return Err(format!("`{guarantee}` is listed twice"));
             }
         }
         match (self.promised, other.promised) {
-            (Some(_), Some(_)) => return Err(format!("`{PROMISED}` is written down twice")),
+            (Some(_), Some(_)) => return Err(format!("`{PROMISED}` is listed twice")),
             (known, other) => self.promised = known.or(other),
         }
         Ok(())

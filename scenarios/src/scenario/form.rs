@@ -53,9 +53,9 @@ pub(super) struct Form {
     pub(super) settle: Spanned<Lasts>,
     #[serde(default = "defaults::progress_within")]
     pub(super) progress_within: Spanned<Lasts>,
-    #[serde(default = "defaults::most_events")]
+    #[serde(default = "defaults::most_events", alias = "max_events")]
     pub(super) most_events: Spanned<u64>,
-    #[serde(default = "defaults::most_memory")]
+    #[serde(default = "defaults::most_memory", alias = "max_memory")]
     pub(super) most_memory: Spanned<u64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) protocols: Vec<Spanned<String>>,
@@ -193,7 +193,7 @@ impl WorkloadForm {
             let Some(count) = count else { continue };
             if *count.as_ref() == 0 {
                 let key = bounds.key();
-                let text = format!("`{key}` is 0, so there is nothing to do; it counts from 1");
+                let text = format!("`{key}` is 0, but must be at least 1");
                 return Err(FormError::new(count.span(), text));
             }
             within(&bounds, count)?;
@@ -202,7 +202,7 @@ impl WorkloadForm {
         within(&UPGRADES, &self.upgrades)?;
         let (at_once, locks) = (self.locks_at_once.as_ref(), self.locks.as_ref());
         if at_once > locks {
-            let text = format!("`locks_at_once` is {at_once}, more than `locks`, which is {locks}");
+            let text = format!("`locks_at_once` ({at_once}) exceeds `locks` ({locks})");
             let place = [self.locks_at_once.span(), self.locks.span()];
             let place = place.into_iter().find(|span| !span.is_empty());
             return Err(FormError::new(place.unwrap_or_default(), text));
@@ -212,7 +212,7 @@ impl WorkloadForm {
             .check()
             .map_err(|wrong| FormError::new(self.arrivals.span(), wrong))?;
         if self.storage_timeout.as_ref().0.is_zero() {
-            let text = "`storage_timeout` is zero, so requests repeat without end";
+            let text = "`storage_timeout` is zero, so requests would be retried endlessly";
             return Err(FormError::new(self.storage_timeout.span(), text));
         }
         Ok(())

@@ -1,4 +1,6 @@
-//! A span of durations in a file: `"200ms"`, or `{ least = "100ms", most = "500ms" }`.
+//! A span of durations in a file: `"200ms"`, or `{ min = "100ms", max = "500ms" }`.
+//!
+//! Ranges are written back as `least` and `most`: the scenario hash in stored reports covers that text.
 
 use locklab_protocols::contract::Span;
 use locklab_sim::text::{duration, parse_duration};
@@ -9,9 +11,9 @@ use std::time::Duration;
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Ends {
-    #[serde(with = "duration")]
+    #[serde(with = "duration", alias = "min")]
     least: Duration,
-    #[serde(with = "duration")]
+    #[serde(with = "duration", alias = "max")]
     most: Duration,
 }
 
@@ -32,7 +34,7 @@ pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Span, D:
         type Value = Span;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            f.write_str("a duration such as \"200ms\" or { least = \"100ms\", most = \"500ms\" }")
+            f.write_str("a duration such as \"200ms\" or { min = \"100ms\", max = \"500ms\" }")
         }
 
         fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Span, E> {
@@ -43,7 +45,7 @@ pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Span, D:
             let Ends { least, most } =
                 Ends::deserialize(serde::de::value::MapAccessDeserializer::new(map))?;
             if least > most {
-                return Err(serde::de::Error::custom("`least` is longer than `most`"));
+                return Err(serde::de::Error::custom("`min` is greater than `max`"));
             }
             Ok((least..=most).into())
         }

@@ -31,10 +31,10 @@ impl ArrivalsForm {
     pub(super) fn check(self) -> Result<(), &'static str> {
         match self {
             Self::Fixed(Duration::ZERO) | Self::Poisson(Duration::ZERO) => {
-                Err("`arrivals` come all at once: the time between two of them is zero")
+                Err("the interval of `arrivals` must be greater than zero")
             }
             Self::Scheduled(Duration::ZERO) => {
-                Err("`arrivals` are scheduled without end: the time between two of them is zero")
+                Err("the period of scheduled `arrivals` must be greater than zero")
             }
             Self::Closed | Self::Fixed(_) | Self::Poisson(_) | Self::Scheduled(_) => Ok(()),
         }
@@ -70,7 +70,9 @@ impl<'de> Deserialize<'de> for ArrivalsForm {
                 };
                 match map.next_key::<String>()? {
                     None => Ok(form),
-                    Some(more) => Err(A::Error::custom(format!("`{key}` or `{more}`, not both"))),
+                    Some(more) => {
+                        Err(A::Error::custom(format!("set `{key}` or `{more}`, not both")))
+                    }
                 }
             }
         }

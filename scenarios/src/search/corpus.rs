@@ -107,14 +107,14 @@ impl Corpus {
         let mut corpus = Self::default();
         for file in files {
             let scenario = Scenario::load(&file, &known).map_err(|error| error.to_string())?;
-            let wrong = |what| format!("`{}` is no plan of a corpus: {what}", file.display());
+            let wrong = |what| format!("`{}` is not a valid corpus entry: {what}", file.display());
             let mut names = scenario.protocols.iter();
             let (Some(protocol), None) = (names.next().cloned(), names.next()) else {
-                return Err(wrong("it is not for one lock").into());
+                return Err(wrong("it must name exactly one lock").into());
             };
             let Some(seed) = scenario.name.rsplit('-').next().and_then(|last| last.parse().ok())
             else {
-                return Err(wrong("its name does not end with the seed of a run").into());
+                return Err(wrong("its name does not end with a seed").into());
             };
             if let Some(lock) = known.get(&protocol).filter(|lock| protocols.contains(&lock.name)) {
                 for (key, warning) in scenario.warnings_by_key(&file, &[lock]) {

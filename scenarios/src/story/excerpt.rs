@@ -1,4 +1,4 @@
-//! The parts of a long story that matter most.
+//! A bounded excerpt of a long story.
 
 use super::words::count;
 use super::{LineKind, StoryDetail, StoryLine, tell_each};
@@ -67,7 +67,8 @@ impl Excerpt {
         if let Some(LeftOut { lines, from, to }) = self.left_out.take() {
             let lines = count(lines, "line");
             let text = format!(
-                "{lines} left out, from {from} to {to}; `run` tells them with --from and --to"
+                "{lines} omitted between {from} and {to}; use `run` with --from and --to to see \
+                 them"
             );
             self.told.push(StoryLine { at: to, node: None, text, mark: LineKind::Fold });
         }

@@ -1,4 +1,4 @@
-//! The lines that are told, and what is said of those between them.
+//! Emits story lines and summarizes the critical sections omitted between them.
 
 use super::words::{count, list};
 use super::{LineKind, StoryLine};
@@ -66,7 +66,7 @@ impl<'a> StoryLines<'a> {
 }
 
 /// Opens the list of the other nodes to which the same happens.
-const TOO: &str = " (too: ";
+const TOO: &str = " (also: ";
 
 /// Lines left out since the last one that was told.
 #[derive(Debug, Default)]
@@ -102,11 +102,11 @@ impl Folded {
         let Self { calm, alike, clients, last } = self;
         let sections = match (calm, alike) {
             (0, 0) => return None,
-            (calm, 0) => count(calm, "uneventful section"),
-            (0, alike) => count(alike, "section") + " with more of the same",
+            (calm, 0) => count(calm, "uneventful critical section"),
+            (0, alike) => count(alike, "critical section") + " with similar events",
             (calm, alike) => {
-                let alike = count(alike, "section");
-                format!("{alike} with more of the same and {calm} uneventful")
+                let alike = count(alike, "critical section");
+                format!("{alike} with similar events and {calm} uneventful")
             }
         };
         let text = format!("{sections} by {} until {last}", list(clients));

@@ -1,4 +1,4 @@
-//! The state of a run as the writer of a story knows it.
+//! The state of a run, as tracked by the story writer.
 
 use locklab_protocols::contract::Mode;
 use locklab_protocols::id::{

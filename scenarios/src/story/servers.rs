@@ -1,4 +1,4 @@
-//! Lines about the servers' account of a lock, and about the data.
+//! Story lines for server-side ownership and storage operations.
 
 use super::LineKind;
 use super::clients::with;
@@ -16,7 +16,7 @@ impl StoryWriter<'_> {
                 *self.state.lease(lock, owner) = LeaseState { length: lease, end: None };
                 let length =
                     lease.map_or_else(String::new, |lease| format!(" for {}", span(lease)));
-                self.trifle(at, node, || format!("gives {lock} to {owner}{length}"));
+                self.trifle(at, node, || format!("grants {lock} to {owner}{length}"));
             }
             LeaseEvent::Renewed { lock, owner, lease } => {
                 self.state.lease(lock, owner).length = lease;
@@ -24,22 +24,22 @@ impl StoryWriter<'_> {
             }
             LeaseEvent::Released { lock, owner, by } if by == owner => {
                 self.state.lease(lock, owner).end = Some((at, LeaseEnd::Released));
-                self.trifle(at, node, || format!("frees {lock}, given back by {owner}"));
+                self.trifle(at, node, || format!("frees {lock}, released by {owner}"));
             }
             LeaseEvent::Released { lock, owner, by } => {
                 self.state.lease(lock, owner).end = Some((at, LeaseEnd::Released));
-                let text = format!("frees {lock}, which {owner} has, because {by} gives it back");
+                let text = format!("frees {lock} on a release from {by}, although {owner} owns it");
                 let concerned = [by.client, owner.client];
                 self.consequence(&[Consequence::FreedByAnother], &concerned, (at, node), text);
                 self.state.lock(lock).lost_by = Some(owner);
             }
             LeaseEvent::Replaced { lock } => {
                 self.trifle(at, node, || {
-                    format!("its account of {lock} counts from now, or no more")
+                    format!("changes whether its view of {lock} is authoritative")
                 });
             }
             LeaseEvent::Expired { lock, owner } => {
-                self.trifle(at, node, || format!("lets {owner}'s lease on {lock} run out"));
+                self.trifle(at, node, || format!("expires its copy of {owner}'s lease on {lock}"));
             }
         }
     }
@@ -49,10 +49,10 @@ impl StoryWriter<'_> {
         let client = owner.client;
         if self.state.believes(owner, lock) {
             let still = match self.state.paused.get(&client.into()) {
-                Some(_) => format!("{client} stands still and does not know"),
-                None => format!("{client} still believes that it holds {lock}"),
+                Some(_) => format!("{client} is still paused"),
+                None => format!("{client} still believes it holds {lock}"),
             };
-            let text = format!("ends {owner}'s lease on {lock}; {still}");
+            let text = format!("expires {owner}'s lease on {lock}; {still}");
             self.consequence(&[Consequence::LeaseEnds], &[client], (at, node), text);
             self.state.lock(lock).lost_by = Some(owner);
         } else if node == NodeId::Client(client) && self.state.life(client) == owner {
@@ -60,12 +60,12 @@ impl StoryWriter<'_> {
             self.trifle(at, node, || format!("gives up {lock}"));
             self.state.lock(lock).lost_by = Some(owner);
         } else if self.state.life(client) != owner || self.state.down.contains_key(&client.into()) {
-            let text = format!("ends the lease of the dead {owner} on {lock}");
+            let text = format!("expires the lease of crashed client {owner} on {lock}");
             self.consequence(&[Consequence::LeaseEnds], &[client], (at, node), text);
             self.state.lock(lock).lost_by = Some(owner);
         } else {
             // A release or a refusal that never arrived: nobody could have the lock until now.
-            let text = format!("ends {owner}'s lease on {lock}, which {client} does not hold");
+            let text = format!("expires {owner}'s lease on {lock}, which {client} was not using");
             self.consequence(&[Consequence::LeaseIdles], &[client], (at, node), text);
             self.state.lock(lock).lost_by = Some(owner);
         }
@@ -78,8 +78,10 @@ impl StoryWriter<'_> {
             if lease.end.is_none() {
                 lease.end = Some((at, LeaseEnd::Forgotten));
                 if self.state.believes(gone, lock) {
-                    let text =
-                        format!("knows no longer that {gone} has {lock}, which {gone} believes");
+                    let text = format!(
+                        "loses the grant of {lock} to {gone}; {gone} still believes it holds \
+                             the lock"
+                    );
                     let kinds = [Consequence::AccountForgets];
                     self.consequence(&kinds, &[gone.client], (at, node), text);
                     self.state.lock(lock).lost_by = Some(gone);
@@ -87,7 +89,7 @@ impl StoryWriter<'_> {
             }
         }
         if owners.len() > 1 {
-            let text = format!("by the servers' account {} have {lock} at once", list(owners));
+            let text = format!("records {} as simultaneous owners of {lock}", list(owners));
             let concerned: Vec<ClientId> = owners.iter().map(|owner| owner.client).collect();
             self.consequence(&[Consequence::AccountOverlap], &concerned, (at, node), text);
         } else {
@@ -101,7 +103,7 @@ impl StoryWriter<'_> {
                 let newest = &mut self.state.lock(lock).newest_use;
                 *newest = (*newest).max(token);
                 let made = version.0;
-                let text = format!("answers {owner}'s read of {lock}: version {made}");
+                let text = format!("serves {owner}'s read of {lock}: version {made}");
                 self.routine(at, NodeId::Storage, owner.client, text);
             }
             StorageEvent::Written { lock, owner, token, based_on, version } => {
@@ -110,7 +112,8 @@ impl StoryWriter<'_> {
             StorageEvent::Rejected { lock, owner, token, newest, write } => {
                 let what = if write { "write" } else { "read" };
                 let text = format!(
-                    "refuses {owner}'s {what} of {lock} with token {token}: it has seen {newest}"
+                    "rejects {owner}'s {what} on {lock} (stale token {token}, highest seen \
+                     {newest})"
                 );
                 let kinds = [Consequence::StaleRefused];
                 self.consequence(&kinds, &[owner.client], (at, NodeId::Storage), text);
@@ -137,20 +140,23 @@ impl StoryWriter<'_> {
         state.newest_use = state.newest_use.max(token);
         state.writes.insert(version, KnownWrite { owner, at, section });
         let mut text =
-            format!("takes {owner}'s write of {lock}{} as version {}", with(token), version.0);
+            format!("accepts {owner}'s write to {lock}{} as version {}", with(token), version.0);
         if let Some((newest, _)) = lost.last_key_value() {
-            text += &format!(", for it has lost all from there to version {}", newest.0);
+            text += &format!(
+                ", having lost its earlier writes from that version to version {}",
+                newest.0
+            );
         }
         let mut kinds = Vec::new();
         let mut sections = vec![section];
         if let Some(KnownWrite { owner: other, at: when, section }) = unseen {
             kinds.push(Consequence::Overwrites);
-            text += &format!(", overwriting {other}'s write of {when} unseen");
+            text += &format!("; {other}'s write at {when} is lost");
             sections.push(section);
         }
         if let Some(newest) = stale {
             kinds.push(Consequence::StaleApplied);
-            text += &format!(", though it has seen token {newest}");
+            text += &format!("; the token is stale (highest seen {newest})");
         }
         self.consequence_in(&kinds, &sections, (at, NodeId::Storage), text);
     }
@@ -158,8 +164,8 @@ impl StoryWriter<'_> {
     /// A slot of the locks leaves a server, or has come to one.
     pub(super) fn slot_moves(&mut self, at: Time, node: NodeId, event: SlotEvent) {
         let text = match event {
-            SlotEvent::Given { slot, to } => format!("gives slot {slot} of the locks to {to}"),
-            SlotEvent::Taken { slot } => format!("has slot {slot} of the locks now"),
+            SlotEvent::Given { slot, to } => format!("transfers shard {slot} to {to}"),
+            SlotEvent::Taken { slot } => format!("takes over shard {slot}"),
         };
         self.consequence(&[Consequence::SlotMoves], &[], (at, node), text);
     }
@@ -172,18 +178,18 @@ impl StoryWriter<'_> {
             let node = NodeId::Server(*new);
             let last = self.state.last_leader.replace(*new);
             if self.state.started.get(&node).is_none_or(|started| *started == at) {
-                self.trifle(at, node, || "leads".to_owned());
+                self.trifle(at, node, || "is the leader".to_owned());
                 continue;
             }
             let others: Vec<&ServerId> = leaders.iter().filter(|leader| *leader != new).collect();
             let from = match (others.as_slice(), last) {
                 ([], None) => String::new(),
                 ([], Some(last)) if last == *new => " again".to_owned(),
-                ([], Some(last)) => format!(", after {last}"),
-                ([one], _) => format!(", while {one} still believes that it leads"),
-                (several, _) => format!(", while {} still believe that they lead", list(several)),
+                ([], Some(last)) => format!(", replacing {last}"),
+                ([one], _) => format!(" while {one} still believes it is the leader"),
+                (several, _) => format!(" while {} still believe they are leaders", list(several)),
             };
-            let text = format!("takes the lead{from}");
+            let text = format!("becomes leader{from}");
             self.always(at, Some(node), text, LineKind::Consequence);
         }
     }

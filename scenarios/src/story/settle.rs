@@ -1,11 +1,11 @@
-//! Decides which drafts are told.
+//! Decides which draft lines are printed.
 //!
-//! Whether a line matters is often known only later: a section of which nothing came so far may
-//! still end badly. So lines wait as drafts. A short run is decided when it is over. In a long one
-//! that would be too many, and each time that they take up their share of memory those are decided
-//! of which nothing new can come: their section is over, and it is not the last of its client. What
-//! is left out is counted at the draft behind it, so that even somebody who waits for hours does not
-//! keep all that others do meanwhile.
+//! Whether a line matters often depends on later events: an uneventful critical section may still
+//! end in a violation. Lines are therefore buffered as drafts. A short run is decided at its end.
+//! In a long run, whenever the drafts reach their memory limit, the writer decides those that can
+//! no longer change: their section has finished and is not the client's latest. Omitted lines are
+//! counted on the next draft, so a client that waits for hours does not keep the other clients'
+//! drafts in memory.
 
 use super::fold::Folded;
 use super::words::span;
@@ -81,7 +81,7 @@ impl StoryWriter<'_> {
                 continue;
             }
             let draft = &mut self.drafts[position];
-            draft.line.text += &format!(", and hears no more of it (for {})", span(waited));
+            draft.line.text += &format!(" and gets no response (for {})", span(waited));
             draft.line.mark = LineKind::Consequence;
             draft.weight = Importance::Always;
             self.sections.told.extend(draft.section);

@@ -1,4 +1,4 @@
-//! Durations and lists in words.
+//! Formats durations, lists and counts.
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -25,7 +25,7 @@ pub fn span(duration: Duration) -> String {
 pub(super) fn list<T: Display>(items: impl IntoIterator<Item = T>) -> String {
     let mut items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
     match items.pop() {
-        None => "nobody".to_owned(),
+        None => "no client".to_owned(),
         Some(last) if items.is_empty() => last,
         Some(last) => format!("{} and {last}", items.join(", ")),
     }

@@ -1,4 +1,4 @@
-//! Lines about what happens to nodes and messages from outside.
+//! Story lines for faults and message delivery.
 
 use super::LineKind;
 use super::StoryDetail;
@@ -25,7 +25,7 @@ impl StoryWriter<'_> {
                 }
                 match self.state.down.remove(&node) {
                     Some(since) => {
-                        let text = format!("is back after {}", span(at.since(since)));
+                        let text = format!("restarts after {}", span(at.since(since)));
                         self.always(at, Some(node), text, LineKind::Fault);
                     }
                     None => self.trifle(at, node, || "starts".to_owned()),
@@ -33,22 +33,22 @@ impl StoryWriter<'_> {
             }
             HostEvent::Crashed => self.crashes(at, node),
             HostEvent::Paused => {
-                let text = format!("stands still{}", self.circumstances(node));
+                let text = format!("pauses{}", self.circumstances(node));
                 self.matters_if_client(node);
                 self.state.paused.insert(node, at);
                 self.always(at, Some(node), text, LineKind::Fault);
             }
             HostEvent::Resumed => self.resumes(at, node),
             HostEvent::Healed => {
-                self.always(at, None, "all faults are over".to_owned(), LineKind::Fault);
+                self.always(at, None, "all faults are healed".to_owned(), LineKind::Fault);
             }
-            HostEvent::Afflicted => self.trifle(at, node, || "a fault touches it".to_owned()),
-            HostEvent::Relieved => self.trifle(at, node, || "a fault leaves it".to_owned()),
+            HostEvent::Afflicted => self.trifle(at, node, || "fault starts".to_owned()),
+            HostEvent::Relieved => self.trifle(at, node, || "fault ends".to_owned()),
         }
     }
 
     fn crashes(&mut self, at: Time, node: NodeId) {
-        let text = format!("dies{}", self.circumstances(node));
+        let text = format!("crashes{}", self.circumstances(node));
         self.matters_if_client(node);
         self.always(at, Some(node), text, LineKind::Fault);
         self.state.paused.remove(&node);
@@ -65,11 +65,11 @@ impl StoryWriter<'_> {
     fn resumes(&mut self, at: Time, node: NodeId) {
         let Some(since) = self.state.paused.remove(&node) else { return };
         self.state.resumed.insert(node, at);
-        let mut text = format!("goes on after {}", span(at.since(since)));
+        let mut text = format!("resumes after {}", span(at.since(since)));
         if let NodeId::Client(client) = node {
             let beliefs = self.beliefs(at, client);
             if !beliefs.is_empty() {
-                text += &format!(", still believes that it holds {}", list(beliefs));
+                text += &format!(" and still believes it holds {}", list(beliefs));
             }
         }
         self.always(at, Some(node), text, LineKind::Fault);
@@ -91,14 +91,16 @@ impl StoryWriter<'_> {
         match state.phase {
             Phase::Outside => String::new(),
             Phase::Waiting if state.beliefs.is_empty() => {
-                format!(" while it waits for {}", list(state.waits.keys()))
+                format!(" while waiting for {}", list(state.waits.keys()))
             }
             Phase::Waiting => {
-                format!(", holding {held} and waiting for {}", list(state.waits.keys()))
+                format!(" while holding {held} and waiting for {}", list(state.waits.keys()))
             }
-            Phase::Working => format!(", holding {held}"),
-            Phase::Checked => format!(", holding {held}, between its check and its write"),
-            Phase::Written => format!(", holding {held}, its write done"),
+            Phase::Working => format!(" while holding {held}"),
+            Phase::Checked => {
+                format!(" while holding {held}, after its check and before its write")
+            }
+            Phase::Written => format!(" while holding {held}, after its write"),
         }
     }
 
@@ -110,7 +112,7 @@ impl StoryWriter<'_> {
                 [] | [_] | [_, _, _, _, _, ..] => String::new(),
                 few => format!(" ({})", list(few)),
             };
-            self.always(at, node, format!("fault: {what}{named}"), LineKind::Fault);
+            self.always(at, node, format!("fault injected: {what}{named}"), LineKind::Fault);
         }
     }
 
@@ -121,10 +123,13 @@ impl StoryWriter<'_> {
         let what = self.faults.get(&fault).map_or("fault", String::as_str);
         let felt = self.bites.get(fault).map_or(0, |bites| bites.count);
         let felt = match felt {
-            0 => "never felt".to_owned(),
-            felt => format!("felt {}", count(usize::try_from(felt).unwrap_or(usize::MAX), "time")),
+            0 => "no effect".to_owned(),
+            felt => format!(
+                "took effect {}",
+                count(usize::try_from(felt).unwrap_or(usize::MAX), "time")
+            ),
         };
-        self.always(at, None, format!("over: {what} ({felt})"), LineKind::Fault);
+        self.always(at, None, format!("fault ended: {what} ({felt})"), LineKind::Fault);
     }
 
     /// Pauses, crashes and the like are told where they happen.
@@ -138,13 +143,13 @@ impl StoryWriter<'_> {
                 self.trifle(at, from, || format!("to {to}: {message}"));
                 return;
             }
-            Fate::Lost => "is lost on the way",
-            Fate::Cut => "does not get through, the link is cut",
+            Fate::Lost => "is lost",
+            Fate::Cut => "is dropped by a cut link",
         };
         let concerned = [from, to].into_iter().find_map(client_of);
         let section = concerned.and_then(|client| self.state.section(client));
         let (Some(client), Some(section)) = (concerned, section) else {
-            self.trifle(at, from, || format!("to {to}, but {why}: {message}"));
+            self.trifle(at, from, || format!("message to {to} {why}: {message}"));
             return;
         };
         let lost = self.lost.entry(section).or_default();
@@ -177,7 +182,7 @@ impl StoryWriter<'_> {
         match concerned {
             Some(client) if at.since(sent) >= LATE && !waited_in_mailbox => {
                 let text = format!(
-                    "hears from {from} what was sent {} ago: {}",
+                    "receives a message from {from} after a delay of {}: {}",
                     span(at.since(sent)),
                     gist(message)
                 );

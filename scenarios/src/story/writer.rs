@@ -1,4 +1,4 @@
-//! Hears the trace, event by event, and drafts lines.
+//! Turns trace events into draft story lines.
 
 use super::fold::{Folded, StoryLines};
 use super::programs::ShownOutput;
@@ -384,5 +384,5 @@ fn breaks(outcome: &RunOutcome) -> VecDeque<(Time, String)> {
     let mut broken: Vec<(Time, Guarantee, &String)> = broken.collect();
     broken.sort();
     let told = broken.into_iter();
-    told.map(|(at, guarantee, reason)| (at, format!("{guarantee} breaks: {reason}"))).collect()
+    told.map(|(at, guarantee, reason)| (at, format!("{guarantee} violated: {reason}"))).collect()
 }

@@ -43,7 +43,7 @@ fn what_holds_though_it_always_breaks_differs() {
 fn what_breaks_though_it_never_does_differs() {
     let broken = Verdict::broken(Time(1_000_000_000), "a fence fell".to_owned());
     let row = row(Guarantee::FencedWrites, broken);
-    assert_eq!(row.differences(), ["fenced-writes broke live: at 1.000 s: a fence fell"]);
+    assert_eq!(row.differences(), ["fenced-writes violated live: at 1.000 s: a fence fell"]);
 }
 
 #[test]

@@ -188,11 +188,9 @@ fn what_is_wrong_with_a_file_of_exceptions_is_said_with_its_line() {
     );
     assert_eq!(
         said("[calm.ttl]\nprogress = \"broken\""),
-        "exceptions.toml:1: `progress` is written down twice for `ttl` in `calm`"
+        "exceptions.toml:1: `progress` is listed twice for `ttl` in `calm`"
     );
-    assert!(
-        said("[calm.ttl]\nprogress = 1").ends_with(":2: a text stands here, such as \"broken\"")
-    );
+    assert!(said("[calm.ttl]\nprogress = 1").ends_with(":2: expected a string such as \"broken\""));
     assert!(said("[calm.ttl]\nprogres = \"broken\"").contains(":2: unknown guarantee `progres`"));
     assert!(said("[calm.ttl]\npromised = \"broken\"").contains(":2: what a lock promises "));
     assert!(said("calm = 1").contains(":1: a table called after a scenario or a lock"));

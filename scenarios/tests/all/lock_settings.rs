@@ -17,7 +17,10 @@ fn a_setting_that_a_lock_does_not_have_is_an_error() {
         ),
         ("[lock.ttl]\nretry = \"1s\"", "some.toml:3: unknown key `retry`; there are:"),
         ("[lock.raft]\nlease = \"1s\"", "some.toml:2: unknown protocol `raft`; there are:"),
-        ("[lock.redlock]\nservers = 65", "some.toml:3: `servers` is 65, but takes a whole number"),
+        (
+            "[lock.redlock]\nservers = 65",
+            "some.toml:3: `servers` is 65, but must be a whole number",
+        ),
         (
             "servers = 3",
             "some.toml:2: `ttl` has a fixed number of servers; locks that accept `servers`: redlock",
@@ -110,7 +113,7 @@ fn a_setting_that_a_lock_has_no_use_for_is_an_error() {
         ),
         (
             "protocols = [\"two-phase\"]\n[lock]\nlease = \"1s\"\nwithout_lease = true",
-            "some.toml:4: `lease` of `two-phase` has no meaning where `without_lease` is true",
+            "some.toml:4: `lease` of `two-phase` has no effect when `without_lease` is true",
         ),
         (
             "[lock.two-phase]\nwithout_lease = true\ndrift_percent = 5",
@@ -137,7 +140,8 @@ fn an_unknown_key_is_told_beside_those_of_the_locks_that_are_meant() {
         ("[client.1.lock.redlock]\nxyzzy = 1", 3, "redlock"),
         ("protocols = [\"raft\"]\n[lock]\nxyzzy = 1", 4, "raft"),
     ] {
-        let expected = format!("some.toml:{line}: unknown key `xyzzy`; there are: {}", keys(lock));
+        let expected =
+            format!("some.toml:{line}: unknown key `xyzzy`; expected one of: {}", keys(lock));
         assert_eq!(complaint_on_the_shelf(rest), expected);
     }
 }

@@ -42,7 +42,7 @@ fn numbers_beyond_their_bounds_are_refused() {
             let before = text.split(&format!("{key} = {beyond}")).next().unwrap_or_default();
             let line = 2 + before.matches('\n').count();
             let expected = format!(
-                "some.toml:{line}: `{key}` is {beyond}, but takes a whole number from {least} to \
+                "some.toml:{line}: `{key}` is {beyond}, but must be an integer from {least} to \
                  {most}"
             );
             assert_eq!(complaint(&text), expected);

@@ -173,55 +173,55 @@ fn pause_past_lease(fenced: bool) -> RunOutcome {
 #[test]
 fn a_pause_past_the_lease_with_a_fence() {
     insta::assert_snapshot!(told(&pause_past_lease(true), StoryDetail::Brief), @r"
-              ...      2 uneventful sections by c1 and c2 until 0.603 s
+              ...      2 uneventful critical sections by c1 and c2 until 0.603 s
      1.000 s  c1       asks for L1
      1.002 s  c1       is granted L1 with token 3 (lease 10 s)
-     1.003 s  storage  answers c1's read of L1: version 2
+     1.003 s  storage  serves c1's read of L1: version 2
      1.100 s  c1       checks that it still holds L1, is about to write
-     1.100 s  c1       stands still, holding L1, between its check and its write
+     1.100 s  c1       pauses while holding L1, after its check and before its write
      1.300 s  c2       asks for L1, which c1 has
-    11.001 s  s1       ends c1's lease on L1; c1 stands still and does not know
+    11.001 s  s1       expires c1's lease on L1; c1 is still paused
     11.051 s  c2       is granted L1 with token 4 (lease 10 s, waited 9.8 s) while c1 still believes that it holds it (c1 has stood still since 1.100 s)
-              ^^^      mutual-exclusion breaks: c2 was granted L1 while c1 held it
-    11.052 s  storage  answers c2's read of L1: version 2
+              ^^^      mutual-exclusion violated: c2 was granted L1 while c1 held it
+    11.052 s  storage  serves c2's read of L1: version 2
     11.150 s  c2       checks that it still holds L1, is about to write
-    11.151 s  storage  takes c2's write of L1 with token 4 as version 3
+    11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
     11.153 s  c2       gives L1 back
-              ...      2 sections with more of the same by c2 until 13.103 s
-    16.100 s  c1       goes on after 15 s, still believes that it holds L1 with token 3; its lease ended 5.1 s ago
-    16.101 s  storage  refuses c1's write of L1 with token 3: it has seen 6
+              ...      2 critical sections with similar events by c2 until 13.103 s
+    16.100 s  c1       resumes after 15 s and still believes it holds L1 with token 3; its lease ended 5.1 s ago
+    16.101 s  storage  rejects c1's write on L1 (stale token 3, highest seen 6)
     16.102 s  c1       gives L1 back
-              ...      1 uneventful section by c1 until 17.103 s
+              ...      1 uneventful critical section by c1 until 17.103 s
     ");
 }
 
 #[test]
 fn a_pause_past_the_lease_without_a_fence() {
     insta::assert_snapshot!(told(&pause_past_lease(false), StoryDetail::Brief), @r"
-              ...      2 uneventful sections by c1 and c2 until 0.603 s
+              ...      2 uneventful critical sections by c1 and c2 until 0.603 s
      1.000 s  c1       asks for L1
      1.002 s  c1       is granted L1 with token 3 (lease 10 s)
-     1.003 s  storage  answers c1's read of L1: version 2
+     1.003 s  storage  serves c1's read of L1: version 2
      1.100 s  c1       checks that it still holds L1, is about to write
-     1.100 s  c1       stands still, holding L1, between its check and its write
+     1.100 s  c1       pauses while holding L1, after its check and before its write
      1.300 s  c2       asks for L1, which c1 has
-    11.001 s  s1       ends c1's lease on L1; c1 stands still and does not know
+    11.001 s  s1       expires c1's lease on L1; c1 is still paused
     11.051 s  c2       is granted L1 with token 4 (lease 10 s, waited 9.8 s) while c1 still believes that it holds it (c1 has stood still since 1.100 s)
-              ^^^      mutual-exclusion breaks: c2 was granted L1 while c1 held it
-    11.052 s  storage  answers c2's read of L1: version 2
+              ^^^      mutual-exclusion violated: c2 was granted L1 while c1 held it
+    11.052 s  storage  serves c2's read of L1: version 2
     11.150 s  c2       checks that it still holds L1, is about to write
-    11.151 s  storage  takes c2's write of L1 with token 4 as version 3
+    11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
     11.153 s  c2       gives L1 back
-              ...      1 section with more of the same by c2 until 12.103 s
+              ...      1 critical section with similar events by c2 until 12.103 s
     13.000 s  c2       asks for L1
     13.002 s  c2       is granted L1 with token 6 (lease 10 s) while c1 still believes that it holds it (c1 has stood still since 1.100 s)
-    13.003 s  storage  answers c2's read of L1: version 4
+    13.003 s  storage  serves c2's read of L1: version 4
     13.100 s  c2       checks that it still holds L1, is about to write
-    13.101 s  storage  takes c2's write of L1 with token 6 as version 5
+    13.101 s  storage  accepts c2's write to L1 with token 6 as version 5
     13.103 s  c2       gives L1 back
-    16.100 s  c1       goes on after 15 s, still believes that it holds L1 with token 3; its lease ended 5.1 s ago
-    16.101 s  storage  takes c1's write of L1 with token 3 as version 6, overwriting c2's write of 13.101 s unseen, though it has seen token 6
-              ^^^      no-lost-update breaks: c1 overwrote version 5 and had read 2
+    16.100 s  c1       resumes after 15 s and still believes it holds L1 with token 3; its lease ended 5.1 s ago
+    16.101 s  storage  accepts c1's write to L1 with token 3 as version 6; c2's write at 13.101 s is lost; the token is stale (highest seen 6)
+              ^^^      no-lost-update violated: c1 overwrote version 5 and had read 2
     ");
 }
 
@@ -259,22 +259,22 @@ fn a_write_that_comes_late() {
     insta::assert_snapshot!(told(&run.outcome("delay", &[lost]), StoryDetail::Brief), @r"
      1.000 s  c1       asks for L1
      1.002 s  c1       is granted L1 with token 1 (lease 10 s)
-     1.003 s  storage  answers c1's read of L1: version 0
-     1.050 s           fault: c1 to storage takes 60s longer (c1 and storage)
+     1.003 s  storage  serves c1's read of L1: version 0
+     1.050 s           fault injected: c1 to storage takes 60s longer (c1 and storage)
      1.100 s  c1       checks that it still holds L1, is about to write
-    11.001 s  s1       ends c1's lease on L1; c1 still believes that it holds L1
+    11.001 s  s1       expires c1's lease on L1; c1 still believes it holds L1
     11.010 s  c1       learns that it has lost L1
     11.100 s  c2       asks for L1
     11.102 s  c2       is granted L1 with token 2 (lease 10 s); the first since c1 lost it
-    11.103 s  storage  answers c2's read of L1: version 0
+    11.103 s  storage  serves c2's read of L1: version 0
     11.200 s  c2       checks that it still holds L1, is about to write
-    11.201 s  storage  takes c2's write of L1 with token 2 as version 1
+    11.201 s  storage  accepts c2's write to L1 with token 2 as version 1
     11.203 s  c2       gives L1 back
-    30.000 s           over: c1 to storage takes 60s longer (felt 3 times)
-    30.000 s           all faults are over
-    61.100 s  storage  hears from c1 what was sent 60 s ago: Write
-    61.100 s  storage  takes c1's write of L1 with token 1 as version 2, overwriting c2's write of 11.201 s unseen, though it has seen token 2
-              ^^^      no-lost-update breaks: c1 overwrote version 1 and had read 0
+    30.000 s           fault ended: c1 to storage takes 60s longer (took effect 3 times)
+    30.000 s           all faults are healed
+    61.100 s  storage  receives a message from c1 after a delay of 60 s: Write
+    61.100 s  storage  accepts c1's write to L1 with token 1 as version 2; c2's write at 11.201 s is lost; the token is stale (highest seen 2)
+              ^^^      no-lost-update violated: c1 overwrote version 1 and had read 0
     ");
 }
 
@@ -299,16 +299,16 @@ fn a_failover_that_forgets() {
     insta::assert_snapshot!(told(&run.outcome("crash", &[exclusion, order]), StoryDetail::Brief), @r"
     1.000 s  c1       asks for L1
     1.002 s  c1       is granted L1 with token 34 (lease 10 s)
-    2.000 s  s1       dies
-    2.000 s  s1       knows no longer that c1 has L1, which c1 believes
+    2.000 s  s1       crashes
+    2.000 s  s1       loses the grant of L1 to c1; c1 still believes it holds the lock
     2.500 s  c2       asks for L1
-    2.500 s  c2       message to s1 does not get through, the link is cut: Ask L1
-    3.000 s  s1       is back after 1 s
+    2.500 s  c2       message to s1 is dropped by a cut link: Ask L1
+    3.000 s  s1       restarts after 1 s
     3.101 s  c2       is granted L1 with token 34 (lease 10 s) while c1 still believes that it holds it (c1 was granted it at 1.002 s); c1 was granted token 34 before
-             ^^^      mutual-exclusion breaks: c2 was granted L1 while c1 held it
-             ^^^      token-order breaks: token 34 was granted twice
-    3.500 s  c1       dies, holding L1
-    4.000 s  c1       is back after 500 ms
+             ^^^      mutual-exclusion violated: c2 was granted L1 while c1 held it
+             ^^^      token-order violated: token 34 was granted twice
+    3.500 s  c1       crashes while holding L1
+    4.000 s  c1       restarts after 500 ms
     ");
 }
 
@@ -321,8 +321,8 @@ fn what_strikes_several_nodes_at_once_is_one_line() {
         }
     }
     insta::assert_snapshot!(told(&run.outcome("crash", &[]), StoryDetail::Brief), @r"
-    1.000 s  s1       dies (too: s2, s3)
-    2.500 s  s1       is back after 1.5 s (too: s2, s3)
+    1.000 s  s1       crashes (also: s2, s3)
+    2.500 s  s1       restarts after 1.5 s (also: s2, s3)
     ");
 }
 
@@ -363,7 +363,7 @@ fn an_inner_grant_is_told_where_its_section_is() {
     run.writes(11_300, 2, 3, 0);
     let outcome = run.outcome("pause", &[]);
     assert_eq!(saying(&outcome, "c2       is granted L1 with token").len(), 2);
-    assert_eq!(saying(&outcome, "write of L1 with token 3").len(), 1);
+    assert_eq!(saying(&outcome, "write to L1 with token 3").len(), 1);
 }
 
 #[test]
@@ -379,8 +379,8 @@ fn the_write_that_is_overwritten_unseen_is_told_too() {
     run.asks(15_000, 1);
     run.writes(16_000, 2, 1, 0);
     let outcome = run.outcome("delay", &[]);
-    assert_eq!(saying(&outcome, "overwriting c1's write of 13.101 s unseen").len(), 1);
-    assert_eq!(saying(&outcome, "takes c1's write of L1 with token 3 as version 2").len(), 1);
+    assert_eq!(saying(&outcome, "c1's write at 13.101 s is lost").len(), 1);
+    assert_eq!(saying(&outcome, "accepts c1's write to L1 with token 3 as version 2").len(), 1);
 }
 
 #[test]
@@ -399,8 +399,8 @@ fn a_new_leader_is_told_and_one_that_leads_from_its_start_is_not() {
     lead(&mut run, 9000, &[]);
     lead(&mut run, 9500, &[3]);
     insta::assert_snapshot!(told(&run.outcome("cut", &[]), StoryDetail::Brief), @r"
-    5.000 s  s2       takes the lead, while s1 still believes that it leads
-    9.500 s  s3       takes the lead, after s2
+    5.000 s  s2       becomes leader while s1 still believes it is the leader
+    9.500 s  s3       becomes leader, replacing s2
     ");
 }
 
@@ -419,9 +419,9 @@ fn a_release_that_is_stuck_or_slow_is_told() {
     assert_eq!(
         told,
         [
-            "   1.100 s  c1       gives L1 back",
+            "   1.100 s  c1       releases L1",
             "   4.100 s  c1       hears that L1 is given back, after 3 s",
-            "   5.100 s  c2       gives L1 back, and hears no more of it (for 69.9 s)",
+            "   5.100 s  c2       releases L1 and gets no response (for 69.9 s)",
         ]
     );
 }
@@ -437,8 +437,8 @@ fn messages_that_are_not_told_one_by_one_are_counted() {
     run.see(3500, client(1), LockEvent::Refused { lock: LOCK, definite: false });
     insta::assert_snapshot!(told(&run.outcome("cut", &[]), StoryDetail::Brief), @r"
     1.000 s  c1       asks for L1
-    1.000 s  c1       message to s1 does not get through, the link is cut: Ask L1
-    1.500 s  c1       message to s1 does not get through, the link is cut: Ask L1
+    1.000 s  c1       message to s1 is dropped by a cut link: Ask L1
+    1.500 s  c1       message to s1 is dropped by a cut link: Ask L1
              ...      and 3 more messages from or to c1 until 3.000 s
     3.500 s  c1       gives up asking for L1, and cannot tell whether it got it
     ");
@@ -475,6 +475,6 @@ fn a_storage_that_lost_its_data_says_so() {
     run.writes(1100, 1, 4, 3);
     let lost = (Guarantee::NoLostUpdate, 1100, "version 1 was lost");
     let story = told(&run.outcome("crash", &[lost]), StoryDetail::Everything);
-    let said = "as version 1, for it has lost all from there to version 3";
+    let said = "as version 1, having lost its earlier writes from that version to version 3";
     assert!(story.contains(said), "{story}");
 }

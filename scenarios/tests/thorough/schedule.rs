@@ -88,5 +88,5 @@ fn a_schedule_that_says_a_thing_twice_is_refused() {
         { "node": { "client": 1 }, "nth": 1, "drawn": 0 },
         { "node": { "client": 1 }, "nth": 1, "drawn": 1 } ] }"#;
     let error = serde_json::from_str::<Schedule>(twice).expect_err("twice");
-    assert!(error.to_string().contains("draw 1 of c1 is listed twice"), "{error}");
+    assert!(error.to_string().contains("random choice 1 of c1 is listed twice"), "{error}");
 }

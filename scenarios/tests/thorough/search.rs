@@ -156,7 +156,7 @@ fn what_is_no_plan_of_a_corpus_is_refused() {
         Corpus::load(folder.path(), &["ttl"]).expect_err("it is no plan").to_string()
     };
     assert!(refused("name = ").contains("a.toml"));
-    assert!(refused("name = \"random-1\"").contains("it is not for one lock"));
+    assert!(refused("name = \"random-1\"").contains("it must name exactly one lock"));
     let unnumbered = "name = \"calm\"\nprotocols = [\"ttl\"]";
     assert!(refused(unnumbered).contains("does not end with the seed"));
     let nowhere = Corpus::load(&folder.path().join("nowhere"), &["ttl"]).expect("none yet");

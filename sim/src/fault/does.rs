@@ -1,8 +1,8 @@
-//! The action of a fault in the terms of a host.
+//! The actions that a host implements to inject faults.
 //!
-//! Many kinds of faults come down to few actions. A host knows these and no kinds: what it means
-//! there to stop a node, to crash it, to set its clock. A match over them is exhaustive everywhere,
-//! so a new action asks every host for its answer.
+//! Many kinds of faults reduce to a few actions, such as pausing a node, crashing it or setting its
+//! clock. Hosts match on actions exhaustively, so adding one is a compile error until every host
+//! handles it.
 
 use crate::network::Delay;
 use crate::target::Targets;

@@ -1,4 +1,4 @@
-//! Draws values from tiny to absurd, for plans that know no promise.
+//! Generates values from tiny to extreme, for plans that ignore a lock's assumptions.
 
 use crate::chance::Chance;
 use crate::network::Delay;

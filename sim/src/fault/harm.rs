@@ -1,4 +1,4 @@
-//! The harm of a fault: which assumptions of promises it breaks.
+//! Which assumptions a fault violates.
 
 use super::does::{DiskLoss, FaultAction, NodeFault};
 use super::kinds::{Cut, FaultSpec};

@@ -1,4 +1,4 @@
-//! Everything about a kind of fault that no host needs to know.
+//! The host-independent properties of a kind of fault.
 
 use super::does::FaultAction;
 use super::extremes::Extremes;
@@ -113,7 +113,7 @@ impl FaultGroup {
             Self::Pauses => "Pauses",
             Self::Crashes => "Crashes",
             Self::Partitions => "Partitions",
-            Self::Messages => "Networks that lose, double or delay",
+            Self::Messages => "Message loss, duplication and delay",
             Self::Clocks => "Clocks",
             Self::Disks => "Disks",
             Self::Operators => "Operators",

@@ -1,4 +1,4 @@
-//! The faults that are upon one node, and which of them it feels at what it does.
+//! The faults that are active on one node, and which of them affect each of its operations.
 
 use super::does::NodeFault;
 use locklab_core::contract::Clock;

@@ -1,4 +1,4 @@
-//! Draws what faults are made of: targets, ends of links, times.
+//! Generates the parts of a fault: targets, link endpoints and durations.
 
 use crate::chance::Chance;
 use crate::target::{Target, Targets};

@@ -1,4 +1,4 @@
-//! The time at which a fault strikes: a moment, or an event.
+//! When a fault is injected: at a fixed time or after an event.
 
 use crate::bounds::NTH;
 use crate::names;
@@ -175,12 +175,13 @@ impl TryFrom<Table> for StrikeTime {
                 Self::Event { event, nth, at, after: after.unwrap_or_default() }
             }
             (Some(_), None) if nth.is_some() || at.is_some() || after.is_some() => {
-                let wrong = "`nth`, `at` and `after` belong to an `event`, not to a `time`";
+                let wrong =
+                    "`nth`, `at` and `after` require `event` and cannot be used with `time`";
                 return Err(wrong.to_owned());
             }
             (Some(time), None) => Self::At(time),
             _ => {
-                let wrong = "a fault strikes at a `time` or after an `event`: name one of them";
+                let wrong = "`when` needs exactly one of `time` and `event`";
                 return Err(wrong.to_owned());
             }
         };
@@ -189,10 +190,10 @@ impl TryFrom<Table> for StrikeTime {
         match every {
             None => Ok(when),
             Some(every) if every < SHORTEST => {
-                Err(format!("`every` is at least {}", humantime::format_duration(SHORTEST)))
+                Err(format!("`every` must be at least {}", humantime::format_duration(SHORTEST)))
             }
             Some(every) if is_known => Ok(Self::Recurring { first: when.into(), every }),
-            Some(_) => Err("`every` belongs to a `time`, not to an `event`".to_owned()),
+            Some(_) => Err("`every` requires `time` and cannot be used with `event`".to_owned()),
         }
     }
 }
@@ -216,7 +217,7 @@ impl<'de> Deserialize<'de> for StrikeTime {
             type Value = StrikeTime;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a moment such as \"2s\", or an event such as { event = \"granted\" }")
+                f.write_str("a time such as \"2s\", or an event such as { event = \"granted\" }")
             }
 
             fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<StrikeTime, E> {

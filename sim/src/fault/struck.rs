@@ -1,4 +1,4 @@
-//! The nodes and connections that a fault names, whatever its kind.
+//! The nodes and connections that a fault refers to.
 
 use super::does::{FaultAction, LinkSelector};
 use super::kinds::{Cut, FaultSpec, ResetEnds};

@@ -1,4 +1,4 @@
-//! How often a danger is met.
+//! How common a fault is in production.
 
 use locklab_core::schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -27,8 +27,8 @@ impl Tier {
     /// It, in words.
     pub fn words(self) -> &'static str {
         match self {
-            Self::Calm => "nothing goes wrong",
-            Self::Everyday => "every day",
+            Self::Calm => "no faults",
+            Self::Everyday => "common",
             Self::Rare => "rare",
             Self::Disaster => "disaster",
         }

@@ -287,7 +287,7 @@ fn a_fault_that_the_heal_cuts_short_says_so() {
         [Some(TruncatedFault { after: 3 * SECOND, whole: 29 * SECOND }), None, None]
     );
     let said = cut_short[0].expect("it was").to_string();
-    assert_eq!(said, "cut short by the heal after 3s of 29s");
+    assert_eq!(said, "healed early, after 3s of 29s");
 }
 
 #[test]

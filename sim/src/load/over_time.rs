@@ -1,4 +1,4 @@
-//! The load of a run, second by second: a mean over all of it hides a line that grows, and one that was relieved.
+//! Per-second load metrics, which show queue growth and recovery that a run-wide mean hides.
 
 use crate::resolution::{rounded, second_of};
 use locklab_core::time::{Time, nanos};

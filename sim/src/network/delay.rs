@@ -1,4 +1,4 @@
-//! The time that a message takes: distributions over durations.
+//! Message delay distributions.
 
 use crate::bounds::SIGMA;
 use crate::chance::Chance;
@@ -86,9 +86,9 @@ enum Form {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct UniformForm {
-    #[serde(with = "duration")]
+    #[serde(with = "duration", alias = "min")]
     least: Duration,
-    #[serde(with = "duration")]
+    #[serde(with = "duration", alias = "max")]
     most: Duration,
 }
 
@@ -97,7 +97,7 @@ struct UniformForm {
 struct ExponentialForm {
     #[serde(with = "duration")]
     mean: Duration,
-    #[serde(with = "duration")]
+    #[serde(with = "duration", alias = "max")]
     most: Duration,
 }
 
@@ -107,7 +107,7 @@ struct LogNormalForm {
     #[serde(with = "duration")]
     median: Duration,
     sigma_percent: u32,
-    #[serde(with = "duration")]
+    #[serde(with = "duration", alias = "max")]
     most: Duration,
 }
 
@@ -135,7 +135,7 @@ impl<'de> Deserialize<'de> for Delay {
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(
-                    "a delay such as \"5ms\" or { uniform = { least = \"1ms\", most = \"9ms\" } }",
+                    "a delay such as \"5ms\" or { uniform = { min = \"1ms\", max = \"9ms\" } }",
                 )
             }
 
@@ -156,7 +156,7 @@ impl<'de> Deserialize<'de> for Delay {
                 };
                 match delay {
                     Delay::Uniform(least, most) if least > most => {
-                        Err(serde::de::Error::custom("`least` is longer than `most`"))
+                        Err(serde::de::Error::custom("`min` is greater than `max`"))
                     }
                     Delay::LogNormal { sigma_percent, .. } => {
                         SIGMA.check(sigma_percent).map_err(serde::de::Error::custom)?;

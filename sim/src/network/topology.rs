@@ -1,9 +1,9 @@
-//! Where nodes are, and how long messages take between these places.
+//! Node locations and the latency between them.
 //!
-//! A topology has the time of a round trip between each two places, which is what providers publish and `ping`
-//! shows; a message takes half of it, give or take a twentieth. Three topologies are known by name. Their
-//! figures are the averages of IBM Cloud for 27 July to 25 August 2024 ([its documentation], the tables of that
-//! date): Dallas for the zones of a region, and Washington, London and Tokyo for continents.
+//! A topology gives the round-trip time between each pair of locations, as published by providers
+//! or shown by `ping`. A message takes half of that, with 5 % jitter. The three named topologies
+//! use IBM Cloud's averages for 27 July to 25 August 2024 (from [its documentation]): Dallas for
+//! the zones of a region, and Washington, London and Tokyo for continents.
 //!
 //! [its documentation]: https://github.com/ibm-cloud-docs/vpc/blob/master/_include-segments/network-latency.md
 
@@ -180,7 +180,7 @@ impl Topology {
     /// If nothing is known of the two: a topology that was read from a file is complete.
     pub fn delay(&self, from: &str, to: &str) -> Delay {
         let round_trip = self.round_trips.between(from, to);
-        let round_trip = round_trip.unwrap_or_else(|| panic!("no way from `{from}` to `{to}`"));
+        let round_trip = round_trip.unwrap_or_else(|| panic!("no route from `{from}` to `{to}`"));
         Delay::Uniform(round_trip * 19 / 40, round_trip * 21 / 40)
     }
 
@@ -198,7 +198,7 @@ impl Topology {
     /// Says what is missing of it, in a sentence.
     fn check(self) -> Result<Self, String> {
         if self.servers.is_empty() || self.clients.is_empty() {
-            return Err("`servers` and `clients` need a place each at least".to_owned());
+            return Err("`servers` and `clients` each need at least one location".to_owned());
         }
         let places = self.round_trips.places();
         let used: BTreeSet<&String> =
@@ -211,7 +211,7 @@ impl Topology {
         for one in &used {
             for other in &used {
                 if self.round_trips.between(one, other).is_none() {
-                    return Err(format!("`round_trips` has no time between `{one}` and `{other}`"));
+                    return Err(format!("`round_trips` has no entry for `{one}` and `{other}`"));
                 }
             }
         }
@@ -244,9 +244,7 @@ impl<'de> Deserialize<'de> for RoundTripsForm {
             type Value = RoundTripsForm;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str(
-                    "the name of a topology, or a table of places with a table of times each",
-                )
+                f.write_str("a topology name, or a table of round-trip times between locations")
             }
 
             fn visit_str<E: serde::de::Error>(self, name: &str) -> Result<RoundTripsForm, E> {
@@ -360,10 +358,10 @@ mod tests {
         );
         assert_eq!(
             complaint("round_trips = \"one-zone\""),
-            "unknown place `america`; there are: zone"
+            "unknown place `america`; expected one of: zone"
         );
         let own =
             "round_trips = { america = { america = \"1ms\", asia = \"9ms\", europe = \"5ms\" } }";
-        assert_eq!(complaint(own), "`round_trips` has no time between `asia` and `asia`");
+        assert_eq!(complaint(own), "`round_trips` has no entry for `asia` and `asia`");
     }
 }

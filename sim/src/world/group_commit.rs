@@ -1,8 +1,9 @@
-//! Group commit: a disk that syncs one batch after the other, while its server works on.
+//! Group commit: the disk syncs writes in batches while the server keeps working.
 //!
-//! Whatever a server says may rest on what it has written, so its messages wait for the last sync that it asked for. Only
-//! that wait is simulated: the data count as durable at once, as a disk is free to make them. So group commit changes how
-//! long things take, and a power failure between a write and its sync is met without it.
+//! Any message from a server may depend on its writes, so messages wait for the most recently
+//! requested sync. Only this wait is simulated; the data is durable immediately, which a real disk
+//! may also do. Group commit therefore affects timing only. To test a power failure between a write
+//! and its sync, disable it.
 
 use locklab_core::time::Time;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The state of one node that the world keeps beside the node's own.
+//! Per-node state kept by the simulator.
 
 use super::group_commit::LastSync;
 use super::timers::Timers;

@@ -1,7 +1,6 @@
-//! Writes down what chance decides, or decides it by what is written down.
+//! Records random decisions, or replays recorded ones.
 //!
-//! A world without a script draws from its streams and counts nothing, so ordinary runs pay one
-//! look at an `Option`.
+//! Without a script, the world samples from its RNG streams, at the cost of one `Option` check.
 
 use super::World;
 use crate::after_pause::AfterPause;

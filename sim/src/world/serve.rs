@@ -1,4 +1,4 @@
-//! Servers that need time for what they do, where the plan says so.
+//! Simulates per-message service time on servers.
 
 use super::World;
 use crate::load::{ServerLoad, Station};

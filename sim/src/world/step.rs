@@ -1,4 +1,4 @@
-//! A node takes a step, and its effects are applied, one by one.
+//! Steps a node and applies its effects in order.
 
 use super::node::{Busy, NodeState, Question, Withheld, WithheldMessage};
 use super::timers::Armed;

@@ -1,4 +1,4 @@
-//! The timers of a node that run, by their handles.
+//! A node's active timers, by handle.
 
 use crate::queue::ArrivalOrder;
 use locklab_core::contract::{Clock, Reading};

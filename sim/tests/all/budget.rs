@@ -34,7 +34,7 @@ fn a_run_ends_with_its_budget_and_says_where_it_stood() {
     let hundred_years = Plan { settle: 36_500 * DAY, most_events: 50_000, ..Plan::default() };
     let outcome = run(&Ttl::default(), &hundred_years, 1, Recording::Nothing);
     let expected = format!(
-        "the budget of 50000 events (`most_events`) was used up at {} of 3153600030.000 s, and the \
+        "the limit of 50000 events (`max_events`) was reached at {} of 3153600030.000 s, and the \
          run ended there",
         outcome.end
     );
@@ -45,7 +45,7 @@ fn a_run_ends_with_its_budget_and_says_where_it_stood() {
     let workload = Arc::new(Workload { storage_timeout, ..Workload::default() });
     let impatient = Plan { workload, most_events: 200_000, ..Plan::default() };
     let outcome = run(&Ttl::default(), &impatient, 1, Recording::Nothing);
-    assert!(reason(&outcome).starts_with("the budget of 200000 events"));
+    assert!(reason(&outcome).starts_with("the limit of 200000 events"));
 }
 
 /// Nothing takes any time, so everything happens at the first moment.
@@ -62,8 +62,8 @@ fn a_run_that_stands_still_in_time_ends() {
         ..Plan::default()
     };
     let outcome = run(&Ttl::default(), &plan, 1, Recording::Nothing);
-    let expected = "10000 events had happened at one moment, at 0.000 s of 75.000 s, and the run \
-                    ended there";
+    let expected = "10000 events occurred without time advancing at 0.000 s of 75.000 s, and the run ended \
+         there";
     assert_eq!(reason(&outcome), expected);
 }
 
@@ -97,7 +97,7 @@ fn a_run_that_fills_the_memory_ends_and_says_where_it_stood() {
     };
     let outcome = within(16);
     let expected = format!(
-        "the budget of 16 MiB of memory (`most_memory`) was used up at {} of 75.000 s, and the run \
+        "the memory limit of 16 MiB (`max_memory`) was reached at {} of 75.000 s, and the run \
          ended there",
         outcome.end
     );
@@ -112,6 +112,6 @@ fn nodes_that_greet_all_others_are_too_many_before_the_first_event() {
     let plan = Plan { clients: 1_000, most_memory: 16, ..Plan::default() };
     let lock = Dlm { dead_after: SECOND, ..Dlm::default() };
     let outcome = run(&lock, &plan, 1, Recording::Nothing);
-    assert!(reason(&outcome).starts_with("the budget of 16 MiB of memory"), "{outcome:?}");
+    assert!(reason(&outcome).starts_with("the memory limit of 16 MiB"), "{outcome:?}");
     assert!(outcome.steps < 100 && outcome.end == Time::ZERO, "{outcome:?}");
 }

@@ -1,11 +1,10 @@
-//! The arrivals of sections: whether a client rests between two of them, or they come whatever it does.
+//! Closed-loop and open-loop arrival of critical sections.
 //!
-//! A *closed* client begins a section when the last one is over. So the slower the lock, the less is
-//! asked of it, and no server ever has more to do than there are clients. The users of a service do not
-//! wait for each other: in an *open* workload sections arrive by a process of their own, and wait while
-//! their client is busy. How long a lock took is then counted from the arrival. To begin with the request,
-//! which a slow lock holds back, is the *coordinated omission* of many benchmarks (Tene, "How NOT to
-//! measure latency", 2013).
+//! A *closed-loop* client starts a critical section after the previous one finishes. A slower lock
+//! then receives fewer requests, and concurrency never exceeds the number of clients. In an
+//! *open-loop* workload, critical sections arrive independently and queue while their client is
+//! busy. Latency is then measured from arrival. Measuring from the request instead would cause
+//! *coordinated omission* (Tene, "How NOT to measure latency", 2013).
 
 use crate::time::nanos;
 use std::time::Duration;

@@ -1,6 +1,5 @@
-//! The purposes of the work under a lock: what goes wrong is told in their words, too.
-//!
-//! A broken guarantee is the language of locks. Whoever has to choose one asks if a customer is charged twice.
+//! What the lock is used for, so that reports can describe a violation by its impact, such as a
+//! customer being charged twice.
 
 use crate::contract::Guarantee;
 use serde::{Deserialize, Serialize};
@@ -24,15 +23,15 @@ impl Purpose {
         match self {
             Self::Payment => &[
                 (Guarantee::NoDoubleRun, "charged twice"),
-                (Guarantee::NoLostUpdate, "lost a payment from the books"),
+                (Guarantee::NoLostUpdate, "lost a payment record"),
             ],
             Self::Leader => &[
                 (Guarantee::MutualExclusion, "had two leaders at once"),
-                (Guarantee::NoLostUpdate, "let a former leader undo the work of the next"),
+                (Guarantee::NoLostUpdate, "let a former leader undo its successor's work"),
             ],
             Self::Cache => &[
-                (Guarantee::MutualExclusion, "rebuilt the cache twice at once"),
-                (Guarantee::NoLostUpdate, "put an old value over a newer one"),
+                (Guarantee::MutualExclusion, "rebuilt the cache concurrently"),
+                (Guarantee::NoLostUpdate, "overwrote a newer value with a stale one"),
             ],
         }
     }

@@ -66,8 +66,8 @@ impl Workload {
         match (self.purpose, self.arrivals) {
             (Some(purpose), _) => purpose.harms(),
             (None, Arrivals::Scheduled(_)) => &[
-                (Guarantee::NoDoubleRun, "did a job twice"),
-                (Guarantee::MutualExclusion, "did two jobs at once"),
+                (Guarantee::NoDoubleRun, "ran a job twice"),
+                (Guarantee::MutualExclusion, "ran two jobs concurrently"),
             ],
             (None, Arrivals::Closed | Arrivals::Fixed(_) | Arrivals::Poisson(_)) => &[],
         }

@@ -1,4 +1,4 @@
-//! Facts that a protocol states about its servers, to be compared with their later states.
+//! Facts that a protocol records about its servers, to check against their later states.
 
 /// The subject of a fact: its kind (`"leader of term"`), and two numbers that say which one.
 pub type FactKey = (&'static str, u64, u64);

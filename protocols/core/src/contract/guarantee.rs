@@ -1,5 +1,5 @@
-//! The names of the guarantees: a protocol promises them, and the [specification](crate::spec) says
-//! what each means and watches it.
+//! The guarantees that a protocol can promise. The [specification](crate::spec) defines and
+//! monitors them.
 
 use serde::{Deserialize, Serialize};
 

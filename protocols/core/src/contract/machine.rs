@@ -1,4 +1,4 @@
-//! One machine: a process that may be up or down, and its disk.
+//! A machine: a process that is up or down, and its disk.
 
 use super::node::{Disk, DiskChange, Node};
 use crate::id::Incarnation;

@@ -1,9 +1,8 @@
-//! The modes in which a lock can be acquired, and which of them go together.
+//! Lock modes and their compatibility.
 //!
-//! The modes are those of the distributed lock manager of VMS, which Linux has too (`fs/dlm`). Every
-//! other lock has a part of them: a plain lock is always acquired [exclusively](Mode::Exclusive), and
-//! a read-write lock for [reading](Mode::READ) too. A semaphore has no modes but
-//! [permits](Sharing::Permits).
+//! These are the modes of the VMS distributed lock manager, also used by Linux (`fs/dlm`). Other
+//! locks use a subset: a plain lock is always [exclusive](Mode::Exclusive), and a read-write lock
+//! adds a [read](Mode::READ) mode. A semaphore has [permits](Sharing::Permits) instead of modes.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

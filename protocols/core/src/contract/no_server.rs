@@ -1,4 +1,4 @@
-//! The server of a lock that has none.
+//! A placeholder server type for peer-to-peer locks.
 
 use super::Effects;
 use super::node::{InputOf, Never, Node};

@@ -1,4 +1,4 @@
-//! One node: a value with one transition.
+//! Nodes: state machines with a single transition function.
 
 use super::{Effects, Mode};
 use crate::id::{Incarnation, LockId, NodeId};

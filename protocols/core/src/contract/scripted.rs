@@ -1,4 +1,4 @@
-//! A protocol for tests, whose servers do nothing and say what the test wants them to say.
+//! A test protocol whose servers are inert and report scripted state.
 
 use crate::prelude::*;
 

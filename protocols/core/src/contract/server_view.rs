@@ -1,4 +1,4 @@
-//! The servers of a running lock, for code that asks them questions and need not know their types.
+//! A type-erased view of a running lock's servers.
 
 use super::facts::Facts;
 use super::mode::Mode;

@@ -1,4 +1,4 @@
-//! Reports on leases that begin before the grant of a lock.
+//! Events for leases that start before the lock is granted.
 
 use crate::id::{LockId, Owner};
 use std::time::Duration;

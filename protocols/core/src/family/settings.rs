@@ -1,10 +1,9 @@
-//! Settings: the values of a lock that a scenario may set, read off its own type.
+//! Lock settings that a scenario can override, derived from the lock's type.
 //!
-//! A lock is a value, and its settings are fields of that value. Their meaning, unit and bounds
-//! stand at the fields: documentation and serde's attributes give names and meaning, schemars'
-//! attributes the bounds, and the usual lock the defaults. A field that cannot be set is left out
-//! of the schema with `#[schemars(skip)]`. From this come the tables `[lock.NAME]` of scenario
-//! files, the errors about wrong ones, and `list settings`.
+//! A lock's settings are its fields. Serde attributes provide the names, doc comments the
+//! descriptions, schemars attributes the bounds, and the lock's default value the defaults. Use
+//! `#[schemars(skip)]` for a field that is not a setting. The `[lock.NAME]` tables of scenario
+//! files, their error messages and `list settings` are all generated from this schema.
 
 #[cfg(test)]
 mod tests;
@@ -71,7 +70,7 @@ impl fmt::Display for Values {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Duration { least, most } => write!(f, "a duration from {least} to {most}"),
-            Self::Number { least, most } => write!(f, "a whole number from {least} to {most}"),
+            Self::Number { least, most } => write!(f, "an integer from {least} to {most}"),
             Self::Flag => f.write_str("true or false"),
             Self::Word(words) => {
                 let quoted: Vec<String> = words.iter().map(|word| format!("\"{word}\"")).collect();
@@ -88,7 +87,7 @@ impl Values {
     ///
     /// Returns what is wrong with it, for a sentence that begins with the key.
     pub fn check(&self, value: &Value) -> Result<(), UsageError> {
-        let wrong = || Err(format!("is {value}, but takes {self}").into());
+        let wrong = || Err(format!("is {value}, but must be {self}").into());
         match (self, value) {
             (Self::Duration { least, most }, Value::String(text)) => {
                 let bound = |text: &str| parse_duration(text).expect("bounds are durations");
@@ -107,14 +106,14 @@ impl Values {
 }
 
 /// The description of a setting whose field has no documentation.
-pub const UNDOCUMENTED: &str = "(write a comment with `///` above the field)";
+pub const UNDOCUMENTED: &str = "(undocumented: add a `///` comment to the field)";
 
 fn without_bounds<T>(key: &str) -> String {
     let lock = std::any::type_name::<T>();
     format!(
-        "`{key}` of {lock} has no bounds: a number takes `#[schemars(range(min = 1, max = 9))]`, a \
-         duration `#[schemars(with = \"String\", extend(\"least\" = \"1ms\", \"most\" = \"1h\"))]`, and \
-         what cannot be set `#[schemars(skip)]`"
+        "`{key}` of {lock} has no bounds: annotate a number with `#[schemars(range(min = 1, max = \
+         9))]`, a duration with `#[schemars(with = \"String\", extend(\"least\" = \"1ms\", \
+         \"most\" = \"1h\"))]`, and a field that is not a setting with `#[schemars(skip)]`"
     )
 }
 
@@ -148,7 +147,7 @@ fn settings_in(
             read_by: property.get("read_by").map(|nodes| match nodes.as_str() {
                 Some("servers") => Side::Server,
                 Some("clients") => Side::Client,
-                _ => panic!("`read_by` of `{key}` is {nodes}; write \"servers\" or \"clients\""),
+                _ => panic!("`read_by` of `{key}` is {nodes}; expected \"servers\" or \"clients\""),
             }),
         }
     };
@@ -185,7 +184,7 @@ fn overwritten(
 ) -> Result<Value, (String, String)> {
     for (key, value) in values {
         let Some(setting) = known.iter().find(|setting| setting.key == *key) else {
-            return Err((key.clone(), "is no setting of this lock".to_owned()));
+            return Err((key.clone(), "is not a setting of this lock".to_owned()));
         };
         setting.values.check(value).map_err(|why| (key.clone(), why.into()))?;
         all.insert(key.clone(), value.clone());
@@ -197,7 +196,7 @@ fn overwritten(
 pub(super) fn fields<T: Serialize>(value: &T) -> Map<String, Value> {
     match serde_json::to_value(value) {
         Ok(Value::Object(fields)) => fields,
-        other => panic!("a lock with settings is written as a table, not as {other:?}"),
+        other => panic!("a configurable lock must serialize as a table, not as {other:?}"),
     }
 }
 

@@ -1,8 +1,7 @@
-//! The border of a lock: the combinations of margin, clock rate and pause that a timed search is
-//! made for, as data.
+//! The combinations of margin, clock drift and pause for which a timed search is run.
 //!
-//! The lock says what its settings cover. The search knows nothing of that, so each of the two
-//! checks the other.
+//! The lock declares which combinations its settings tolerate. The search determines this
+//! independently, so each checks the other.
 
 use super::{ModelConfig, TimeBounds, TimedConfig};
 use crate::contract::{Erased, Portable, Protocol};

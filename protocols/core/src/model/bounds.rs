@@ -1,8 +1,8 @@
 //! Bounds of a search.
 //!
-//! A lock that polls and repeats its requests has infinitely many states. A search therefore stays
-//! within bounds; they are printed with every verdict, and each move that a bound forbade is
-//! counted. A verdict whose bounds cut nothing holds without them.
+//! A lock that polls and retries has infinitely many states, so every search is bounded. The bounds
+//! are printed with each verdict, along with the number of steps that each bound pruned. If none
+//! were pruned, the verdict also holds without the bounds.
 
 use crate::id::NodeId;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! Conditions on the servers' states, in terms of their protocol.
+//! Protocol-specific constraints on server state.
 
 use crate::contract::{Protocol, Servers};
 use crate::id::ServerId;

@@ -1,4 +1,4 @@
-//! Configurations of protocols whose types are known at run time only.
+//! Model configurations for type-erased protocols.
 
 use super::{Landmark, ModelConfig, Prelude, PreludeStep, StateConstraint, TimedConfig};
 use crate::contract::{Erased, Node, Portable, Servers, TypedServers, Value};

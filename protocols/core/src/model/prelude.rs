@@ -1,4 +1,4 @@
-//! Events before a search begins.
+//! Fixed steps that run before a search starts.
 
 use crate::contract::Protocol;
 use crate::id::NodeId;

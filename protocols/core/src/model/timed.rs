@@ -1,4 +1,4 @@
-//! The configuration of a search in which time passes.
+//! The configuration of a timed search.
 
 use super::{Bounds, ModelConfig};
 use crate::contract::{Fencing, Guarantee, Protocol};

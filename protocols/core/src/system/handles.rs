@@ -1,4 +1,4 @@
-//! Numbers that stand for messages, timers and disk writes, and the tables in which the values wait.
+//! Handles for messages, timers and disk writes, and the tables that store their values.
 
 use hashbrown::HashTable;
 use std::hash::{Hash, Hasher};
@@ -82,7 +82,7 @@ impl<T> Slab<T> {
 
 #[cold]
 fn gone() -> ! {
-    panic!("a handle stands for no value")
+    panic!("a handle refers to no value")
 }
 
 /// The timers that one node has named, each once.

@@ -1,8 +1,8 @@
-//! One node's share of a system, for hosts that keep the nodes of a system apart.
+//! One node of a system, for hosts that store nodes separately.
 //!
-//! A simulator has one system and changes it in place. A model checker has millions, which differ
-//! from each other in one node or two: it keeps every machine that it meets once, puts together the
-//! ones that a step concerns, and takes them apart again.
+//! The simulator mutates one system in place. The model checker has millions of systems that differ
+//! in only one or two nodes, so it interns each machine and assembles only those that a step
+//! involves.
 
 use super::{ClientProcess, System};
 use crate::contract::{Machine, Protocol};

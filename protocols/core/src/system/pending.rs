@@ -1,7 +1,8 @@
-//! Inputs and effects with handles in place of values: what passes between a host and a [system](super::AnySystem).
+//! Inputs and effects that carry handles instead of values, exchanged between a host and a
+//! [system](super::AnySystem).
 //!
-//! They are not [`Input`](crate::contract::Input) and [`Effect`](crate::contract::Effect) of handles, because these own
-//! lists: to move and drop them makes every step dearer.
+//! [`Input`](crate::contract::Input) and [`Effect`](crate::contract::Effect) are not reused because
+//! they own lists, and moving and dropping those would slow down every step.
 
 use super::handles::{ChangeHandle, MessageHandle, TimerHandle};
 use crate::contract::{Clock, Event, Reading, TimerExpiry};

@@ -1,8 +1,7 @@
-//! A client's process: the client of the lock protocol, and the application on top of it.
+//! A client process: the lock protocol's client and the application that uses it.
 //!
-//! The reports of the client and the commands of the application pass within one step: nothing can
-//! come between them, as in one thread of one program. Where a pause matters (between the check and
-//! the write) the application ends its step.
+//! Client events and application commands are exchanged within one step, as in a single thread. The
+//! application ends its step wherever a pause matters, such as between its check and its write.
 
 #[cfg(test)]
 mod tests;

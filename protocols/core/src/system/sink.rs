@@ -1,4 +1,4 @@
-//! The receivers of the effects of a step.
+//! Consumers of a step's effects.
 
 use super::process::ProcessSink;
 use super::{ChangeOf, Packet, PacketOf, SystemChange, SystemEffect, SystemTimer, TimerOf};

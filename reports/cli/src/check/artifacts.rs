@@ -20,9 +20,11 @@ pub(super) fn write(folder: &Path, subject: &dyn ModelCheck, report: &CheckRepor
             Ok((entry, artifact)) => {
                 let folder = folder.join(&artifact.scenario.name);
                 output::write_folder(&folder, |folder| artifact.save(folder, entry));
-                format!("{guarantee} breaks in the simulator too: {}\n", folder.display())
+                format!("{guarantee} is also violated in the simulator: {}\n", folder.display())
             }
-            Err(why) => format!("{guarantee} is not staged: {why}\n"),
+            Err(why) => format!(
+                "the {guarantee} counterexample cannot be replayed in the simulator: {why}\n"
+            ),
         };
         output::print(&text);
     }

@@ -31,7 +31,9 @@ fn chosen(names: &[String]) -> Result<Vec<Box<dyn ErasedBorder>>, CliError> {
             .map(|border| border.protocol())
             .collect();
         let there = there.join(", ");
-        Err(CliError::Asked(format!("`{name}` has no timed model; there are: {there}")))
+        Err(CliError::Asked(format!(
+            "`{name}` has no timed model; locks with a timed model: {there}"
+        )))
     };
     names.iter().map(of).collect()
 }
@@ -60,7 +62,7 @@ impl Check {
                 &stop,
             );
             if stop.load(Ordering::Relaxed) {
-                note(false, "stopped: borders are missing; no report is written");
+                note(false, "interrupted before all thresholds were found; no report was written");
                 return Ok(Exit::Stopped);
             }
             let drawn = LockBorder::of(&drawn);

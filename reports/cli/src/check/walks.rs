@@ -81,22 +81,24 @@ impl WalkRow {
 
     fn text(&self, seed: u64) -> String {
         let Self { protocol, about, walks, moves, longest, .. } = self;
-        let mut text =
-            format!("{protocol}: {about}\n  {walks} walks, {moves} moves, the longest {longest}\n");
+        let mut text = format!(
+            "{protocol}: {about}\n  {walks} walks, {moves} steps, longest walk {longest}\n"
+        );
         let tried = self.watched.iter().filter(|one| !self.not_exercised.contains(one));
         let watched = tried.copied().collect::<Vec<_>>().join(", ");
         match &self.broken {
             None if watched.is_empty() => {}
-            None => text += &format!("  nothing broke of {watched}\n"),
+            None => text += &format!("  no violations of {watched}\n"),
             Some(BrokenWalk { guarantee, walk, reason, story }) => {
-                text += &format!("  {guarantee} broke in walk {walk} of seed {seed}: {reason}\n");
+                text +=
+                    &format!("  {guarantee} violated in walk {walk} of seed {seed}: {reason}\n");
                 for (place, line) in story.iter().enumerate() {
                     text += &format!("  {:>4}  {line}\n", place + 1);
                 }
             }
         }
         for guarantee in &self.not_exercised {
-            text += &format!("  {guarantee}: NOT put to the test\n");
+            text += &format!("  {guarantee}: NOT exercised\n");
         }
         for goal in &self.missed {
             text += &format!("  goal {goal}: NOT reached\n");
@@ -136,7 +138,7 @@ impl Check {
             output::print(&row.text(self.seed));
             report.walks.push(row);
             if stop.load(Ordering::Relaxed) {
-                note(false, "stopped; no report is written");
+                note(false, "interrupted; no report was written");
                 return Ok(Exit::Stopped);
             }
         }
@@ -148,9 +150,9 @@ impl Check {
         let moves: u64 = report.walks.iter().map(|row| row.moves).sum();
         let broke = report.walks.iter().filter(|row| row.broken.is_some()).count();
         let configurations = report.walks.len();
-        let end = if broke == 0 { "nothing broke".to_owned() } else { format!("{broke} BROKE") };
+        let end = if broke == 0 { "no violations".to_owned() } else { format!("{broke} VIOLATED") };
         output::print(&format!(
-            "{walks} walks of {moves} moves in {configurations} configurations; {end}.\n"
+            "{walks} walks with {moves} steps in {configurations} configurations; {end}.\n"
         ));
         Ok(report.walks.iter().map(WalkRow::exit).max().unwrap_or(Exit::Undecided))
     }

@@ -66,12 +66,12 @@ fn claim(path: &Path, real: PathBuf, written: bool, anew: bool) -> Result<(), Cl
         let other_name = &other.name;
         return Err(CliError::Asked(match written && other.written {
             true => format!(
-                "{name} and {other_name} lead to one place, and would destroy each other; give each \
-                 output a place of its own"
+                "{name} and {other_name} refer to the same file and would overwrite each other; \
+                 use a different path for each output"
             ),
             false => format!(
-                "{name} and {other_name} lead to one place, which is read and would be written \
-                 over; give the output another name"
+                "{name} and {other_name} refer to the same file, so an input would be \
+                 overwritten; use a different output path"
             ),
         }));
     }

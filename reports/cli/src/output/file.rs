@@ -50,8 +50,8 @@ impl Output {
 
     fn made_sure(path: &Path, anew: bool) -> Result<Self, CliError> {
         if path.as_os_str() == "-" {
-            let text = "`-` would be a file of that name; write `/dev/stdout` for standard output, or \
-                        `./-` for the file";
+            let text = "`-` is not supported; use `/dev/stdout` for standard output, or `./-` for a file \
+                 named `-`";
             return Err(CliError::Asked(text.to_owned()));
         }
         let unwritable = |error| CliError::unwritable(path, &error);
@@ -119,7 +119,7 @@ impl Place {
                 Err(_) => return Ok(Self::File(real)),
             }
         }
-        Err(io::Error::other("it is a link that leads to itself"))
+        Err(io::Error::other("too many levels of symbolic links"))
     }
 
     /// Makes sure that something can be written there; opens what is no ordinary file.
@@ -129,7 +129,7 @@ impl Place {
             Ok(data) => {
                 if is_pipe(&path) {
                     let name = visible_path(&path);
-                    tell(&format!("`{name}` is a pipe: this begins as soon as somebody reads it"));
+                    tell(&format!("`{name}` is a pipe: waiting for a reader"));
                 }
                 let file = File::options().write(true).open(&path)?;
                 Ok(if data.is_file() { Self::File(path) } else { Self::Open(file) })

@@ -62,7 +62,7 @@ fn rewritten(old: &Path, fill: Fill<'_>) -> io::Result<()> {
         Ok(()) => File::open(parent)?.sync_all(),
         Err(error) => {
             let rest = new.keep();
-            let what = format!("{error}; what else was in it is in `{}`", rest.display());
+            let what = format!("{error}; its other contents are in `{}`", rest.display());
             Err(io::Error::new(error.kind(), what))
         }
     }

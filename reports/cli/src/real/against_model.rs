@@ -49,7 +49,7 @@ pub(super) fn sessions(
     }
     let (product, steps) = (server.product, server.steps);
     server.end();
-    let page = format!("{made} drawn runs of five sessions: {steps} steps\n");
+    let page = format!("{made} random runs with five sessions: {steps} steps\n");
     Ok(tell(product, page, &differences, stop.load(Ordering::Relaxed)))
 }
 
@@ -71,12 +71,13 @@ pub(super) fn redis(site: &Site, (first, runs): (u64, u64), quiet: bool) -> Resu
     redis.end();
     let ModelComparison { runs, commands, expired, starts, late, differences } = &found;
     let mut page = format!(
-        "{runs} drawn runs: {commands} commands, {expired} leases that ran out, {starts} starts of servers\n"
+        "{runs} random runs: {commands} commands, {expired} expired leases, {starts} server \
+         starts\n"
     );
     if *late > 0 {
         let what = many(*late, "simulated server");
-        let why = "had stood still past a lease, and ended it only after the next command, where a real Redis looks \
-                   at its clock first; it was followed until then";
+        let why = "was paused past a lease and expired it only after the next command, whereas Redis \
+             checks its clock first; responses were compared up to that point";
         page += &format!("{what} {why}\n");
     }
     Ok(tell("Redis", page, differences, stop.load(Ordering::Relaxed)))
@@ -85,8 +86,8 @@ pub(super) fn redis(site: &Site, (first, runs): (u64, u64), quiet: bool) -> Resu
 /// Prints what was done and where the product gave another answer than its model.
 fn tell(product: &str, mut page: String, differences: &[impl Display], is_stopped: bool) -> Exit {
     match differences.len() {
-        0 => page += &format!("{product} gave every answer that its model gave.\n"),
-        count => page += &format!("{} with another answer:\n", many(count, "run")),
+        0 => page += &format!("All responses from {product} matched the model.\n"),
+        count => page += &format!("{} with a different response:\n", many(count, "run")),
     }
     for difference in differences.iter().take(SHOWN) {
         page += &format!("  {difference}\n");

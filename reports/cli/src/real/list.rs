@@ -32,6 +32,6 @@ pub(super) fn listed(site: &Site, terminal: &Terminal) -> String {
         let about = scenario.about.split_whitespace().collect::<Vec<_>>().join(" ");
         vec![(TextStyle::Bold, scenario.name.clone()), (TextStyle::Plain, about)]
     });
-    let heads = ["scenario", "beside those of `list scenarios`"].map(str::to_owned);
+    let heads = ["scenario", "in addition to those in `list scenarios`"].map(str::to_owned);
     page + "\n" + &painted(terminal, heads, all)
 }

@@ -63,8 +63,9 @@ impl Results {
             if !task.adapter.about.promises.is_empty() && !task.adapter.is_for(&task.recipe) {
                 all.is_elsewhere = true;
                 all.notes.insert(format!(
-                    "{name}: nothing is promised on these servers, so nothing that breaks makes this command fail; \
-                     add \"{}\" to `servers` in the adapter's description to change that",
+                    "{name}: the adapter promises nothing on these servers, so violations do not \
+                     fail this command; add \"{}\" to `servers` in adapter.toml to apply its \
+                     promises",
                     task.recipe.called
                 ));
             }
@@ -79,7 +80,8 @@ impl Results {
                     };
                     if !run.interrupted && !run.outcomes.iter().any(served) {
                         all.notes.insert(format!(
-                            "{name}: in {} nobody was granted the lock even once; are these its servers?",
+                            "{name}: no client acquired the lock in {}; check that the adapter \
+                             supports these servers",
                             task.scenario.name
                         ));
                     }
@@ -135,8 +137,8 @@ impl Results {
         }
         let is_whole = self.report.partial.is_none() && self.failed.is_empty();
         if self.report.asks_nothing() && is_whole && !self.is_elsewhere {
-            page += "note: nothing is promised, so nothing that breaks makes this command fail; `[[promise]]` in the \
-                     adapter's description changes that\n";
+            page += "note: the adapter promises nothing, so violations do not fail this command; \
+                 declare guarantees with `[[promise]]` in adapter.toml\n";
         }
         for note in &self.notes {
             page += &format!("note: {note}\n");
@@ -147,11 +149,12 @@ impl Results {
         let again: BTreeSet<&String> =
             self.report.cells.iter().filter_map(|cell| cell.replay.as_ref()).collect();
         if !again.is_empty() && !quiet {
-            page += "\nNo two real runs are alike. To see how often it breaks:\n";
+            page +=
+                "\nRuns on real servers are not deterministic. To measure the violation rate:\n";
             let more = again.len().saturating_sub(SHOWN);
             again.into_iter().take(SHOWN).for_each(|command| page += &format!("  {command}\n"));
             if more > 0 {
-                page += &format!("  and {more} more, in the files of --json and --html\n");
+                page += &format!("  and {more} more in the --json and --html reports\n");
             }
         }
         page + &complaints(&self.report, terminal)
@@ -184,9 +187,11 @@ impl Results {
         });
         let rows: Vec<_> = rows.collect();
         let mut heads = vec!["scenario".to_owned(), "broke".to_owned()];
-        heads.extend(has_tokens.then(|| "with a fence".to_owned()));
+        heads.extend(has_tokens.then(|| "with fencing".to_owned()));
         let simulated = self.predicted.iter().find(|((name, _), _)| name == lock);
-        heads.extend(simulated.map(|(_, (name, _))| format!("beside `{name}` in the simulator")));
+        heads.extend(
+            simulated.map(|(_, (name, _))| format!("compared with `{name}` in the simulator")),
+        );
         painted(terminal, heads, rows)
     }
 
@@ -204,7 +209,7 @@ impl Results {
         };
         let seen = self.cells(lock, scenario);
         if seen.iter().all(|cell| cell.held_runs + cell.broken_runs == 0) {
-            return Some((TextStyle::Dim, "no telling".to_owned()));
+            return Some((TextStyle::Dim, "inconclusive".to_owned()));
         }
         let real =
             |name: &str| seen.iter().any(|cell| cell.guarantee == name && cell.broken_runs > 0);
@@ -218,7 +223,7 @@ impl Results {
             .map(|name| format!("{name} {}", if simulated(name) { "breaks" } else { "holds" }))
             .collect();
         Some(match other.is_empty() {
-            true => (TextStyle::Dim, "the same".to_owned()),
+            true => (TextStyle::Dim, "same".to_owned()),
             false => (TextStyle::Notable, other.join(", ")),
         })
     }
@@ -253,11 +258,11 @@ fn found(cells: &[&ReportCell]) -> (TextStyle, String) {
     }
     match cells.iter().find(|cell| cell.guarantee == "mutual-exclusion") {
         Some(cell) if cell.held_runs == 0 => {
-            (TextStyle::Dim, format!("not put to the test: {}", cell.reason))
+            (TextStyle::Dim, format!("not exercised: {}", cell.reason))
         }
         Some(cell) if cell.runs > 1 => (
             TextStyle::Good,
-            format!("nothing in {} of {} ({})", cell.held_runs, cell.runs, rate(cell)),
+            format!("no violations in {} of {} ({})", cell.held_runs, cell.runs, rate(cell)),
         ),
         _ => (TextStyle::Good, "nothing".to_owned()),
     }
@@ -277,7 +282,7 @@ fn versions(run: &RealRun) -> String {
 
 /// The story of the only failure.
 fn failure_in_short(failure: &ReportFailure, terminal: &Terminal) -> String {
-    let title = format!("{} in {}, for real", failure.protocol, failure.scenario);
+    let title = format!("{} in {}, on real servers", failure.protocol, failure.scenario);
     let mut page = format!("{}\n\n", terminal.paint(TextStyle::Bold, &title));
     for line in &failure.story {
         let at = locklab_protocols::time::Time(line.at);

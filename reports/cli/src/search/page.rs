@@ -20,14 +20,14 @@ pub(super) fn page(
     terminal: &Terminal,
 ) -> String {
     let found = &searched.found;
-    let mut page = heading(terminal, "What was found");
+    let mut page = heading(terminal, "Findings");
     page += &findings(searched, terminal);
-    page += &heading(terminal, "What was looked at");
+    page += &heading(terminal, "Coverage");
     page += &reached(&found.coverage, terminal);
     if let Some((plans, new)) = searched.corpus {
         let _ = writeln!(page, "corpus: {plans} plans, {new} of them new");
     }
-    let _ = writeln!(page, "\n{}", heading(terminal, "How sure that is").trim_end());
+    let _ = writeln!(page, "\n{}", heading(terminal, "Confidence").trim_end());
     page += &sure(searched, summary, terminal);
     page.push('\n');
     if let Some(partial) = partial(found, stopped) {
@@ -42,8 +42,8 @@ pub(super) fn partial(
     (stopped, of): (bool, Option<u64>),
 ) -> Option<String> {
     stopped.then(|| match of {
-        None => "PARTIAL: it was stopped before its time was over.".to_owned(),
-        Some(runs) => format!("PARTIAL: it was stopped after {} of {runs} runs.", found.runs),
+        None => "PARTIAL: interrupted before the time limit.".to_owned(),
+        Some(runs) => format!("PARTIAL: interrupted after {} of {runs} runs.", found.runs),
     })
 }
 
@@ -53,19 +53,19 @@ fn findings(searched: &Searched, terminal: &Terminal) -> String {
     for (finding, saved) in found.findings.iter().zip(&searched.saved) {
         let BrokenPromise { protocol, guarantee, seed, run, times, reason, .. } = finding;
         let control = match saved.without_faults {
-            true => "It breaks without any fault, too.",
-            false => "Without the faults, the same seed keeps it.",
+            true => "It is also violated without faults.",
+            false => "It holds with the same seed and no faults.",
         };
         let text = format!(
-            "{protocol}: {guarantee} is promised and broke in {times} of {} runs, first in run \
-             {run} (seed {seed}): {reason}. {control}",
+            "{protocol}: promised guarantee {guarantee} was violated in {times} of {} runs, first \
+             in run {run} (seed {seed}): {reason}. {control}",
             found.runs
         );
         let _ = writeln!(page, "{}", terminal.wrap(&text, 2));
         let _ = writeln!(page, "  {} replay {}\n", program::call(), saved.folder.display());
     }
     if found.findings.is_empty() {
-        page += "Nothing that is promised broke.\n\n";
+        page += "No promised guarantee was violated.\n\n";
     }
     page
 }
@@ -76,7 +76,7 @@ fn reached(coverage: &SearchCoverage, terminal: &Terminal) -> String {
     let goals = Goal::ALL.into_iter();
     let reached = goals.filter_map(|goal| Some(format!("{goal} {}", coverage.goals.get(&goal)?)));
     let reached: Vec<String> = reached.collect();
-    page += &terminal.wrap(&format!("goals, by runs: {}", reached.join(", ")), 2);
+    page += &terminal.wrap(&format!("runs per goal: {}", reached.join(", ")), 2);
     page.push('\n');
     page += &faults(coverage);
     let count = |is: fn(&Feature) -> bool| coverage.features.iter().filter(|one| is(one)).count();
@@ -84,8 +84,8 @@ fn reached(coverage: &SearchCoverage, terminal: &Terminal) -> String {
     let sequences = count(|feature| matches!(feature, Feature::Sequence(..)));
     let controls = coverage.controls;
     let text = format!(
-        "{struck} pairs of a kind of fault and what it met, {sequences} sequences of three \
-         events; {controls} of the runs were controls without faults"
+        "{struck} combinations of fault kind and lock state, {sequences} three-event sequences; \
+         {controls} of the runs were fault-free controls"
     );
     page += &format!("{}\n", terminal.wrap(&text, 2));
     page
@@ -93,11 +93,11 @@ fn reached(coverage: &SearchCoverage, terminal: &Terminal) -> String {
 
 /// One line for each kind of fault that was felt.
 fn faults(coverage: &SearchCoverage) -> String {
-    let mut page = format!("\n  {:<14}", "runs by fault");
+    let mut page = format!("\n  {:<14}", "runs per fault");
     let _ = writeln!(
         page,
         "{:>8} {:>8} {:>10} {:>13}",
-        "in plan", "felt", "while held", "while awaited"
+        "planned", "effective", "while held", "while awaited"
     );
     for kind in FaultSpec::NAMES {
         let faults = coverage.faults.get(kind).copied().unwrap_or_default();
@@ -117,11 +117,10 @@ fn faults(coverage: &SearchCoverage) -> String {
 /// The bounds that clean runs support.
 fn sure(searched: &Searched, summary: &Summary, terminal: &Terminal) -> String {
     let mut page =
-        "\nWith 95 % confidence, the share of such runs that break a promise is at most:\n"
-            .to_owned();
+        "\nUpper bound on the violation rate of such runs (95 % confidence):\n".to_owned();
     for ProtocolRow { protocol, runs, failure_rate_at_most_per_million } in &summary.protocols {
         let share = match failure_rate_at_most_per_million {
-            None => "it broke".to_owned(),
+            None => "violated".to_owned(),
             Some(millionths) => percent(*millionths as f64 / 1e6, 3),
         };
         let _ = writeln!(page, "  {protocol:<22} {share:>9}   ({runs} runs)");
@@ -130,8 +129,8 @@ fn sure(searched: &Searched, summary: &Summary, terminal: &Terminal) -> String {
         let rate = gone.rate.times as f64 / gone.rate.runs as f64;
         let chance = chance_still_there(rate, gone.clean) * 100.0;
         let text = format!(
-            "{} came in {} of {} runs before, and in none of {} now: if it were still there, that \
-             would have a chance of {chance:.1} %.",
+            "{} occurred in {} of {} earlier runs and in none of {} now. If the bug were still \
+             present, the probability of that would be {chance:.1} %.",
             gone.folder.display(),
             gone.rate.times,
             gone.rate.runs,

@@ -25,21 +25,22 @@ pub fn page(checked: &CheckedConfiguration, terminal: &Terminal, stories: bool) 
         page += &format!("{}\n", terminal.paint(paint, &text));
     }
     for goal in &checked.missed {
-        let text = format!("  goal {goal}: NOT reached, so that nothing is proved");
+        let text = format!("  goal {goal}: NOT reached, so the check proves nothing");
         page += &format!("{}\n", terminal.paint(TextStyle::Bad, &text));
     }
     page += &format!("{}\n", terminal.wrap(&format!("  bounds: {}", checked.bounds), 4));
     page += &format!("{}\n", terminal.wrap(&format!("  {}", checked.cut()), 4));
     let (states, generated) = (checked.states, checked.generated);
-    page += &format!("  {states} states, each once, of {generated} that were made\n\n");
+    page += &format!("  {states} distinct states, {generated} generated\n\n");
     if stories {
         let is_broken = |judged: &&CheckedGuarantee| judged.verdict == CheckVerdict::Broken;
         let broken = checked.guarantees.iter().filter(is_broken);
         for judged in broken {
-            page += &told(&format!("How {} breaks", judged.guarantee), &judged.story, terminal);
+            page +=
+                &told(&format!("Counterexample for {}", judged.guarantee), &judged.story, terminal);
         }
         for landmark in checked.landmarks.iter().filter(|landmark| !landmark.story.is_empty()) {
-            page += &told(&format!("How {}", landmark.name), &landmark.story, terminal);
+            page += &told(&format!("Example: {}", landmark.name), &landmark.story, terminal);
         }
     }
     page
@@ -55,9 +56,13 @@ fn line(judged: &CheckedGuarantee, terminal: &Terminal) -> String {
     };
     let wrong = match (fine, judged.verdict, judged.expected) {
         (true, ..) | (_, CheckVerdict::Unknown, _) => String::new(),
-        (.., CheckVerdict::Broken) => "; it should BREAK: the search has gone blind".to_owned(),
-        (_, CheckVerdict::NotExercised, _) => ", so that nothing is proved".to_owned(),
-        (_, CheckVerdict::Exhausted | CheckVerdict::Broken, _) => "; it should HOLD".to_owned(),
+        (.., CheckVerdict::Broken) => {
+            "; expected a VIOLATION, but the search found none".to_owned()
+        }
+        (_, CheckVerdict::NotExercised, _) => ", so the check proves nothing".to_owned(),
+        (_, CheckVerdict::Exhausted | CheckVerdict::Broken, _) => {
+            "; expected it to HOLD".to_owned()
+        }
     };
     let reason = judged.reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));
     let text = format!("  {:NAMES$}  {word}{wrong}{reason}", judged.guarantee);

@@ -32,7 +32,7 @@ impl ModelReport {
             schema: Option<String>,
         }
         let broken = |error: serde_json::Error| {
-            let why = if error.is_eof() { "it is cut short" } else { "it is no check of Locklab" };
+            let why = if error.is_eof() { "the file is truncated" } else { "unrecognized format" };
             ModelReportError(format!("{why}: {error}"))
         };
         let label: Label = serde_json::from_str(text).map_err(broken)?;
@@ -40,19 +40,19 @@ impl ModelReport {
             Some(SCHEMA) => {}
             Some(other) => {
                 let why = format!(
-                    "its schema is `{other}`; this program reads `{SCHEMA}`, as `check \
-                     --json` writes it"
+                    "its schema is `{other}`; this version reads `{SCHEMA}`, as written by `check \
+                     --json`"
                 );
                 return Err(ModelReportError(why));
             }
             None => {
-                let why = format!("it has no schema; a check begins with `{SCHEMA}`");
+                let why = format!("missing schema; expected `{SCHEMA}`");
                 return Err(ModelReportError(why));
             }
         }
         let report: Self = serde_json::from_str(text).map_err(broken)?;
         if report.checks.is_empty() {
-            return Err(ModelReportError("nothing was checked in it".to_owned()));
+            return Err(ModelReportError("it contains no checks".to_owned()));
         }
         sound(&report.checks).map_err(ModelReportError)?;
         Ok(report)
@@ -69,7 +69,7 @@ pub(crate) fn sound(checks: &[CheckedConfiguration]) -> Result<(), String> {
     for check in checks {
         check.sound()?;
         if !seen.insert((&check.protocol, &check.about)) {
-            return Err(format!("it has {} twice", check.name()));
+            return Err(format!("it contains {} twice", check.name()));
         }
     }
     Ok(())
@@ -83,39 +83,41 @@ impl CheckedConfiguration {
 
     fn sound(&self) -> Result<(), String> {
         let wrong = |what: &str| {
-            Err(format!("it contradicts itself on {}, {}: {what}", self.protocol, self.about))
+            Err(format!("inconsistent data for {}, {}: {what}", self.protocol, self.about))
         };
         let mut seen = BTreeSet::new();
         for judged in &self.guarantees {
             if Guarantee::named(&judged.guarantee).is_none() {
-                return Err(format!("it names an unknown guarantee: `{}`", judged.guarantee));
+                return Err(format!("unknown guarantee `{}`", judged.guarantee));
             }
             if !seen.insert(&judged.guarantee) {
-                return wrong(&format!("it has {} twice", judged.guarantee));
+                return wrong(&format!("it contains {} twice", judged.guarantee));
             }
             if let Err(what) = judged.sound() {
                 return wrong(&what);
             }
         }
         if seen.is_empty() {
-            return wrong("no guarantee was watched");
+            return wrong("no guarantee was checked");
         }
         let says = |verdict| self.guarantees.iter().any(|judged| judged.verdict == verdict);
         let is_over = says(CheckVerdict::Exhausted) || says(CheckVerdict::NotExercised);
         if is_over && says(CheckVerdict::Unknown) {
-            return wrong("a search that stopped before its end has exhausted nothing");
+            return wrong("an incomplete search cannot be exhaustive");
         }
         if self.states == 0 || self.states > self.generated {
             let (states, generated) = (self.states, self.generated);
-            return wrong(&format!("{states} different states of {generated} that were made"));
+            return wrong(&format!("{states} distinct states, but {generated} generated"));
         }
         for goal in &self.missed {
             if !Goal::ALL.iter().any(|known| known.name() == goal) {
-                return Err(format!("it names a goal that there is not: `{goal}`"));
+                return Err(format!("unknown goal `{goal}`"));
             }
         }
         match self.landmarks.iter().find(|one| !one.found && !one.story.is_empty()) {
-            Some(one) => wrong(&format!("it tells the way to `{}` and did not find it", one.name)),
+            Some(one) => {
+                wrong(&format!("it has a path to `{}`, which is marked as not found", one.name))
+            }
             None => Ok(()),
         }
     }
@@ -128,21 +130,23 @@ impl CheckedGuarantee {
         match expected {
             CheckVerdict::Exhausted | CheckVerdict::Broken => {}
             CheckVerdict::Unknown => {
-                return Err(format!("nobody expects that {guarantee} is unknown"));
+                return Err(format!("`unknown` is not a valid expectation for {guarantee}"));
             }
             CheckVerdict::NotExercised => {
-                return Err(format!("nobody expects that {guarantee} is not exercised"));
+                return Err(format!("`not-exercised` is not a valid expectation for {guarantee}"));
             }
         }
         if *verdict == CheckVerdict::NotExercised && reason.is_none() {
-            return Err(format!("it does not say why {guarantee} was not exercised"));
+            return Err(format!("missing the reason why {guarantee} was not exercised"));
         }
         let has_reason = broken || *verdict == CheckVerdict::NotExercised;
         if has_reason != reason.is_some() || (!broken && !story.is_empty()) {
-            return Err(format!("{guarantee} is not as broken as it says"));
+            return Err(format!("the verdict for {guarantee} does not match its counterexample"));
         }
         if *verdict != CheckVerdict::Exhausted && !untried.is_empty() {
-            return Err(format!("{guarantee} is not exhausted, and yet something was not tried"));
+            return Err(format!(
+                "{guarantee} lists excluded events, but its search was not exhaustive"
+            ));
         }
         Ok(())
     }
@@ -171,15 +175,15 @@ mod tests {
         let text = sample::report([sample::check("ttl")]).to_json();
         assert!(why(&text[..text.len() / 2]).starts_with("it is cut short: "));
         assert!(why("").starts_with("it is cut short: "));
-        assert!(why("hello").starts_with("it is no check of Locklab: "));
-        assert!(why("[]").starts_with("it is no check of Locklab: "));
-        assert_eq!(why("{}"), "it has no schema; a check begins with `locklab/check/1`");
+        assert!(why("hello").starts_with("unrecognized format: "));
+        assert!(why("[]").starts_with("unrecognized format: "));
+        assert_eq!(why("{}"), "missing schema; expected `locklab/check/1`");
         assert_eq!(
             why(r#"{"schema": "locklab/report/2"}"#),
-            "its schema is `locklab/report/2`; this program reads `locklab/check/1`, as `check \
-             --json` writes it"
+            "its schema is `locklab/report/2`; this version reads `locklab/check/1`, as written \
+             by `check --json`"
         );
-        assert_eq!(why(&ModelReport::default().to_json()), "nothing was checked in it");
+        assert_eq!(why(&ModelReport::default().to_json()), "it contains no checks");
         let more = text.replacen("\"checks\"", "\"seed\": 1, \"checks\"", 1);
         assert!(why(&more).contains("unknown field `seed`"));
         let less = text.replacen("\"bounds\"", "\"bound\"", 1);
@@ -195,59 +199,59 @@ mod tests {
             change(&mut check);
             why(&sample::report([check]).to_json())
         };
-        let about = "it contradicts itself on ttl, 1 server, 2 clients, a storage of a test: ";
+        let about = "inconsistent data for ttl, 1 server, 2 clients, a storage of a test: ";
         let cases: [(Plant, &str); 12] = [
-            (|it| it.guarantees[0].reason = None, "mutual-exclusion is not as broken as it says"),
+            (
+                |it| it.guarantees[0].reason = None,
+                "the verdict for mutual-exclusion does not match its counterexample",
+            ),
             (
                 |it| it.guarantees[0].verdict = CheckVerdict::Exhausted,
-                "mutual-exclusion is not as broken as it says",
+                "the verdict for mutual-exclusion does not match its counterexample",
             ),
             (
                 |it| it.guarantees[1].expected = CheckVerdict::Unknown,
-                "nobody expects that token-order is unknown",
+                "`unknown` is not a valid expectation for token-order",
             ),
             (
                 |it| it.guarantees[1].expected = CheckVerdict::NotExercised,
-                "nobody expects that token-order is not exercised",
+                "`not-exercised` is not a valid expectation for token-order",
             ),
             (
                 |it| it.guarantees[1].verdict = CheckVerdict::NotExercised,
-                "it does not say why token-order was not exercised",
+                "missing the reason why token-order was not exercised",
             ),
             (
-                |it| it.guarantees[0].untried.push("leases that end".to_owned()),
-                "mutual-exclusion is not exhausted, and yet something was not tried",
+                |it| it.guarantees[0].untried.push("lease expiries".to_owned()),
+                "mutual-exclusion lists excluded events, but its search was not exhaustive",
             ),
-            (|it| it.guarantees.push(it.guarantees[1].clone()), "it has token-order twice"),
-            (|it| it.guarantees.clear(), "no guarantee was watched"),
+            (|it| it.guarantees.push(it.guarantees[1].clone()), "it contains token-order twice"),
+            (|it| it.guarantees.clear(), "no guarantee was checked"),
             (
                 |it| {
                     let more =
                         sample::judged("progress", CheckVerdict::Unknown, CheckVerdict::Exhausted);
                     it.guarantees.push(more);
                 },
-                "a search that stopped before its end has exhausted nothing",
+                "an incomplete search cannot be exhaustive",
             ),
-            (|it| it.states = 0, "0 different states of 234567 that were made"),
-            (|it| it.generated = 1, "123456 different states of 1 that were made"),
+            (|it| it.states = 0, "0 distinct states, but 234567 generated"),
+            (|it| it.generated = 1, "123456 distinct states, but 1 generated"),
             (
                 |it| it.landmarks[0].found = false,
-                "it tells the way to `somebody waits` and did not find it",
+                "it has a path to `somebody waits`, which is marked as not found",
             ),
         ];
         for (change, what) in cases {
             assert_eq!(changed(change), format!("{about}{what}"));
         }
-        assert_eq!(
-            changed(|it| it.missed.push("luck".to_owned())),
-            "it names a goal that there is not: `luck`"
-        );
+        assert_eq!(changed(|it| it.missed.push("luck".to_owned())), "unknown goal `luck`");
         assert_eq!(
             changed(|it| "luck".clone_into(&mut it.guarantees[0].guarantee)),
-            "it names an unknown guarantee: `luck`"
+            "unknown guarantee `luck`"
         );
         let twice = sample::report([sample::check("ttl"), sample::wrong("ttl")]).to_json();
         let name = "the check of ttl with 1 server, 2 clients, a storage of a test";
-        assert_eq!(why(&twice), format!("it has {name} twice"));
+        assert_eq!(why(&twice), format!("it contains {name} twice"));
     }
 }

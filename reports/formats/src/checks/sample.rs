@@ -11,7 +11,7 @@ pub(crate) fn judged(
     expected: CheckVerdict,
 ) -> CheckedGuarantee {
     let broken = verdict == CheckVerdict::Broken;
-    let moves = ["c1 asks for L1", "c2 is granted <L1> too"].map(str::to_owned);
+    let moves = ["c1 requests L1", "c2 is granted <L1> too"].map(str::to_owned);
     CheckedGuarantee {
         guarantee: guarantee.to_owned(),
         verdict,
@@ -39,7 +39,7 @@ pub(crate) fn check(protocol: &str) -> CheckedConfiguration {
         landmarks: vec![CheckedLandmark {
             name: "somebody waits".to_owned(),
             found: true,
-            story: vec!["c1 asks for L1".to_owned()],
+            story: vec!["c1 requests L1".to_owned()],
         }],
     }
 }

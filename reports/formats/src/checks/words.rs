@@ -12,13 +12,13 @@ impl CheckedGuarantee {
     /// The verdict of the search, without the way it breaks.
     pub fn word(&self) -> String {
         match self.verdict {
-            CheckVerdict::Exhausted if self.untried.is_empty() => "exhausted".to_owned(),
+            CheckVerdict::Exhausted if self.untried.is_empty() => "holds within bounds".to_owned(),
             CheckVerdict::Exhausted => {
-                format!("exhausted, but not tried against {}", self.untried.join(" or "))
+                format!("holds within bounds, which exclude {}", self.untried.join(" and "))
             }
             CheckVerdict::NotExercised => "not exercised".to_owned(),
             CheckVerdict::Broken => format!("broken{}", after(self.story.len())),
-            CheckVerdict::Unknown => "unknown: the search stopped before its end".to_owned(),
+            CheckVerdict::Unknown => "unknown: the search did not finish".to_owned(),
         }
     }
 }
@@ -27,10 +27,10 @@ impl CheckedConfiguration {
     /// By which bounds the search was cut, in words.
     pub fn cut(&self) -> String {
         if self.cuts.is_empty() {
-            return "no bound cut the search".to_owned();
+            return "no bound limited the search".to_owned();
         }
-        let cuts = self.cuts.iter().map(|cut| format!("{} {} times", cut.bound, cut.moves));
-        format!("the search was cut by: {}", cuts.collect::<Vec<_>>().join(", "))
+        let cuts = self.cuts.iter().map(|cut| format!("{} ({})", cut.bound, cut.moves));
+        format!("steps pruned by bounds: {}", cuts.collect::<Vec<_>>().join(", "))
     }
 
     /// The verdict of the search on a guarantee, in one line: nothing that was not proved reads as
@@ -40,7 +40,7 @@ impl CheckedConfiguration {
         match (judged.verdict, &judged.reason) {
             (_, Some(reason)) => format!("{word}: {reason}"),
             (CheckVerdict::Exhausted, None) if !self.looked() => {
-                format!("not proved: the search did not come by {}", self.unseen())
+                format!("not proved: the search did not reach {}", self.unseen())
             }
             (_, None) => word,
         }
@@ -49,7 +49,7 @@ impl CheckedConfiguration {
 
 /// After how many moves; nothing if that is not known.
 pub(super) fn after(moves: usize) -> String {
-    if moves == 0 { String::new() } else { format!(" after {}", many(moves, "move")) }
+    if moves == 0 { String::new() } else { format!(" after {}", many(moves, "step")) }
 }
 
 /// One line for each move.
@@ -77,33 +77,36 @@ fn words(seen: &Observation) -> Option<String> {
         Event::Lock(LockEvent::Granted { lock, token: None }) => {
             format!("{node} is granted {lock}")
         }
-        Event::Lock(LockEvent::Refused { lock, .. }) => format!("{node} is refused {lock}"),
+        Event::Lock(LockEvent::Refused { lock, .. }) => format!("{node} is denied {lock}"),
         Event::Lock(LockEvent::Lost { lock }) => format!("{node} learns that it has lost {lock}"),
         Event::Lock(LockEvent::Confirmed { lock }) => {
-            format!("{node} hears that {lock} is its own")
+            format!("{node} receives confirmation that it still holds {lock}")
         }
         Event::Lock(LockEvent::Released { lock, outcome: Completion::Done }) => {
-            format!("{node} has given {lock} back")
+            format!("{node} receives confirmation of its release of {lock}")
         }
-        Event::Work(WorkEvent::Acquires { lock }) => format!("{node} asks for {lock}"),
+        Event::Work(WorkEvent::Acquires { lock }) => format!("{node} requests {lock}"),
         Event::Work(WorkEvent::Checked { lock }) => {
-            format!("{node} checks that it still holds {lock}, is about to write")
+            format!("{node} checks that it still holds {lock} before writing")
         }
-        Event::Work(WorkEvent::Releases { lock }) => format!("{node} gives {lock} back"),
+        Event::Work(WorkEvent::Releases { lock }) => format!("{node} releases {lock}"),
         Event::Lease(LeaseEvent::Expired { lock, owner }) => {
-            format!("{node} ends the lease of {owner} on {lock}")
+            format!("{node} expires {owner}'s lease on {lock}")
         }
         Event::Lease(LeaseEvent::Granted { lock, owner, .. }) => {
-            format!("{node} gives {lock} to {owner}")
+            format!("{node} grants {lock} to {owner}")
         }
         Event::Storage(StorageEvent::Read { lock, owner, version, .. }) => {
-            format!("{node} answers the read of {lock} by {owner}: version {}", version.0)
+            format!("{node} serves {owner}'s read of {lock}: version {}", version.0)
         }
         Event::Storage(StorageEvent::Written { lock, owner, based_on, version, .. }) => {
             let (version, base) = (version.0, based_on.0);
-            format!("{node} takes the write of {lock} by {owner} on {base} as version {version}")
+            format!(
+                "{node} accepts {owner}'s write to {lock}, based on version {base}, as version \
+                 {version}"
+            )
         }
-        Event::Host(HostEvent::Crashed) => format!("{node} is gone"),
+        Event::Host(HostEvent::Crashed) => format!("{node} is down"),
         Event::Lock(LockEvent::Released { .. })
         | Event::Work(_)
         | Event::Lease(_)

@@ -332,7 +332,7 @@ impl DiagramBuilder {
     /// A node goes on after a pause, or is back after a crash.
     fn rises(&mut self, at: Time, node: NodeId) {
         let Some((from, kind)) = self.standing.remove(&node) else { return };
-        let text = if kind == "pause" { "stands still" } else { "is dead" };
+        let text = if kind == "pause" { "is paused" } else { "is down" };
         self.band(vec![node], kind, (from, at), format!("{node} {text}"));
     }
 

@@ -89,7 +89,7 @@ fn what_nodes_report_themselves_is_no_band_of_its_own() {
 #[test]
 fn a_fail_over_is_drawn() {
     let (story, whole, part) = drawn("ttl-replicated", "failover");
-    let took = story.iter().find(|line| line.text.starts_with("takes the lead")).expect("one does");
+    let took = story.iter().find(|line| line.text.starts_with("becomes leader")).expect("one does");
     for diagram in [&whole, &part] {
         let led = diagram.leaders.iter().take(2);
         let led: Vec<(&str, u64, u64)> =

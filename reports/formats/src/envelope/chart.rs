@@ -27,18 +27,18 @@ pub fn chart(envelope: &EnvelopeReport, terminal: &Terminal) -> String {
         }
         page.push('\n');
     }
-    page += "█ held   · broke, or was not put to the test   | promised up to here\n";
+    page += "█ held   · violated or not exercised   | promised limit\n";
     let promises = envelope.rows.iter().filter(|row| row.breaks_its_promise());
     for row in promises {
         let EnvelopeRow { protocol, measure, over, .. } = row;
-        let text = format!("{protocol} BREAKS ITS PROMISE of {measure} over {over}");
+        let text = format!("{protocol} VIOLATES ITS PROMISE of {measure} under {over}");
         let _ = writeln!(page, "\n{}", terminal.paint(TextStyle::Bad, &text));
         if let Some(replay) = &row.replay {
             let _ = writeln!(page, "  {replay}");
         }
     }
     if let Some(replay) = envelope.rows.iter().find_map(|row| row.replay.as_ref()) {
-        let _ = writeln!(page, "\nOne of these breaks, told:\n  {replay}");
+        let _ = writeln!(page, "\nTo see one of these violations:\n  {replay}");
     }
     page
 }
@@ -124,20 +124,23 @@ mod tests {
         };
         let page = chart(&envelope, &Terminal::plain(90));
         for line in [
-            "PARTIAL: it was stopped after 10 of 13 borders.",
+            "PARTIAL: interrupted after 10 of 13 thresholds.",
             "pause: mutual-exclusion",
-            "the holder stands still between its check and its write, for ...",
+            "the holder pauses between its check and its write for ...",
             "ttl      █|███·····················  9.00 s, not 9.05 s (3/20); promised 1.99 s",
-            "fenced   █████████████████████████|  never, up to 40.00 s; promised",
-            "liar     █████|····················  9.00 s, not 9.05 s (3/20); BROKEN PROMISE",
-            "deaf     ··························  the fault is never felt",
-            "broken   ··························  breaks without the fault",
+            "fenced   █████████████████████████|  holds throughout, up to 40.00 s; promised",
+            "liar     █████|····················  9.00 s, not 9.05 s (3/20); PROMISE VIOLATED",
+            "deaf     ··························  the fault has no effect",
+            "broken   ··························  violated without the fault",
             "idle     ··························  never put to the test",
-            "safe     █████·····················  9.00 s, not 9.05 s (3/20); with your 4.00 s it held",
-            "unsafe   █████·····················  9.00 s, not 9.05 s (3/20); with your 9.05 s it BROKE",
-            "stuck    ··························  gets stuck without the fault: proves nothing",
-            "strange  █████·····················  9.00 s, not 9.05 s (3/20); again at 20.00 s",
-            "liar BREAKS ITS PROMISE of mutual-exclusion over pause",
+            "safe     █████·····················  9.00 s, not 9.05 s (3/20); held at your 4.00 s",
+            "unsafe   █████·····················  9.00 s, not 9.05 s (3/20); VIOLATED at your \
+             9.05 s",
+            "stuck    ··························  inconclusive: makes no progress even without \
+             the fault",
+            "strange  █████·····················  9.00 s, not 9.05 s (3/20); holds again at 20.00 \
+             s",
+            "liar VIOLATES ITS PROMISE of mutual-exclusion under pause",
             "  run envelope-pause-9050",
         ] {
             assert!(page.lines().any(|found| found == line), "`{line}` is not in\n{page}");

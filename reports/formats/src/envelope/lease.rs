@@ -73,7 +73,7 @@ impl LeaseTime {
         match self {
             Self::Millis(0) => "nothing".to_owned(),
             Self::Millis(millis) => time(millis),
-            Self::ForEver => "for ever".to_owned(),
+            Self::ForEver => "forever".to_owned(),
             Self::NotTested => "not tested".to_owned(),
         }
     }
@@ -145,18 +145,18 @@ impl LeaseReport {
                 true => " that were tested",
                 false => "",
             };
-            return Some(format!("None of these leases{untested} bears pauses of {yours}."));
+            return Some(format!("None of these leases{untested} tolerates pauses of {yours}."));
         };
         let price = match row.wait {
             LeaseTime::Millis(wait) => {
-                format!(" But others wait up to {} for an owner that is dead.", time(wait))
+                format!(" After a holder crashes, other clients wait up to {}.", time(wait))
             }
-            LeaseTime::ForEver => " But others wait for ever for an owner that is dead.".to_owned(),
+            LeaseTime::ForEver => " After a holder crashes, other clients wait forever.".to_owned(),
             LeaseTime::NotTested => String::new(),
         };
         let (lease, held) = (time(row.lease), row.tolerates.words());
         Some(format!(
-            "With pauses of {yours} a lease of {lease} was enough: it bore {held}.{price}"
+            "For pauses of {yours}, a lease of {lease} was enough: it tolerated {held}.{price}"
         ))
     }
 
@@ -169,7 +169,7 @@ impl LeaseReport {
         }
         for rows in self.locks() {
             let _ = writeln!(page, "{}", terminal.paint(TextStyle::Bold, &rows[0].protocol));
-            let (safe, wait) = ("bears pauses of", "wait for a dead one");
+            let (safe, wait) = ("tolerated pause", "wait after a crash");
             let _ = writeln!(page, "{:>9}  {safe:<1$}  {wait}", "lease", width + 11);
             for row in rows {
                 let lease = time(row.lease);
@@ -216,10 +216,11 @@ mod tests {
             let report = LeaseReport::new(20, String::new(), Some(Duration::from_secs(seconds)));
             report.answer(rows).expect("a pause was said")
         };
-        let with = "With pauses of 6 s a lease of 10 s was enough: it bore 9 s. But others wait up to 10.5 s";
+        let with = "For pauses of 6 s, a lease of 10 s was enough: it tolerated 9 s. After a holder \
+             crashes, other clients wait up to 10.5 s";
         assert!(pauses(6, &rows).starts_with(with), "{}", pauses(6, &rows));
-        assert!(pauses(19, &rows).contains("others wait for ever"), "{}", pauses(19, &rows));
-        assert_eq!(pauses(20, &rows), "None of these leases bears pauses of 20 s.");
+        assert!(pauses(19, &rows).contains("other clients wait forever"), "{}", pauses(19, &rows));
+        assert_eq!(pauses(20, &rows), "None of these leases tolerates pauses of 20 s.");
         let untested = LeaseRow { tolerates: LeaseTime::NotTested, ..rows[0].clone() };
         assert!(pauses(1, &[untested]).starts_with("None of these leases that were tested"));
     }
@@ -234,7 +235,7 @@ mod tests {
             let text = report.to_text(&Terminal::plain(width));
             let bars: Vec<usize> = text.lines().map(|line| line.matches('█').count()).collect();
             assert_eq!(bars, [0, 0, 0, 0, (width - 36) / 4 * 3, 0, 0], "{text}");
-            assert!(text.contains("not tested") && text.contains("for ever"), "{text}");
+            assert!(text.contains("not tested") && text.contains("forever"), "{text}");
             assert!(text.lines().all(|line| line.chars().count() <= width), "{text}");
         }
     }

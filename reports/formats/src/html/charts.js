@@ -81,7 +81,7 @@ function timeChart(title, about, rows, heal, end) {
       before = second;
     });
     const worst = waited.reduce((a, b) => (b[1] < a[1] ? b : a));
-    const tip = `${name}: at worst ${worst[1] / 10} % served, ${worst[0]} s into the runs`;
+    const tip = `${name}: lowest availability ${worst[1] / 10} %, at ${worst[0]} s`;
     return [svg("g", { "data-tip": tip },
       svg("rect", { fill: "transparent", x: left, y: base - high + 12, width: wide - left, height: high - 12 }), bands,
       svg("line", { class: "axis", x1: left, x2: wide - 12, y1: base, y2: base }),
@@ -90,7 +90,7 @@ function timeChart(title, about, rows, heal, end) {
   });
   const at = x(heal / 1e6);
   const over = { x1: at, x2: at, y1: 6, y2: foot, stroke: "var(--good)", "stroke-dasharray": "4 3" };
-  const mark = heal > 0 && [svg("line", over), svg("text", { class: "axis-text", x: at + 4, y: foot - 2 }, "all faults over")];
+  const mark = heal > 0 && [svg("line", over), svg("text", { class: "axis-text", x: at + 4, y: foot - 2 }, "faults healed")];
   const said = known.map(([name, , seconds]) => {
     const waited = seconds.filter(([, share]) => share !== null).map(([, share]) => share);
     return `${name} at worst ${waited.reduce((a, b) => Math.min(a, b)) / 10} %`;
@@ -111,14 +111,14 @@ function chartsOf(measures, scenario) {
     [row[4][at], row[4][4]?.[at][0], row[4][4]?.[at][1], label]);
   const number = (value) => (value >= 1e5 ? String(Math.round(value / 1000)) : String(Math.round(value / 100) / 10));
   const [, , , , , faults, heal, end] = DATA.scenarios[scenario];
-  return [rowChart("Wait for a grant", "p50, p90, p99 and the longest of all grants, from left to right; the lines: where that of the middle run lies.",
+  return [rowChart("Acquire latency", "From left to right: p50, p90, p99 and maximum over all grants. Error bars show the range for the median run.",
     of(measures, latency), span, true),
-    rowChart("Messages a grant", "Those between clients and servers, and among servers.", of(measures, amount(6)), number, false),
-    rowChart("Disk writes a grant", "Those of the servers.", of(measures, amount(7)), number, false),
-    rowChart("Served within the bound", "Of the time in which somebody waited, the share that ended in time.",
+    rowChart("Messages per grant", "Client-server and server-server messages.", of(measures, amount(6)), number, false),
+    rowChart("Disk writes per grant", "Server disks only.", of(measures, amount(7)), number, false),
+    rowChart("Availability", "Share of waiting time that ended in a grant within the progress bound.",
       of(measures, amount(5)), (value) => `${value / 10} %`, false),
-    faults.length > 0 && rowChart("Recovery", "From the end of all faults to the first grant; the middle run.",
+    faults.length > 0 && rowChart("Recovery", "Time from healing all faults to the first grant, in the median run.",
       of(measures, (row) => row[9] && [[row[9][0], row[10]?.[0], row[10]?.[1]]]), span, true),
-    timeChart("Served over time", "For each second of the runs: of those who waited in it, the share whose wait ended in time. Shaded: a fault at work, the darker the more runs.",
+    timeChart("Availability over time", "For each second, the share of waiting clients that were served within the bound. Shading marks active faults; darker means more runs.",
       measures.map((row) => [name(row), row[2], secondsOf(row[11])]), faults.length ? heal : 0, end)];
 }

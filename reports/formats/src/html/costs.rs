@@ -11,14 +11,14 @@ pub(super) fn section(report: &Report) -> Markup {
     let Some(shown) = calm.or(report.scenarios.first()) else { return html! {} };
     html! {
         section id="costs" {
-            h2 { "What it costs" }
+            h2 { "Costs" }
             p class="dim" {
                 @if report.is_of_processes() { "Real time" } @else { "Simulated time" }
-                ", all locks on the same workload. Lines through the marks show where \
-                 the value lies with 95 % confidence, over the runs."
+                ", with the same workload for all locks. Error bars show 95 % confidence \
+                 intervals across runs."
             }
             div class="tools" {
-                label { "In " select id="scenario" {
+                label { "Scenario " select id="scenario" {
                     @for scenario in &report.scenarios {
                         option value=(scenario.name) selected[scenario.name == shown.name] {
                             (scenario.name)
@@ -28,7 +28,7 @@ pub(super) fn section(report: &Report) -> Markup {
             }
             div id="charts" class="charts" {}
             details {
-                summary { "The same as a table (" (shown.name) ")" }
+                summary { "Show as a table (" (shown.name) ")" }
                 div class="scroll" tabindex="0" role="region" aria-label="Costs" {
                     (cost_table(report, &shown.name))
                 }
@@ -62,7 +62,7 @@ fn cost_table(report: &Report, scenario: &str) -> Markup {
                 tr {
                     td {}
                     @for head in ["grants", "wait p50", "p90", "p99", "longest", "served",
-                        "messages a grant", "disk writes a grant", "recovery p50"] {
+                        "messages per grant", "disk writes per grant", "recovery p50"] {
                         th scope="col" class="num" { (head) }
                     }
                 }

@@ -1,8 +1,8 @@
 // Draws a run as a space-time diagram: lanes across, time down, the story beside it.
 
 const MARKS = ["event", "consequence", "fault", "break", "fold"];
-const FATES = ["arrived", "arrived once more", "was lost on the way", "did not get through: the link is cut",
-  "was never handed over"];
+const FATES = ["arrived", "arrived as a duplicate", "was lost", "was dropped by a cut link",
+  "was never delivered"];
 const GUTTER = 92;
 
 /** Microseconds as seconds, as the story has them. Where no time passes, steps are counted. */
@@ -145,16 +145,16 @@ function leaders(diagram, at) {
   const inOrder = [...diagram.leaders].sort((a, b) => a[1] - b[1]);
   const drawn = inOrder.map(([lane, from, to], index) => {
     const until = to >= diagram.runEnd ? "to the end of the run" : `to ${moment(to)}`;
-    const tip = `${diagram.lanes[lane]} leads the other servers from ${moment(from)} ${until}`;
+    const tip = `${diagram.lanes[lane]} is the leader from ${moment(from)} ${until}`;
     const [top, foot] = [at.place(from), at.place(to)];
     const bar = svg("g", { class: "item", tabindex: -1, role: "img", "data-tip": tip, "aria-label": tip },
       svg("rect", { class: "leader", rx: 2, x: at.lane(lane) - 11, y: top, width: 7, height: Math.max(3, foot - top) }));
     const ended = Math.max(0, ...inOrder.slice(0, index).map(([, , end]) => end));
     if (from <= ended || from < diagram.from) return bar;
-    const since = ended ? `for ${span(from - ended)}, until ${diagram.lanes[lane]} takes the lead` : `until ${diagram.lanes[lane]} is elected`;
+    const since = ended ? `for ${span(from - ended)}, until ${diagram.lanes[lane]} becomes leader` : `until ${diagram.lanes[lane]} is elected`;
     const [left, right] = [at.lane(servers[0]) - at.step * 0.42, at.lane(servers.at(-1)) + at.step * 0.42];
     const high = at.place(ended);
-    return [svg("g", { "data-tip": `No server leads ${since}` },
+    return [svg("g", { "data-tip": `No leader ${since}` },
       svg("rect", { class: "leaderless", x: left, y: high, width: right - left, height: Math.max(3, top - high) }),
       top - high > 30 && svg("text", { class: "leaderless", x: right - 3, y: high + 13 }, "no leader")), bar];
   });
@@ -165,7 +165,7 @@ function leaders(diagram, at) {
 function endings(diagram, at) {
   return diagram.endings.map(([lane, when, owner, lock]) => {
     const [x1, x2, y] = [at.lane(lane), at.lane(owner) + 5.5, at.place(when)];
-    const tip = `${diagram.lanes[lane]} ends the lease of ${diagram.lanes[owner]} on ${lock} at ${moment(when)}`;
+    const tip = `${diagram.lanes[lane]} expires the lease of ${diagram.lanes[owner]} on ${lock} at ${moment(when)}`;
     return svg("g", { class: "item", tabindex: -1, role: "img", "data-tip": tip, "aria-label": tip },
       svg("line", { class: "ending", x1, x2, y1: y, y2: y }), svg("path", { class: "ending-mark", d: `M${x2 - 6} ${y}h12` }),
       svg("line", { class: "hit", x1, x2, y1: y, y2: y }));
@@ -208,15 +208,15 @@ function bars(diagram, at) {
       svg("rect", { class: style, rx: 2, x, y: top, width: wide, height: Math.max(3, foot - top) }),
       several && foot - top > 24 && svg("text", { class: "axis-text", x: x - 1, y: top - 3, "font-size": 10 }, lock));
   });
-  return [draw(diagram.beliefs, "belief", -11, 9, "believes that it holds"),
-    draw(diagram.accounts, "account", 3, 5, "is, by the servers' account, the owner of")];
+  return [draw(diagram.beliefs, "belief", -11, 9, "believes it holds"),
+    draw(diagram.accounts, "account", 3, 5, "is the server-side owner of")];
 }
 
 /** Messages; those that did not get through break off. */
 function arrows(diagram, at) {
   return diagram.messages.map(([from, to, sent, arrived, fate, text]) => {
     const [x1, x2, y1] = [at.lane(from), at.lane(to), at.place(sent)];
-    // In a model that goes on, what was not handed over yet is on its way.
+    // In a model that goes on, what was not handed over yet is in flight.
     const flies = fate === 4 && DATA.inSteps;
     const gone = fate >= 2;
     const share = gone ? 0.55 : 1;
@@ -224,7 +224,7 @@ function arrows(diagram, at) {
     const side = Math.sign(x2 - x1) || 1;
     const x = x1 + (x2 - x1) * share - (gone ? 0 : side * 3);
     const tip = `${diagram.lanes[from]} to ${diagram.lanes[to]}: ${text}. Sent at ${moment(sent)}, `
-      + (flies ? "is on its way" : gone ? FATES[fate] : `${FATES[fate]} after ${span(arrived - sent)}`);
+      + (flies ? "is in flight" : gone ? FATES[fate] : `${FATES[fate]} after ${span(arrived - sent)}`);
     const end = gone && !flies ? svg("path", { class: "broken-off", d: `M${x - 5} ${y2 - 5}l10 10m0 -10l-10 10` })
       : head(x, y2, x1, y1);
     const line = { x1, y1, x2: x, y2 };
@@ -240,7 +240,7 @@ function head(x, y, fromX, fromY) {
 }
 
 const OCCASIONS = new Map([["granted", "is granted"], ["read", "reads with"], ["written", "writes with"],
-  ["refused", "is refused with"]]);
+  ["refused", "is rejected with"]]);
 
 /** The tokens that were shown. */
 function tokens(diagram, at) {
@@ -309,7 +309,7 @@ function draw(box, pictures, number, view) {
   const names = html("div", { class: "heads" },
     svg("svg", { class: "diagram", "aria-hidden": "true", ...size(32) }, svg("g", { class: "head" }, heads)));
   names.style.width = `${at.width * view.large}px`;
-  const label = "Space-time diagram. The same as text: the story.";
+  const label = "Timeline of the run. The story has the same information as text.";
   const body = svg("svg", { class: "diagram body", role: "group", "aria-label": label, ...size(at.height) },
     hatch(), bands(diagram, at), lanes, leaders(diagram, at), bars(diagram, at), endings(diagram, at), arrows(diagram, at), rows(diagram, at),
     tokens(diagram, at), gaps, svg("path", { class: "curtain" }));
@@ -322,18 +322,18 @@ function draw(box, pictures, number, view) {
 
 /** A picture for each sort of thing, and its meaning. */
 const KEYS = [
-  ["believes that it holds the lock", ["rect", { width: 9, height: 14, fill: "var(--hold)" }]],
-  ["owns it, by the servers' account", ["rect", { x: 2, width: 5, height: 14, fill: "var(--account)" }]],
-  ["leads the other servers", ["rect", { x: 1, width: 7, height: 14, fill: "var(--lead)" }]],
-  ["a server ends a lease", ["path", { d: "M0 7h14", stroke: "var(--account)", "stroke-width": 2, "stroke-dasharray": "2 2" }]],
-  ["stands still", ["rect", { width: 14, height: 14, fill: "url(#hatch)" }]],
-  ["dead", ["rect", { width: 14, height: 14, fill: "var(--ink)", opacity: 0.2 }]],
-  ["another fault at work", ["rect", { width: 14, height: 14, fill: "var(--fault)", opacity: 0.2 }]],
+  ["believes it holds the lock", ["rect", { width: 9, height: 14, fill: "var(--hold)" }]],
+  ["server-side owner", ["rect", { x: 2, width: 5, height: 14, fill: "var(--account)" }]],
+  ["leader", ["rect", { x: 1, width: 7, height: 14, fill: "var(--lead)" }]],
+  ["lease expires", ["path", { d: "M0 7h14", stroke: "var(--account)", "stroke-width": 2, "stroke-dasharray": "2 2" }]],
+  ["paused", ["rect", { width: 14, height: 14, fill: "url(#hatch)" }]],
+  ["crashed", ["rect", { width: 14, height: 14, fill: "var(--ink)", opacity: 0.2 }]],
+  ["other active fault", ["rect", { width: 14, height: 14, fill: "var(--fault)", opacity: 0.2 }]],
   ["message", ["line", { y1: 3, x2: 12, y2: 11, stroke: "var(--dim)", "stroke-width": 1.5 }],
     ["path", { d: "M14 12l-8 0l4 -6z", fill: "var(--dim)" }]],
-  ["message that did not get through", ["path", { d: "M3 3l9 9m0 -9l-9 9", stroke: "var(--bad)", "stroke-width": 2 }]],
+  ["dropped message", ["path", { d: "M3 3l9 9m0 -9l-9 9", stroke: "var(--bad)", "stroke-width": 2 }]],
   ["token", ["rect", { x: 0.5, y: 1.5, width: 13, height: 12, rx: 3, fill: "none", stroke: "var(--hold)" }]],
-  ["a guarantee breaks", ["line", { y1: 7, x2: 14, y2: 7, stroke: "var(--bad)", "stroke-width": 2 }]],
+  ["violation", ["line", { y1: 7, x2: 14, y2: 7, stroke: "var(--bad)", "stroke-width": 2 }]],
 ];
 
 /** What the pointer or the keyboard is at, in words. */

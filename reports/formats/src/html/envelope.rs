@@ -15,39 +15,40 @@ pub fn envelope(envelope: &EnvelopeReport) -> String {
     let envelope = &*visible_record(envelope);
     let EnvelopeReport { first_seed, seeds, rows, .. } = envelope;
     let last = first_seed.saturating_add(seeds.saturating_sub(1));
-    let title = "Locklab: how much of a fault each lock tolerates";
+    let title = "Locklab: fault tolerance of each lock";
     let broken: Vec<&EnvelopeRow> = rows.iter().filter(|row| row.breaks_its_promise()).collect();
     let undecided: Vec<&EnvelopeRow> = rows.iter().filter(|row| row.is_undecided()).collect();
     let body = html! {
         main id="content" {
             h1 { (title) }
             p {
-                "Each amount was met with the seeds " (first_seed) " to " (last) ". A bar ends where "
-                "the lock was first seen to break; the mark across it shows up to where it "
-                "promises to hold. A border is what so many seeds found, and no proof."
-                @if !envelope.numbers.is_empty() { " It was asked with" code { (envelope.numbers) } "." }
+                "Each fault magnitude was tested with seeds " (first_seed) " to " (last) ". A bar ends where "
+                "the first violation was observed, and the vertical mark shows the limit that the \
+                 lock "
+                "promises. These thresholds are empirical, not proofs."
+                @if !envelope.numbers.is_empty() { " Options:" code { (envelope.numbers) } "." }
             }
             @if let Some(progress) = envelope.progress() {
                 p class="banner bad" role="alert" { (progress) }
             } @else if broken.is_empty() && undecided.is_empty() {
-                p class="banner good" { "Every promise held as far as it goes." }
+                p class="banner good" { "Every promised guarantee held up to its promised limit." }
             }
             @if !undecided.is_empty() {
                 div class="banner notable" {
-                    "Promised and never put to the test:"
-                    ul { @for row in undecided { li { (row.protocol) ": " (row.measure) " over " (row.over) } } }
+                    "Promised but not exercised:"
+                    ul { @for row in undecided { li { (row.protocol) ": " (row.measure) " under " (row.over) } } }
                 }
             }
             @if !broken.is_empty() {
                 div class="banner bad" {
-                    "Promises that broke:"
-                    ul { @for row in broken { li { (row.protocol) ": " (row.measure) " over " (row.over) } } }
+                    "Violated promises:"
+                    ul { @for row in broken { li { (row.protocol) ": " (row.measure) " under " (row.over) } } }
                 }
             }
             ul class="legend" {
                 li { (sample(Some(WIDE / 2), None)) " held" }
-                li { (sample(None, None)) " broke, or was not put to the test" }
-                li { (sample(Some(WIDE / 2), Some(WIDE / 2))) " promised up to the mark" }
+                li { (sample(None, None)) " violated or not exercised" }
+                li { (sample(Some(WIDE / 2), Some(WIDE / 2))) " promised limit" }
             }
             @for rows in envelope.charts() { (chart(rows, envelope.conditions(&rows[0]), *seeds)) }
         }
@@ -155,18 +156,18 @@ mod tests {
             rows,
         };
         let good = envelope(&of(vec![row("ttl", Some(10_050), 2_000)]));
-        assert!(good.contains("Every promise held as far as it goes."));
+        assert!(good.contains("Every promised guarantee held up to its promised limit."));
         assert!(good.contains(r#"<rect class="held" x="0" y="3" width="250""#), "{good}");
         assert!(good.contains(r#"<rect class="promised" x="50""#), "{good}");
         assert!(good.contains(r#"aria-label="10.00 s, not 10.05 s (3/20); promised 2.00 s""#));
         assert!(good.contains("locklab run envelope-pause-10050"));
         let bad = envelope(&of(vec![row("liar", Some(10_050), 20_000), row("sure", None, 40_000)]));
-        assert!(!bad.contains("Every promise held"));
+        assert!(!bad.contains("Every promised guarantee held"));
         assert!(bad.contains("<li>liar: mutual-exclusion over pause</li>"), "{bad}");
         assert!(!bad.contains("<li>sure"));
         let idle = EnvelopeRow { tolerates: None, ..row("idle", None, 40_000) };
         let idle = envelope(&of(vec![idle]));
-        assert!(!idle.contains("Every promise held"));
+        assert!(!idle.contains("Every promised guarantee held"));
         assert!(idle.contains("<li>idle: mutual-exclusion over pause</li>"), "{idle}");
     }
 }

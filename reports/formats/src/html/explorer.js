@@ -14,7 +14,7 @@ let nodesBefore = new Map();
 
 async function ask(address_) {
   const answer = await fetch(address_);
-  if (!answer.ok) throw new Error(`there is nothing at ${address_}`);
+  if (!answer.ok) throw new Error(`${address_} was not found`);
   return answer.json();
 }
 
@@ -36,8 +36,8 @@ function show({ run, steps, given, nodes, next }) {
     const step = shown.pointed(event, moments.map(({ at }) => at)) / 1000;
     if (step >= given && step < steps) goTo(way.slice(0, step - given));
   });
-  fill(about, steps ? `After ${steps} step${steps === 1 ? "" : "s"}` : "At the beginning",
-    given ? `, of which the first ${given} are given` : "", next.length ? ", this can happen next:" : ", nothing can happen within the bounds.");
+  fill(about, steps ? `After ${steps} step${steps === 1 ? "" : "s"}` : "In the initial state",
+    given ? ` (the first ${given} are fixed by the configuration)` : "", next.length ? ", these steps are enabled:" : ", no step is enabled within the bounds.");
   fill(choices, next.map(option));
   fill(inside, nodes.map(([name, words]) => html("section", { class: nodesBefore.size && nodesBefore.get(name) !== words ? "changed" : null },
     html("h3", null, name), html("pre", null, words))));
@@ -50,7 +50,7 @@ async function look() {
   try {
     show(await ask(["state", ...way].join("/")));
   } catch (error) {
-    fill(about, `${error.message}. `, html("a", { href: "#" }, "To the beginning"));
+    fill(about, `${error.message}. `, html("a", { href: "#" }, "Return to the initial state"));
   }
 }
 
@@ -58,11 +58,11 @@ async function look() {
 async function lead(button) {
   const name = button.dataset.breaks;
   button.disabled = true;
-  fill(about, `Looking for the shortest way to a break of ${name} \u2026`);
+  fill(about, `Searching for the shortest counterexample to ${name} \u2026`);
   const found = await ask(`break/${name}`).catch(() => null);
   button.disabled = false;
   if (found) goTo(found);
-  else fill(about, `No way to a break of ${name} was found.`);
+  else fill(about, `No counterexample to ${name} was found.`);
   if (found?.join(".") === way.join(".")) look();
 }
 

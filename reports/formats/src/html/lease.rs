@@ -8,14 +8,15 @@ use maud::{Markup, html};
 /// The page of what leases buy and cost.
 pub fn leases(report: &LeaseReport) -> String {
     let report = &*visible_record(report);
-    let title = "Locklab: what a longer lease buys, and what it costs";
+    let title = "Locklab: lease duration trade-offs";
     let body = html! {
         main id="content" {
             h1 { (title) }
             p {
-                "The longer a lease, the longer an owner may stand still before another one works beside it, and the "
-                "longer all others wait for one that is dead. Each time was found with " (report.seeds) " seeds."
-                @if !report.numbers.is_empty() { " It was asked with" code { (report.numbers) } "." }
+                "A longer lease lets the holder pause for longer before a second client is \
+                 granted the lock, but it also makes other clients "
+                "wait longer after the holder crashes. Each value was measured with " (report.seeds) " seeds."
+                @if !report.numbers.is_empty() { " Options:" code { (report.numbers) } "." }
             }
             @for rows in report.locks() { (lock(report, rows)) }
         }
@@ -36,13 +37,13 @@ fn lock(report: &LeaseReport, rows: &[LeaseRow]) -> Markup {
             table class="envelope" {
                 thead { tr {
                     th scope="col" { "Lease" }
-                    th scope="col" { "Bears pauses of" }
-                    th scope="col" { "Others wait for a dead owner" }
+                    th scope="col" { "Tolerated pause" }
+                    th scope="col" { "Wait after a holder crashes" }
                 } }
                 tbody { @for row in rows { tr {
                     th scope="row" { (time(row.lease)) }
-                    (drawn("bears pauses of", row.tolerates))
-                    (drawn("others wait", row.wait))
+                    (drawn("tolerated pause", row.tolerates))
+                    (drawn("wait after a crash", row.wait))
                 } } }
             }
         }

@@ -26,15 +26,16 @@ pub fn load(load: &LoadReport) -> String {
     let load = &*visible_record(load);
     let body = html! {
         main id="content" {
-            h1 { "How many locks a second, and how long they take" }
+            h1 { "Throughput and acquire latency" }
             p {
-                "In the scenario " b { (load.scenario) } ", " (many(load.seeds, "run")) " for each load. Times count from "
-                "when a lock was due to be asked for, however long its client was busy. The lower line is the "
-                "median, the upper one the 99th percentile, on a logarithmic scale."
-                @if load.rates.is_empty() { " A dot marks the most that a lock keeps up with." }
+                "Scenario " b { (load.scenario) } ", " (many(load.seeds, "run")) " per request rate. Latency is measured from "
+                "the scheduled arrival of a request, even if its client was still busy. The lower \
+                 line is the "
+                "median and the upper line is the 99th percentile, on a logarithmic scale."
+                @if load.rates.is_empty() { " A dot marks the highest rate that a lock sustains." }
             }
             @if let Some(missing) = load.missing {
-                p class="banner bad" role="alert" { "It was stopped, and " (missing) " curves are missing." }
+                p class="banner bad" role="alert" { "Interrupted: " (missing) " curves are missing." }
             }
             @if load.curves.len() > 1 { (map::map(&load.curves)) }
             @for curve in &load.curves { (one(curve)) }
@@ -46,13 +47,13 @@ pub fn load(load: &LoadReport) -> String {
 fn one(curve: &ReportCurve) -> Markup {
     html! {
         h2 { (curve.title()) }
-        @if let Some(knee) = curve.knee { p { "Keeps up with " b { (knee) } " locks a second." } }
+        @if let Some(knee) = curve.knee { p { "Sustains " b { (knee) } " locks per second." } }
         @if curve.points.len() > 1 { (against_load(curve)) }
         details {
-            summary { "The numbers" }
+            summary { "Data" }
             table {
                 thead { tr {
-                    @for head in ["Offered a second", "Served a second", "p50", "p99", "p99.9", "Release p50", "Release p99", "Release p99.9", "Busy"] {
+                    @for head in ["Offered per second", "Served per second", "p50", "p99", "p99.9", "Release p50", "Release p99", "Release p99.9", "Busy"] {
                         th scope="col" { (head) }
                     }
                 } }
@@ -131,7 +132,7 @@ fn against_load(curve: &ReportCurve) -> Markup {
         busy_permille: point.busy_permille,
     };
     let samples: Vec<Sample> = curve.points.iter().map(sample).collect();
-    chart(&format!("Latency of {} against locks a second", curve.title()), &samples, curve.knee)
+    chart(&format!("Latency of {} by request rate", curve.title()), &samples, curve.knee)
 }
 
 /// Draws latencies, with a dot at one of them.
@@ -180,7 +181,8 @@ fn throughput(samples: &[Sample]) -> Markup {
             samples.iter().map(|one| format!("{},{}", one.x, 112 - permille(one).min(1_000) / 10));
         points.collect::<Vec<String>>().join(" ")
     };
-    let label = "Along the same axis: locks granted a second (solid, left), and the busiest server (dashed, right)";
+    let label = "On the same axis: grants per second (solid, left) and utilization of the busiest server \
+         (dashed, right)";
     html! {
         figure class="chart" {
             svg viewBox=(format!("0 0 {} 120", SIZE.0)) role="img" aria-label=(label) {

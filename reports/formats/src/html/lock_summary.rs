@@ -63,28 +63,30 @@ impl<'a> Seen<'a> {
             cells.iter().filter(|(_, where_)| where_.faults.is_empty()).copied().collect();
         let broken = names(calm.iter().filter(|(cell, _)| is_broken(cell)));
         if let Some((scenario, share)) = self.served().filter(|(_, share)| *share < SERVES) {
-            let text =
-                format!("Even without faults, only {} % of the waiting ended in time.", share / 10);
-            let headline = "Not even for efficiency, for it leaves people waiting;".to_owned();
+            let text = format!("Even without faults, availability was only {} %.", share / 10);
+            let headline = "Unsuitable even for efficiency, because clients starve;".to_owned();
             let scenarios = vec![scenario.to_owned()];
             return (headline, SummaryPoint { tone: Rating::Bad, text, scenarios });
         }
         if calm.is_empty() {
-            let text = "No scenario without faults put it to the test.".to_owned();
-            let headline = "Nothing can be said of calm weather;".to_owned();
+            let text = "No fault-free scenario exercised mutual exclusion.".to_owned();
+            let headline = "No fault-free results;".to_owned();
             return (headline, SummaryPoint { tone: Rating::Dim, text, scenarios: Vec::new() });
         }
         if broken.is_empty() {
             let text = format!(
-                "Without faults two clients never held it at once ({}).",
+                "Without faults, two clients never held it at once ({}).",
                 many(calm.len(), "scenario")
             );
             let point = SummaryPoint { tone: Rating::Good, text, scenarios: Vec::new() };
-            ("Safe for efficiency;".to_owned(), point)
+            ("Suitable for efficiency;".to_owned(), point)
         } else {
-            let text = "Even without faults two clients held it at once.".to_owned();
+            let text = "Two clients held it at once even without faults.".to_owned();
             let point = SummaryPoint { tone: Rating::Bad, text, scenarios: broken };
-            ("For efficiency, though two may hold it without any fault;".to_owned(), point)
+            (
+                "Usable for efficiency, but two clients can hold it without any fault;".to_owned(),
+                point,
+            )
         }
     }
 
@@ -110,15 +112,15 @@ impl<'a> Seen<'a> {
         let (total, broken) =
             (cells.len(), cells.iter().filter(|(cell, _)| is_broken(cell)).count());
         let (tone, headline, text, scenarios) = if cells.is_empty() {
-            let text = "No scenario put the data to the test.".to_owned();
-            (Rating::Dim, "nothing can be said of correctness.", text, Vec::new())
+            let text = "No scenario exercised concurrent updates.".to_owned();
+            (Rating::Dim, "correctness was not tested.", text, Vec::new())
         } else if broken == 0 {
             let text = format!("No update was lost ({}).", many(total, "scenario"));
-            (Rating::Good, "no update was lost here.", text, Vec::new())
+            (Rating::Good, "no update was lost in these runs.", text, Vec::new())
         } else if !has_tokens {
             let text = format!(
-                "Updates were lost in {broken} of {}. It gives no token that is sure to grow, so no \
-                 storage can tell a stale holder.",
+                "Updates were lost in {broken} of {}. It has no monotonic fencing tokens, so the \
+                 storage cannot detect a stale holder.",
                 many(total, "scenario")
             );
             let all = [none, writes, full].concat();
@@ -126,26 +128,27 @@ impl<'a> Seen<'a> {
             (tone, headline, text, all)
         } else if !full.is_empty() {
             let text = format!(
-                "Even a storage that checks the tokens of reads and writes lost updates, in {}: \
-                 the tokens themselves went wrong, or nobody could know better.",
+                "Updates were lost in {} even with fenced reads and writes: either the tokens \
+                 were wrong, or fencing cannot detect the fault.",
                 many(full.len(), "scenario")
             );
             let (tone, headline) = self.despite_a_fence(&full);
             (tone, headline, text, full)
         } else if !writes.is_empty() {
-            let text = "A fence that checks writes alone lost updates: a stale reader writes back \
-                        what it read before. One that covers reads too lost none."
-                .to_owned();
-            let headline = "for correctness only with a fence that covers reads.";
+            let text =
+                "Fencing only writes lost updates, because a stale holder can write back what it \
+                 read earlier. Fencing reads as well lost none."
+                    .to_owned();
+            let headline = "suitable for correctness only if both reads and writes are fenced.";
             (Rating::Notable, headline, text, writes)
         } else {
             let fenced = tried("writes") || tried("reads-and-writes");
             let text = if fenced {
-                "Without a fence updates were lost; with one, none."
+                "Updates were lost without fencing, but not with it."
             } else {
-                "Updates were lost, and no fence was tried."
+                "Updates were lost; fencing was not tested."
             };
-            (Rating::Notable, "for correctness only with a fence.", text.to_owned(), none)
+            (Rating::Notable, "suitable for correctness only with fencing.", text.to_owned(), none)
         };
         (headline.to_owned(), SummaryPoint { tone, text, scenarios })
     }
@@ -168,12 +171,14 @@ impl<'a> Seen<'a> {
     fn without_a_fence(&self, lossy: &[String]) -> (Rating, &'static str) {
         match self.most_frequent(lossy) {
             Some(Tier::Disaster) => {
-                (Rating::Notable, "no update was lost, short of a disaster such as wiped disks.")
+                (Rating::Notable, "no update was lost, except in disasters such as wiped disks.")
             }
             Some(Tier::Rare) => {
-                (Rating::Notable, "no update was lost, except in some rare faults.")
+                (Rating::Notable, "no update was lost, except under some rare faults.")
             }
-            Some(Tier::Calm | Tier::Everyday) | None => (Rating::Bad, "not for correctness."),
+            Some(Tier::Calm | Tier::Everyday) | None => {
+                (Rating::Bad, "unsuitable for correctness.")
+            }
         }
     }
 
@@ -182,13 +187,14 @@ impl<'a> Seen<'a> {
         match self.most_frequent(lossy) {
             Some(Tier::Disaster) => (
                 Rating::Notable,
-                "for correctness with a fence, short of a disaster such as wiped disks.",
+                "suitable for correctness with fencing, except in disasters such as wiped disks.",
             ),
-            Some(Tier::Rare) => {
-                (Rating::Notable, "for correctness with a fence, except in some rare faults.")
-            }
+            Some(Tier::Rare) => (
+                Rating::Notable,
+                "suitable for correctness with fencing, except under some rare faults.",
+            ),
             Some(Tier::Calm | Tier::Everyday) | None => {
-                (Rating::Bad, "for correctness not even with a fence.")
+                (Rating::Bad, "unsuitable for correctness, even with fencing.")
             }
         }
     }
@@ -208,22 +214,22 @@ impl<'a> Seen<'a> {
         let said = |nanos: u64| span(Duration::from_nanos(nanos));
         let promised = self.limit("mutual-exclusion", "client-pause-at-most");
         let promise = promised.map_or_else(String::new, |most| {
-            format!(" It promises to survive pauses of up to {}.", said(most))
+            format!(" It promises to tolerate pauses of up to {}.", said(most))
         });
         let (tone, text, scenarios) = match (survived, fatal) {
             (None, None) => return None,
             (Some((_, long, at)), None) => {
-                let text = format!("Survives a holder that pauses for {}.{promise}", said(*long));
+                let text = format!("Tolerates a holder pause of {}.{promise}", said(*long));
                 (Rating::Good, text, vec![(*at).to_owned()])
             }
             (survived, Some((_, long, at))) => {
                 let good = survived.filter(|(_, survived, _)| survived < long);
                 let good = good.map_or_else(String::new, |(_, long, _)| {
-                    format!("Survives a holder that pauses for {}. ", said(*long))
+                    format!("Tolerates a holder pause of {}. ", said(*long))
                 });
                 let text = format!(
-                    "{good}After a pause of {} the holder goes on as if it still held the lock \
-                     while another has it.{promise}",
+                    "{good}After a pause of {}, the holder resumes and acts as the owner while \
+                     another client holds the lock.{promise}",
                     said(*long)
                 );
                 (Rating::Notable, text, vec![(*at).to_owned()])
@@ -246,14 +252,14 @@ impl<'a> Seen<'a> {
             (0, _) => return None,
             (total, 0) => {
                 let text = format!(
-                    "Its servers never gave it to two at once ({}).",
+                    "Its servers never granted it to two clients at once ({}).",
                     many(total, "scenario")
                 );
                 (Rating::Good, text)
             }
             (total, count) => {
                 let text = format!(
-                    "Its servers themselves gave it to two at once in {count} of {}.",
+                    "Its servers granted it to two clients at once in {count} of {}.",
                     many(total, "scenario")
                 );
                 (Rating::Bad, text)
@@ -270,14 +276,15 @@ impl<'a> Seen<'a> {
             (0, _) => return None,
             (total, 0) => {
                 let text = format!(
-                    "Once faults end, waiting clients are served ({}).",
+                    "Waiting clients are served after faults are healed ({}).",
                     many(total, "scenario")
                 );
                 (Rating::Good, text)
             }
             (total, count) => {
                 let text = format!(
-                    "Waiting clients were not served in time after the faults in {count} of {}.",
+                    "Waiting clients were not served in time after faults were healed in {count} \
+                     of {}.",
                     many(total, "scenario")
                 );
                 (Rating::Notable, text)
@@ -297,8 +304,7 @@ impl<'a> Seen<'a> {
         if scenarios.is_empty() {
             return None;
         }
-        let text =
-            format!("Not as promised and expected in {}.", many(scenarios.len(), "scenario"));
+        let text = format!("Unexpected results in {}.", many(scenarios.len(), "scenario"));
         Some(SummaryPoint { tone: Rating::Bad, text, scenarios })
     }
 }
@@ -342,7 +348,7 @@ mod tests {
         let found = compare(registry, scenarios, 1..21, &|_| {}, &AtomicBool::new(false));
         let (seeds, calls) = (Seeds::all(1, 20), &ReplayCommands::default());
         let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
-        for (protocol, words) in report.protocols.iter().zip(["rare faults", "short of a disaster"])
+        for (protocol, words) in report.protocols.iter().zip(["rare faults", "except in disasters"])
         {
             let headline = lock_summary(&report, protocol).headline;
             assert!(headline.contains(words), "{headline}");
@@ -359,7 +365,8 @@ mod tests {
         let found = compare(registry, scenarios, 1..21, &|_| {}, &AtomicBool::new(false));
         let (seeds, calls) = (Seeds::all(1, 20), &ReplayCommands::default());
         let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
-        for (protocol, words) in report.protocols.iter().zip(["not for correctness", "a disaster"])
+        for (protocol, words) in
+            report.protocols.iter().zip(["unsuitable for correctness", "a disaster"])
         {
             let headline = lock_summary(&report, protocol).headline;
             assert!(headline.contains(words), "{headline}");
@@ -375,12 +382,16 @@ mod tests {
         let (seeds, calls) = (Seeds::all(1, 2), &ReplayCommands::default());
         let mut report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
         let headline = |report: &Report| lock_summary(report, &report.protocols[0]).headline;
-        assert!(headline(&report).starts_with("Safe for efficiency"), "{}", headline(&report));
+        assert!(headline(&report).starts_with("Suitable for efficiency"), "{}", headline(&report));
         for row in &mut report.measures {
             if let Some(share) = &mut row.availability_permille {
                 share.value = 350;
             }
         }
-        assert!(headline(&report).starts_with("Not even for efficiency"), "{}", headline(&report));
+        assert!(
+            headline(&report).starts_with("Unsuitable even for efficiency"),
+            "{}",
+            headline(&report)
+        );
     }
 }

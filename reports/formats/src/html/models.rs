@@ -16,13 +16,13 @@ pub(super) fn section(report: &Report) -> Markup {
     }
     html! {
         section id="models" {
-            h2 { "What the model checker says" }
+            h2 { "Model checking" }
             p class="dim" {
-                "Runs are a sample; a search looks at every order of messages, timers and crashes \
-                 of a small system, within the bounds that stand with it. Time is anything there: a \
-                 timer may fire at any moment, which is every pause and every wrong clock at once. \
-                 " b { "Exhausted" } " means that no way within the bounds breaks the guarantee. \
-                 Nothing of this is counted among the runs."
+                "Simulation samples runs. The model checker explores every interleaving of \
+                 messages, timers and crashes in a small system, within the stated bounds. Time \
+                 is not modelled: a timer may fire at any moment, which covers all pauses and \
+                 clock errors. " b { "Holds within bounds" } " means that no reachable state violates the guarantee. These results are \
+                      not included in the run counts."
             }
             p { (summary(&report.checks)) }
             @for protocol in &report.protocols {
@@ -60,7 +60,7 @@ fn configuration(report: &Report, check: &CheckedConfiguration) -> Markup {
             @for landmark in &check.landmarks {
                 @if landmark.found {
                     p class="small" { "Found: " (landmark.name) "." }
-                    (way(&format!("The way there, {}", many(landmark.story.len(), "move")), &landmark.story))
+                    (way(&format!("Example, {}", many(landmark.story.len(), "step")), &landmark.story))
                 } @else {
                     p class="small" { strong class="wrong" { "Not found" } ": " (landmark.name) "." }
                 }
@@ -69,7 +69,7 @@ fn configuration(report: &Report, check: &CheckedConfiguration) -> Markup {
                 p class="small" { strong class="wrong" { "Goal not reached" } ": " (goal) "." }
             }
             p class="small dim" {
-                (check.states) " states, each once, of " (check.generated) " that were made. Bounds: "
+                (check.states) " distinct states, " (check.generated) " generated. Bounds: "
                 (check.bounds) ". " (capital(&check.cut())) "."
             }
             @if let Some(replay) = replay { (command(replay)) }
@@ -86,16 +86,16 @@ fn guarantee(check: &CheckedConfiguration, judged: &CheckedGuarantee, cell: &Rep
         (ReportVerdict::Unknown | ReportVerdict::NotExercised, _) => ("dim", "?"),
     };
     let should = match (judged.verdict, judged.expected) {
-        (CheckVerdict::Broken, CheckVerdict::Exhausted) => ": it should hold",
-        (CheckVerdict::Exhausted, CheckVerdict::Broken) => ": it should break",
+        (CheckVerdict::Broken, CheckVerdict::Exhausted) => ": expected it to hold",
+        (CheckVerdict::Exhausted, CheckVerdict::Broken) => ": expected a violation",
         _ => "",
     };
     html! {
         li {
             span class={ "sign " (class) } aria-hidden="true" { (sign) }
             b { (judged.guarantee) } ": " (check.says(judged)) "."
-            @if wrong { " " strong class="wrong" { "Not as it should be" (should) "." } }
-            (way(&format!("How it breaks, {}", many(judged.story.len(), "move")), &judged.story))
+            @if wrong { " " strong class="wrong" { "Unexpected result" (should) "." } }
+            (way(&format!("Counterexample, {}", many(judged.story.len(), "step")), &judged.story))
         }
     }
 }
@@ -143,7 +143,7 @@ pub(super) fn point(report: &Report, protocol: &str) -> Option<SummaryPoint> {
         }
     }
     let [held, broken, open] = said;
-    let parts = [("exhausted", held), ("broken", broken), ("not proved", open)];
+    let parts = [("holds within bounds", held), ("broken", broken), ("not proved", open)];
     let parts = parts.into_iter().filter(|(_, names)| !names.is_empty());
     let parts = parts.map(|(word, names)| format!("{word}: {}", names.join(", ")));
     let parts = parts.collect::<Vec<String>>().join("; ");
@@ -154,10 +154,9 @@ pub(super) fn point(report: &Report, protocol: &str) -> Option<SummaryPoint> {
         (false, true) => Rating::Good,
         (false, false) => Rating::Notable,
     };
-    let end = if wrong { ". Not all of this is as it should be." } else { "." };
+    let end = if wrong { ". Some of these results are unexpected." } else { "." };
     let text = format!(
-        "Every interleaving of {systems} within bounds, in a world in which time is anything: \
-         {parts}{end}"
+        "Model checking of {systems}, with bounded state and arbitrary timing: {parts}{end}"
     );
     Some(SummaryPoint { tone, text, scenarios: Vec::new() })
 }

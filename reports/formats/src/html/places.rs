@@ -11,7 +11,7 @@ use maud::{Markup, html};
 use std::collections::BTreeMap;
 
 /// The heading of scenarios without a fault.
-const NO_FAULT: &str = "No fault";
+const NO_FAULT: &str = "No faults";
 
 /// The heading of scenarios with faults of a kind that is not known here.
 const OTHER_FAULTS: &str = "Other faults";
@@ -41,15 +41,15 @@ pub(super) fn section(report: &Report) -> Markup {
     }
     html! {
         section id="where" {
-            h2 { "What breaks where" }
+            h2 { "Violations by scenario" }
             p class="dim" {
-                "Each scenario with each lock, by what goes wrong in it. "
-                span class="letter" { "Letters stand for the guarantees that broke; of a few locks they are spelt out." }
+                "Each scenario and lock, grouped by kind of fault. "
+                span class="letter" { "Letters identify violated guarantees (spelled out for few locks)." }
             }
             div class="tools" {
                 (products(report))
-                label { "Dangers " select id="tier" {
-                    option value="" { "of all kinds" }
+                label { "Faults " select id="tier" {
+                    option value="" { "all" }
                     @for tier in Tier::ALL { option value=(tier.name()) { (tier.words()) } }
                 } }
                 label { "Show " select id="only" {
@@ -64,10 +64,10 @@ pub(super) fn section(report: &Report) -> Markup {
                 @for guarantee in Guarantee::ALL {
                     li class="letter" { b { (guarantee.letter()) } " " (guarantee.name()) }
                 }
-                li { b { "\u{b7}" } " nothing broke" }
-                li { b { "\u{2013}" } " nothing was put to the test" }
+                li { b { "\u{b7}" } " no violation" }
+                li { b { "\u{2013}" } " not exercised" }
                 li { b { "?" } " unknown" }
-                li { b { "!" } " where it should have held" }
+                li { b { "!" } " unexpected violation" }
             }
             div class="scroll tall" tabindex="0" role="region" aria-label="Scenarios and locks" {
                 table class="matrix where" {

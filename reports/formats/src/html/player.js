@@ -19,7 +19,7 @@ function momentsOf(pictures) {
 /** One of the pictures: draws itself anew when its size changes, and hides what is later than a moment. */
 function pictureIn(place, pictures, number, view) {
   const { title } = pictures[number];
-  const box = html("div", { class: "diagram-box", tabindex: 0, role: "region", "aria-label": title ?? "Space-time diagram" });
+  const box = html("div", { class: "diagram-box", tabindex: 0, role: "region", "aria-label": title ?? "Timeline" });
   const words = html("p", { class: "caption", "aria-live": "polite" });
   const around = html("div", { class: "picture" }, title && html("h2", null, title), words, box, html("ol", { class: "rows" }));
   add(place, around);
@@ -81,8 +81,8 @@ function leftOut(diagram) {
   if (diagram.from > 0 || diagram.to < diagram.runEnd) {
     left.push(`Shown from ${moment(diagram.from)} to ${moment(diagram.to)} of a run of ${moment(diagram.runEnd)}`);
   }
-  if (diagram.messagesLeftOut) left.push(`${diagram.messagesLeftOut} other messages of that time left out`);
-  if (diagram.lanesLeftOut) left.push(`${diagram.lanesLeftOut} node${diagram.lanesLeftOut === 1 ? "" : "s"} to which nothing of it happens left out`);
+  if (diagram.messagesLeftOut) left.push(`${diagram.messagesLeftOut} other messages in this period omitted`);
+  if (diagram.lanesLeftOut) left.push(`${diagram.lanesLeftOut} node${diagram.lanesLeftOut === 1 ? "" : "s"} not involved and omitted`);
   return left.length ? `${left.join("; ")}.` : "";
 }
 
@@ -91,7 +91,7 @@ function scrubber(moments) {
   const x = (index) => (1000 * index) / moments.length;
   const marks = moments.map((one, index) => ["break", "fault"].filter((mark) => one.marks.has(mark)).slice(0, 1).map((mark) =>
     svg("rect", { class: mark, x: x(index) - 3, y: 0, width: 6, height: 10 })));
-  const range = html("input", { type: "range", min: 0, max: moments.length, value: moments.length, "aria-label": "Moment of the run" });
+  const range = html("input", { type: "range", min: 0, max: moments.length, value: moments.length, "aria-label": "Position in the run" });
   return [range, html("div", { class: "scrubber" },
     svg("svg", { viewBox: "0 0 1000 10", preserveAspectRatio: "none", "aria-hidden": "true" }, marks), range)];
 }
@@ -104,16 +104,16 @@ function toolsOf(pictures, broken, bar) {
   const keys = KEYS.map(([words, ...drawn]) => html("li", null,
     svg("svg", { width: 15, height: 15, "aria-hidden": "true" }, drawn.map((one) => svg(...one))), words));
   const above = html("div", { class: "tools" },
-    button("first", "To the beginning (Home)", "|\u25c0"), button("back", "One step back (left arrow)", "\u25c0"),
-    button("play", "Play and pause (space)", "\u25b6 Play"), button("on", "One step forward (right arrow)", "\u25b6"), bar,
-    broken && button("broken", "To where it goes wrong (B)", "\u2715 Where it goes wrong", { class: "bad" }),
+    button("first", "Go to the start (Home)", "|\u25c0"), button("back", "Step back (left arrow)", "\u25c0"),
+    button("play", "Play and pause (space)", "\u25b6 Play"), button("on", "Step forward (right arrow)", "\u25b6"), bar,
+    broken && button("broken", "Go to the violation (B)", "\u2715 Violation", { class: "bad" }),
     button("all", "Show everything (End)", "All"),
-    pictures.length > 1 && button("other", "Show the other of the two runs", "The other run"));
+    pictures.length > 1 && button("other", "Switch between the two runs", "Other run"));
   const below = html("div", { class: "tools" },
-    button("present", "Large, for showing it to others (P)", "Present", { "aria-pressed": "false" }),
-    button("save", "Save the picture as SVG", "Save as SVG"), button("in", "Zoom in (+)", "+"), button("out", "Zoom out (-)", "\u2212"),
-    button("even", "Give every second the same room", "True to time", { "aria-pressed": "false" }),
-    html("span", { class: "dim small" }, `Time runs down. ${pictures.length === 1 ? leftOut(pictures[0].diagram) : ""} Point at anything to read of it, click to go there, or walk with the arrow keys.`));
+    button("present", "Presentation mode (P)", "Present", { "aria-pressed": "false" }),
+    button("save", "Save the timeline as SVG", "Save as SVG"), button("in", "Zoom in (+)", "+"), button("out", "Zoom out (-)", "\u2212"),
+    button("even", "Use a linear time axis", "Linear time", { "aria-pressed": "false" }),
+    html("span", { class: "dim small" }, `Time runs downward. ${pictures.length === 1 ? leftOut(pictures[0].diagram) : ""} Hover for details, click to jump to an event, or step with the arrow keys.`));
   return [above, [below, html("ul", { class: "keys" }, keys)]];
 }
 
@@ -174,7 +174,7 @@ function playerIn(place, runs) {
       const breaks = moments.flatMap(({ own, lines: all }) => all[number].filter(([, mark]) => mark === "break")
         .map(([text, mark]) => [`${text.split(":")[0]} at ${moment(own[number])}`, mark]));
       const told = now && moments.slice(0, cursor + 1).findLast((one) => one.lines[number].length);
-      picture.show(now, now ? told?.lines[number] ?? [] : breaks.length ? breaks : [["Nothing breaks", "event"]], told, still);
+      picture.show(now, now ? told?.lines[number] ?? [] : breaks.length ? breaks : [["No violations", "event"]], told, still);
     });
     if (cursor === moments.length) stop();
   };

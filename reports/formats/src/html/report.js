@@ -2,7 +2,7 @@
 // #pair/LOCK/SCENARIO, #run/LOCK/SCENARIO/SEED.
 
 const VERDICTS = [["held", "\u2713 held"], ["broken", "! broken"], ["unknown", "? unknown"], ["none", "\u2013 not exercised"]];
-const STANDINGS = ["", "not as it should be", "not found, or not put to the test", "cannot be said"];
+const STANDINGS = ["", "unexpected", "expected violation not found, or not exercised", "inconclusive"];
 const detail = document.getElementById("detail");
 const scenarioName = (row) => DATA.scenarios[row[1]]?.[0];
 const protocolName = (row) => DATA.protocols[row[0]];
@@ -55,13 +55,13 @@ function cellTable(cells, first) {
       : html("span", { title: DATA.guarantees[cell[2]]?.[1] }, guaranteeName(cell[2]));
     const wanted = [cell[5] ? "promised" : "", cell[4] >= 0 ? VERDICTS[cell[4]][1].slice(2) : ""].filter(Boolean).join(", ");
     const told = cell[13] !== null && cell[3] === 1
-      && [" ", link(`seed ${cell[13]}: see how`, "run", lock, scenario, cell[13])];
+      && [" ", link(`seed ${cell[13]}: show run`, "run", lock, scenario, cell[13])];
     const standing = cell[6] > 0 && [html("b", { class: "sign bad" }, STANDINGS[cell[6]]), " "];
     return html("tr", null, html("th", { scope: "row" }, named), html("td", null, badge(cell)),
       html("td", { class: "small" }, wanted), html("td", null, rate(cell)),
       html("td", { class: "small" }, standing, reason(cell), told));
   });
-  return table("Verdicts", [first, "verdict", "wanted", "runs that broke it", "how, or why"], rows);
+  return table("Verdicts", [first, "verdict", "expected", "runs with a violation", "reason"], rows);
 }
 
 function showCell(protocol, guarantee) {
@@ -71,7 +71,7 @@ function showCell(protocol, guarantee) {
   const about = DATA.guarantees.find(([name]) => name === guarantee)?.[1] ?? "";
   const tested = cells.filter((cell) => cell[3] !== 3);
   const rest = cells.filter((cell) => cell[3] === 3);
-  const summary = `${rest.length} scenarios that did not put it to the test`;
+  const summary = `${rest.length} scenarios that did not exercise it`;
   return [`${protocol}: ${guarantee}`, [html("p", null, `${about}.`), cellTable(tested, "scenario"),
     rest.length > 0 && html("details", null, html("summary", null, summary), cellTable(rest, "scenario"))]];
 }
@@ -83,13 +83,13 @@ function runTable(measures, protocol, scenario) {
     const number = (value) => html("td", { class: "num" }, value);
     const time = (value) => number(value === null ? "\u2013" : span(value));
     const verdict = html("span", { class: `cell ${names ? "broken" : "held"}` }, names ? `! ${names}` : "\u2713");
-    const told = failureOf(at, measures[1], seed) && [" ", link("see how", "run", protocol, scenario, seed)];
+    const told = failureOf(at, measures[1], seed) && [" ", link("show run", "run", protocol, scenario, seed)];
     return html("tr", null, html("th", { scope: "row" }, seed), html("td", null, verdict, told),
       number(grants), time(p50), time(p99));
   });
-  return html("details", { open: "" }, html("summary", null, "The runs, by seed"),
-    table("Runs", ["seed", "broke", "#grants", "#wait p50", "#p99"], rows),
-    html("p", { class: "small dim" }, "Any of them again:"),
+  return html("details", { open: "" }, html("summary", null, "Runs by seed"),
+    table("Runs", ["seed", "violated", "#grants", "#wait p50", "#p99"], rows),
+    html("p", { class: "small dim" }, "To replay a run:"),
     command(replay(at, measures[1], measures[12][0]?.[0] ?? 1)));
 }
 
@@ -98,11 +98,11 @@ function showPair(protocol, scenario) {
   const cells = CELLS.filter(same);
   const measures = DATA.measures.find(same);
   const known = DATA.scenarios.find(([name]) => name === scenario);
-  if (!known || !measures) return ["Not in this report", html("p", null, "There is no such pair.")];
+  if (!known || !measures) return ["Not in this report", html("p", null, "This lock was not run in this scenario.")];
   const faults = known[5].map((fault) => html("li", null, fault));
   return [`${protocol} in ${scenario}`, [html("p", null, prose(known[1])),
     known[2] !== "" && html("p", { class: "small dim" }, known[2]), faults.length > 0 && html("ul", null, faults),
-    cellTable(cells, "guarantee"), html("h3", null, "What it cost"),
+    cellTable(cells, "guarantee"), html("h3", null, "Costs"),
     html("div", { class: "charts" }, chartsOf([measures], measures[1])), runTable(measures, protocol, scenario)]];
 }
 
@@ -113,13 +113,13 @@ function picturesOf(p, s, seed) {
   const other = DATA.scenarios.findIndex((_, at) => name(at) === name(s) && isFenced(at) !== isFenced(s));
   const runs = [s, other].map((at) => [at, failureOf(p, at, seed)?.[3]]).filter(([, run]) => run?.[2]);
   return runs.map(([at, [, rows, drawn]]) => ({ story: storyOf(rows), diagram: diagramOf(drawn),
-    title: runs.length > 1 ? (isFenced(at) ? "With a fence: the storage refuses old tokens" : "Without a fence") : null }));
+    title: runs.length > 1 ? (isFenced(at) ? "With fencing: the storage rejects stale tokens" : "Without fencing") : null }));
 }
 
 function showRun(protocol, scenario, seed) {
   const [p, s] = [DATA.protocols.indexOf(protocol), DATA.scenarios.findIndex(([name]) => name === scenario)];
   const found = failureOf(p, s, Number(seed));
-  if (!found) return ["Not told in this report", p < 0 || s < 0 ? null : command(replay(p, s, seed))];
+  if (!found) return ["Run not included in this report", p < 0 || s < 0 ? null : command(replay(p, s, seed))];
   const [breaks, rows, drawn] = found[3];
   const told = storyOf(rows);
   const broke = breaks.map(([guarantee, , text]) =>
@@ -129,11 +129,11 @@ function showRun(protocol, scenario, seed) {
     html("span", { class: "text" }, text)));
   const place = html("div", { id: "diagram" });
   return [`${protocol} in ${scenario}, seed ${seed}`, [html("p", null, prose(DATA.scenarios[s][1])),
-    html("div", { class: "banner bad" }, "Broke in this run:", html("ul", null, broke)),
-    command(replay(p, s, seed)), html("h3", null, "What happened around the break"), place,
-    html("details", drawn ? null : { open: "" }, html("summary", null, "The whole run as a story"),
+    html("div", { class: "banner bad" }, "Violated in this run:", html("ul", null, broke)),
+    command(replay(p, s, seed)), html("h3", null, "Events around the violation"), place,
+    html("details", drawn ? null : { open: "" }, html("summary", null, "Full story of the run"),
       html("ol", { class: "story" }, story)),
-    html("p", null, link(`All of ${protocol} in ${scenario}`, "pair", protocol, scenario))],
+    html("p", null, link(`All results for ${protocol} in ${scenario}`, "pair", protocol, scenario))],
   () => drawn && playerIn(place, picturesOf(p, s, Number(seed)))];
 }
 
@@ -177,7 +177,7 @@ function filter() {
 /** Says in words what broke: in the field where there is room, and to whoever points or listens everywhere. */
 function spell() {
   const names = new Map([...document.getElementById("only").options].map(({ value, text }) => [value, text]));
-  const signs = new Map([["\u00b7", "nothing broke"], ["\u2013", "nothing was put to the test"]]);
+  const signs = new Map([["\u00b7", "no violation"], ["\u2013", "not exercised"]]);
   const locks = document.querySelectorAll(".where th[data-on]:not([hidden])").length;
   const hasRoom = Math.min(innerWidth, 1440) - 270 >= 115 * locks;
   document.getElementById("where").classList.toggle("spelt", hasRoom);

@@ -18,40 +18,40 @@ pub fn search(summary: &Summary, stopped: Option<&str>) -> String {
             h1 { (title) }
             @if let Some(stopped) = stopped { p class="banner notable" { (stopped) } }
             @if summary.findings.is_empty() {
-                p class="banner good" { "Nothing that is promised broke." }
+                p class="banner good" { "No promised guarantee was violated." }
             }
             @for finding in &summary.findings { (found(finding, summary.runs)) }
             @if !never.is_empty() {
                 p class="banner notable" {
-                    "Never looked at, so nothing is said of it: " (never.join(", ")) "."
+                    "Not covered by this search: " (never.join(", ")) "."
                 }
             }
-            h2 { "How sure that is" }
+            h2 { "Confidence" }
             p class="dim" {
-                "With 95 % confidence, no larger share of such runs breaks a promise. Runs that could not be decided do \
-                 not count."
+                "Upper bound on the violation rate of such runs, at 95 % confidence. Inconclusive \
+                 runs are excluded."
             }
             (table("Locks", &["lock", "#runs", "#at most"], summary.protocols.iter().map(lock_row)))
-            h2 { "What was looked at" }
+            h2 { "Coverage" }
             p class="dim" {
-                "Faults, by runs: in how many they were part of the plan, and in how many somebody felt them. "
-                (many(summary.controls, "run")) " had none."
+                "Number of runs in which each fault was planned, and in which it took effect. "
+                (many(summary.controls, "run")) " had no faults."
             }
             (table(
                 "Faults",
-                &["fault", "#in plan", "#felt", "#while held", "#while awaited"],
+                &["fault", "#planned", "#effective", "#while held", "#while awaited"],
                 summary.faults.iter().map(fault_row),
             ))
-            p class="dim" { "Situations, by runs." }
+            p class="dim" { "Number of runs that reached each situation." }
             (table(
                 "Situations",
                 &["situation", "#runs"],
                 summary.goals.iter().map(|row| vec![row.goal.clone(), row.runs.to_string()]),
             ))
             @if undecided.peek().is_some() {
-                h2 { "Not decided" }
+                h2 { "Inconclusive" }
                 (table(
-                    "Promises that could not be decided",
+                    "Promised guarantees with inconclusive runs",
                     &["lock", "guarantee", "#runs", "why"],
                     undecided.map(|row| {
                         let why = row.first_unknown.clone().unwrap_or_default();
@@ -69,14 +69,14 @@ fn found(finding: &FindingRow, runs: u64) -> Markup {
     html! {
         div class="banner bad" {
             p {
-                b { (protocol) ": " (guarantee) } " is promised and broke in " (times) " of " (many(runs, "run")) ", first in run "
+                b { (protocol) ": " (guarantee) } " is promised but was violated in " (times) " of " (many(runs, "run")) ", first in run "
                 (run) " (seed " (seed) "). "
-                @if finding.without_faults { "It breaks without any fault, too." }
-                @else { "Without the faults, the same seed keeps it." }
+                @if finding.without_faults { "It is also violated without faults." }
+                @else { "It holds with the same seed and no faults." }
             }
             p { (reason) }
             p class="small" {
-                "It plays again from its folder, " code { (protocol) "-" (guarantee) } ", among the findings."
+                "Replay it from the directory " code { (protocol) "-" (guarantee) } " in the search's output directory."
             }
         }
     }
@@ -84,7 +84,7 @@ fn found(finding: &FindingRow, runs: u64) -> Markup {
 
 fn lock_row(row: &ProtocolRow) -> Vec<String> {
     let at_most = match row.failure_rate_at_most_per_million {
-        None => "it broke".to_owned(),
+        None => "violated".to_owned(),
         Some(millionths) => percent(millionths as f64 / 1e6, 3),
     };
     vec![row.protocol.clone(), row.runs.to_string(), at_most]

@@ -42,15 +42,16 @@ pub enum LoadChange {
 impl fmt::Display for LoadChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Gone(curve) => write!(f, "{curve} was measured before, and is not now"),
+            Self::Gone(curve) => write!(f, "{curve} is in the baseline but was not measured"),
             Self::Knee { curve, before, now } => {
-                write!(f, "{curve} keeps up with {now} locks a second, and kept up with {before}")
+                write!(f, "{curve} sustains {now} locks per second, down from {before}")
             }
             Self::Latency { curve, offered, before, now } => {
                 let (before, now) = (span(*before), span(*now));
                 write!(
                     f,
-                    "{curve} takes {now} at {offered} locks a second, and took {before} (p99)"
+                    "{curve} has a p99 latency of {now} at {offered} locks per second, up from \
+                     {before}"
                 )
             }
         }
@@ -65,21 +66,23 @@ impl LoadReport {
     /// Says what is different.
     pub fn is_comparable(&self, before: &Self) -> Result<(), String> {
         let rates = |load: &Self| match &load.rates[..] {
-            [] => "looks for the knee".to_owned(),
-            rates => format!("has the loads {rates:?}"),
+            [] => "searches for the saturation point".to_owned(),
+            rates => format!("uses the rates {rates:?}"),
         };
-        let seeds =
-            |load: &Self| format!("has {} from {} on", many(load.seeds, "seed"), load.first_seed);
-        let scenario = |load: &Self| format!("is of the scenario `{}`", load.scenario);
+        let seeds = |load: &Self| {
+            format!("uses {} starting at {}", many(load.seeds, "seed"), load.first_seed)
+        };
+        let scenario = |load: &Self| format!("uses the scenario `{}`", load.scenario);
         for of in [scenario, seeds, rates] as [fn(&Self) -> String; 3] {
             if of(before) != of(self) {
-                return Err(format!("it {}, and this {}", of(before), of(self)));
+                return Err(format!("it {}, but this run {}", of(before), of(self)));
             }
         }
         match before.hash == self.hash {
             true => Ok(()),
             false => Err(format!(
-                "the scenario `{}` was another one then, or had other `--servers-in` or `--group-commit`",
+                "the scenario `{}` has changed, or was run with different `--servers-in` or \
+                 `--group-commit` options",
                 self.scenario
             )),
         }
@@ -112,7 +115,7 @@ fn of_curve(curve: String, before: &ReportCurve, now: &ReportCurve) -> Vec<LoadC
         let is_measured = |point: &ReportPoint| !point.is_cut && point.p99.is_some();
         if is_measured(earlier) && later.is_some_and(|later| !is_measured(later)) {
             changes
-                .push(LoadChange::Gone(format!("{curve} at {} locks a second", earlier.offered)));
+                .push(LoadChange::Gone(format!("{curve} at {} locks per second", earlier.offered)));
             continue;
         }
         let Some((now, before)) = later.and_then(|later| Some((later.p99?, earlier.p99?))) else {
@@ -180,24 +183,30 @@ mod tests {
     #[test]
     fn a_lower_knee_and_a_longer_wait_are_told() {
         let lower = said(&load(1_000, 500), &load(800, 500));
-        assert_eq!(lower, ["ttl keeps up with 800 locks a second, and kept up with 1000"]);
+        assert_eq!(lower, ["ttl sustains 800 locks per second, down from 1000"]);
         let longer = said(&load(1_000, 500), &load(1_000, 600));
-        assert_eq!(longer, ["ttl takes 600 µs at 100 locks a second, and took 500 µs (p99)"]);
+        assert_eq!(
+            longer,
+            ["ttl has a p99 latency of 600 µs at 100 locks per second, up from 500 µs"]
+        );
         let gone = LoadReport { curves: Vec::new(), ..load(1, 1) };
-        assert_eq!(said(&load(1, 1), &gone), ["ttl was measured before, and is not now"]);
+        assert_eq!(said(&load(1, 1), &gone), ["ttl is in the baseline but was not measured"]);
     }
 
     #[test]
     fn what_is_of_another_situation_cannot_be_compared() {
         let now = load(1, 1);
         for (other, words) in [
-            (LoadReport { seeds: 4, ..load(1, 1) }, "it has 4 seeds from 1 on, and this has 3"),
-            (LoadReport { rates: vec![10], ..load(1, 1) }, "it has the loads [10], and this looks"),
             (
-                LoadReport { scenario: "far".to_owned(), ..load(1, 1) },
-                "it is of the scenario `far`",
+                LoadReport { seeds: 4, ..load(1, 1) },
+                "it uses 4 seeds starting at 1, but this run has 3",
             ),
-            (LoadReport { hash: "1".to_owned(), ..load(1, 1) }, "`load` was another one then"),
+            (
+                LoadReport { rates: vec![10], ..load(1, 1) },
+                "it uses the rates [10], but this run looks",
+            ),
+            (LoadReport { scenario: "far".to_owned(), ..load(1, 1) }, "it uses the scenario `far`"),
+            (LoadReport { hash: "1".to_owned(), ..load(1, 1) }, "`load` has changed"),
         ] {
             let why = now.is_comparable(&other).expect_err("they are of something else");
             assert!(why.contains(words), "{why}");

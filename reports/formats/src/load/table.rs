@@ -17,12 +17,13 @@ pub fn table(load: &LoadReport, terminal: &Terminal) -> String {
         }
     }
     if let Some(missing) = load.missing {
-        let text = format!("PARTIAL: it was stopped, and {} missing.", are(missing));
+        let text = format!("PARTIAL: interrupted with {} missing.", are(missing));
         page += &format!("\n{}\n", terminal.paint(TextStyle::Bad, &text));
     }
-    let legend = "Times count from when a lock was due to be asked for, however long its client was busy; each \
-                  client's first lock is not counted. `served` is what was granted before the end, for which some came \
-                  too late. `busy` is the busiest server of the lock. After `knee` a lock no longer keeps up.";
+    let legend = "Latency is measured from the scheduled arrival of a request, even if its client was \
+         still busy, and excludes each client's first lock. `served` counts grants made before \
+         the run ended. `busy` is the utilization of the busiest server. `knee` marks the highest \
+         rate that the lock sustains.";
     page += &format!("\n{}\n", terminal.wrap(legend, 0));
     page
 }
@@ -36,7 +37,7 @@ fn over_time(curve: &ReportCurve, point: &ReportPoint, terminal: &Terminal) -> S
     });
     let table = painted(terminal, heads.map(str::to_owned), rows);
     format!(
-        "\n{} at {} locks a second, first locks included\n{table}",
+        "\n{} at {} locks per second, including each client's first lock\n{table}",
         curve.title(),
         point.offered
     )
@@ -52,8 +53,8 @@ fn row(curve: &ReportCurve, position: usize, point: &ReportPoint) -> Vec<(TextSt
     let ReportPoint { release_p99, busy_permille, .. } = *point;
     let (style, said) = match curve.knee {
         Some(knee) if knee == offered => (TextStyle::Good, "knee"),
-        Some(knee) if knee < offered => (TextStyle::Notable, "too much"),
-        Some(_) | None if point.is_cut => (TextStyle::Bad, "cut short"),
+        Some(knee) if knee < offered => (TextStyle::Notable, "saturated"),
+        Some(_) | None if point.is_cut => (TextStyle::Bad, "stopped early"),
         Some(_) | None => (TextStyle::Plain, ""),
     };
     let name = if position == 0 { curve.title() } else { String::new() };
@@ -113,7 +114,7 @@ mod tests {
             "ttl x 4 from asia 50 99 % 2 ms 4 ms - 1 ms 42 %",
             "100 99 % 3 ms 6 ms - 1 ms 42 % knee",
             "200 99 % 900 ms 1.8 s - 1 ms 42 % too much",
-            "PARTIAL: it was stopped, and 2 curves are missing.",
+            "PARTIAL: interrupted with 2 curves are missing.",
         ] {
             assert!(lines.iter().any(|found| found == line), "`{line}` is not in\n{page}");
         }

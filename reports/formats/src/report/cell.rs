@@ -211,18 +211,21 @@ impl ReportCell {
     pub(super) fn is_sound(&self) -> Result<(), ReportError> {
         let parts = [self.held_runs, self.broken_runs, self.unknown_runs, self.not_exercised_runs];
         let sum = parts.iter().fold(0_u64, |sum, part| sum.saturating_add(*part));
-        let wrong = |what: &str| Err(ReportError(format!("it contradicts itself: {what}")));
+        let wrong = |what: &str| Err(ReportError(format!("inconsistent data: {what}")));
         if sum > self.runs {
-            return wrong(&format!("{} has {} runs and {sum} verdicts", self.name(), self.runs));
+            return wrong(&format!("{} has {} runs but {sum} verdicts", self.name(), self.runs));
         }
         if (self.verdict == ReportVerdict::Broken) != (self.broken_runs > 0)
             || self.first_broken_seed != self.first_broken.as_ref().map(|first| first.seed)
             || self.first_broken_seed.is_some() != (self.broken_runs > 0)
         {
-            return wrong(&format!("{} is not as broken as it says", self.name()));
+            return wrong(&format!(
+                "the verdict of {} does not match its violation count",
+                self.name()
+            ));
         }
         if self.verdict == ReportVerdict::Held && (self.held_runs == 0 || self.unknown_runs > 0) {
-            return wrong(&format!("{} did not hold", self.name()));
+            return wrong(&format!("{} is marked as held, but its runs disagree", self.name()));
         }
         self.guarantee().map(drop)
     }
@@ -230,8 +233,7 @@ impl ReportCell {
 
 /// The guarantee with this name.
 pub(super) fn guarantee(name: &str) -> Result<Guarantee, ReportError> {
-    Guarantee::named(name)
-        .ok_or_else(|| ReportError(format!("it names an unknown guarantee: `{name}`")))
+    Guarantee::named(name).ok_or_else(|| ReportError(format!("unknown guarantee `{name}`")))
 }
 
 impl ReportVerdict {

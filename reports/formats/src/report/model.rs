@@ -82,8 +82,7 @@ impl Report {
         if let Some(shard) = self.shard {
             let (number, of) = (shard.number, shard.of);
             return Err(format!(
-                "the report is part {number}/{of} of one; `merge` makes it whole, and then \
-                 checks can join it"
+                "the report is shard {number}/{of}; run `merge` first, then add the checks"
             )
             .into());
         }
@@ -100,8 +99,8 @@ impl Report {
             } else if let Some(known) = self.checks.iter().find(same) {
                 if *known != check {
                     return Err(format!(
-                        "the report has {} already, and it says something else; join it to the \
-                         report as it was before that",
+                        "the report already contains a different result for {}; add the new \
+                         result to the original report instead",
                         check.name()
                     )
                     .into());
@@ -120,21 +119,25 @@ impl Report {
 
     /// Makes sure that its checks can be, that they are of its protocols, and that its cells say what they do.
     pub(super) fn model_is_sound(&self) -> Result<(), ReportError> {
-        let wrong = |what: String| Err(ReportError(format!("it contradicts itself: {what}")));
+        let wrong = |what: String| Err(ReportError(format!("inconsistent data: {what}")));
         sound(&self.checks).map_err(ReportError)?;
         let known = |name: &String| self.protocols.iter().any(|protocol| protocol.name == *name);
         if let Some(check) = self.checks.iter().find(|check| !known(&check.protocol)) {
-            return wrong(format!("{} is of none of its protocols", check.name()));
+            return wrong(format!("{} is for a lock that is not in the report", check.name()));
         }
         let mut cells = self.modelled();
         for check in &self.checks {
             for mut expected in check.cells(None) {
                 let name = expected.name();
-                // Other versions may come to the same check by another command.
                 let found = cells.next();
-                expected.replay = found.and_then(|cell| cell.replay.clone());
+                if let Some(found) = found {
+                    // Commands and explanations are worded differently by other versions.
+                    expected.replay.clone_from(&found.replay);
+                    expected.reason.clone_from(&found.reason);
+                    expected.why.clone_from(&found.why);
+                }
                 if found != Some(&expected) {
-                    return wrong(format!("it does not say what the check says of {name}"));
+                    return wrong(format!("the verdict for {name} does not match its model check"));
                 }
             }
         }

@@ -72,9 +72,9 @@ fn harm_is_told_in_the_words_of_the_work() {
     let page = comparison_page(&report, &Terminal::plain(100));
     let page = page.split_whitespace().collect::<Vec<&str>>().join(" ");
     for part in [
-        "ttl in payment-by-a-late-holder: charged twice in 4 of 4 runs; lost a payment from the books in \
+        "ttl in payment-by-a-late-holder: charged twice in 4 of 4 runs; lost a payment record in \
          none of 4 runs",
-        "ttl in scheduled-job-behind-a-lock: did a job twice in 4 of 4 runs",
+        "ttl in scheduled-job-behind-a-lock: ran a job twice in 4 of 4 runs",
     ] {
         assert!(page.contains(part), "`{part}` is not in {page}");
     }
@@ -101,7 +101,7 @@ fn what_was_stopped_is_marked_and_read_back() {
     assert!(report.sampled().all(|cell| !cell.is_complaint()), "missing runs are no complaint");
     let page = comparison_page(&report, &Terminal::plain(100));
     for part in [
-        "PARTIAL: it was stopped after 10 of 48 runs. Of 6 pairs of a lock and a scenario 1 are",
+        "PARTIAL: interrupted after 10 of 48 runs. Of 6 pairs of a lock and a scenario 1 are",
         "10 runs: 2 protocols, 1 scenario, some of the seeds 1 to 8.",
         "nothing is wrong so far.",
         "What held in 8 runs may break in up to 31.2 % of such runs",
@@ -245,7 +245,7 @@ fn what_is_no_report_is_said_to_be_none() {
     );
     assert_eq!(
         why(r#"{"schema": "locklab/report/9"}"#),
-        "its schema is `locklab/report/9`; this program reads `locklab/report/2`"
+        "its schema is `locklab/report/9`; this version reads `locklab/report/2`"
     );
     let more = text.replacen("\"cells\"", "\"seed\": 1, \"cells\"", 1);
     assert!(why(&more).contains("unknown field `seed`"));
@@ -267,7 +267,7 @@ fn what_contradicts_itself_is_refused() {
         let broken = report.cells.iter().position(|cell| cell.broken_runs > 0).expect("a break");
         report.cells[broken].verdict = ReportVerdict::Held;
     });
-    assert!(said.contains("is not as broken as it says"), "{said}");
+    assert!(said.contains("does not match its violation count"), "{said}");
     let said = changed(|report| report.cells[0].held_runs += 1);
     assert!(said.contains("has 8 runs and 9 verdicts"), "{said}");
     let said = changed(|report| report.measures.extend_from_within(..1));
@@ -285,7 +285,7 @@ fn what_contradicts_itself_is_refused() {
     let said = changed(|report| report.measures[0].by_run.seed[1] = 1);
     assert!(said.contains("columns of its runs differ in length"), "{said}");
     let said = changed(|report| "luck".clone_into(&mut report.cells[0].guarantee));
-    assert_eq!(said, "it names an unknown guarantee: `luck`");
+    assert_eq!(said, "unknown guarantee `luck`");
     let said = changed(|report| report.measures[0].by_run.grants[0] = u64::MAX);
     assert!(said.contains("its numbers are not"), "{said}");
 }

@@ -115,7 +115,9 @@ fn crashes(route: &[RouteStep], times: &Times) -> Result<Vec<Fault>, String> {
         let Some(death) = stop.crash else { continue };
         let node = stop.node;
         if death.torn {
-            return Err(format!("{node} dies in the middle of a step, where no fault can strike"));
+            return Err(format!(
+                "{node} crashes in the middle of a step, where no fault can be injected"
+            ));
         }
         let back = route[place..]
             .iter()
@@ -156,7 +158,7 @@ fn messages(route: &[RouteStep], at: &[i64]) -> Result<Arrivals, String> {
                 one.open && (one.key.0, one.key.1) == (*from, stop.node) && one.text == *message
             };
             let one = sent.iter_mut().find(fits).ok_or_else(|| {
-                format!("{} hears what {from} has not sent: {message}", stop.node)
+                format!("{} receives a message that {from} has not sent: {message}", stop.node)
             })?;
             one.arrives.push(duration(at - one.at));
             one.open = *again;

@@ -286,8 +286,8 @@ fn in_order(route: &[RouteStep], rates: ClockRates, kept: Order) -> Result<Times
             Some(timer) if round == route.len() => {
                 let which = timers.get(timer).map_or("a timer", |timer| timer.timer.as_str());
                 return Err(format!(
-                    "there is no time for every step: {which} would fire, or would not, where the \
-                     way has it otherwise"
+                    "no timing fits all steps: {which} would fire at a different point than in \
+                     the counterexample"
                 ));
             }
             Some(_) => {}

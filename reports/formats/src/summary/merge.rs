@@ -27,7 +27,7 @@ pub fn merge(mut parts: Vec<SummaryPart>) -> Result<Summary, UsageError> {
         fit(&parts)?;
     }
     let mut parts = parts.into_iter().map(|(_, part)| part);
-    let Some(first) = parts.next() else { return Err("there are no parts".to_owned().into()) };
+    let Some(first) = parts.next() else { return Err("no shards were given".to_owned().into()) };
     let whole = parts.fold(Summary { shard: None, ..first }, add);
     Ok(whole.with_bounds())
 }
@@ -36,18 +36,18 @@ pub fn merge(mut parts: Vec<SummaryPart>) -> Result<Summary, UsageError> {
 fn differ(searches: &[SummaryPart]) -> Result<(), String> {
     for pair in searches.windows(2) {
         let [(name, one), (other, next)] = pair else { continue };
-        let unfit = |why: &str| Err(format!("`{other}` does not fit `{name}`: {why}"));
+        let unfit = |why: &str| Err(format!("`{other}` does not match `{name}`: {why}"));
         if next.version != one.version {
-            return unfit(&format!("it is of version {}, not {}", next.version, one.version));
+            return unfit(&format!("it is from version {}, not {}", next.version, one.version));
         }
         if rows(next) != rows(one) {
-            return unfit("it is of other goals or faults");
+            return unfit("it has different goals or faults");
         }
         let made = one.protocols.iter().map(|row| row.runs).max().unwrap_or_default();
         if next.first_seed < one.first_seed.saturating_add(made) {
             return unfit(&format!(
-                "some of its runs are the same, for it begins at number {}, and the other has {made} runs from {} on; \
-                 `--first-seed` begins elsewhere",
+                "their runs overlap: it starts at seed {}, and the other has {made} runs starting \
+                 at {}; use a different `--first-seed`",
                 next.first_seed, one.first_seed
             ));
         }
@@ -57,42 +57,42 @@ fn differ(searches: &[SummaryPart]) -> Result<(), String> {
 
 /// Checks that they are all the parts of one whole.
 fn fit(parts: &[SummaryPart]) -> Result<(), String> {
-    let Some((name, first)) = parts.first() else { return Err("there are no parts".to_owned()) };
+    let Some((name, first)) = parts.first() else { return Err("no shards were given".to_owned()) };
     let mut next = 1;
     for (other, part) in parts {
-        let unfit = |why: &str| Err(format!("`{other}` does not fit `{name}`: {why}"));
+        let unfit = |why: &str| Err(format!("`{other}` does not match `{name}`: {why}"));
         let (Some(one), Some(shard)) = (first.shard, part.shard) else {
             let name = if part.shard.is_none() { other } else { name };
             return Err(format!(
-                "`{name}` is a whole search and no part of one; parts are made with `--shard`"
+                "`{name}` is a full search, not a shard; create shards with `--shard`"
             ));
         };
         if part.version != first.version {
-            return unfit(&format!("it is of version {}, not {}", part.version, first.version));
+            return unfit(&format!("it is from version {}, not {}", part.version, first.version));
         }
         if (shard.of, shard.whole, part.first_seed) != (one.of, one.whole, first.first_seed) {
-            return unfit("it is a part of another search");
+            return unfit("it is a shard of a different search");
         }
         if rows(part) != rows(first) {
-            return unfit("it is of other locks, goals or faults");
+            return unfit("it has different locks, goals or faults");
         }
         if shard.number == 0 || shard.number > shard.of {
-            return unfit(&format!("there is no part {} of {}", shard.number, shard.of));
+            return unfit(&format!("shard {} of {} does not exist", shard.number, shard.of));
         }
         if shard.number < next {
-            return Err(format!("part {} of {} is there twice", shard.number, shard.of));
+            return Err(format!("shard {} of {} is given twice", shard.number, shard.of));
         }
         if shard.number > next {
-            return Err(format!("part {next} of {} is missing", shard.of));
+            return Err(format!("shard {next} of {} is missing", shard.of));
         }
         next += 1;
         let share = Shard { number: shard.number, of: shard.of }.share(0, shard.whole).1;
         if part.runs != share {
-            return Err(format!("`{other}` has {} runs of {share}: it was stopped", part.runs));
+            return Err(format!("`{other}` was interrupted: it has {} of {share} runs", part.runs));
         }
     }
     match first.shard {
-        Some(shard) if next <= shard.of => Err(format!("part {next} of {} is missing", shard.of)),
+        Some(shard) if next <= shard.of => Err(format!("shard {next} of {} is missing", shard.of)),
         _ => Ok(()),
     }
 }

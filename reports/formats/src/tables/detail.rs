@@ -38,9 +38,9 @@ pub fn detail(summary: &SummaryTable<'_>, terminal: &Terminal) -> String {
         }
     }
     for (title, scenarios) in [
-        ("Nothing broke in", held),
-        ("Nothing broke, and these locks were not put to the test, in", partly),
-        ("Nothing was put to the test in", untested),
+        ("No violations in", held),
+        ("No violations, and these locks were not exercised, in", partly),
+        ("Not exercised in", untested),
     ] {
         if !scenarios.is_empty() {
             let line = format!("{title}: {}.", scenarios.join(", "));
@@ -57,11 +57,11 @@ fn legend(summary: &SummaryTable<'_>, terminal: &Terminal, in_words: bool) -> St
     let letters: Vec<String> =
         letters.map(|guarantee| format!("{} {guarantee}", guarantee.letter())).collect();
     let broke = match in_words {
-        true => "!: it should have held. ?: unknown.".to_owned(),
-        false => format!("Broke: {}. ! it should have held.  ? unknown.", letters.join(", ")),
+        true => "!: unexpected violation. ?: unknown.".to_owned(),
+        false => format!("Violated: {}. !: unexpected violation. ?: unknown.", letters.join(", ")),
     };
-    let rest = "A dot: the lock did not break there. A dash: nothing of it was put to the test there. A lock without a row has \
-                one of the two. Blank: the scenario is not for it.";
+    let rest = "Dot: no violation. Dash: not exercised. Blank: the scenario does not apply. Locks with \
+         only dots and dashes are omitted.";
     let lines = [terminal.wrap(&broke, 7), terminal.wrap(rest, 0)];
     lines.map(|line| terminal.paint(TextStyle::Dim, &line) + "\n").concat()
 }

@@ -13,9 +13,10 @@ pub fn findings(summary: &SummaryTable<'_>, calls: &ReplayCommands, terminal: &T
         cell.verdict == ReportVerdict::Broken && cell.standing == CellAssessment::AsExpected
     });
     if !known.is_empty() {
-        let heading = "What breaks outside of promises";
+        let heading = "Violations of guarantees that are not promised";
         page += &format!("{}\n", terminal.paint(TextStyle::Bold, heading));
-        let legend = "(broken runs/runs + further scenarios: how; the command tells it in full)";
+        let legend =
+            "(failing runs/runs + other scenarios: reason; run the command for the full story)";
         page += &format!("{}\n", terminal.paint(TextStyle::Dim, legend));
         page += &tell(&known, summary.report.seeds, calls, terminal, |found| found.line(terminal));
     }
@@ -32,7 +33,7 @@ pub(super) fn wrong_cells(
     let wrong = found(summary, ReportCell::is_complaint);
     if !wrong.is_empty() {
         let width = terminal.width.min(100);
-        let heading = format!("{:!<width$}", "!!!!! NOT AS IT SHOULD BE ");
+        let heading = format!("{:!<width$}", "!!!!! UNEXPECTED RESULTS ");
         page += &format!("\n{}\n", terminal.paint(TextStyle::Bad, &heading));
         page +=
             &tell(&wrong, summary.report.seeds, calls, terminal, |found| found.paragraph(terminal));

@@ -41,7 +41,7 @@ pub fn glance(summary: &SummaryTable<'_>, terminal: &Terminal) -> String {
         page.push('\n');
     }
     if !untested.is_empty() {
-        let line = format!("Never put to the test here: {}.", untested.join(", "));
+        let line = format!("Not exercised here: {}.", untested.join(", "));
         page += &terminal.paint(TextStyle::Dim, &terminal.wrap(&line, 0));
         page.push('\n');
     }
@@ -83,7 +83,7 @@ fn worst(cells: &[&ReportCell], one: bool, seen: &mut Seen) -> (TextStyle, Strin
         (TextStyle::Bad, format!("BROKEN!\n{}", share(alarms)))
     } else if broken > 0 {
         seen.breaks = true;
-        (TextStyle::Notable, format!("breaks{star}\n{}", share(broken)))
+        (TextStyle::Notable, format!("broken{star}\n{}", share(broken)))
     } else if with(ReportVerdict::Unknown) > 0 {
         seen.unknown = true;
         (TextStyle::Notable, "unknown".to_owned())
@@ -98,28 +98,28 @@ fn worst(cells: &[&ReportCell], one: bool, seen: &mut Seen) -> (TextStyle, Strin
 impl Seen {
     fn legend(&self, one: bool) -> Vec<String> {
         let of = if one { "runs" } else { "scenarios" };
-        let mut lines = vec!["held        in every run that put it to the test".to_owned()];
+        let mut lines = vec!["held        in every run that exercised it".to_owned()];
         if self.breaks {
             lines.push(format!(
-                "breaks 2/9  in 2 of 9 {of}, where it is not promised: a finding, no fault of the \
-                 protocol"
+                "broken 2/9  in 2 of 9 {of}, where it is not promised: a limit of the lock, not a \
+                 bug"
             ));
         }
         if self.alarm {
             lines.push(format!(
-                "BROKEN! 2/9 in 2 of 9 {of}, where it is promised or known to hold: see below"
+                "BROKEN! 2/9 in 2 of 9 {of}, where it is promised or expected to hold: see below"
             ));
         }
         if self.unknown {
-            lines.push("unknown     nothing broke, but some check could not decide".to_owned());
+            lines.push("unknown     no violation, but a check was inconclusive".to_owned());
         }
         if self.untested {
-            lines.push("-           never put to the test".to_owned());
+            lines.push("-           not exercised".to_owned());
         }
         if self.promise {
             lines.push(
-                "*           the protocol promises it, on assumptions that at least one of these \
-                 scenarios keeps"
+                "*           promised, under assumptions that at least one of these scenarios \
+                 satisfies"
                     .to_owned(),
             );
         }

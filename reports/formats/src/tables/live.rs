@@ -17,19 +17,19 @@ pub fn costs(row: &ReportMeasures) -> String {
     let time = |nanos: u64| span(Duration::from_nanos(nanos));
     let mut said = format!("{} grants", row.grants);
     if let Some(wait) = row.acquire_latency {
-        said += &format!(", waits of {} (p50) and {} (p99)", time(wait.p50), time(wait.p99));
+        said += &format!(", acquire latency {} (p50) and {} (p99)", time(wait.p50), time(wait.p99));
     }
     if let (Some(messages), Some(writes)) =
         (row.messages_per_grant_permille, row.disk_writes_per_grant_permille)
     {
         said += &format!(
-            ", {} messages and {} disk writes a grant",
+            ", {} messages and {} disk writes per grant",
             tenths(messages.value),
             tenths(writes.value)
         );
     }
     if let Some(recovery) = row.recovery {
-        said += &format!(", the first one {} after the faults", time(recovery.p50));
+        said += &format!(", first grant {} after faults were healed", time(recovery.p50));
     }
     said + "\n"
 }
@@ -43,7 +43,7 @@ pub fn struck(strikes: &BTreeMap<&'static str, Vec<Duration>>) -> String {
         let (Some(longest), median) = (waits.last(), waits.get(waits.len() / 2)) else { continue };
         let median = median.unwrap_or(longest);
         page += &format!(
-            "{kind}: struck {} times, the next grant came after {} (median) and {} at the latest\n",
+            "{kind}: injected {} times; time to the next grant was {} (median) and {} (maximum)\n",
             waits.len(),
             span(*median),
             span(*longest),
@@ -62,7 +62,7 @@ fn tenths(milli: u64) -> String {
 
 /// Prediction and reality, one line for each lock in a scenario.
 pub fn compared(rows: &[Row], terminal: &Terminal) -> String {
-    let heads = ["scenario", "lock", "breaks in simulation", "broke live", ""];
+    let heads = ["scenario", "lock", "violated in simulation", "violated live", ""];
     let mut table = sheet(terminal, heads.map(str::to_owned));
     for row in rows {
         let (paint, said) = compares(row);
@@ -79,7 +79,7 @@ pub fn compared(rows: &[Row], terminal: &Terminal) -> String {
 
 /// The same for a page in Markdown.
 pub fn compared_in_markdown(rows: &[Row]) -> String {
-    let mut page = "| scenario | lock | breaks in simulation | broke live | |\n".to_owned();
+    let mut page = "| scenario | lock | violated in simulation | violated live | |\n".to_owned();
     page += "| --- | --- | --- | --- | --- |\n";
     for row in rows {
         let (_, said) = compares(row);
@@ -95,7 +95,7 @@ fn compares(row: &Row) -> (TextStyle, String) {
     match (&row.failed, differences.is_empty()) {
         (Some(why), _) => (TextStyle::Bad, why.clone()),
         (None, _) if row.is_idle_as_predicted() => {
-            (TextStyle::Good, format!("as predicted, that nothing is tested: {}", row.why_idle()))
+            (TextStyle::Good, format!("not exercised, as predicted: {}", row.why_idle()))
         }
         (None, _) if row.is_idle() => (TextStyle::Dim, row.why_idle()),
         (None, true) => (TextStyle::Good, "as predicted".to_owned()),
@@ -108,8 +108,7 @@ fn summary(rows: &[Row]) -> String {
     let idle = rows.iter().filter(|row| row.is_idle()).count();
     let failed = rows.iter().filter(|row| row.failed.is_some()).count();
     format!(
-        "{} runs: {} as predicted, {differ} otherwise, {idle} put nothing to the test, {failed} \
-         failed.\n",
+        "{} runs: {} as predicted, {differ} different, {idle} not exercised, {failed} failed.\n",
         rows.len(),
         rows.len() - differ - idle - failed,
     )

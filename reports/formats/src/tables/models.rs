@@ -10,10 +10,9 @@ pub fn models(report: &Report, terminal: &Terminal) -> String {
     if report.checks.is_empty() {
         return String::new();
     }
-    let mut text =
-        format!("{}\n\n", terminal.paint(TextStyle::Bold, "What the model checker says"));
-    let about = "Not runs, but every order of messages, timers and crashes within bounds, in a world \
-                 in which time is anything. Exhausted: no way within the bounds breaks it.";
+    let mut text = format!("{}\n\n", terminal.paint(TextStyle::Bold, "Model checking"));
+    let about = "Every interleaving of messages, timers and crashes within bounds, with arbitrary timing. \
+         \"Holds within bounds\" means that no reachable state violates the guarantee.";
     text += &format!("{}\n\n", terminal.paint(TextStyle::Dim, &terminal.wrap(about, 0)));
     for protocol in &report.protocols {
         for check in report.checks_of(&protocol.name) {

@@ -199,7 +199,7 @@ fn mutant(input: &[u8]) -> Result<(), String> {
     let mut text_of = |file: &str| {
         let is_lock = file.starts_with("protocols/") && !file.contains("..");
         let text = is_lock.then(|| fs::read_to_string(Path::new(TREE).join(file)).ok()).flatten();
-        text.ok_or_else(|| format!("there is no `{file}`"))
+        text.ok_or_else(|| format!("`{file}` does not exist"))
     };
     mutant.changed(&mut text_of).map(drop)
 }

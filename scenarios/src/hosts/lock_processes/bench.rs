@@ -68,7 +68,7 @@ pub fn measure(
     let row = |outcome| MeasureRow::of(&expectations, &Totals::of(outcome));
     // The simulator counts per grant, and needs no long run for it.
     let short = Scenario { heal_at: lasts.min(Duration::from_secs(2)), ..scenario.clone() };
-    assert!(nanos(lasts) > 0, "nothing can be measured in no time");
+    assert!(nanos(lasts) > 0, "the benchmark duration must be greater than zero");
     Ok(Cost {
         clients,
         grants_per_second_milli: u64::try_from(milli).unwrap_or(u64::MAX),

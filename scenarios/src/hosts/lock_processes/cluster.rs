@@ -213,7 +213,7 @@ impl Cluster {
             plan.faults.iter().filter_map(|fault| fault.when.event().map(|(event, _)| event));
         let halts: BTreeSet<Trigger> = waited_for.collect();
         let looks = halts.iter().any(|trigger| trigger.is_seen_in_states());
-        let folder = Folder::new(&options.program).map_err(LiveError::io("make a folder"))?;
+        let folder = Folder::new(&options.program).map_err(LiveError::io("create a directory"))?;
         let replay = Replay::new(setting.clone(), halts.clone());
         let nodes: Vec<NodeId> = System::new(&setting).nodes().collect();
         let (run, seed) = (fresh_number(), options.seed);
@@ -385,19 +385,18 @@ impl Cluster {
         for ((slot, how), times) in &self.struck_by_others {
             let node = self.managed[*slot].id;
             let often = if *times == 1 { String::new() } else { format!(" {times} times") };
-            notes.push(format!("{node} {how}{often}, and not by this run"));
+            notes.push(format!("{node} {how}{often} by something outside this run"));
         }
         for (slot, (times, why)) in &self.refused {
             let node = self.managed[*slot].id;
-            notes.push(format!("{node} refused {times} frames or more, the last because {why}"));
+            notes.push(format!("{node} rejected at least {times} frames; last reason: {why}"));
         }
         if self.relay.lost() > 0 {
             let lost = self.relay.lost();
-            notes
-                .push(format!("{lost} messages were lost, for too many were on their way at once"));
+            notes.push(format!("{lost} messages were dropped because too many were in flight"));
         }
         if let Some((times, why)) = self.relay.refused() {
-            notes.push(format!("the relay refused {times} frames, the last because {why}"));
+            notes.push(format!("the relay rejected {times} frames; last reason: {why}"));
         }
         notes
     }

@@ -174,7 +174,7 @@ impl Row {
             let always = simulated.broken_runs == simulated.runs;
             match live.verdict {
                 Judgement::Broken if simulated.broken_runs == 0 => {
-                    Some(format!("{} broke live: {}", live.guarantee, live.reason))
+                    Some(format!("{} violated live: {}", live.guarantee, live.reason))
                 }
                 Judgement::Held if always && simulated.runs > 0 => {
                     Some(format!("{} held live", live.guarantee))

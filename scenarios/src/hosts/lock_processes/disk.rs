@@ -63,15 +63,15 @@ pub enum DiskError {
         error: io::Error,
     },
     /// It is not a file of this format.
-    #[error("`{}` is no disk of a node: it does not begin with LKLBDSK1", path.display())]
+    #[error("`{}` is not a node data file: missing LKLBDSK1 header", path.display())]
     Foreign {
         /// The file.
         path: PathBuf,
     },
     /// Something that was durable is damaged.
     #[error(
-        "`{}` is corrupt at byte {offset}: a later record says that this one was durable. \
-         The node does not guess; put a good copy in its place, or remove the file to begin anew",
+        "`{}` is corrupt at byte {offset}: a later record shows that this one was synced. Restore \
+         the file from a good copy, or delete it to start with an empty disk",
         path.display()
     )]
     Corrupt {
@@ -131,7 +131,7 @@ impl DiskFile {
             }
             if good < bytes.len() {
                 let lost = bytes.len() - good;
-                contents.note = Some(format!("{lost} bytes of a torn write were cut off"));
+                contents.note = Some(format!("truncated {lost} bytes of a torn write"));
                 file.set_len(good as u64).map_err(failed("cut"))?;
             }
             good as u64
@@ -206,7 +206,7 @@ impl DiskFile {
             }
             plain_file::open(&self.path, OpenOptions::new().append(true))
         };
-        self.file = write().map_err(self.failed("write anew"))?;
+        self.file = write().map_err(self.failed("rewrite"))?;
         self.length = bytes.len() as u64;
         self.durable = self.length;
         self.fresh = self.length;

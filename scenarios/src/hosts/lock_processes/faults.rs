@@ -217,7 +217,7 @@ impl Cluster {
 pub(super) fn is_emulated(kind: &FaultSpec) -> Option<&'static str> {
     match kind.does() {
         FaultAction::ToNodes(_, NodeFault::Slow(_)) => {
-            Some("slow: the node sleeps before it goes on with a step")
+            Some("slow: the node sleeps before each step")
         }
         FaultAction::ToNodes(
             _,
@@ -225,15 +225,15 @@ pub(super) fn is_emulated(kind: &FaultSpec) -> Option<&'static str> {
             | NodeFault::ClockStrobes { .. }
             | NodeFault::ClockRate(_)
             | NodeFault::ClockFrozen,
-        ) => Some("clocks: wrong in the layer between the node and the machine's clocks"),
+        ) => Some("clocks: skew is applied on top of the system clocks"),
         FaultAction::ToNodes(_, NodeFault::DiskStalled | NodeFault::DiskLies) => {
             Some("disks: the host withholds the write or the fsync")
         }
         FaultAction::ToNodes(_, NodeFault::Operated(_)) => {
-            Some("operators: the host tells the servers what the tool of one would")
+            Some("operators: the host sends the servers the equivalent admin command")
         }
         FaultAction::ToNodes(_, NodeFault::Crashed(DiskLoss::UnsyncedLost)) => {
-            Some("power failure: the file is cut at the last fsync")
+            Some("power failure: the file is truncated to the last fsync")
         }
         FaultAction::ToNodes(
             _,

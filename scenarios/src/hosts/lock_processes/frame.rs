@@ -70,28 +70,28 @@ impl Envelope<EncodedValue> {
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum FrameError {
     /// The first bytes are not those of a frame.
-    #[error("it does not begin as a frame does")]
+    #[error("missing frame header")]
     Foreign,
     /// A frame of another version.
-    #[error("its encoding has version {0}; this program speaks version {VERSION}")]
+    #[error("unsupported frame version {0}; expected {VERSION}")]
     Version(u8),
     /// A frame of another run.
-    #[error("it belongs to another run")]
+    #[error("the frame belongs to another run")]
     OtherRun,
     /// A payload that is longer than any.
-    #[error("it claims {0} bytes; the most is {LONGEST}")]
+    #[error("frame length {0} exceeds the maximum of {LONGEST} bytes")]
     Oversized(u32),
     /// It ended in the middle, or did not go on.
-    #[error("it ended in the middle")]
+    #[error("truncated frame")]
     Truncated,
     /// The payload is not what was sent.
-    #[error("its checksum is wrong")]
+    #[error("checksum mismatch")]
     Damaged,
     /// The payload is no message.
-    #[error("its payload is no message: {0}")]
+    #[error("invalid payload: {0}")]
     Unreadable(String),
     /// A message for another node, or from nobody.
-    #[error("it goes from {from} to {to}, which is not here")]
+    #[error("misrouted frame from {from} to {to}")]
     Misaddressed {
         /// The node that sent it, as it says.
         from: NodeId,
@@ -214,7 +214,7 @@ pub fn of_datagram(datagram: &[u8], run: u64) -> Result<Vec<u8>, FrameError> {
     let header = Header::read(header, run)?;
     if payload.len() > header.length as usize {
         let more = payload.len() - header.length as usize;
-        return Err(FrameError::Unreadable(format!("{more} bytes are left over")));
+        return Err(FrameError::Unreadable(format!("{more} trailing bytes")));
     }
     header.check(payload)?;
     Ok(payload.to_vec())
@@ -227,14 +227,14 @@ pub fn of_datagram(datagram: &[u8], run: u64) -> Result<Vec<u8>, FrameError> {
 /// If there is none, or something besides.
 pub fn open<M: DeserializeOwned>(payload: &[u8]) -> Result<Envelope<M>, FrameError> {
     if has_countless(payload) {
-        return Err(FrameError::Unreadable("nobody counts as far as a number in it".to_owned()));
+        return Err(FrameError::Unreadable("a number is out of range".to_owned()));
     }
     let unreadable = |error: postcard::Error| FrameError::Unreadable(error.to_string());
     let (envelope, rest) = postcard::take_from_bytes(payload).map_err(unreadable)?;
     if rest.is_empty() {
         Ok(envelope)
     } else {
-        Err(FrameError::Unreadable(format!("{} bytes are left over", rest.len())))
+        Err(FrameError::Unreadable(format!("{} trailing bytes", rest.len())))
     }
 }
 

@@ -79,7 +79,7 @@ fn taken(folder: &Path, whose: &str) -> io::Result<File> {
     let mut file =
         plain_file::open(&path, options.read(true).append(true).create(true)).map_err(wrong)?;
     file.try_lock().map_err(|error| match error {
-        TryLockError::WouldBlock => io::Error::other("a server that runs already uses it"),
+        TryLockError::WouldBlock => io::Error::other("it is in use by a running server"),
         TryLockError::Error(error) => error,
     })?;
     let known = plain_file::read(&mut file, SHORT).map_err(wrong)?;
@@ -89,7 +89,7 @@ fn taken(folder: &Path, whose: &str) -> io::Result<File> {
     // What is empty or was cut short by a crash is nobody's yet.
     if !whose.as_bytes().starts_with(&known) {
         let known = String::from_utf8_lossy(&known);
-        return Err(io::Error::other(format!("it is that of {}", known.escape_debug())));
+        return Err(io::Error::other(format!("it belongs to {}", known.escape_debug())));
     }
     file.set_len(0)?;
     file.write_all(whose.as_bytes())?;
@@ -102,7 +102,7 @@ fn next_life(folder: &Path) -> io::Result<Incarnation> {
     let path = folder.join("lives");
     let wrong = |what: String| {
         let path = path.display();
-        io::Error::other(format!("`{path}` {what}; begin anew with another folder"))
+        io::Error::other(format!("`{path}` {what}; start again with a new directory"))
     };
     let text = match plain_file::open(&path, File::options().read(true)) {
         Ok(mut file) => plain_file::read(&mut file, SHORT),
@@ -111,10 +111,10 @@ fn next_life(folder: &Path) -> io::Result<Incarnation> {
     };
     let text = text.map_err(|error| wrong(format!("cannot be read: {error}")))?;
     let lives = std::str::from_utf8(&text).ok().and_then(|text| text.trim().parse::<u32>().ok());
-    let lives = lives.ok_or_else(|| wrong("holds no number of lives".to_owned()))?;
+    let lives = lives.ok_or_else(|| wrong("does not contain an incarnation number".to_owned()))?;
     // A number that comes again would make two lives one owner.
     let life = lives.checked_add(1);
-    let life = life.ok_or_else(|| wrong("holds the largest number of lives".to_owned()))?;
+    let life = life.ok_or_else(|| wrong("contains the maximum incarnation number".to_owned()))?;
     let mut fresh = tempfile::NamedTempFile::new_in(folder)?;
     fresh.write_all(format!("{life}\n").as_bytes())?;
     fresh.as_file().sync_all()?;
@@ -135,10 +135,10 @@ pub fn serve(
     tell: Box<dyn Fn(&str)>,
 ) -> Result<(), NodeError> {
     let failed = |what| move |error| NodeError::Io(what, error);
-    std::fs::create_dir_all(folder).map_err(failed("make the folder"))?;
+    std::fs::create_dir_all(folder).map_err(failed("create the directory"))?;
     let whose = format!("{server} of {} of `{}`", protocol.servers(), protocol.name());
-    let _in_use = taken(folder, &whose).map_err(failed("use the folder"))?;
-    let life = next_life(folder).map_err(failed("count the lives of the server"))?;
+    let _in_use = taken(folder, &whose).map_err(failed("use the directory"))?;
+    let life = next_life(folder).map_err(failed("update the server's incarnation number"))?;
     let config = NodeConfig {
         protocol: protocol.name().to_owned(),
         scenario: String::new(),
@@ -175,7 +175,7 @@ pub fn client(
     let failed = |what| move |error| NodeError::Io(what, error);
     on_this_thread(Box::pin(async {
         let port = Port::open(base.address(client.into()), Transport::Tcp).await;
-        let port = port.map_err(failed("take the port of this client"))?;
+        let port = port.map_err(failed("bind this client's port"))?;
         let (slot, inbox) = Inbox::with_slot(64);
         let (me, run) = (NodeId::Client(client), run_of(protocol));
         let known = protocol.clone();
@@ -287,7 +287,7 @@ impl InteractiveClient {
             Some(("release", Some(locks))) if locks.len() == 1 => {
                 self.step(Input::Command(Command::Release { lock: locks[0] }));
             }
-            Some(_) => (self.tell)("say `acquire 1`, `release 1` or `quit`"),
+            Some(_) => (self.tell)("expected `acquire 1`, `release 1` or `quit`"),
         }
     }
 

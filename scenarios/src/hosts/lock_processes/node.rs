@@ -50,7 +50,7 @@ pub enum NodeError {
     #[error("cannot {0}: {1}")]
     Io(&'static str, io::Error),
     /// The content of its disk was written by something else.
-    #[error("what is on the disk of {0} cannot be read: {1}")]
+    #[error("cannot decode the data file of {0}: {1}")]
     Unreadable(NodeId, postcard::Error),
 }
 
@@ -262,7 +262,7 @@ impl LiveNode {
     }
 
     async fn next_control(&mut self) -> Result<ControlMessage, NodeError> {
-        let gone = || NodeError::Io("hear the host", io::ErrorKind::BrokenPipe.into());
+        let gone = || NodeError::Io("read from the host", io::ErrorKind::BrokenPipe.into());
         self.control.recv().await.ok_or_else(gone)
     }
 
@@ -299,7 +299,7 @@ impl LiveNode {
             biased;
             control = self.control.recv() => match control {
                 Some(control) => self.obey(control)?,
-                None => return Err(NodeError::Io("hear the host", io::ErrorKind::BrokenPipe.into())),
+                None => return Err(NodeError::Io("read from the host", io::ErrorKind::BrokenPipe.into())),
             },
             message = self.inbox.recv() => self.ready_inputs.message = message,
             () = sleep => {}

@@ -17,7 +17,7 @@ const FOR: (Duration, Duration) = (Duration::from_millis(500), Duration::from_se
 pub fn soak(servers: usize, lasts: Duration, seed: u64) -> Scenario {
     let mut chance = Chance::new(seed, &"soak");
     let mut scenario = Scenario::new("soak")
-        .about("Servers are killed and stopped every few seconds.")
+        .about("Servers are killed or paused every few seconds.")
         .servers(servers)
         .heal_at(lasts);
     let mut at = chance.duration(EVERY.0, EVERY.1);

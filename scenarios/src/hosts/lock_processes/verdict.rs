@@ -132,7 +132,8 @@ pub(super) fn judge(played: Played, options: &Options) -> LiveRun {
     if ended == Ended::Spent {
         let most = plan.most_events;
         let reason = format!(
-            "the budget of {most} events (`most_events`) was used up at {end}, and the run ended there"
+            "the limit of {most} events (`max_events`) was reached at {end}, and the run ended \
+             there"
         );
         for verdict in outcome.verdicts.values_mut().filter(|verdict| !verdict.is_broken()) {
             *verdict = Verdict::Unknown { reason: reason.clone() };

@@ -10,16 +10,16 @@ pub(super) fn told(event: &Event) -> Option<String> {
     Some(match event {
         Event::Lease(LeaseEvent::Granted { lock, owner, lease }) => {
             let lease = lease.map(|lease| format!(" for {}", span(lease))).unwrap_or_default();
-            format!("{lock} goes to {}{lease}", owner.client)
+            format!("{lock} granted to {}{lease}", owner.client)
         }
         Event::Lease(LeaseEvent::Renewed { lock, owner, .. }) => {
-            format!("{lock} stays with {}: the lease counts anew", owner.client)
+            format!("{lock} renewed by {}", owner.client)
         }
         Event::Lease(LeaseEvent::Released { lock, owner, by }) => {
-            format!("{lock} is free: {} asked for it; it was with {}", by.client, owner.client)
+            format!("{lock} released by {}; the owner was {}", by.client, owner.client)
         }
         Event::Lease(LeaseEvent::Expired { lock, owner }) => {
-            format!("{lock} is free: the lease of {} ran out", owner.client)
+            format!("{lock} is free: the lease of {} expired", owner.client)
         }
         _ => return None,
     })
@@ -28,31 +28,31 @@ pub(super) fn told(event: &Event) -> Option<String> {
 /// The text with which a server or a client tells a person of what it refused.
 pub(super) fn refused(times: u64, why: &FrameError) -> String {
     let also = match why {
-        FrameError::OtherRun => " (do all say the same lock, servers and port?)",
+        FrameError::OtherRun => " (do all nodes use the same lock, server count and port?)",
         _ => "",
     };
-    format!("refused what came in here, {times} times so far; the last because {why}{also}")
+    format!("rejected {times} incoming frames so far; last reason: {why}{also}")
 }
 
 /// The text with which a client tells a person of an event.
 pub(super) fn said(event: LockEvent) -> String {
     match event {
         LockEvent::Granted { lock, token: Some(token) } => {
-            format!("{lock} is yours, with token {token}")
+            format!("{lock} acquired with token {token}")
         }
-        LockEvent::Granted { lock, token: None } => format!("{lock} is yours"),
-        LockEvent::Refused { lock, definite: true } => format!("{lock} is not yours"),
+        LockEvent::Granted { lock, token: None } => format!("{lock} acquired"),
+        LockEvent::Refused { lock, definite: true } => format!("{lock} denied"),
         LockEvent::Refused { lock, definite: false } => {
-            format!("{lock} is not yours, as far as anybody knows")
+            format!("{lock} not acquired; the outcome on the servers is unknown")
         }
-        LockEvent::Lost { lock } => format!("{lock} is LOST: it is no longer yours"),
-        LockEvent::Confirmed { lock } => format!("{lock} is still yours"),
-        LockEvent::Released { lock, outcome: Completion::Done } => format!("{lock} is given back"),
+        LockEvent::Lost { lock } => format!("{lock} LOST: you no longer hold it"),
+        LockEvent::Confirmed { lock } => format!("{lock} is still held"),
+        LockEvent::Released { lock, outcome: Completion::Done } => format!("{lock} released"),
         LockEvent::Released { lock, outcome: Completion::Failed } => {
-            format!("{lock} was not yours any more")
+            format!("{lock} not released: you no longer held it")
         }
         LockEvent::Released { lock, outcome: Completion::Unknown } => {
-            format!("{lock} may or may not be free again: nobody knows")
+            format!("{lock} may or may not have been released")
         }
     }
 }

@@ -141,10 +141,10 @@ impl ProcessControl {
         self.becomes(PATIENCE, |it| it.ended.is_some());
         match self.ended {
             Some(WaitStatus::Exited(_, code)) => {
-                End::ByItself(format!("it ended with code {code}"))
+                End::ByItself(format!("it exited with code {code}"))
             }
             Some(WaitStatus::Signaled(_, signal, _)) if is_own_fault(signal) => {
-                End::ByItself(format!("it ended with {signal}"))
+                End::ByItself(format!("it was terminated by {signal}"))
             }
             Some(WaitStatus::Signaled(_, signal, _)) => End::Killed(signal),
             _ => End::ByItself("it closed its output".to_owned()),

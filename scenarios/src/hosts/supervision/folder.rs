@@ -137,7 +137,7 @@ fn of_a_run(folder: &Path) -> io::Result<File> {
             return Ok(file);
         }
     }
-    Err(io::Error::other("this is not the folder of a live run of this user"))
+    Err(io::Error::other("not the working directory of one of this user's live runs"))
 }
 
 /// Does the work of the janitor: waits until nobody needs the folder, and removes it.

@@ -22,7 +22,7 @@ pub(crate) fn open(path: &Path, options: &mut OpenOptions) -> io::Result<File> {
         Ok(file) if file.metadata()?.is_file() => Ok(file),
         // Whatever the system says of a link or a folder, this is the reason.
         Err(error) if !path.symlink_metadata().is_ok_and(|there| !there.is_file()) => Err(error),
-        Ok(_) | Err(_) => Err(io::Error::other("it is no ordinary file; put it out of the way")),
+        Ok(_) | Err(_) => Err(io::Error::other("not a regular file; move or delete it")),
     }
 }
 
@@ -40,5 +40,5 @@ pub(crate) fn read(file: &mut File, most: u64) -> io::Result<Vec<u8>> {
             return Ok(bytes);
         }
     }
-    Err(io::Error::other(format!("it is longer than {most} bytes")))
+    Err(io::Error::other(format!("it exceeds {most} bytes")))
 }

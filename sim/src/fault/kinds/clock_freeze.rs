@@ -1,4 +1,4 @@
-//! Wall clocks stand still.
+//! Wall clocks stop advancing.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
@@ -17,7 +17,7 @@ pub struct ClockFreeze {
 
 impl FaultKind for ClockFreeze {
     const NAME: &'static str = "clock-freeze";
-    const ABOUT: &'static str = "wall clocks stand still";
+    const ABOUT: &'static str = "wall clocks stop advancing";
     const GROUP: FaultGroup = FaultGroup::Clocks;
     const NEEDS_WALL_CLOCK: bool = true;
 
@@ -38,7 +38,7 @@ impl FaultKind for ClockFreeze {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("wall clock of {} stands still{time}", self.target)
+        format!("wall clock of {} frozen{time}", self.target)
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

@@ -1,4 +1,4 @@
-//! Wall clocks are set forward or back.
+//! Wall clocks jump forward or backward.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
@@ -21,7 +21,7 @@ pub struct ClockJump {
 
 impl FaultKind for ClockJump {
     const NAME: &'static str = "clock-jump";
-    const ABOUT: &'static str = "wall clocks are set forward or back";
+    const ABOUT: &'static str = "wall clocks jump forward or backward";
     const GROUP: FaultGroup = FaultGroup::Clocks;
     const NEEDS_WALL_CLOCK: bool = true;
 
@@ -42,7 +42,7 @@ impl FaultKind for ClockJump {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("wall clock of {} set by {}{time}", self.target, self.by)
+        format!("wall clock of {} shifted by {}{time}", self.target, self.by)
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

@@ -41,7 +41,7 @@ impl FaultKind for ClockRate {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("clocks of {} at {} % of the true rate{time}", self.target, self.percent)
+        format!("clocks of {} run at {} % speed{time}", self.target, self.percent)
     }
 
     fn check(&self) -> Result<(), UsageError> {

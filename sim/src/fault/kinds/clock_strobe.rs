@@ -1,4 +1,4 @@
-//! Wall clocks jump to and fro.
+//! Wall clocks jump back and forth.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
@@ -25,7 +25,7 @@ pub struct ClockStrobe {
 
 impl FaultKind for ClockStrobe {
     const NAME: &'static str = "clock-strobe";
-    const ABOUT: &'static str = "wall clocks jump to and fro";
+    const ABOUT: &'static str = "wall clocks jump back and forth";
     const GROUP: FaultGroup = FaultGroup::Clocks;
     const NEEDS_WALL_CLOCK: bool = true;
 
@@ -48,14 +48,12 @@ impl FaultKind for ClockStrobe {
 
     fn words(&self, time: &str) -> String {
         let (Self { target, by, .. }, every) = (self, humantime::format_duration(self.every));
-        format!("wall clock of {target} jumps by {by} to and fro every {every}{time}")
+        format!("wall clock of {target} jumps back and forth by {by} every {every}{time}")
     }
 
     fn check(&self) -> Result<(), UsageError> {
         if self.every.is_zero() {
-            return Err("a strobe needs a time between its jumps: `every` is zero"
-                .to_owned()
-                .into());
+            return Err("`every` of a clock strobe must be greater than zero".to_owned().into());
         }
         Ok(())
     }

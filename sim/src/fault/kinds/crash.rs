@@ -1,4 +1,4 @@
-//! Processes die and come back.
+//! Processes crash and restart.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{
@@ -26,7 +26,7 @@ pub struct Crash {
 impl FaultKind for Crash {
     const NAME: &'static str = "crash";
     const ABOUT: &'static str =
-        "processes die and come back; disks kept, unsynced writes lost, or wiped";
+        "processes crash and restart; the disk is kept, loses unsynced writes, or is wiped";
     const GROUP: FaultGroup = FaultGroup::Crashes;
     const MAY_LAST_FOR_EVER: bool = true;
     const REPORTED_BY_NODES: bool = true;
@@ -53,7 +53,7 @@ impl FaultKind for Crash {
 
     fn words(&self, time: &str) -> String {
         if self.flush {
-            return format!("everything deleted that {} keep", self.target);
+            return format!("all data of {} deleted", self.target);
         }
         let disk = match self.disk {
             DiskLoss::Kept => "disk kept",

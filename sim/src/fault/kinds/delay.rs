@@ -1,4 +1,4 @@
-//! Messages take longer.
+//! Messages are delayed.
 
 use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
@@ -26,7 +26,7 @@ pub struct SlowLinks {
 
 impl FaultKind for SlowLinks {
     const NAME: &'static str = "delay";
-    const ABOUT: &'static str = "messages take longer";
+    const ABOUT: &'static str = "messages are delayed";
     const GROUP: FaultGroup = FaultGroup::Messages;
 
     fn tier(&self) -> Tier {
@@ -47,7 +47,7 @@ impl FaultKind for SlowLinks {
 
     fn words(&self, time: &str) -> String {
         let most = humantime::format_duration(self.by.most());
-        format!("messages from {} to {} up to {most} late{time}", self.from, self.to)
+        format!("messages from {} to {} delayed by up to {most}{time}", self.from, self.to)
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

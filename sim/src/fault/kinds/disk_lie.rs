@@ -1,4 +1,4 @@
-//! Disks say that a sync is done and do nothing.
+//! Disks acknowledge syncs without persisting the data.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{
@@ -19,7 +19,7 @@ pub struct DiskLie {
 
 impl FaultKind for DiskLie {
     const NAME: &'static str = "disk-lie";
-    const ABOUT: &'static str = "disks say that a sync is done and do nothing";
+    const ABOUT: &'static str = "disks acknowledge syncs without persisting the data";
     const GROUP: FaultGroup = FaultGroup::Disks;
 
     fn tier(&self) -> Tier {
@@ -39,7 +39,7 @@ impl FaultKind for DiskLie {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("disk of {} lies about syncs{time}", self.target)
+        format!("disk of {} ignores syncs{time}", self.target)
     }
 
     /// The data must survive the storage, or they say nothing of the lock.

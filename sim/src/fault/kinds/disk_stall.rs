@@ -1,4 +1,4 @@
-//! Disks take no write and finish no sync.
+//! Disk writes and syncs block.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
@@ -17,7 +17,7 @@ pub struct DiskStall {
 
 impl FaultKind for DiskStall {
     const NAME: &'static str = "disk-stall";
-    const ABOUT: &'static str = "disks take no write and finish no sync";
+    const ABOUT: &'static str = "disk writes and syncs block";
     const GROUP: FaultGroup = FaultGroup::Disks;
 
     fn tier(&self) -> Tier {
@@ -37,7 +37,7 @@ impl FaultKind for DiskStall {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("disk of {} does nothing{time}", self.target)
+        format!("disk of {} stalled{time}", self.target)
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, _: bool) -> Self {

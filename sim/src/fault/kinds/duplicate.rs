@@ -1,4 +1,4 @@
-//! Messages arrive twice.
+//! Messages are duplicated.
 
 use crate::bounds::DUPLICATE;
 use crate::fault::LinkFault;
@@ -26,7 +26,7 @@ pub struct Duplicate {
 
 impl FaultKind for Duplicate {
     const NAME: &'static str = "duplicate";
-    const ABOUT: &'static str = "a share of the messages arrives twice";
+    const ABOUT: &'static str = "a percentage of messages is duplicated";
     const GROUP: FaultGroup = FaultGroup::Messages;
 
     fn tier(&self) -> Tier {
@@ -48,7 +48,7 @@ impl FaultKind for Duplicate {
 
     fn words(&self, time: &str) -> String {
         let Self { from, to, percent, .. } = self;
-        format!("{percent} % of messages from {from} to {to} doubled{time}")
+        format!("{percent} % of messages from {from} to {to} duplicated{time}")
     }
 
     fn check(&self) -> Result<(), UsageError> {

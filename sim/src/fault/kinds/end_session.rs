@@ -1,4 +1,4 @@
-//! An operator ends sessions of clients, whose processes live on.
+//! An operator terminates client sessions while the clients keep running.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
@@ -18,7 +18,8 @@ pub struct EndSession {
 
 impl FaultKind for EndSession {
     const NAME: &'static str = "end-session";
-    const ABOUT: &'static str = "an operator ends sessions of clients, whose processes live on";
+    const ABOUT: &'static str =
+        "an operator terminates client sessions while the clients keep running";
     const GROUP: FaultGroup = FaultGroup::Operators;
     const FEW_FEEL_IT: bool = true;
 
@@ -39,7 +40,7 @@ impl FaultKind for EndSession {
     }
 
     fn words(&self, _: &str) -> String {
-        format!("session of {} ended by an operator", self.target)
+        format!("session of {} terminated by an operator", self.target)
     }
 
     fn draw(from: &mut Sampler<'_>, _: FaultDuration, _: bool) -> Self {

@@ -26,7 +26,7 @@ pub struct Loss {
 
 impl FaultKind for Loss {
     const NAME: &'static str = "loss";
-    const ABOUT: &'static str = "a share of the messages is lost";
+    const ABOUT: &'static str = "a percentage of messages is lost";
     const GROUP: FaultGroup = FaultGroup::Messages;
 
     fn tier(&self) -> Tier {

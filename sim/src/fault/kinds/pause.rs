@@ -1,4 +1,4 @@
-//! Nodes stand still, as in a GC pause: time and their mailboxes go on.
+//! Nodes are paused, as by garbage collection. Time advances and messages queue up.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{
@@ -21,7 +21,8 @@ pub struct Pause {
 
 impl FaultKind for Pause {
     const NAME: &'static str = "pause";
-    const ABOUT: &'static str = "nodes stand still, as in a GC pause; time and mailboxes go on";
+    const ABOUT: &'static str =
+        "nodes are paused, as by garbage collection; time advances and messages queue up";
     const GROUP: FaultGroup = FaultGroup::Pauses;
     const REPORTED_BY_NODES: bool = true;
 

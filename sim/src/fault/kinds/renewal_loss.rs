@@ -1,4 +1,4 @@
-//! Renewals are lost, and no other message.
+//! Only renewal messages are lost.
 
 use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
@@ -23,7 +23,7 @@ pub struct RenewalLoss {
 
 impl FaultKind for RenewalLoss {
     const NAME: &'static str = "renewal-loss";
-    const ABOUT: &'static str = "renewals of leases and sessions are lost, and no other message";
+    const ABOUT: &'static str = "lease and session renewals are lost; other messages are delivered";
     const GROUP: FaultGroup = FaultGroup::Messages;
     const FEW_FEEL_IT: bool = true;
 

@@ -1,4 +1,4 @@
-//! Some messages take longer, so that later ones overtake them.
+//! Some messages are delayed so that later ones overtake them.
 
 use crate::bounds::REORDER;
 use crate::fault::LinkFault;
@@ -31,7 +31,7 @@ pub struct Reorder {
 
 impl FaultKind for Reorder {
     const NAME: &'static str = "reorder";
-    const ABOUT: &'static str = "a share of the messages is overtaken by later ones";
+    const ABOUT: &'static str = "a percentage of messages is reordered";
     const GROUP: FaultGroup = FaultGroup::Messages;
 
     fn tier(&self) -> Tier {
@@ -53,7 +53,7 @@ impl FaultKind for Reorder {
 
     fn words(&self, time: &str) -> String {
         let (Self { from, to, percent, .. }, by) = (self, humantime::format_duration(self.by));
-        format!("{percent} % of messages from {from} to {to} held back by up to {by}{time}")
+        format!("{percent} % of messages from {from} to {to} reordered by up to {by}{time}")
     }
 
     fn check(&self) -> Result<(), UsageError> {

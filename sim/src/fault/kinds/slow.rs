@@ -1,4 +1,4 @@
-//! Every step of the nodes takes longer.
+//! Nodes take longer to process each step.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
@@ -22,7 +22,7 @@ pub struct Slow {
 
 impl FaultKind for Slow {
     const NAME: &'static str = "slow";
-    const ABOUT: &'static str = "every step of a node takes longer";
+    const ABOUT: &'static str = "nodes take longer to process each step";
     const GROUP: FaultGroup = FaultGroup::Pauses;
 
     fn tier(&self) -> Tier {
@@ -43,7 +43,7 @@ impl FaultKind for Slow {
 
     fn words(&self, time: &str) -> String {
         let step = humantime::format_duration(self.step);
-        format!("{} slow, {step} a step,{time}", self.target)
+        format!("{} slowed by {step} per step{time}", self.target)
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

@@ -1,4 +1,4 @@
-//! The sections of an open workload that have arrived and not begun.
+//! Critical sections of an open-loop workload that have arrived but not started.
 
 use super::{AppOutput, AppTimer, Application};
 use crate::application::Arrivals;

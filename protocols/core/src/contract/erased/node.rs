@@ -1,4 +1,4 @@
-//! Nodes whose type is known at run time only.
+//! Type-erased nodes.
 
 use super::value::{ErasedChange, ErasedDisk, Value};
 use crate::contract::effects::{EffectList, Effects};
@@ -110,7 +110,7 @@ impl ErasedNode {
     /// If it is of another type.
     pub(crate) fn typed<N: Node>(&self) -> &N {
         let node: &dyn Any = &*self.0;
-        node.downcast_ref().unwrap_or_else(|| panic!("{:?} is no {}", self.0, type_name::<N>()))
+        node.downcast_ref().unwrap_or_else(|| panic!("{:?} is not a {}", self.0, type_name::<N>()))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Messages, timers and disks whose type is known at run time only.
+//! Type-erased messages, timers and disks.
 
 use crate::contract::node::Disk;
 use crate::contract::portable::Serializable;
@@ -89,7 +89,7 @@ impl Value {
     /// If it is of another type: a host handed the value of one protocol to another.
     pub(crate) fn typed<T: Clone + 'static>(&self) -> T {
         let value: &dyn Any = &*self.0;
-        let wrong = || panic!("{:?} is no {}", self.0, type_name::<T>());
+        let wrong = || panic!("{:?} is not a {}", self.0, type_name::<T>());
         value.downcast_ref::<T>().unwrap_or_else(wrong).clone()
     }
 
@@ -238,7 +238,7 @@ impl ErasedDisk {
     pub(super) fn typed<D: Disk, R>(&self, then: impl FnOnce(&D) -> R) -> R {
         let Some(disk) = &self.0 else { return then(&D::default()) };
         let any: &dyn Any = &**disk;
-        let wrong = || panic!("{disk:?} is no {}", type_name::<D>());
+        let wrong = || panic!("{disk:?} is not a {}", type_name::<D>());
         then(any.downcast_ref::<D>().unwrap_or_else(wrong))
     }
 

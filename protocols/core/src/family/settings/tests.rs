@@ -59,7 +59,7 @@ fn a_type_describes_its_settings() {
         [
             "clock: The clock that it reads. \"mono-tonic\" or \"wall\"; wall",
             "lease: The length of a lease. a duration from 1ms to 1h; 10s",
-            "servers: The number of servers. a whole number from 1 to 7; 3",
+            "servers: The number of servers. an integer from 1 to 7; 3",
             "sweep_every: The time between two sweeps; none without it. \
              a duration from 1ms to 1h; none",
             "wait: Set for a lock that waits. true or false; false",
@@ -83,16 +83,16 @@ fn values_within_their_bounds_are_taken_and_the_rest_stays() {
 #[test]
 fn values_beyond_their_bounds_are_refused_with_their_key() {
     let refused = [
-        (json!({ "lease": "999us" }), "is \"999us\", but takes a duration from 1ms to 1h"),
-        (json!({ "lease": "61m" }), "is \"61m\", but takes a duration from 1ms to 1h"),
-        (json!({ "servers": 0 }), "is 0, but takes a whole number from 1 to 7"),
-        (json!({ "servers": 8 }), "is 8, but takes a whole number from 1 to 7"),
-        (json!({ "servers": -1 }), "is -1, but takes a whole number from 1 to 7"),
-        (json!({ "servers": 1.5 }), "is 1.5, but takes a whole number from 1 to 7"),
-        (json!({ "wait": "yes" }), "is \"yes\", but takes true or false"),
-        (json!({ "clock": "sun" }), "is \"sun\", but takes \"mono-tonic\" or \"wall\""),
-        (json!({ "hidden": 1 }), "is no setting of this lock"),
-        (json!({ "colour": 1 }), "is no setting of this lock"),
+        (json!({ "lease": "999us" }), "is \"999us\", but must be a duration from 1ms to 1h"),
+        (json!({ "lease": "61m" }), "is \"61m\", but must be a duration from 1ms to 1h"),
+        (json!({ "servers": 0 }), "is 0, but must be an integer from 1 to 7"),
+        (json!({ "servers": 8 }), "is 8, but must be an integer from 1 to 7"),
+        (json!({ "servers": -1 }), "is -1, but must be an integer from 1 to 7"),
+        (json!({ "servers": 1.5 }), "is 1.5, but must be an integer from 1 to 7"),
+        (json!({ "wait": "yes" }), "is \"yes\", but must be true or false"),
+        (json!({ "clock": "sun" }), "is \"sun\", but must be \"mono-tonic\" or \"wall\""),
+        (json!({ "hidden": 1 }), "is not a setting of this lock"),
+        (json!({ "colour": 1 }), "is not a setting of this lock"),
     ];
     for (values, why) in refused {
         let values = table(values);

@@ -112,7 +112,7 @@ fn a_baseline_that_cannot_be_is_refused() {
     };
     let name = "the check of ttl with 1 server, 2 clients, a storage of a test";
     let twice = why(|baseline| baseline.models.push(baseline.models[0].clone()));
-    assert_eq!(twice, format!("it has {name} twice"));
+    assert_eq!(twice, format!("it contains {name} twice"));
     assert_eq!(why(|baseline| baseline.models[0].cells.clear()), format!("{name} says nothing"));
     let stranger = why(|baseline| "raft".clone_into(&mut baseline.models[0].protocol));
     assert_eq!(stranger, "it has a check of raft, and not that in its list");

@@ -21,7 +21,7 @@ pub(super) fn map(curves: &[ReportCurve]) -> Markup {
     let columns = || (LEFT..).step_by(wide).zip(&loads);
     let size =
         format!("0 0 {} {}", (LEFT + wide * loads.len()).max(720), high * (curves.len() + 1));
-    let label = "The 99th percentile at so many locks a second: the darker, the longer";
+    let label = "p99 latency by requests per second; darker is slower";
     html! {
         figure class="chart" {
             svg viewBox=(size) role="img" aria-label=(label) {

@@ -15,10 +15,10 @@ pub(super) fn section(point: &ReportPoint) -> Markup {
         busy_permille: second.busy_permille,
     });
     html! {
-        h3 { "Over time, at " (point.offered) " locks a second" }
-        (chart("Latency of the locks that were granted in each second", &samples.collect::<Vec<_>>(), None))
+        h3 { "Over time, at " (point.offered) " locks per second" }
+        (chart("Latency of the grants in each second", &samples.collect::<Vec<_>>(), None))
         details {
-            summary { "The numbers" }
+            summary { "Data" }
             table {
                 thead { tr {
                     @for head in ["Second", "Granted", "p50", "p99", "p99.9", "Release p99", "Busy"] {

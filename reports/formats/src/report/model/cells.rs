@@ -54,19 +54,19 @@ impl CheckedConfiguration {
     fn reason(&self, judged: &CheckedGuarantee) -> String {
         match (judged.verdict, &judged.reason) {
             (CheckVerdict::Broken | CheckVerdict::NotExercised, Some(reason)) => reason.clone(),
-            (CheckVerdict::NotExercised, None) => "nothing put it to the test".to_owned(),
+            (CheckVerdict::NotExercised, None) => "it was not exercised".to_owned(),
             (CheckVerdict::Unknown | CheckVerdict::Broken, _) => {
-                "the search stopped before its end".to_owned()
+                "the search did not finish".to_owned()
             }
             (CheckVerdict::Exhausted, _) if self.looked() => {
                 let untried = match judged.untried.as_slice() {
                     [] => String::new(),
-                    untried => format!("; it was not tried against {}", untried.join(" or ")),
+                    untried => format!("; the bounds exclude {}", untried.join(" and ")),
                 };
-                format!("no run breaks it within {}{untried}", self.bounds)
+                format!("no violation within the bounds: {}{untried}", self.bounds)
             }
             (CheckVerdict::Exhausted, _) => {
-                format!("the search did not come by: {}", self.unseen())
+                format!("the search did not reach: {}", self.unseen())
             }
         }
     }
@@ -81,16 +81,18 @@ impl CheckedConfiguration {
                 format!("{guarantee} is unknown in the model: {reason}"),
             ),
             (CheckVerdict::NotExercised, _) => {
-                let why = format!("{guarantee} is not put to the test in the model: {reason}");
+                let why = format!("{guarantee} was not exercised in the model: {reason}");
                 (CellAssessment::Blind, why)
             }
             (CheckVerdict::Broken, CheckVerdict::Exhausted | CheckVerdict::Unknown) => {
-                let why = format!("{guarantee} should hold in the model and breaks: {reason}");
+                let why = format!(
+                    "{guarantee} was expected to hold in the model but is violated: {reason}"
+                );
                 (CellAssessment::Regression, why)
             }
             (CheckVerdict::Exhausted, CheckVerdict::Broken) => {
                 let why = format!(
-                    "{guarantee} should break in the model and does not: the search has gone blind"
+                    "expected a violation of {guarantee} in the model, but the search found none"
                 );
                 (CellAssessment::Blind, why)
             }
@@ -99,7 +101,8 @@ impl CheckedConfiguration {
             }
             (CheckVerdict::Broken, _) if !self.looked() => {
                 let why = format!(
-                    "{guarantee} breaks in the model as it should, but the search did not come by: {}",
+                    "{guarantee} is violated in the model as expected, but the search did not \
+                     reach: {}",
                     self.unseen()
                 );
                 (CellAssessment::Undecided, why)
@@ -182,13 +185,14 @@ mod tests {
         let (held, _) = made(Exhausted, Exhausted, true);
         assert_eq!(held.scenario, "model: 1 server, 2 clients, a storage of a test");
         let bounds = "2 acquires a client, 24 messages in flight";
-        assert_eq!(held.reason, format!("no run breaks it within {bounds}"));
+        assert_eq!(held.reason, format!("no violation within the bounds: {bounds}"));
         let (broken, _) = made(Broken, Exhausted, true);
         assert_eq!(
             broken.why,
-            "token-order should hold in the model and breaks: c2 was granted <L1> while c1 held it"
+            "token-order was expected to hold in the model but is violated: c2 was granted <L1> \
+             while c1 held it"
         );
         let (idle, _) = made(Exhausted, Exhausted, false);
-        assert_eq!(idle.reason, "the search did not come by: goal granted");
+        assert_eq!(idle.reason, "the search did not reach: goal granted");
     }
 }

@@ -12,7 +12,7 @@ impl Cluster {
 
     fn not_understood(&self, slot: usize, error: &postcard::Error) -> LiveError {
         let node = self.managed[slot].id;
-        LiveError::Died { node, how: format!("it says what nobody understands: {error}") }
+        LiveError::Died { node, how: format!("it sent invalid output: {error}") }
     }
 
     pub(super) fn hear(&mut self, (slot, life, said): Heard) -> Result<(), LiveError> {

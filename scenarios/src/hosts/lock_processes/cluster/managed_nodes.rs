@@ -84,7 +84,7 @@ impl ManagedNode {
 impl Cluster {
     pub(super) fn spawn(&mut self, slot: usize) -> Result<(), LiveError> {
         let managed = &mut self.managed[slot];
-        std::fs::create_dir_all(&managed.folder).map_err(LiveError::io("make a folder"))?;
+        std::fs::create_dir_all(&managed.folder).map_err(LiveError::io("create a directory"))?;
         managed.life += 1;
         managed.dies = false;
         let life = managed.life;
@@ -105,7 +105,7 @@ impl Cluster {
         };
         let errors = managed.folder.join("errors");
         let errors = plain_file::open(&errors, File::options().create(true).append(true));
-        let errors = errors.map_err(LiveError::io("make a file"))?;
+        let errors = errors.map_err(LiveError::io("create a file"))?;
         let speaks = self.speaks.clone();
         // Who speaks faster than the host can follow waits for it. When nobody hears, the run is over.
         let hear = move |said| drop(speaks.blocking_send((slot, life, said)));
@@ -190,7 +190,7 @@ impl Cluster {
                 DiskLoss::Wiped if !disk.exists() => Ok(()),
                 DiskLoss::Wiped => std::fs::remove_file(&disk),
             };
-            lost.map_err(LiveError::io("take from a disk"))?;
+            lost.map_err(LiveError::io("truncate a data file"))?;
         }
         Ok(())
     }

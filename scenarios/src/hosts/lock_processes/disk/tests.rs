@@ -49,7 +49,7 @@ fn a_torn_end_is_cut_off_with_a_note_and_can_be_written_on() {
         std::fs::write(&path, &bytes[..bytes.len() - cut]).expect("written");
         let (mut disk, contents) = open(&path);
         assert_eq!(changes(&contents), ["one"], "{cut} bytes short");
-        let note = format!("{} bytes of a torn write were cut off", 23 - cut);
+        let note = format!("truncated {} bytes of a torn write", 23 - cut);
         assert_eq!(contents.note, Some(note));
         disk.write(b"three").expect("written");
         drop(disk);
