@@ -12,6 +12,11 @@ import urllib.request
 from locklab_adapter import Adapter, Granted, Refused, lost, run
 
 
+# The timing of the Go client (client/v3/lease.go), in seconds: how often it looks for renewals to send, how often it
+# looks for expired leases, and how long it waits for the first renewal to be answered.
+SEND_INTERVAL, EXPIRY_INTERVAL, FIRST_RENEWAL_TIMEOUT = 0.5, 1, 5
+
+
 class Etcd(Adapter):
     name, version = "etcd lock service", "v3"
     leases = renews = tokens = True
@@ -62,11 +67,11 @@ class Etcd(Adapter):
                     raise
 
     def acquire(self, lock, wait):
-        began = time.monotonic()
         lease = self.ask("lease/grant", 1, TTL=self.ttl)["ID"]
-        mine = {"lease": lease, "until": began + self.ttl, "over": threading.Event()}
+        mine = {"lease": lease, "until": time.monotonic() + FIRST_RENEWAL_TIMEOUT, "over": threading.Event()}
         # It is kept alive while the client stands in line, too.
-        threading.Thread(target=self.keep_alive, args=(lock, mine), daemon=True).start()
+        for loop in (self.keep_alive, self.watch_deadline):
+            threading.Thread(target=loop, args=(lock, mine), daemon=True).start()
         try:
             name = base64.b64encode(lock.encode()).decode()
             granted = self.ask("lock/lock", wait, name=name, lease=lease)
@@ -82,25 +87,37 @@ class Etcd(Adapter):
         return Granted(token=int(granted["header"]["revision"]))
 
     def keep_alive(self, lock, mine):
-        while not mine["over"].wait(self.ttl / 3):
-            asked = time.monotonic()
+        """Renews the lease. Like the Go client, it counts the new lease from the response, not from the request."""
+        due = 0
+        while not mine["over"].wait(SEND_INTERVAL):
+            if time.monotonic() < due:
+                continue
             try:
                 left = int(self.ask("lease/keepalive", 1, ID=mine["lease"])["result"].get("TTL", 0))
-                mine["until"] = asked + left if left > 0 else 0
-            except OSError:
-                pass
+            except (OSError, KeyError):
+                continue
+            if left <= 0:
+                self.expire(lock, mine)
+            mine["until"], due = time.monotonic() + left, time.monotonic() + left / 3
+
+    def watch_deadline(self, lock, mine):
+        while not mine["over"].wait(EXPIRY_INTERVAL):
             if time.monotonic() > mine["until"]:
-                mine["over"].set()
-                if "key" in mine:
-                    lost(lock)
+                self.expire(lock, mine)
+
+    def expire(self, lock, mine):
+        if not mine["over"].is_set():
+            mine["over"].set()
+            if "key" in mine:
+                lost(lock)
 
     def check(self, lock):
-        mine = self.locks[lock]
-        return not mine["over"].is_set() and time.monotonic() < mine["until"]
+        """Like `Session.Done`, this does not read the clock."""
+        return not self.locks[lock]["over"].is_set()
 
     def release(self, lock):
         mine = self.locks.pop(lock)
-        was_held = not mine["over"].is_set() and time.monotonic() < mine["until"]
+        was_held = not mine["over"].is_set()
         mine["over"].set()
         self.ask("lock/unlock", 1, key=mine["key"])
         self.ask("lease/revoke", 1, ID=mine["lease"])

@@ -29,6 +29,8 @@ class Advisory(Adapter):
                 connection.execute(f"SET LOCAL lock_timeout = {max(1, int(wait * 1000))}")
                 connection.execute("SELECT pg_advisory_lock(%s)", (zlib.crc32(lock.encode()),))
         except psycopg.errors.LockNotAvailable as error:
+            # The timeout can fire just after the lock was granted, and a rollback does not release a session lock.
+            self.release(lock)
             raise Refused(definite=True, why=str(error)) from error
 
     def check(self, lock):

@@ -2,7 +2,9 @@
 
 import redis
 from locklab_adapter import Adapter, Refused, run
+from redis.backoff import NoBackoff
 from redis.exceptions import LockNotOwnedError
+from redis.retry import Retry
 
 
 class RedisPy(Adapter):
@@ -10,8 +12,11 @@ class RedisPy(Adapter):
 
     def init(self, settings):
         host, port = settings.address()
-        # Without a time-out a client waits for ever when its link is cut.
-        self.redis = redis.Redis(host, port, socket_timeout=settings.lease, socket_connect_timeout=1)
+        # Retries are off: a repeated SET NX or release fails if its first copy took effect, and the adapter would
+        # report that as a definite failure.
+        self.redis = redis.Redis(
+            host, port, socket_timeout=settings.lease, socket_connect_timeout=1, retry=Retry(NoBackoff(), 0)
+        )
         self.lease, self.locks = settings.lease, {}
 
     def acquire(self, lock, wait):
