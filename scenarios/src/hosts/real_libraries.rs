@@ -29,9 +29,11 @@ pub mod against_model;
 mod clock;
 mod commands;
 pub mod conformance;
+mod environment;
 mod host;
 pub mod line_protocol;
 mod lock;
+mod placeholder;
 mod possible_holds;
 mod promises;
 mod proxy;
@@ -43,6 +45,9 @@ mod servers;
 mod shipped;
 mod shipped_adapters;
 mod site;
+mod unsupported;
+mod virtual_time;
+mod wall_clock;
 
 pub use adapter::{ADAPTER_FILE, Adapter, AdapterFile};
 pub use lock::{RealLock, RealServer};
@@ -52,9 +57,11 @@ pub use scaled::scaled;
 pub use shipped::{recipe, recipe_text, recipes, scenario, scenarios};
 pub use shipped_adapters::{adapter, adapters, copy_adapter};
 pub use site::Site;
+pub use unsupported::unsupported_fault;
+pub use virtual_time::VirtualLibrary;
 
 use crate::scenario::Scenario;
-use host::{Fence, PlayedRun};
+use host::{Fence, PlayedRun, RunMode, RunSpec};
 use line_protocol::AdapterDescription;
 use locklab_protocols::contract::Fencing;
 use locklab_sim::RunOutcome;
@@ -64,6 +71,7 @@ use std::io;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+use wall_clock::WallClockEnvironment;
 
 /// The ending of the name of a scenario whose storage checks no tokens, where that is all that is different.
 pub const UNFENCED: &str = "-unfenced";
@@ -157,15 +165,28 @@ pub fn run(
     crate::hosts::lock_processes::open_many_files();
     let mut folders = site.folders_for(adapter, scenario)?;
     folders.stop = options.stop.clone();
-    let played = host::play((adapter, recipe), (scenario, seed), &folders, options);
-    if played.is_ok() {
-        // What is left of a run that failed goes with the site.
-        let _gone_later = std::fs::remove_dir_all(&folders.folder);
-    }
-    let PlayedRun { mut lock, outcomes, abilities, versions, late, notes, interrupted } = played?;
-    lock.name = name_of(adapter, recipe);
-    let mut notes = notes;
     let lease = scenario.lock.lease().unwrap_or(adapter.about.lease);
+    let spec = RunSpec {
+        adapter,
+        recipe,
+        plan: Arc::new(scenario.plan()),
+        seed,
+        lease,
+        options: options.options.clone(),
+        mode: RunMode::Condensed,
+        traces: options.traces,
+        stop: &options.stop,
+    };
+    let mut environment =
+        WallClockEnvironment::start((adapter, recipe), (&spec.plan, seed), &folders)?;
+    let PlayedRun { mut lock, outcomes, abilities, late, mut notes, interrupted } =
+        host::play(&spec, &mut environment);
+    let versions = if interrupted.is_ok() { environment.versions() } else { Vec::new() };
+    environment.shut_down();
+    let interrupted = interrupted?;
+    // The directory of a failed run is removed with the site.
+    let _removed_later = std::fs::remove_dir_all(&folders.folder);
+    lock.name = name_of(adapter, recipe);
     let stood_still = (late > lease / 10).then(|| {
         notes.insert(
             "this machine was too busy at times, which counts as a pause of everybody".to_owned(),
@@ -197,6 +218,7 @@ fn with_fence(scenario: &Scenario, Fence(fencing): Fence, tokens: bool) -> Scena
     } else if scenario.fencing != fencing {
         scenario.name += if fencing == Fencing::None { UNFENCED } else { FENCED };
         scenario.fencing = fencing;
+        scenario.clear_required();
     }
     scenario
 }

@@ -11,6 +11,7 @@
 //!
 //! An adapter is a folder with this file and whatever its command needs; the command runs in that folder.
 
+use super::RealError;
 use super::promises::WrittenPromise;
 use super::recipe::Recipe;
 use super::shipped::recipe;
@@ -22,6 +23,7 @@ use locklab_sim::names::unknown;
 use locklab_sim::text::duration;
 use serde::Deserialize;
 use serde_json::{Map, Value};
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -35,6 +37,8 @@ pub struct Adapter {
     pub about: AdapterFile,
     /// Where its files are.
     pub(super) files: AdapterFiles,
+    /// The file that it was loaded from, if any.
+    pub(super) path: Option<PathBuf>,
 }
 
 /// Where the files of an adapter are.
@@ -138,7 +142,10 @@ impl Adapter {
         let folder = file.parent().unwrap_or(Path::new("/")).to_owned();
         if file.extension().is_none_or(|ending| ending != "toml") {
             file.metadata().map_err(|error| unread(&error))?;
-            return Ok(Self::of_program(&file, folder, servers));
+            return Ok(Self {
+                path: Some(file.clone()),
+                ..Self::of_program(&file, folder, servers)
+            });
         }
         let bytes = read_input(&file).map_err(|error| unread(&error))?;
         let text = String::from_utf8(bytes).map_err(|_| ScenarioError::not_text(&called))?;
@@ -148,7 +155,7 @@ impl Adapter {
         about
             .check()
             .map_err(|(words, why)| ScenarioError::of_words((&called, &text), &words, why, help))?;
-        Ok(Self { about, files: AdapterFiles::Folder(folder) })
+        Ok(Self { about, files: AdapterFiles::Folder(folder), path: Some(file) })
     }
 
     /// A program without a description: nothing is known of it but how it is called.
@@ -179,7 +186,7 @@ impl Adapter {
             options: Map::new(),
             promises: Vec::new(),
         };
-        Self { about, files: AdapterFiles::Folder(folder) }
+        Self { about, files: AdapterFiles::Folder(folder), path: None }
     }
 
     /// An adapter that comes with Locklab.
@@ -187,7 +194,13 @@ impl Adapter {
         let text =
             files.iter().find(|(name, _)| *name == ADAPTER_FILE).map_or("", |(_, text)| text);
         let about = toml::from_str(text).expect("what comes with the program is tested");
-        Self { about, files: AdapterFiles::Shipped(files) }
+        Self { about, files: AdapterFiles::Shipped(files), path: None }
+    }
+
+    /// The error for a command that cannot be started.
+    pub(super) fn start_failed(&self, error: &dyn Display) -> RealError {
+        let how = format!("`{}` cannot be started: {error}", self.about.command.join(" "));
+        RealError::Adapter { name: self.about.name.clone(), how }
     }
 
     /// Returns true if its description names these servers.

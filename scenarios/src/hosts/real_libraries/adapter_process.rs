@@ -26,101 +26,19 @@ pub(super) struct AdapterProcess {
     pub(super) control: ProcessControl,
     stdin: Option<ChildStdin>,
     stdout: ChildStdout,
-    /// The beginning of a line.
+    decoder: LineDecoder,
+}
+
+/// Splits an adapter's standard output into lines of the protocol.
+#[derive(Clone, Debug, Default)]
+pub(super) struct LineDecoder {
+    /// The start of an incomplete line.
     unfinished: Vec<u8>,
 }
 
-/// The words of an adapter since the last time.
-#[derive(Clone, PartialEq, Debug, Default)]
-pub(super) struct HeardLines {
-    /// Its lines, in order.
-    pub(super) lines: Vec<AdapterLine>,
-    /// Its breach of the protocol, in words: after that nothing that it says counts.
-    pub(super) offence: Option<String>,
-    /// True if nothing more comes from it.
-    pub(super) over: bool,
-    /// The number of its lines, with the empty ones.
-    count: usize,
-}
-
-/// So many bytes at the end of a log are looked at.
-const END_OF_A_LOG: u64 = 2_000;
-
-/// The last lines that a process wrote into its log.
-pub(super) fn last_words(log: &Path) -> Vec<String> {
-    let mut said = Vec::new();
-    let _nothing_said = File::open(log).and_then(|mut file| {
-        file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(END_OF_A_LOG)))?;
-        file.take(END_OF_A_LOG).read_to_end(&mut said)
-    });
-    let said = String::from_utf8_lossy(&said);
-    let mut last: Vec<String> = said.lines().rev().take(6).map(str::to_owned).collect();
-    last.reverse();
-    last
-}
-
-impl AdapterProcess {
-    /// Starts an adapter in its folder, with these variables.
-    pub(super) fn start(
-        words: &[String],
-        folder: &Path,
-        variables: &[(&str, &Path)],
-        errors: File,
-    ) -> io::Result<Self> {
-        let (program, arguments) =
-            words.split_first().ok_or_else(|| io::Error::other("its command is empty"))?;
-        let mut command = Command::new(program);
-        command.args(arguments).current_dir(folder).envs(variables.iter().copied());
-        let child = command
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(errors)
-            .process_group(0)
-            .spawn()?;
-        let control = ProcessControl::of_all(child.id())?;
-        let stdout = child.stdout.ok_or_else(|| io::Error::other("a process has no pipes"))?;
-        fcntl(&stdout, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
-        Ok(Self { control, stdin: child.stdin, stdout, unfinished: Vec::new() })
-    }
-
-    /// Where its words come from, to wait for them.
-    pub(super) fn output(&self) -> BorrowedFd<'_> {
-        self.stdout.as_fd()
-    }
-
-    /// Asks it. If it is dead, nobody hears; that shows when its output ends.
-    pub(super) fn ask(&mut self, request: &AdapterRequest) {
-        let mut line = serde_json::to_string(request).expect("a request is always JSON");
-        line.push('\n');
-        if let Some(stdin) = &mut self.stdin {
-            let _dead = stdin.write_all(line.as_bytes()).and_then(|()| stdin.flush());
-        }
-    }
-
-    /// Everything that it has said until now.
-    pub(super) fn hear(&mut self) -> HeardLines {
-        // Its output does not end with it if a process that it started lives on.
-        let mut heard = HeardLines { over: self.control.is_over(), ..HeardLines::default() };
-        let mut portion = [0; 16 * 1024];
-        while heard.offence.is_none() {
-            match self.stdout.read(&mut portion) {
-                Ok(0) => {
-                    heard.over = true;
-                    break;
-                }
-                Ok(length) => self.take(&portion[..length], &mut heard),
-                Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) if error.kind() == ErrorKind::WouldBlock => break,
-                Err(_) => {
-                    heard.over = true;
-                    break;
-                }
-            }
-        }
-        heard
-    }
-
-    fn take(&mut self, bytes: &[u8], heard: &mut HeardLines) {
+impl LineDecoder {
+    /// Decodes more output into `heard`.
+    pub(super) fn push(&mut self, bytes: &[u8], heard: &mut HeardLines) {
         for portion in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.unfinished.extend_from_slice(portion);
             if self.unfinished.len() > LONGEST_LINE {
@@ -155,6 +73,106 @@ impl AdapterProcess {
                 return;
             }
         }
+    }
+}
+
+/// The words of an adapter since the last time.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(super) struct HeardLines {
+    /// Its lines, in order.
+    pub(super) lines: Vec<AdapterLine>,
+    /// Its breach of the protocol, in words: after that nothing that it says counts.
+    pub(super) offence: Option<String>,
+    /// True if nothing more comes from it.
+    pub(super) over: bool,
+    /// The number of its lines, with the empty ones.
+    count: usize,
+}
+
+/// So many bytes at the end of a log are looked at.
+const END_OF_A_LOG: u64 = 2_000;
+
+/// The last lines that a process wrote into its log.
+pub(super) fn last_words(log: &Path) -> Vec<String> {
+    let mut said = Vec::new();
+    let _nothing_said = File::open(log).and_then(|mut file| {
+        file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(END_OF_A_LOG)))?;
+        file.take(END_OF_A_LOG).read_to_end(&mut said)
+    });
+    last_lines(&said)
+}
+
+/// The last few lines of a program's output.
+pub(super) fn last_lines(output: &[u8]) -> Vec<String> {
+    let output = String::from_utf8_lossy(output);
+    let mut last: Vec<String> = output.lines().rev().take(6).map(str::to_owned).collect();
+    last.reverse();
+    last
+}
+
+/// Encodes a request as one line.
+pub(super) fn request_line(request: &AdapterRequest) -> String {
+    serde_json::to_string(request).expect("a request is always JSON") + "\n"
+}
+
+impl AdapterProcess {
+    /// Starts an adapter in its folder, with these variables.
+    pub(super) fn start(
+        words: &[String],
+        folder: &Path,
+        variables: &[(&str, &Path)],
+        errors: File,
+    ) -> io::Result<Self> {
+        let (program, arguments) =
+            words.split_first().ok_or_else(|| io::Error::other("its command is empty"))?;
+        let mut command = Command::new(program);
+        command.args(arguments).current_dir(folder).envs(variables.iter().copied());
+        let child = command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(errors)
+            .process_group(0)
+            .spawn()?;
+        let control = ProcessControl::of_all(child.id())?;
+        let stdout = child.stdout.ok_or_else(|| io::Error::other("a process has no pipes"))?;
+        fcntl(&stdout, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
+        Ok(Self { control, stdin: child.stdin, stdout, decoder: LineDecoder::default() })
+    }
+
+    /// Where its words come from, to wait for them.
+    pub(super) fn output(&self) -> BorrowedFd<'_> {
+        self.stdout.as_fd()
+    }
+
+    /// Asks it. If it is dead, nobody hears; that shows when its output ends.
+    pub(super) fn ask(&mut self, request: &AdapterRequest) {
+        let line = request_line(request);
+        if let Some(stdin) = &mut self.stdin {
+            let _dead = stdin.write_all(line.as_bytes()).and_then(|()| stdin.flush());
+        }
+    }
+
+    /// Everything that it has said until now.
+    pub(super) fn hear(&mut self) -> HeardLines {
+        // Its output does not end with it if a process that it started lives on.
+        let mut heard = HeardLines { over: self.control.is_over(), ..HeardLines::default() };
+        let mut portion = [0; 16 * 1024];
+        while heard.offence.is_none() {
+            match self.stdout.read(&mut portion) {
+                Ok(0) => {
+                    heard.over = true;
+                    break;
+                }
+                Ok(length) => self.decoder.push(&portion[..length], &mut heard),
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Err(error) if error.kind() == ErrorKind::WouldBlock => break,
+                Err(_) => {
+                    heard.over = true;
+                    break;
+                }
+            }
+        }
+        heard
     }
 
     /// Says that nothing more is asked; an adapter ends then.

@@ -4,6 +4,7 @@
 //! it shows stands in a file that it maps into memory, and the host writes. A process that does not read
 //! its clock in this way (Go's do not) feels nothing, and the number of readings says so.
 
+use locklab_protocols::text::percent::Percent;
 use locklab_protocols::time::nanos;
 use locklab_sim::text::SignedDuration;
 use std::fs::{File, Permissions};
@@ -19,7 +20,7 @@ const SOURCE: &str = include_str!("clock_shim.c");
 const VERSION: u64 = 0;
 const ANCHOR: u64 = 8;
 const SHOWS: u64 = 16;
-const PERCENT: u64 = 24;
+const RATE: u64 = 24;
 const READS: u64 = 32;
 
 /// The library, compiled.
@@ -51,7 +52,8 @@ pub(super) struct WallClock {
     version: u64,
     /// By how much it is off, in nanoseconds, while it counts rightly.
     off: i64,
-    percent: i64,
+    /// Its speed, in parts per million of true speed.
+    rate: i64,
 }
 
 /// True time of day, in nanoseconds.
@@ -69,7 +71,7 @@ impl WallClock {
         file.set_len(4096)?;
         // The process may belong to another user.
         file.set_permissions(Permissions::from_mode(0o666))?;
-        Ok(Self { library: library.clone(), path, file, version: 0, off: 0, percent: 100 })
+        Ok(Self { library: library.clone(), path, file, version: 0, off: 0, rate: 1_000_000 })
     }
 
     /// The variables with which a process has this clock.
@@ -89,7 +91,7 @@ impl WallClock {
         write(VERSION, version + 1)?;
         write(ANCHOR, at)?;
         write(SHOWS, shows)?;
-        write(PERCENT, self.percent)?;
+        write(RATE, self.rate)?;
         write(VERSION, version + 2)?;
         self.version += 2;
         Ok(())
@@ -106,14 +108,14 @@ impl WallClock {
     /// From now on it counts so many seconds in 100 true ones. One that counts rightly again shows
     /// what it would have shown.
     pub(super) fn set_rate(&mut self, percent: u32) -> io::Result<()> {
-        self.percent = i64::from(percent);
+        self.rate = i64::try_from(Percent::from_field(percent).ppm()).unwrap_or(i64::MAX);
         let now = today();
         self.show(now, now.saturating_add(self.off))
     }
 
     /// It shows this, in nanoseconds since 1970, and stands still.
     pub(super) fn stand_at(&mut self, shows: i64) -> io::Result<()> {
-        self.percent = 0;
+        self.rate = 0;
         self.show(today(), shows)
     }
 }

@@ -18,7 +18,7 @@ struct shown {
     volatile uint64_t version; /* odd while the host writes */
     volatile int64_t anchor;   /* true time in nanoseconds at which the rest was set */
     volatile int64_t shows;    /* what the clock showed then */
-    volatile int64_t percent;  /* how fast it goes on: 100 is right, 0 stands still */
+    volatile int64_t rate;     /* speed in parts per million of true speed; 0 is frozen */
     volatile uint64_t reads;   /* how often it was read */
 };
 
@@ -41,7 +41,7 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
     uint64_t before;
     do {
         before = __atomic_load_n(&shown->version, __ATOMIC_ACQUIRE);
-        wall = shown->shows + (now - shown->anchor) / 100 * shown->percent;
+        wall = shown->shows + (int64_t)((now - shown->anchor) * (shown->rate / 1e6));
         __atomic_thread_fence(__ATOMIC_ACQUIRE);
     } while ((before & 1) || before != __atomic_load_n(&shown->version, __ATOMIC_RELAXED));
     if (!before) return 0; /* nobody has set it yet */

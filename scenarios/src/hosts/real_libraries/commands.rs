@@ -1,5 +1,6 @@
 //! The commands that a recipe names, and where their programs are looked for.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -7,16 +8,19 @@ use std::process::{Command, Stdio};
 pub(super) fn command(words: &[String], path: &[String], folder: &Path) -> Command {
     let (program, arguments) = words.split_first().map_or(("", &[][..]), |(it, rest)| (it, rest));
     let mut command = Command::new(program);
+    command.env("PATH", search_path(path));
+    command.args(arguments).current_dir(folder).stdin(Stdio::null());
+    command
+}
+
+/// The `PATH` of a recipe's commands: these directories, then the usual ones.
+pub(super) fn search_path(path: &[String]) -> OsString {
     let mut folders: Vec<PathBuf> = path.iter().filter_map(|one| last_like(one)).collect();
     let usual = std::env::var_os("PATH").unwrap_or_default();
     folders.extend(std::env::split_paths(&usual));
     // Where servers are that only root starts.
     folders.extend(["/usr/sbin", "/usr/local/sbin"].map(PathBuf::from));
-    if let Ok(all) = std::env::join_paths(folders) {
-        command.env("PATH", all);
-    }
-    command.args(arguments).current_dir(folder).stdin(Stdio::null());
-    command
+    std::env::join_paths(folders).unwrap_or(usual)
 }
 
 /// The last folder whose name is like this, where `*` stands for any one name.

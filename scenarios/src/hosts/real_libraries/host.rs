@@ -1,35 +1,30 @@
-//! The host of a real run: applications, the resource that they guard, and the faults.
+//! The host of a library run: the applications, the storage that they guard, and the fault plan.
 //!
-//! Each adapter has an application here, the same that uses the reference locks, and the two stand still
-//! together. So what happens to a real holder is exact: it checks, it stops, it goes on and writes. The host
-//! alone stamps time. A client believes in its lock from when the host has read `granted` until it sends
-//! `release`, reads `lost`, or the client dies.
+//! Each adapter is driven by the same application as the built-in locks, and the two are paused
+//! together. The host assigns all timestamps. A client holds a lock from when the host reads
+//! `granted` until the host sends `release`, reads `lost`, or kills the client.
 //!
-//! Before anything is taken in, the output of every adapter is read to its end, and what was lost goes before
-//! what was granted: the slowness of the host must not look like two holders.
+//! The adapters and servers themselves run in an [`Environment`].
 
 mod applications;
 mod client;
 mod faults;
-mod hearing;
 mod node_faults;
 mod resource;
+mod responses;
 mod view;
 
-pub(super) use client::Client;
+pub(super) use view::Fence;
 
+use super::RealError;
 use super::adapter::Adapter;
+use super::environment::{Environment, Notice};
 use super::line_protocol::AdapterDescription;
 use super::lock::RealLock;
 use super::possible_holds::{PossibleHolds, ReleaseRule};
-use super::proxy::Proxy;
-use super::recipe::Recipe;
-use super::servers::{RunFolders, Servers};
-use super::{RealError, RealOptions};
-use crate::hosts::supervision::clocks::Epoch;
-use crate::scenario::Scenario;
-use locklab_protocols::contract::Guarantee;
-use locklab_protocols::contract::{Event, HostEvent, LockEvent, Semantics};
+use super::recipe::{ProcessRecipe, Recipe};
+use client::Client;
+use locklab_protocols::contract::{Event, Guarantee, HostEvent, LockEvent, Semantics};
 use locklab_protocols::id::{ClientId, Incarnation, NodeId, ServerId};
 use locklab_protocols::spec::Verdict;
 use locklab_protocols::time::Time;
@@ -39,145 +34,161 @@ use locklab_sim::fault::{Fault, FaultDuration, NodeFaults};
 use locklab_sim::fault_engine::{self, Engine, ScheduledAction};
 use locklab_sim::links::Links;
 use locklab_sim::observer::Roles;
-use locklab_sim::outcome::RunOutcome;
-use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use locklab_sim::outcome::{RunOutcome, TraceEntry};
 use resource::StorageDelivery;
+use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use view::View;
 
-/// The time for which the host sleeps, at the most.
-const GLANCE: Duration = Duration::from_millis(20);
+/// What to run.
+pub(super) struct RunSpec<'a> {
+    pub(super) adapter: &'a Adapter,
+    pub(super) recipe: &'a Recipe,
+    pub(super) plan: Arc<Plan>,
+    pub(super) seed: u64,
+    pub(super) lease: Duration,
+    /// Adapter options that override those of its file.
+    pub(super) options: Map<String, Value>,
+    pub(super) mode: RunMode,
+    pub(super) traces: bool,
+    /// Set to end the run.
+    pub(super) stop: &'a AtomicBool,
+}
 
-/// For how long at least a run goes on after the heal, as a share of its lease.
-const LEASES_AFTER_HEAL: u32 = 1;
+/// How closely a run follows its plan.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum RunMode {
+    /// The run has the plan's duration and fencing.
+    AsPlanned,
+    /// For slow runs that cannot be repeated: the storage is checked both with and without
+    /// fencing, and the run ends once every client has been granted a lock after the heal.
+    Condensed,
+}
 
-/// The host of a run.
-pub(super) struct Host<'a> {
-    adapter: &'a Adapter,
-    options: &'a RealOptions,
-    folders: &'a RunFolders,
+/// The state of a run.
+struct Host<'a> {
+    spec: &'a RunSpec<'a>,
+    environment: &'a mut dyn Environment,
     plan: Arc<Plan>,
-    lease: Duration,
-    /// How long a client waits for a lock that another one has.
-    waits: Duration,
-    epoch: Epoch,
-    seed: u64,
-    proxy: Arc<Proxy>,
-    servers: Servers,
+    /// How long an acquire may wait for a lock.
+    acquire_timeout: Duration,
+    servers: Vec<Server<'a>>,
     clients: Vec<Client>,
     abilities: AdapterDescription,
     lock: RealLock,
-    /// The resource as it comes out without a fence, and with one.
+    /// The storage, once for each fencing mode. Empty until the run starts.
     views: Vec<View>,
+    /// The links to the storage. The environment has those between clients and servers.
     links: Links,
     chance: Chance,
     in_flight: BTreeMap<(Time, u64), StorageDelivery>,
-    /// The faults that are upon the storage, and the number of its life.
     storage_faults: NodeFaults,
     storage_life: Incarnation,
     engine: Engine,
     agenda: BTreeMap<(Time, u64), ScheduledAction>,
-    /// Things that are due or on their way are counted, so that no two are the same.
+    /// Orders the entries of `agenda` and `in_flight` that are due at the same time.
     numbers: u64,
     roles: Roles,
     possible_holds: PossibleHolds,
+    /// The clients that were granted a lock after the heal.
     served: BTreeSet<ClientId>,
     healed: bool,
     steps: u64,
-    /// The strikes that have reset connections.
+    /// The fault injections that have already reset their connections.
     resets: BTreeSet<u64>,
-    /// The readings of a wrong clock when it was set, by fault and node.
+    /// The number of clock reads before a clock was changed, by fault and slot.
     clock_readings: BTreeMap<(usize, usize), u64>,
-    /// By how much the host was late, at the most: the machine had no time for it.
+    /// The longest time by which the host missed a deadline.
     late: Duration,
     notes: BTreeSet<String>,
 }
 
-/// A run that is over.
+/// A server as the host sees it.
+struct Server<'a> {
+    recipe: &'a ProcessRecipe,
+    incarnation: Incarnation,
+    faults: NodeFaults,
+}
+
+/// A finished run.
 pub(super) struct PlayedRun {
     pub(super) lock: RealLock,
-    /// The outcomes, each with whether tokens were checked in it.
-    pub(super) outcomes: Vec<(view::Fence, RunOutcome)>,
+    /// One outcome for each fencing mode, up to where the run ended. Empty if it never started.
+    pub(super) outcomes: Vec<(Fence, RunOutcome)>,
     pub(super) abilities: AdapterDescription,
-    pub(super) versions: Vec<String>,
     pub(super) late: Duration,
     pub(super) notes: BTreeSet<String>,
-    pub(super) interrupted: bool,
+    /// Whether the run was interrupted, or the error that ended it.
+    pub(super) interrupted: Result<bool, RealError>,
 }
 
-pub(super) use view::Fence;
-
-/// Plays a scenario with an adapter on real servers.
-pub(super) fn play(
-    (adapter, recipe): (&Adapter, &Recipe),
-    (scenario, seed): (&Scenario, u64),
-    folders: &RunFolders,
-    options: &RealOptions,
-) -> Result<PlayedRun, RealError> {
-    let plan = Arc::new(scenario.plan());
-    let servers = recipe.each().count();
-    let nodes: Vec<NodeId> = (0..servers)
-        .map(|slot| ServerId::at(slot).into())
-        .chain((0..plan.clients).map(|index| ClientId::at(index).into()))
-        .chain([NodeId::Storage])
-        .collect();
-    let proxy =
-        Proxy::start(&nodes, plan.faults.len(), seed).map_err(RealError::io("start a proxy"))?;
-    let proxy = Arc::new(proxy);
-    let running = Servers::start(recipe, folders, &proxy)?;
-    let lease = scenario.lock.lease().unwrap_or(adapter.about.lease);
-    let clients = (0..plan.clients).map(|index| Client::new(index, &plan, seed, folders));
-    let clients = clients.collect::<Result<_, _>>().map_err(RealError::io("make a clock"))?;
-    let nothing = Semantics::default();
-    let lock = RealLock {
-        name: "",
-        servers,
-        semantics: nothing,
-        promises: adapter.promises(recipe, lease),
-    };
-    let mut host = Host {
-        adapter,
-        options,
-        folders,
-        lease,
-        waits: lease * 2,
-        epoch: Epoch::now(),
-        seed,
-        proxy,
-        servers: running,
-        clients,
-        abilities: AdapterDescription::default(),
-        lock,
-        views: Vec::new(),
-        links: Links::new(&plan.network, &nodes),
-        chance: Chance::new(seed, &"storage"),
-        in_flight: BTreeMap::new(),
-        storage_faults: NodeFaults::default(),
-        storage_life: Incarnation(1),
-        engine: Engine::new(plan.clone(), nodes.len(), seed),
-        agenda: BTreeMap::new(),
-        numbers: 0,
-        roles: Roles::default(),
-        possible_holds: PossibleHolds::new(ReleaseRule::AfterLease(lease)),
-        served: BTreeSet::new(),
-        healed: false,
-        steps: 0,
-        resets: BTreeSet::new(),
-        clock_readings: BTreeMap::new(),
-        late: Duration::ZERO,
-        notes: BTreeSet::new(),
-        plan,
-    };
-    let ended = host.start_adapters().and_then(|()| host.run());
-    host.finish(ended)
+/// The nodes of a run, in slot order.
+pub(super) fn node_ids(servers: usize, clients: usize) -> Vec<NodeId> {
+    let servers = (0..servers).map(|slot| ServerId::at(slot).into());
+    let clients = (0..clients).map(|index| ClientId::at(index).into());
+    servers.chain(clients).chain([NodeId::Storage]).collect()
 }
 
-impl Host<'_> {
-    pub(super) fn time(&self) -> Time {
-        self.epoch.time()
+/// Starts the adapters and runs the plan.
+pub(super) fn play(spec: &RunSpec<'_>, environment: &mut dyn Environment) -> PlayedRun {
+    let mut host = Host::new(spec, environment);
+    let interrupted = host.start_adapters().and_then(|()| host.run());
+    host.finish(interrupted)
+}
+
+/// Starts the adapters without running anything, and returns the lock that they describe.
+pub(super) fn describe(
+    spec: &RunSpec<'_>,
+    environment: &mut dyn Environment,
+) -> Result<(RealLock, AdapterDescription), RealError> {
+    let mut host = Host::new(spec, environment);
+    host.start_adapters()?;
+    Ok((host.lock, host.abilities))
+}
+
+impl<'a> Host<'a> {
+    fn new(spec: &'a RunSpec<'a>, environment: &'a mut dyn Environment) -> Self {
+        let RunSpec { adapter, recipe, ref plan, seed, lease, .. } = *spec;
+        let server =
+            |recipe| Server { recipe, incarnation: Incarnation(1), faults: NodeFaults::default() };
+        let servers: Vec<Server<'_>> = recipe.each().map(server).collect();
+        let nodes = node_ids(servers.len(), plan.clients);
+        let (semantics, promises) = (Semantics::default(), adapter.promises(recipe, lease));
+        Self {
+            spec,
+            environment,
+            plan: plan.clone(),
+            acquire_timeout: lease * 2,
+            lock: RealLock { name: "", servers: servers.len(), semantics, promises },
+            servers,
+            clients: (0..plan.clients).map(|index| Client::new(index, plan, seed)).collect(),
+            abilities: AdapterDescription::default(),
+            views: Vec::new(),
+            links: Links::new(&plan.network, &nodes),
+            chance: Chance::new(seed, &"storage"),
+            in_flight: BTreeMap::new(),
+            storage_faults: NodeFaults::default(),
+            storage_life: Incarnation(1),
+            engine: Engine::new(plan.clone(), nodes.len(), seed),
+            agenda: BTreeMap::new(),
+            numbers: 0,
+            roles: Roles::default(),
+            possible_holds: PossibleHolds::new(ReleaseRule::AfterLease(lease)),
+            served: BTreeSet::new(),
+            healed: false,
+            steps: 0,
+            resets: BTreeSet::new(),
+            clock_readings: BTreeMap::new(),
+            late: Duration::ZERO,
+            notes: BTreeSet::new(),
+        }
+    }
+
+    fn time(&self) -> Time {
+        self.environment.now()
     }
 
     fn number(&mut self) -> u64 {
@@ -185,21 +196,21 @@ impl Host<'_> {
         self.numbers
     }
 
-    /// The position of a client among all nodes.
     fn slot_of(&self, client: usize) -> usize {
-        self.servers.all.len() + client
+        self.servers.len() + client
     }
 
+    /// The slot of the storage.
     fn storage(&self) -> usize {
         self.slot_of(self.clients.len())
     }
 
-    /// Starts all adapters, and learns what they can.
+    /// Starts all adapters, and takes the lock's semantics from their responses to `init`.
     fn start_adapters(&mut self) -> Result<(), RealError> {
         for client in 0..self.clients.len() {
             self.start_adapter(client)?;
         }
-        self.all_ready()?;
+        self.wait_until_ready()?;
         let AdapterDescription { leases, tokens, renews, reentrant, .. } = self.abilities;
         self.lock.semantics = Semantics {
             reentrant,
@@ -209,33 +220,33 @@ impl Host<'_> {
             ..Semantics::default()
         };
         self.possible_holds = PossibleHolds::new(match (leases, renews) {
-            (true, false) => ReleaseRule::AfterLease(self.lease),
-            (true, true) => ReleaseRule::AfterSilence(self.lease),
+            (true, false) => ReleaseRule::AfterLease(self.spec.lease),
+            (true, true) => ReleaseRule::AfterSilence(self.spec.lease),
             (false, _) => ReleaseRule::WithConnection,
         });
-        self.views = View::all(&self.lock, &self.plan, self.options.traces);
-        self.epoch = Epoch::now();
+        self.views = View::all(&self.lock, self.spec);
+        self.environment.start_run();
         Ok(())
     }
 
-    /// Plays the run; returns true if somebody stopped it.
+    /// Runs the plan. Returns true if it was interrupted.
     fn run(&mut self) -> Result<bool, RealError> {
         fault_engine::begin(self);
-        for slot in 0..self.servers.all.len() {
-            let life = Incarnation(self.servers.all[slot].life);
-            self.see(slot, HostEvent::Started(life))?;
+        for slot in 0..self.servers.len() {
+            self.see(slot, HostEvent::Started(self.servers[slot].incarnation))?;
         }
         for client in 0..self.clients.len() {
             self.begin_application(client)?;
         }
-        while !self.is_settled() {
-            if self.options.stop.load(Ordering::Relaxed) {
+        while !self.is_finished() {
+            if self.spec.stop.load(Ordering::Relaxed) {
                 return Ok(true);
             }
             self.turn()?;
-            self.sleep();
-            self.hear_all()?;
-            self.look_after_servers()?;
+            let (now, deadline) = (self.time(), self.next_deadline());
+            self.wait(deadline)?;
+            self.late = self.late.max(self.time().since(deadline.max(now)));
+            self.drain_adapter_output()?;
         }
         Ok(false)
     }
@@ -266,68 +277,59 @@ impl Host<'_> {
         }
     }
 
-    /// Waits until an adapter says something, or something is due.
-    fn sleep(&mut self) {
-        let now = self.time();
+    fn planned_end(&self) -> Time {
+        Time::ZERO + self.plan.heal_at + self.plan.settle
+    }
+
+    /// The next time at which the host has something to do.
+    fn next_deadline(&self) -> Time {
         let timers = self.clients.iter().filter_map(Client::next_due);
         let agenda = self.agenda.first_key_value().map(|((at, _), _)| *at);
         let in_flight = self.in_flight.first_key_value().map(|((at, _), _)| *at);
-        let next = timers.chain(agenda).chain(in_flight).min();
-        let time = next.map_or(GLANCE, |at| at.since(now)).min(GLANCE);
-        if time.is_zero() {
-            return;
-        }
-        let speaking = self.clients.iter().filter(|client| !client.stands());
-        let outputs = speaking.filter_map(|client| client.adapter.as_ref());
-        let mut outputs: Vec<PollFd<'_>> =
-            outputs.map(|adapter| PollFd::new(adapter.output(), PollFlags::POLLIN)).collect();
-        // A whole millisecond at least: the system counts in these.
-        let millis = u16::try_from(time.as_micros().div_ceil(1000)).unwrap_or(1);
-        let _woken = poll(&mut outputs, PollTimeout::from(millis));
-        drop(outputs);
-        if let Some(next) = next {
-            self.late = self.late.max(self.time().since(next.max(now)));
-        }
+        timers.chain(agenda).chain(in_flight).fold(self.planned_end(), Time::min)
     }
 
-    /// Servers that were started again may be ready now; those that ended by themselves are named.
-    fn look_after_servers(&mut self) -> Result<(), RealError> {
-        for slot in 0..self.servers.all.len() {
-            let server = &mut self.servers.all[slot];
-            server.lives()?;
-            if server.starts && server.faults.paused.is_empty() && server.is_ready() {
-                server.has_started();
-                let life = Incarnation(server.life);
-                self.see(slot, HostEvent::Started(life))?;
+    /// Lets the programs run, at most until `deadline`, and records what happened to them.
+    fn wait(&mut self, deadline: Time) -> Result<(), RealError> {
+        let mut notices = Vec::new();
+        let waited = self.environment.wait(deadline, &mut notices);
+        for notice in notices {
+            match notice {
+                Notice::ServerReady(slot) => {
+                    self.see(slot, HostEvent::Started(self.servers[slot].incarnation))?;
+                }
+                Notice::Hits { fault, count } => self.engine.bite_often(fault, count),
+                Notice::Trace(TraceEntry { at, what }) => {
+                    self.views
+                        .iter_mut()
+                        .for_each(|view| view.observer().record(at, || what.clone()));
+                }
             }
         }
-        Ok(())
+        waited
     }
 
-    /// Returns true if the run may end: the time is over, or everybody has been served after the heal.
-    fn is_settled(&self) -> bool {
-        let (now, heal) = (self.time(), Time::ZERO + self.plan.heal_at);
-        if now < heal + (self.lease * LEASES_AFTER_HEAL).min(self.plan.settle) {
-            return false;
-        }
-        let for_ever = |fault: &Fault| fault.kind.lasting() == FaultDuration::ForEver;
-        let all_served = || {
-            let clients = self.clients.iter().filter(|client| client.faults.down.is_empty());
-            clients.into_iter().all(|client| self.served.contains(&client.id))
-        };
-        now > heal + self.plan.settle || (!self.plan.faults.iter().any(for_ever) && all_served())
+    fn is_finished(&self) -> bool {
+        let is_permanent = |fault: &Fault| fault.kind.lasting() == FaultDuration::ForEver;
+        let is_served =
+            |client: &Client| !client.faults.down.is_empty() || self.served.contains(&client.id);
+        let may_end_early = self.spec.mode == RunMode::Condensed
+            && self.time() >= Time::ZERO + self.plan.heal_at + self.spec.lease
+            && !self.plan.faults.iter().any(is_permanent)
+            && self.clients.iter().all(is_served);
+        may_end_early || self.time() >= self.planned_end()
     }
 
-    /// The node at a position.
+    /// The node in a slot.
     fn node(&self, slot: usize) -> NodeId {
-        match slot.checked_sub(self.servers.all.len()) {
+        match slot.checked_sub(self.servers.len()) {
             None => ServerId::at(slot).into(),
             Some(client) if client < self.clients.len() => ClientId::at(client).into(),
             Some(_) => NodeId::Storage,
         }
     }
 
-    /// Takes in what was seen at a node, and lets the faults strike that waited for it.
+    /// Records an event at a node, and injects the faults that it triggers.
     fn see(&mut self, slot: usize, event: impl Into<Event>) -> Result<(), RealError> {
         let (at, node, event) = (self.time(), self.node(slot), event.into());
         for view in &mut self.views {
@@ -353,24 +355,18 @@ impl Host<'_> {
         }
     }
 
-    /// Ends all processes, and judges what happened if nothing went wrong.
-    fn finish(mut self, ended: Result<bool, RealError>) -> Result<PlayedRun, RealError> {
+    /// Evaluates what was observed.
+    fn finish(mut self, interrupted: Result<bool, RealError>) -> PlayedRun {
         let end = self.time();
-        let hanging = if matches!(ended, Ok(false)) { self.who_hangs() } else { Vec::new() };
+        let hanging =
+            if matches!(interrupted, Ok(false)) { self.hanging_adapters() } else { Vec::new() };
         self.count_clock_readings();
-        for (fault, felt) in self.proxy.bites().into_iter().enumerate() {
-            self.engine.bite_often(fault, felt);
-        }
-        let versions = if ended.is_ok() { self.servers.versions() } else { Vec::new() };
-        self.end_adapters();
-        self.servers.end();
-        let interrupted = ended?;
         let bites = self.engine.bites();
-        let (seed, steps) = (self.seed, self.steps);
+        let (seed, steps) = (self.spec.seed, self.steps);
         self.notes.extend(hanging.iter().cloned());
         let outcomes = self.views.into_iter().map(|view| {
             let (fence, mut outcome) = view.finish(seed, steps, end, bites.clone());
-            // Notes are in no report, and whoever reads one must not take this for a flaw of the lock.
+            // Reports omit notes, and a hanging adapter must not be mistaken for a bug in the lock.
             if let Some(Verdict::Broken { reason, .. }) =
                 outcome.verdicts.get_mut(&Guarantee::Progress)
             {
@@ -378,14 +374,13 @@ impl Host<'_> {
             }
             (fence, outcome)
         });
-        Ok(PlayedRun {
+        PlayedRun {
             lock: self.lock,
             outcomes: outcomes.collect(),
             abilities: self.abilities,
-            versions,
             late: self.late,
             notes: self.notes,
             interrupted,
-        })
+        }
     }
 }

@@ -37,7 +37,7 @@ struct PossibleHold {
     owner: Owner,
     /// The moment at which the lock was asked for.
     asked: Time,
-    /// The first moment at which a fault was upon its owner.
+    /// The first moment at which a fault was upon its owner or the servers.
     troubled: Option<Time>,
     /// True once its owner takes it for lost: the host gives it back, and may hear of the next grant first.
     is_let_go: bool,
@@ -103,6 +103,9 @@ impl PossibleHolds {
     /// A fault is upon a server.
     pub(super) fn servers_troubled(&mut self, now: Time) {
         self.servers_troubled = Some(now);
+        for one in self.locks.values_mut().flatten() {
+            one.troubled.get_or_insert(now);
+        }
     }
 
     /// The clock of a server is wrong from now on.
@@ -153,6 +156,15 @@ mod tests {
         assert_eq!(locks.granted(L1, owner(3), at(61), at(70)), [owner(1)]);
         locks.servers_troubled(at(80));
         assert_eq!(locks.granted(L1, owner(1), at(81), at(90)), [owner(2), owner(3)]);
+    }
+
+    #[test]
+    fn a_renewed_lease_can_expire_during_a_server_outage() {
+        let mut locks = PossibleHolds::new(ReleaseRule::AfterSilence(SECOND));
+        locks.granted(L1, owner(1), at(0), at(0));
+        locks.servers_troubled(at(10));
+        locks.servers_troubled(at(50));
+        assert_eq!(locks.granted(L1, owner(2), at(50), at(51)), [owner(1)]);
     }
 
     #[test]

@@ -26,10 +26,13 @@
 //! | `{link.2}` | a port that leads to the second process, and feels the faults of that link |
 
 use super::commands::first_line;
+use super::placeholder::first_invalid;
 use crate::input::read_input;
 use crate::scenario::ScenarioError;
+use locklab_sim::fault::DiskLoss;
 use locklab_sim::names::unknown;
 use locklab_sim::text::duration;
+use nix::unistd::{Gid, Uid, User, geteuid};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -252,17 +255,6 @@ impl Recipe {
             return Err((format!("count = {}", one.count), why));
         }
         let count = self.each().count();
-        let is_place = |place: &str| {
-            let (number, rest) = place.split_once('.').unwrap_or((place, ""));
-            let (place, other) = match number.parse::<usize>() {
-                Ok(number) => (rest, number),
-                Err(_) => (place, 1),
-            };
-            let link = place.strip_prefix("link.").map(str::parse::<usize>);
-            let is_link = link.is_some_and(|to| to.is_ok_and(|to| (1..=count).contains(&to)));
-            let is_known = ["dir", "number", "port"].contains(&place) || place.starts_with("port.");
-            (1..=count).contains(&other) && (is_known || is_link)
-        };
         if count == 0 {
             return Err((String::new(), "it has no `[[process]]`".to_owned()));
         }
@@ -280,17 +272,11 @@ impl Recipe {
                     format!("`{file}` is no name of a file in the folder of `{name}`"),
                 ));
             }
-            let commands =
-                process.prepare.iter().flatten().chain(&process.start).chain(&process.clean);
-            let checks = [Some(&process.ready), process.leads.as_ref(), process.flush.as_ref()];
-            let checks = checks.into_iter().flatten().flat_map(|check| &check.run);
-            for text in commands.chain(process.files.values()).chain(checks) {
-                let mut last = String::new();
-                let mut value = |place: &str| {
-                    last = format!("{{{place}}}");
-                    is_place(place).then(String::new)
-                };
-                filled(text, &mut value).map_err(|why| (last, format!("{why} in `{name}`")))?;
+            for text in process.templates() {
+                if let Some(invalid) = first_invalid(text, count) {
+                    let why = format!("`{invalid}` stands for nothing in `{name}`");
+                    return Err((invalid, why));
+                }
             }
         }
         Ok(())
@@ -327,52 +313,48 @@ impl Recipe {
         self.each().filter(|process| process.leads.is_some()).count() > 1
     }
 
+    /// The slots of the processes whose addresses a client is given.
+    pub(super) fn endpoint_slots(&self) -> Vec<usize> {
+        let serving = self.each().enumerate().filter(|(_, process)| process.serves);
+        let count = match self.clients_reach {
+            ClientTarget::Each => usize::MAX,
+            ClientTarget::Leader => 1,
+        };
+        serving.map(|(slot, _)| slot).take(count).collect()
+    }
+
     /// The recipes of all processes, one for each.
     pub(super) fn each(&self) -> impl Iterator<Item = &ProcessRecipe> {
         self.processes.iter().flat_map(|process| std::iter::repeat_n(process, process.count))
     }
 }
 
-/// Puts values in the places of a text that stand in braces. What a value does not know stays as it is,
-/// unless it looks like a place.
-///
-/// # Errors
-///
-/// If it looks like one: what it is.
-pub(super) fn filled(
-    text: &str,
-    value: &mut dyn FnMut(&str) -> Option<String>,
-) -> Result<String, String> {
-    let (mut done, mut rest) = (String::new(), text);
-    while let Some((before, after)) = rest.split_once('{') {
-        done += before;
-        let is_of_place = |sign: char| sign.is_ascii_alphanumeric() || sign == '.';
-        let place = after
-            .split_once('}')
-            .filter(|(place, _)| !place.is_empty() && place.chars().all(is_of_place));
-        match place {
-            Some((place, after)) => {
-                done += &value(place).ok_or_else(|| format!("`{{{place}}}` stands for nothing"))?;
-                rest = after;
-            }
-            None => {
-                done.push('{');
-                rest = after;
-            }
+impl ProcessRecipe {
+    /// The user and group to switch to before running its commands, if any.
+    pub(super) fn account(&self) -> Result<Option<(Uid, Gid)>, String> {
+        let Some(name) = self.user.as_ref().filter(|_| geteuid().is_root()) else {
+            return Ok(None);
+        };
+        let user = User::from_name(name).ok().flatten();
+        let user =
+            user.ok_or_else(|| format!("is to run as `{name}`, and there is no such user"))?;
+        Ok(Some((user.uid, user.gid)))
+    }
+
+    /// Returns true if a crash with this loss leaves it without its data.
+    pub(super) fn loses_data(&self, loss: DiskLoss) -> bool {
+        match loss {
+            DiskLoss::Kept => false,
+            DiskLoss::Wiped => true,
+            DiskLoss::UnsyncedLost => self.power_failure == Durability::Nothing,
         }
     }
-    Ok(done + rest)
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn places_are_filled_and_other_braces_stay() {
-        let mut value = |place: &str| (place == "port").then(|| "7000".to_owned());
-        assert_eq!(filled("a {port} b {port}", &mut value), Ok("a 7000 b 7000".to_owned()));
-        assert_eq!(filled("{ \"a\": {} }", &mut value), Ok("{ \"a\": {} }".to_owned()));
-        assert_eq!(filled("{prot}", &mut value), Err("`{prot}` stands for nothing".to_owned()));
+    /// Its commands and files: everything that may contain placeholders.
+    pub(super) fn templates(&self) -> impl Iterator<Item = &String> {
+        let commands = self.prepare.iter().flatten().chain(&self.start).chain(&self.clean);
+        let checks = [Some(&self.ready), self.leads.as_ref(), self.flush.as_ref()];
+        let checks = checks.into_iter().flatten().flat_map(|check| &check.run);
+        commands.chain(self.files.values()).chain(checks)
     }
 }

@@ -1,6 +1,7 @@
 //! Scenarios at another pace: the same situation with a shorter lease, and everything else in proportion.
 
 use super::RealError;
+use super::unsupported::unsupported_setting;
 use crate::scenario::Scenario;
 use locklab_protocols::time::nanos;
 use locklab_sim::text::parse_duration;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use toml::Value;
 
 /// The lease of scenarios that say none.
-const USUAL_LEASE: Duration = Duration::from_secs(10);
+pub(super) const USUAL_LEASE: Duration = Duration::from_secs(10);
 
 /// The keys of a scenario that hold words, or are about other locks.
 const NOT_TIMES: [&str; 7] =
@@ -22,13 +23,7 @@ const NOT_TIMES: [&str; 7] =
 ///
 /// If no time of the scenario can be as short or as long as that would be.
 pub fn scaled(scenario: &Scenario, lease: Duration) -> Result<Scenario, RealError> {
-    if let Some(key) = scenario.key_of_simulated_servers() {
-        let how = format!("sets `{key}`, but real servers take the time that they take");
-        return Err(RealError::Scenario { name: scenario.name.clone(), how });
-    }
-    if scenario.locks_of_nodes().next().is_some() {
-        let how =
-            "sets up the locks of single nodes, but adapters have one lease for all".to_owned();
+    if let Some(how) = unsupported_setting(scenario) {
         return Err(RealError::Scenario { name: scenario.name.clone(), how });
     }
     let before = scenario.lock.lease().unwrap_or(USUAL_LEASE);

@@ -8,8 +8,9 @@ pub(super) use watch::Watcher;
 
 use super::RealError;
 use super::clock::ClockLibrary;
+use super::placeholder::{Placeholder, fill};
 use super::proxy::Proxy;
-use super::recipe::{ClientTarget, ProcessRecipe, Recipe, filled};
+use super::recipe::{ClientTarget, ProcessRecipe, Recipe};
 use crate::hosts::supervision::clocks::Epoch;
 use crate::hosts::supervision::folder::Folder;
 use locklab_protocols::id::{NodeId, ServerId};
@@ -115,27 +116,11 @@ impl Places {
 
     /// A text of the recipe of a process, with everything in its place.
     pub(super) fn fill(&self, slot: usize, text: &str) -> Result<String, String> {
-        filled(text, &mut |place| self.value(slot, place))
-    }
-
-    fn value(&self, slot: usize, place: &str) -> Option<String> {
-        let (first, rest) = place.split_once('.').unwrap_or((place, ""));
-        if let Ok(number) = first.parse::<usize>() {
-            let other = number.checked_sub(1).filter(|other| *other < self.folders.len())?;
-            return self.value(other, rest);
-        }
-        match (first, rest) {
-            ("port", name) => Some(self.port(slot, name).ok()?.to_string()),
-            ("dir", "") => Some(self.folders[slot].display().to_string()),
-            ("number", "") => Some((slot + 1).to_string()),
-            ("link", number) => {
-                let other = number.parse::<usize>().ok()?.checked_sub(1)?;
-                (other < self.folders.len())
-                    .then(|| self.link(slot, other).ok())?
-                    .map(|it| it.to_string())
-            }
-            _ => None,
-        }
+        fill(text, (slot, self.folders.len()), &mut |placeholder| match placeholder {
+            Placeholder::Port(slot, name) => Some(self.port(slot, name).ok()?.to_string()),
+            Placeholder::Directory(slot) => Some(self.folders[slot].display().to_string()),
+            Placeholder::Link(from, to) => Some(self.link(from, to).ok()?.to_string()),
+        })
     }
 }
 
@@ -183,12 +168,6 @@ impl Servers {
     /// The addresses that a client gets, each through the proxy.
     pub(super) fn endpoints(&self, client: usize) -> io::Result<Vec<String>> {
         let proxy = &self.places.proxy;
-        let serving: Vec<usize> =
-            (0..self.all.len()).filter(|slot| self.all[*slot].recipe.serves).collect();
-        let reached = match self.recipe.clients_reach {
-            ClientTarget::Each => serving,
-            ClientTarget::Leader => serving.into_iter().take(1).collect(),
-        };
         let open = |slot: usize| {
             let port = proxy.open((client, slot), self.places.port(slot, "")?)?;
             if self.recipe.clients_reach == ClientTarget::Leader {
@@ -196,7 +175,7 @@ impl Servers {
             }
             Ok(format!("127.0.0.1:{port}"))
         };
-        reached.into_iter().map(open).collect()
+        self.recipe.endpoint_slots().into_iter().map(open).collect()
     }
 
     /// The servers that lead, by their own word.

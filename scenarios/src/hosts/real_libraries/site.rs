@@ -96,7 +96,11 @@ impl Site {
         self.folders(self.path("kits"), false)
     }
 
-    fn folders(&self, adapter: PathBuf, sets_clocks: bool) -> Result<RunFolders, RealError> {
+    pub(super) fn folders(
+        &self,
+        adapter: PathBuf,
+        sets_clocks: bool,
+    ) -> Result<RunFolders, RealError> {
         let folder = self.path(&format!("run-{}", self.runs.fetch_add(1, Ordering::Relaxed) + 1));
         std::fs::create_dir(&folder).map_err(RealError::io("make a folder"))?;
         let clocks = sets_clocks

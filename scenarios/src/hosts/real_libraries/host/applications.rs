@@ -3,7 +3,6 @@
 use super::Host;
 use super::client::{Ask, Next, ToDo};
 use crate::hosts::real_libraries::RealError;
-use crate::hosts::real_libraries::adapter_process::AdapterProcess;
 use crate::hosts::real_libraries::line_protocol::{
     AdapterOperation, AdapterRequest, AdapterSettings, LINE_PROTOCOL,
 };
@@ -14,29 +13,13 @@ use locklab_protocols::contract::{
 use locklab_protocols::id::{Incarnation, LockId};
 use locklab_protocols::storage::{StorageMessage, StorageOperation};
 use locklab_protocols::time::Time;
-use std::fs::File;
 
 impl Host<'_> {
     /// Starts the adapter of a client, in a new life, and asks it to get ready.
     pub(super) fn start_adapter(&mut self, client: usize) -> Result<(), RealError> {
-        let errors = self.folders.folder.join(format!("adapter-{}.log", client + 1));
-        let errors = File::options().create(true).append(true).open(errors);
-        let errors = errors.map_err(RealError::io("write a log"))?;
-        let mut variables = self.folders.variables();
-        if let Some(clock) = &self.clients[client].clock {
-            variables.extend(clock.variables().map(|(name, path)| (name, path.to_owned())));
-        }
-        let variables: Vec<_> =
-            variables.iter().map(|(name, path)| (*name, path.as_path())).collect();
-        let words = &self.adapter.about.command;
-        let process = AdapterProcess::start(words, &self.folders.adapter, &variables, errors);
-        let process = process.map_err(|error| RealError::Adapter {
-            name: self.adapter.about.name.clone(),
-            how: format!("`{}` cannot be started: {error}", words.join(" ")),
-        })?;
-        self.folders.watch(process.control.id());
+        self.environment.start_adapter(client)?;
         let one = &mut self.clients[client];
-        one.adapter = Some(process);
+        (one.is_up, one.restart_at) = (true, None);
         one.life += 1;
         one.asks.push_back(Ask::Init);
         self.ask_next(client)
@@ -56,8 +39,11 @@ impl Host<'_> {
         let mut any = false;
         loop {
             let now = self.time();
+            if self.clients[client].restart_at.is_some_and(|at| at <= now) {
+                self.start_adapter(client)?;
+            }
             let one = &mut self.clients[client];
-            if one.adapter.is_none() || one.stands() || one.busy_until > now {
+            if !one.is_up || one.is_paused() || one.busy_until > now {
                 return Ok(any);
             }
             if let Some(next) = one.effects.pop_front() {
@@ -187,7 +173,7 @@ impl Host<'_> {
     pub(super) fn ask_next(&mut self, client: usize) -> Result<(), RealError> {
         let now = self.time();
         let one = &self.clients[client];
-        if one.asked.is_some() || one.stands() || one.adapter.is_none() {
+        if one.asked.is_some() || one.is_paused() || !one.is_up {
             return Ok(());
         }
         let Some(ask) = one.asks.front().copied() else { return Ok(()) };
@@ -195,7 +181,7 @@ impl Host<'_> {
             Ask::Init => self.settings(client)?,
             Ask::Acquire(lock) => AdapterOperation::Acquire {
                 lock: lock.to_string(),
-                wait_ms: u64::try_from(self.waits.as_millis()).unwrap_or(u64::MAX),
+                wait_ms: u64::try_from(self.acquire_timeout.as_millis()).unwrap_or(u64::MAX),
             },
             Ask::Check(lock) => AdapterOperation::Check { lock: lock.to_string() },
             Ask::Release(lock) | Ask::LetGo(lock) => {
@@ -212,17 +198,14 @@ impl Host<'_> {
         one.asks.pop_front();
         one.requests += 1;
         one.asked = Some((one.requests, ask, now));
-        if let Some(adapter) = &mut one.adapter {
-            adapter.ask(&AdapterRequest { id: one.requests, operation });
-        }
+        self.environment.send(client, &AdapterRequest { id: one.requests, operation });
         Ok(())
     }
 
     fn settings(&self, client: usize) -> Result<AdapterOperation, RealError> {
         let one = &self.clients[client];
-        let endpoints = self.servers.endpoints(self.slot_of(client));
-        let mut options = self.adapter.about.options.clone();
-        options.extend(self.options.options.clone());
+        let mut options = self.spec.adapter.about.options.clone();
+        options.extend(self.spec.options.clone());
         Ok(AdapterOperation::Init(AdapterSettings {
             version: LINE_PROTOCOL,
             client: one.id.0,
@@ -230,8 +213,8 @@ impl Host<'_> {
             locks: (0..self.plan.workload.locks)
                 .map(|it| LockId::at(it as usize).to_string())
                 .collect(),
-            lease_ms: u64::try_from(self.lease.as_millis()).unwrap_or(u64::MAX),
-            endpoints: endpoints.map_err(RealError::io("open a port"))?,
+            lease_ms: u64::try_from(self.spec.lease.as_millis()).unwrap_or(u64::MAX),
+            endpoints: self.environment.endpoints(client)?,
             options,
         }))
     }

@@ -1,8 +1,5 @@
 //! One client: its adapter, its application, and what faults have made of them.
 
-use crate::hosts::real_libraries::adapter_process::AdapterProcess;
-use crate::hosts::real_libraries::clock::WallClock;
-use crate::hosts::real_libraries::servers::RunFolders;
 use locklab_protocols::application::{AppInput, AppTimer, Application};
 use locklab_protocols::contract::{Command, Effect, LockEvent, Never};
 use locklab_protocols::id::{ClientId, Incarnation, LockId, Owner};
@@ -12,17 +9,17 @@ use locklab_sim::Plan;
 use locklab_sim::chance::Chance;
 use locklab_sim::fault::NodeFaults;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::io;
 
 /// A client: an adapter, and the application that uses its lock.
 #[derive(Debug)]
-pub(in crate::hosts::real_libraries) struct Client {
-    pub(in crate::hosts::real_libraries) id: ClientId,
+pub(super) struct Client {
+    pub(super) id: ClientId,
     /// The number of its life.
     pub(super) life: u32,
-    /// Its adapter, while it is up.
-    pub(in crate::hosts::real_libraries) adapter: Option<AdapterProcess>,
-    pub(super) clock: Option<WallClock>,
+    /// True while its adapter process exists.
+    pub(super) is_up: bool,
+    /// When to restart an adapter whose `init` failed.
+    pub(super) restart_at: Option<Time>,
     pub(super) application: Application,
     pub(super) chance: Chance,
     /// The timers of the application that run.
@@ -40,7 +37,7 @@ pub(in crate::hosts::real_libraries) struct Client {
     pub(super) held: BTreeSet<LockId>,
     /// The number of checks that must still say `held` before the application goes on with its work.
     pub(super) checks: Option<usize>,
-    pub(in crate::hosts::real_libraries) faults: NodeFaults,
+    pub(super) faults: NodeFaults,
     /// Pauses that are over, while it stands still for another one.
     pub(super) stood: Vec<usize>,
     /// It is slow, and does nothing until then.
@@ -85,19 +82,13 @@ pub(super) enum Ask {
 }
 
 impl Client {
-    pub(super) fn new(
-        index: usize,
-        plan: &Plan,
-        seed: u64,
-        folders: &RunFolders,
-    ) -> io::Result<Self> {
+    pub(super) fn new(index: usize, plan: &Plan, seed: u64) -> Self {
         let id = ClientId::at(index);
-        let clock = |library| WallClock::new(library, folders.folder.join(format!("{id}.clock")));
-        Ok(Self {
+        Self {
             id,
             life: 0,
-            adapter: None,
-            clock: folders.clocks.as_ref().map(clock).transpose()?,
+            is_up: false,
+            restart_at: None,
             application: Application::new(id, plan.workload.clone(), false),
             chance: Chance::new(seed, &("application", id)),
             timers: BTreeMap::new(),
@@ -111,7 +102,7 @@ impl Client {
             faults: NodeFaults::default(),
             stood: Vec::new(),
             busy_until: Time::ZERO,
-        })
+        }
     }
 
     /// Its present life, as an owner of locks.
@@ -119,15 +110,15 @@ impl Client {
         Owner { client: self.id, incarnation: Incarnation(self.life) }
     }
 
-    /// Returns true if it stands still.
-    pub(in crate::hosts::real_libraries) fn stands(&self) -> bool {
+    /// Returns true if it is paused.
+    pub(super) fn is_paused(&self) -> bool {
         !self.faults.paused.is_empty()
     }
 
     /// The next moment at which it has something to do by itself.
-    pub(in crate::hosts::real_libraries) fn next_due(&self) -> Option<Time> {
-        if self.adapter.is_none() || self.stands() {
-            return None;
+    pub(super) fn next_due(&self) -> Option<Time> {
+        if !self.is_up || self.is_paused() {
+            return self.restart_at;
         }
         let has_work = !self.inputs.is_empty() || !self.effects.is_empty();
         let next = self.timers.values().min().copied();
@@ -137,6 +128,7 @@ impl Client {
 
     /// Forgets everything that was in the memory of its process.
     pub(super) fn forget(&mut self) {
+        self.is_up = false;
         self.timers.clear();
         self.inputs.clear();
         self.effects.clear();

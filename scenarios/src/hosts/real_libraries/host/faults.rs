@@ -1,11 +1,8 @@
-//! The host of a real run as a host of the fault engine: signals for processes, rules for the proxy, clocks
-//! that are shown wrong.
-//!
-//! What cannot be done to other people's programs is not felt, and a fault that nobody feels leaves a run
-//! without a verdict: a slow server, a disk that stalls or lies.
+//! Connects the fault engine to the host and its environment.
 
 use super::Host;
 use crate::hosts::real_libraries::RealError;
+use crate::hosts::real_libraries::environment::ClockChange;
 use locklab_protocols::contract::HostEvent;
 use locklab_protocols::time::Time;
 use locklab_sim::aim::NodeSet;
@@ -71,13 +68,13 @@ impl fault_engine::Host for Host<'_> {
     fn put_rule(&mut self, rule: LinkRule) {
         let LinkRule { strike, fault, from, to, policy, chance } = &rule;
         let (strike, fault, policy, chance) = (*strike, *fault, *policy, chance.clone());
-        // It comes once for each way, and connections go both.
+        // A cut has one rule per direction, but resets each connection once.
         if let FaultSpec::Cut(Cut { reset: Some(told), .. }) = &self.plan.faults[fault].kind
             && self.resets.insert(strike)
         {
-            self.proxy.reset(fault, from, to, *told);
+            self.environment.reset_connections(fault, from, to, *told);
         }
-        self.proxy.put(LinkRule {
+        self.environment.put_rule(LinkRule {
             strike,
             fault,
             from: from.clone(),
@@ -89,12 +86,12 @@ impl fault_engine::Host for Host<'_> {
     }
 
     fn lift_rules(&mut self, strike: u64) {
-        self.proxy.lift(strike);
+        self.environment.lift_rules(strike);
         self.links.rules.retain(|rule| rule.strike != strike);
     }
 
     fn begin_at(&mut self, slot: usize, fault: usize, what: NodeFault) -> Result<(), RealError> {
-        match slot.checked_sub(self.servers.all.len()) {
+        match slot.checked_sub(self.servers.len()) {
             None => self.begin_at_server(slot, fault, what),
             Some(client) if client < self.clients.len() => {
                 self.begin_at_client(slot, client, fault, what)
@@ -104,7 +101,7 @@ impl fault_engine::Host for Host<'_> {
     }
 
     fn end_at(&mut self, slot: usize, fault: usize, what: NodeFault) -> Result<(), RealError> {
-        match slot.checked_sub(self.servers.all.len()) {
+        match slot.checked_sub(self.servers.len()) {
             None => self.end_at_server(slot, fault, what),
             Some(client) if client < self.clients.len() => {
                 self.end_at_client(slot, client, fault, what)
@@ -114,8 +111,6 @@ impl fault_engine::Host for Host<'_> {
     }
 
     fn set_clock(&mut self, slot: usize, fault: usize, by: SignedDuration) {
-        self.count_from_now(slot, fault);
-        let set = self.clock(slot).map(|clock| clock.jump(by));
-        self.clock_was_set(slot, set);
+        self.change_clock(slot, fault, ClockChange::Jump(by));
     }
 }

@@ -1,21 +1,20 @@
-//! The effects of faults on processes that are not our own.
+//! Applies faults to servers, clients and the storage.
 
 use super::Host;
 use super::client::Next;
 use crate::hosts::real_libraries::RealError;
-use crate::hosts::real_libraries::clock::WallClock;
+use crate::hosts::real_libraries::environment::ClockChange;
 use crate::hosts::real_libraries::lock::{RealServer, SeenServers};
 use locklab_protocols::contract::{HostEvent, Servers};
 use locklab_protocols::id::ServerId;
 use locklab_sim::aim::{AimContext, NodeSet};
-use locklab_sim::fault::{Crash, FaultSpec, NodeFault};
-use std::io;
+use locklab_sim::fault::{Crash, FaultSpec, NodeFault, NodeFaults};
 
 impl Host<'_> {
     /// The servers, as they are seen from outside.
     pub(super) fn seen_servers(&self) -> SeenServers {
-        let leaders = self.servers.leaders();
-        let all = 0..self.servers.all.len();
+        let leaders = self.environment.leaders();
+        let all = 0..self.servers.len();
         SeenServers(
             all.map(|slot| RealServer { leads: leaders.contains(&ServerId::at(slot)) }).collect(),
         )
@@ -28,7 +27,7 @@ impl Host<'_> {
 
     /// A fault touches these nodes: leases may end unseen from now on.
     pub(super) fn trouble(&mut self, touched: &NodeSet) {
-        let (now, servers) = (self.time(), self.servers.all.len());
+        let (now, servers) = (self.time(), self.servers.len());
         for slot in touched.slots() {
             match slot.checked_sub(servers) {
                 None => self.possible_holds.servers_troubled(now),
@@ -47,43 +46,32 @@ impl Host<'_> {
         what: NodeFault,
     ) -> Result<(), RealError> {
         if let FaultSpec::Crash(Crash { flush: true, .. }) = &self.plan.faults[fault].kind {
-            if self.servers.all[slot].flush() {
-                self.engine.bite(fault);
-            }
+            self.environment.flush_server(slot, fault);
             return Ok(());
         }
-        let server = &mut self.servers.all[slot];
+        let server = &mut self.servers[slot];
+        let (was_up, was_paused) = (server.faults.down.is_empty(), is_paused(&server.faults));
         match what {
-            NodeFault::Paused => {
-                let stands = !server.faults.paused.is_empty();
-                if stands || server.stop() {
-                    server.faults.add(fault, what);
-                    if !stands {
-                        self.see(slot, HostEvent::Paused)?;
-                    }
+            NodeFault::Paused if was_up => {
+                server.faults.add(fault, what);
+                if !was_paused {
+                    self.environment.pause(slot);
+                    self.see(slot, HostEvent::Paused)?;
                 }
             }
             NodeFault::Crashed(loss) => {
                 server.faults.add(fault, what);
-                if server.kill() {
-                    server.faults.paused.clear();
-                    server.lose(loss)?;
+                server.faults.paused.clear();
+                if was_up {
+                    self.environment.kill(slot);
                     self.engine.bite(fault);
                     self.see(slot, HostEvent::Crashed)?;
-                } else {
-                    server.lose(loss)?;
+                }
+                if self.servers[slot].recipe.loses_data(loss) {
+                    self.environment.wipe_server(slot)?;
                 }
             }
-            NodeFault::ClockSet(_) | NodeFault::ClockStrobes { .. } => {
-                server.faults.add(fault, what)
-            }
-            NodeFault::ClockRate(percent) => self.clock_runs_at(slot, fault, percent),
-            NodeFault::ClockFrozen => self.clock_runs_at(slot, fault, 0),
-            // Nobody can do these to a program that does not know it.
-            NodeFault::Slow(_)
-            | NodeFault::DiskStalled
-            | NodeFault::DiskLies
-            | NodeFault::Operated(_) => {}
+            _ => self.begin_clock_fault(slot, fault, what),
         }
         Ok(())
     }
@@ -94,34 +82,24 @@ impl Host<'_> {
         fault: usize,
         what: NodeFault,
     ) -> Result<(), RealError> {
-        let server = &mut self.servers.all[slot];
-        let stood = server.faults.paused.contains(&fault);
+        let server = &mut self.servers[slot];
+        let (was_up, was_paused) = (server.faults.down.is_empty(), is_paused(&server.faults));
         server.faults.remove(fault, what);
         match what {
-            NodeFault::Paused if stood && server.faults.paused.is_empty() => {
-                server.go_on();
+            NodeFault::Paused if was_paused => {
                 self.engine.bite(fault);
-                self.see(slot, HostEvent::Resumed)?;
+                if !is_paused(&server.faults) {
+                    self.environment.resume(slot);
+                    self.see(slot, HostEvent::Resumed)?;
+                }
             }
-            NodeFault::Crashed(_) if !server.is_up() && server.faults.down.is_empty() => {
-                server.spawn()?;
-                server.process().into_iter().for_each(|process| self.folders.watch(process));
+            NodeFault::Crashed(_) if !was_up && server.faults.down.is_empty() => {
+                server.incarnation.0 += 1;
+                self.environment.restart_server(slot)?;
             }
-            NodeFault::ClockRate(_) | NodeFault::ClockFrozen => {
-                self.clock_runs_at(slot, fault, 100);
-            }
-            // Where the guards above do not hold, another fault of the kind lasts. The others leave nothing to do.
-            NodeFault::Paused
-            | NodeFault::Crashed(_)
-            | NodeFault::ClockSet(_)
-            | NodeFault::ClockStrobes { .. }
-            | NodeFault::Slow(_)
-            | NodeFault::DiskStalled
-            | NodeFault::DiskLies
-            | NodeFault::Operated(_) => {}
+            _ => self.end_clock_fault(slot, fault, what),
         }
-        let now = self.time();
-        self.possible_holds.servers_troubled(now);
+        self.possible_holds.servers_troubled(self.time());
         Ok(())
     }
 
@@ -134,32 +112,26 @@ impl Host<'_> {
     ) -> Result<(), RealError> {
         let one = &mut self.clients[client];
         match what {
-            NodeFault::Paused => {
-                let stands = one.stands();
-                let stops = one.adapter.as_mut().is_some_and(|adapter| adapter.control.stop());
-                if stops {
-                    one.faults.add(fault, what);
-                    if !stands {
-                        self.see(slot, HostEvent::Paused)?;
-                    }
+            NodeFault::Paused if one.is_up => {
+                let was_paused = one.is_paused();
+                one.faults.add(fault, what);
+                if !was_paused {
+                    self.environment.pause(slot);
+                    self.see(slot, HostEvent::Paused)?;
                 }
             }
             NodeFault::Crashed(_) => {
                 one.faults.add(fault, what);
-                if let Some(mut adapter) = one.adapter.take() {
-                    adapter.control.kill();
+                one.restart_at = None;
+                if one.is_up {
                     one.forget();
+                    self.environment.kill(slot);
                     self.engine.bite(fault);
                     self.see(slot, HostEvent::Crashed)?;
                 }
             }
-            NodeFault::Slow(_) | NodeFault::ClockSet(_) | NodeFault::ClockStrobes { .. } => {
-                one.faults.add(fault, what);
-            }
-            NodeFault::ClockRate(percent) => self.clock_runs_at(slot, fault, percent),
-            NodeFault::ClockFrozen => self.clock_runs_at(slot, fault, 0),
-            // A lock client that keeps something on a disk is beyond us, and so is what its servers keep for it.
-            NodeFault::DiskStalled | NodeFault::DiskLies | NodeFault::Operated(_) => {}
+            NodeFault::Slow(_) => one.faults.add(fault, what),
+            _ => self.begin_clock_fault(slot, fault, what),
         }
         Ok(())
     }
@@ -172,36 +144,23 @@ impl Host<'_> {
         what: NodeFault,
     ) -> Result<(), RealError> {
         let one = &mut self.clients[client];
-        let stood = one.faults.paused.contains(&fault);
+        let paused_by_it = one.faults.paused.contains(&fault);
         one.faults.remove(fault, what);
         match what {
-            NodeFault::Paused if stood => {
+            NodeFault::Paused if paused_by_it => {
                 one.stood.push(fault);
-                if !one.stands() {
-                    let stood = std::mem::take(&mut one.stood);
-                    if let Some(adapter) = &mut one.adapter {
-                        adapter.control.go_on();
-                    }
-                    self.engine.bite_all(&stood);
+                if !one.is_paused() {
+                    self.environment.resume(slot);
+                    self.engine.bite_all(&std::mem::take(&mut one.stood));
                     self.mix_after_pause(client);
                     self.see(slot, HostEvent::Resumed)?;
                     self.ask_next(client)?;
                 }
             }
-            NodeFault::Crashed(_) if one.adapter.is_none() && one.faults.down.is_empty() => {
+            NodeFault::Crashed(_) if !one.is_up && one.faults.down.is_empty() => {
                 self.start_adapter(client)?;
             }
-            NodeFault::ClockRate(_) | NodeFault::ClockFrozen => {
-                self.clock_runs_at(slot, fault, 100);
-            }
-            NodeFault::Paused
-            | NodeFault::Crashed(_)
-            | NodeFault::ClockSet(_)
-            | NodeFault::ClockStrobes { .. }
-            | NodeFault::Slow(_)
-            | NodeFault::DiskStalled
-            | NodeFault::DiskLies
-            | NodeFault::Operated(_) => {}
+            _ => self.end_clock_fault(slot, fault, what),
         }
         Ok(())
     }
@@ -293,47 +252,44 @@ impl Host<'_> {
         Ok(())
     }
 
-    /// The clock of a node, where it has one of its own.
-    pub(super) fn clock(&mut self, slot: usize) -> Option<&mut WallClock> {
-        match slot.checked_sub(self.servers.all.len()) {
-            None => self.servers.all[slot].clock.as_mut(),
-            Some(client) => self.clients.get_mut(client)?.clock.as_mut(),
+    /// Starts a fault that changes the speed of a clock. Jumps arrive through `set_clock`, and the
+    /// remaining faults are [rejected](crate::hosts::real_libraries::unsupported_fault) beforehand.
+    fn begin_clock_fault(&mut self, slot: usize, fault: usize, what: NodeFault) {
+        match what {
+            NodeFault::ClockRate(rate) => self.change_clock(slot, fault, ClockChange::Rate(rate)),
+            NodeFault::ClockFrozen => self.change_clock(slot, fault, ClockChange::Freeze),
+            _ => {}
         }
     }
 
-    /// The readings of a clock count as felt from now on.
-    pub(super) fn count_from_now(&mut self, slot: usize, fault: usize) {
-        let reads = self.clock(slot).map(|clock| clock.reads());
-        if let Some(reads) = reads {
-            self.clock_readings.entry((fault, slot)).or_insert(reads);
+    fn end_clock_fault(&mut self, slot: usize, fault: usize, what: NodeFault) {
+        match what {
+            NodeFault::ClockRate(_) => self.change_clock(slot, fault, ClockChange::Rate(100)),
+            NodeFault::ClockFrozen => self.change_clock(slot, fault, ClockChange::Thaw),
+            _ => {}
         }
     }
 
-    fn clock_runs_at(&mut self, slot: usize, fault: usize, percent: u32) {
-        self.count_from_now(slot, fault);
-        let set = self.clock(slot).map(|clock| clock.set_rate(percent));
-        self.clock_was_set(slot, set);
-    }
-
-    pub(super) fn clock_was_set(&mut self, slot: usize, set: Option<io::Result<()>>) {
-        let node = self.node(slot);
-        match set {
-            Some(Ok(())) if slot < self.servers.all.len() => self.possible_holds.clocks_are_wrong(),
-            Some(Ok(())) => {}
-            Some(Err(error)) => {
-                self.notes.insert(format!("the clock of {node} cannot be set: {error}"));
-            }
-            None => {
-                let why = "there is no C compiler here, or this is not Linux";
-                self.notes.insert(format!("the clock of {node} cannot be set: {why}"));
+    pub(super) fn change_clock(&mut self, slot: usize, fault: usize, change: ClockChange) {
+        // The storage has no clock.
+        if slot == self.storage() {
+            return;
+        }
+        self.clock_readings.entry((fault, slot)).or_insert(self.environment.clock_reads(slot));
+        match self.environment.change_clock(slot, change) {
+            Ok(()) if slot < self.servers.len() => self.possible_holds.clocks_are_wrong(),
+            Ok(()) => {}
+            Err(why) => {
+                self.clock_readings.remove(&(fault, slot));
+                self.notes.insert(format!("the clock of {} cannot be set: {why}", self.node(slot)));
             }
         }
     }
 
-    /// Wrong clocks were felt as often as they were read.
+    /// Counts each read of a changed clock as a hit of its fault.
     pub(super) fn count_clock_readings(&mut self) {
         for ((fault, slot), before) in std::mem::take(&mut self.clock_readings) {
-            let reads = self.clock(slot).map_or(0, |clock| clock.reads()).saturating_sub(before);
+            let reads = self.environment.clock_reads(slot).saturating_sub(before);
             self.engine.bite_often(fault, reads);
             if reads == 0 {
                 let node = self.node(slot);
@@ -342,4 +298,8 @@ impl Host<'_> {
             }
         }
     }
+}
+
+fn is_paused(faults: &NodeFaults) -> bool {
+    !faults.paused.is_empty()
 }

@@ -10,6 +10,10 @@ use locklab_protocols::storage::{Request, StorageMessage, StorageReply};
 use locklab_sim::fault::LinkFault;
 use locklab_sim::links::LinkRule;
 use locklab_sim::outcome::{Fate, TraceEvent};
+use std::time::Duration;
+
+/// How often delivery to a paused storage is retried.
+const REDELIVERY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A message on its way.
 #[derive(Clone, PartialEq, Debug)]
@@ -54,7 +58,7 @@ impl Host<'_> {
             if !self.storage_faults.paused.is_empty() {
                 // Its mailbox goes on; it is handed over when the storage does.
                 let number = self.number();
-                let later = now + super::GLANCE;
+                let later = now + REDELIVERY_INTERVAL;
                 self.in_flight.insert((later, number), StorageDelivery { from, to, sent, body });
                 return Ok(());
             }
@@ -68,8 +72,8 @@ impl Host<'_> {
         match body {
             StorageMessage::Request(request) => self.execute(from, request),
             StorageMessage::Reply { .. } => {
-                let one = &mut self.clients[to - self.servers.all.len()];
-                if one.adapter.is_some() {
+                let one = &mut self.clients[to - self.servers.len()];
+                if one.is_up {
                     let input = Input::Message { from: NodeId::Storage, body };
                     one.inputs.push_back(Next::Input(input));
                 }

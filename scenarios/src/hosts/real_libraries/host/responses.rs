@@ -1,14 +1,12 @@
-//! The words of adapters, and what the host makes of them.
+//! Handles the responses and notifications of adapters.
 
 use super::Host;
 use super::client::{Ask, Next};
 use crate::hosts::real_libraries::RealError;
-use crate::hosts::real_libraries::adapter_process::{ENDS_WITHIN, HeardLines, last_words};
 use crate::hosts::real_libraries::line_protocol::{
     AdapterAnswer, AdapterDescription, AdapterEvent, AdapterLine, AdapterMessage, AdapterResult,
     ReleaseOutcome,
 };
-use crate::hosts::supervision::clocks::Epoch;
 use locklab_protocols::contract::{Completion, Event, Input, LockEvent};
 use locklab_protocols::id::{LockId, NodeId, Token, Version};
 use locklab_protocols::storage::{Request, StorageMessage, StorageOperation, StorageReply};
@@ -16,32 +14,38 @@ use locklab_protocols::time::Time;
 use std::time::Duration;
 
 /// The time that adapters may take to get ready.
-const PATIENCE: Duration = Duration::from_secs(60);
+const INIT_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The delay before a restarted adapter whose `init` failed is started again.
+const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 impl Host<'_> {
     /// Waits until every adapter is ready.
-    pub(super) fn all_ready(&mut self) -> Result<(), RealError> {
-        let begun = Epoch::now();
+    pub(super) fn wait_until_ready(&mut self) -> Result<(), RealError> {
+        let deadline = self.time() + INIT_TIMEOUT;
+        // An adapter that was loaded in advance may have failed already.
+        self.drain_adapter_output()?;
         while let Some(client) = self.clients.iter().position(|client| client.asked.is_some()) {
-            if begun.elapsed() > PATIENCE {
-                return Err(self.offended(client, "it did not answer `init` within a minute"));
+            if self.time() >= deadline {
+                return Err(self.adapter_error(client, "it did not answer `init` within a minute"));
             }
-            self.sleep();
-            self.hear_all()?;
+            self.wait(deadline)?;
+            self.drain_adapter_output()?;
         }
         Ok(())
     }
 
-    /// Reads what all adapters have said until now. What was lost goes first, though never before its own grant.
-    pub(super) fn hear_all(&mut self) -> Result<(), RealError> {
+    /// Handles all pending adapter output. Losses are handled before the grants of other clients, so
+    /// that a slow host does not observe two holders.
+    pub(super) fn drain_adapter_output(&mut self) -> Result<(), RealError> {
         let mut answers = Vec::new();
         let (mut notices, mut later) = (Vec::new(), Vec::new());
-        for (client, one) in self.clients.iter_mut().enumerate() {
-            if one.stands() {
+        for (client, one) in self.clients.iter().enumerate() {
+            if !one.is_up || one.is_paused() {
                 continue;
             }
-            let Some(adapter) = &mut one.adapter else { continue };
-            let HeardLines { lines, offence, over, .. } = adapter.hear();
+            let lines = self.environment.receive(client);
+            let lines = lines.map_err(|how| self.adapter_error(client, &how))?;
             let mut is_granted = false;
             for line in lines {
                 match line {
@@ -53,13 +57,6 @@ impl Host<'_> {
                     }
                 }
             }
-            if let Some(offence) = offence {
-                return Err(self.offended(client, &offence));
-            }
-            if over {
-                let how = adapter.end();
-                return Err(self.offended(client, &how));
-            }
         }
         for (client, notice) in notices {
             self.notice(client, &notice)?;
@@ -67,6 +64,10 @@ impl Host<'_> {
         // A grant that is over already came before those that are not.
         answers.sort_by_key(|(client, _)| later.iter().all(|(other, _)| other != client));
         for (client, answer) in answers {
+            // An earlier response may have triggered a crash of this client.
+            if !self.clients[client].is_up {
+                continue;
+            }
             self.answer(client, answer)?;
             for (_, notice) in later.extract_if(.., |(other, _)| *other == client) {
                 self.notice(client, &notice)?;
@@ -76,9 +77,9 @@ impl Host<'_> {
     }
 
     /// Names the adapters that owe an answer for a lease longer than an acquire may wait.
-    pub(super) fn who_hangs(&self) -> Vec<String> {
-        let (now, patience) = (self.time(), self.waits + self.lease);
-        let running = self.clients.iter().filter(|one| one.adapter.is_some() && !one.stands());
+    pub(super) fn hanging_adapters(&self) -> Vec<String> {
+        let (now, patience) = (self.time(), self.acquire_timeout + self.spec.lease);
+        let running = self.clients.iter().filter(|one| one.is_up && !one.is_paused());
         running
             .filter(|one| one.asked.is_some_and(|(_, _, at)| now.since(at) > patience))
             .map(|one| {
@@ -87,11 +88,11 @@ impl Host<'_> {
             .collect()
     }
 
-    /// An adapter did what no adapter may do: what, with its last words.
-    pub(super) fn offended(&self, client: usize, how: &str) -> RealError {
-        let errors = self.folders.folder.join(format!("adapter-{}.log", client + 1));
-        let last: String = last_words(&errors).iter().map(|line| format!("\n  {line}")).collect();
-        let name = self.adapter.about.name.clone();
+    /// An error that names the client, with the end of its adapter's standard error.
+    pub(super) fn adapter_error(&self, client: usize, how: &str) -> RealError {
+        let tail = self.environment.stderr_tail(client);
+        let last: String = tail.iter().map(|line| format!("\n  {line}")).collect();
+        let name = self.spec.adapter.about.name.clone();
         let id = self.clients[client].id;
         RealError::Adapter { name, how: format!("as {id}, {how}{last}") }
     }
@@ -99,7 +100,7 @@ impl Host<'_> {
     fn notice(&mut self, client: usize, notice: &AdapterMessage) -> Result<(), RealError> {
         let Some(lock) = self.known(&notice.lock) else {
             let said = format!("it spoke of `{}`, which is none of its locks", notice.lock);
-            return Err(self.offended(client, &said));
+            return Err(self.adapter_error(client, &said));
         };
         match notice.event {
             AdapterEvent::Lost => self.lost(client, lock),
@@ -135,7 +136,7 @@ impl Host<'_> {
         let one = &mut self.clients[client];
         let Some((_, ask, at)) = one.asked.filter(|(id, ..)| *id == answer.id) else {
             let said = format!("it answered request {}, which is not open", answer.id);
-            return Err(self.offended(client, &said));
+            return Err(self.adapter_error(client, &said));
         };
         one.asked = None;
         self.take(client, ask, at, answer.result)?;
@@ -154,7 +155,7 @@ impl Host<'_> {
             (Ask::Acquire(lock), AdapterResult::Granted { token, .. }) => {
                 if token.is_some() != self.abilities.tokens {
                     let said = "`init` and `acquire` do not agree on whether grants carry tokens";
-                    return Err(self.offended(client, said));
+                    return Err(self.adapter_error(client, said));
                 }
                 self.granted(client, lock, token.map(Token), asked_at)
             }
@@ -206,10 +207,14 @@ impl Host<'_> {
             (Ask::Resource(request), AdapterResult::Rejected) => {
                 self.resource(client, request, StorageReply::Stale(Token::default()))
             }
-            (_, AdapterResult::Failed { why }) => Err(self.offended(client, &why)),
+            (Ask::Init, AdapterResult::Failed { why }) if self.clients[client].life > 1 => {
+                self.retry_start(client, &why);
+                Ok(())
+            }
+            (_, AdapterResult::Failed { why }) => Err(self.adapter_error(client, &why)),
             (ask, result) => {
                 let result = serde_json::to_string(&result).unwrap_or_default();
-                Err(self.offended(client, &format!("{result} is no answer to {ask:?}")))
+                Err(self.adapter_error(client, &format!("{result} is no answer to {ask:?}")))
             }
         }
     }
@@ -219,6 +224,15 @@ impl Host<'_> {
         self.abilities = abilities;
         // Before the run begins nobody watches.
         if self.views.is_empty() { Ok(()) } else { self.begin_application(client) }
+    }
+
+    /// A restarted adapter may fail to connect because of another fault. Like a process supervisor,
+    /// the host starts it again later.
+    fn retry_start(&mut self, client: usize, why: &str) {
+        self.environment.kill(self.slot_of(client));
+        self.clients[client].forget();
+        self.clients[client].restart_at = Some(self.time() + RESTART_DELAY);
+        self.notes.insert(format!("`init` failed after a restart: {}", in_short(why)));
     }
 
     /// A release is over. If the server did not know the owner any more, its lease ended before, unseen.
@@ -257,7 +271,7 @@ impl Host<'_> {
         self.see(self.slot_of(client), event)?;
         let one = &mut self.clients[client];
         // A fault may have struck at this very event.
-        if one.life == life && one.adapter.is_some() {
+        if one.life == life && one.is_up {
             one.inputs.push_back(Next::Hear(event));
         }
         Ok(())
@@ -288,25 +302,6 @@ impl Host<'_> {
         let from = NodeId::Storage;
         self.clients[client].inputs.push_back(Next::Input(Input::Message { from, body }));
         Ok(())
-    }
-
-    /// Ends all adapters: they are asked nothing more, and killed if they do not end then.
-    pub(super) fn end_adapters(&mut self) {
-        for client in &mut self.clients {
-            if let Some(adapter) = &mut client.adapter {
-                adapter.control.go_on();
-                adapter.asks_no_more();
-            }
-        }
-        let begun = Epoch::now();
-        for client in &mut self.clients {
-            let Some(mut adapter) = client.adapter.take() else { continue };
-            // One that waits for a lock may take as long as that does.
-            while !adapter.control.is_over() && begun.elapsed() < ENDS_WITHIN / 10 {
-                std::thread::sleep(Duration::from_millis(1));
-            }
-            adapter.control.kill();
-        }
     }
 }
 

@@ -3,6 +3,7 @@
 //! Both see every operation of every client. Applications hear the answers of the first. So one run says what
 //! a stale holder does to data that nobody defends, and what is left of that where tokens are checked.
 
+use super::{RunMode, RunSpec};
 use crate::hosts::real_libraries::lock::RealLock;
 use locklab_protocols::contract::{
     Effect, Effects, Event, Fencing, Input, Machine, Node, StorageEvent, WorkEvent,
@@ -12,7 +13,6 @@ use locklab_protocols::storage::{
     Request, Storage, StorageMessage, StorageOperation, StorageReply,
 };
 use locklab_protocols::time::Time;
-use locklab_sim::Plan;
 use locklab_sim::fault::DiskLoss;
 use locklab_sim::observer::Observer;
 use locklab_sim::outcome::{Bites, RunOutcome};
@@ -39,13 +39,15 @@ pub(super) struct View {
 }
 
 impl View {
-    /// Without a fence; and with the one of the scenario too, if the grants of the lock carry tokens.
-    pub(super) fn all(lock: &RealLock, plan: &Plan, traces: bool) -> Vec<Self> {
-        let fenced = match plan.fencing {
-            Fencing::None => Fencing::ReadsAndWrites,
-            other => other,
+    /// One view for each fencing mode that the run checks.
+    pub(super) fn all(lock: &RealLock, spec: &RunSpec<'_>) -> Vec<Self> {
+        let RunSpec { ref plan, mode, traces, .. } = *spec;
+        let all = match (mode, plan.fencing) {
+            (RunMode::AsPlanned, fencing) => vec![fencing],
+            (RunMode::Condensed, _) if !lock.semantics.fenced => vec![Fencing::None],
+            (RunMode::Condensed, Fencing::None) => vec![Fencing::None, Fencing::ReadsAndWrites],
+            (RunMode::Condensed, fencing) => vec![Fencing::None, fencing],
         };
-        let all = [Fencing::None, fenced].into_iter().take(1 + usize::from(lock.semantics.fenced));
         let view = |fencing| {
             let mut machine = Machine::default();
             machine.start(|disk| Storage::new(fencing, disk));
@@ -53,7 +55,7 @@ impl View {
             let (read, written, known) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
             Self { fencing, machine, observer, read, written, known, doubts: Vec::new() }
         };
-        all.map(view).collect()
+        all.into_iter().map(view).collect()
     }
 
     pub(super) fn observe(&mut self, at: Time, node: NodeId, event: &Event) {

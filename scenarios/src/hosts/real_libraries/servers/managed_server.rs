@@ -5,11 +5,10 @@ use crate::hosts::real_libraries::RealError;
 use crate::hosts::real_libraries::adapter_process::last_words;
 use crate::hosts::real_libraries::clock::WallClock;
 use crate::hosts::real_libraries::commands::{command, first_line};
-use crate::hosts::real_libraries::recipe::{Durability, ProcessRecipe, ServerCheck};
+use crate::hosts::real_libraries::recipe::{ProcessRecipe, ServerCheck};
 use crate::hosts::supervision::control::{End, ProcessControl};
-use locklab_sim::fault::{DiskLoss, NodeFaults};
 use nix::sys::signal::Signal;
-use nix::unistd::{Gid, Uid, User, chown, geteuid};
+use nix::unistd::chown;
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
@@ -34,12 +33,9 @@ pub(in crate::hosts::real_libraries) struct ManagedServer {
     prepared: PathBuf,
     places: Arc<Places>,
     control: Option<ProcessControl>,
-    /// The number of its starts.
-    pub(in crate::hosts::real_libraries) life: u32,
     /// True from its start until it is ready.
     pub(in crate::hosts::real_libraries) starts: bool,
     pub(in crate::hosts::real_libraries) clock: Option<WallClock>,
-    pub(in crate::hosts::real_libraries) faults: NodeFaults,
 }
 
 impl ManagedServer {
@@ -61,10 +57,8 @@ impl ManagedServer {
             prepared: folders.prepared.join(&recipe.name),
             places: places.clone(),
             control: None,
-            life: 0,
             starts: false,
             clock,
-            faults: NodeFaults::default(),
         })
     }
 
@@ -83,19 +77,13 @@ impl ManagedServer {
         self.folder.with_extension("log")
     }
 
-    /// The user that it runs as, if that is another one.
-    fn user(&self) -> Option<(Uid, Gid)> {
-        let name = self.recipe.user.as_ref().filter(|_| geteuid().is_root())?;
-        User::from_name(name).ok().flatten().map(|user| (user.uid, user.gid))
-    }
-
     /// One of its commands, in its folder and as its user.
     fn command(&self, words: &[String]) -> Result<Command, RealError> {
         let fill = |word: &String| self.places.fill(self.slot, word);
         let words: Vec<String> =
             words.iter().map(fill).collect::<Result<_, _>>().map_err(|why| self.failed(&why))?;
         let mut command = command(&words, &self.recipe.path, &self.folder);
-        if let Some((user, group)) = self.user() {
+        if let Some((user, group)) = self.recipe.account().map_err(|why| self.failed(&why))? {
             command.uid(user.as_raw()).gid(group.as_raw());
         }
         let log = File::options().create(true).append(true).open(self.log());
@@ -107,10 +95,8 @@ impl ManagedServer {
 
     /// Fills its empty folder.
     pub(super) fn prepare(&mut self) -> Result<(), RealError> {
-        if let (Some(name), true, None) = (&self.recipe.user, geteuid().is_root(), self.user()) {
-            return Err(self.failed(&format!("is to run as `{name}`, and there is no such user")));
-        }
-        let owned = |path: &Path| match self.user() {
+        let account = self.recipe.account().map_err(|why| self.failed(&why))?;
+        let owned = |path: &Path| match account {
             Some((user, group)) => chown(path, Some(user), Some(group)).map_err(io::Error::from),
             None => Ok(()),
         };
@@ -160,7 +146,6 @@ impl ManagedServer {
             self.failed(&format!("cannot be started: `{program}`: {error}"))
         })?;
         self.control = Some(ProcessControl::of_all(child.id()).map_err(RealError::io("start"))?);
-        self.life += 1;
         self.starts = true;
         Ok(())
     }
@@ -213,23 +198,12 @@ impl ManagedServer {
         })
     }
 
-    /// Takes from its disk what a crash takes. It must be down.
-    pub(in crate::hosts::real_libraries) fn lose(
-        &mut self,
-        loss: DiskLoss,
-    ) -> Result<(), RealError> {
-        let is_lost = match loss {
-            DiskLoss::Kept => false,
-            DiskLoss::Wiped => true,
-            DiskLoss::UnsyncedLost => self.recipe.power_failure == Durability::Nothing,
-        };
-        if is_lost {
-            self.clean();
-            std::fs::remove_dir_all(&self.folder).map_err(RealError::io("empty a folder"))?;
-            std::fs::create_dir_all(&self.folder).map_err(RealError::io("make a folder"))?;
-            self.prepare()?;
-        }
-        Ok(())
+    /// Replaces its data with a freshly prepared directory. It must be down.
+    pub(in crate::hosts::real_libraries) fn wipe(&mut self) -> Result<(), RealError> {
+        self.clean();
+        std::fs::remove_dir_all(&self.folder).map_err(RealError::io("empty a folder"))?;
+        std::fs::create_dir_all(&self.folder).map_err(RealError::io("make a folder"))?;
+        self.prepare()
     }
 
     /// Deletes all that it keeps while it runs; false if it cannot.

@@ -1,0 +1,192 @@
+//! A library that is ready to run in virtual time, and its entry in a registry.
+
+use super::environment::VirtualEnvironment;
+use super::layout::Layout;
+use super::lock::LibraryLock;
+use super::programs::hash_files;
+use super::workers::Workers;
+use crate::artifact::Programs;
+use crate::real::adapter::AdapterFiles;
+use crate::real::host::{self, RunMode, RunSpec};
+use crate::real::line_protocol::AdapterDescription;
+use crate::real::scaled::USUAL_LEASE;
+use crate::real::{Adapter, RealError, RealLock, Recipe, Site, known_name, recipe_text};
+use crate::registry::Registry;
+use crate::scenario::KnownLocks;
+use crate::search::shape;
+use locklab_protocols::family::{Description, Setting, Values};
+use locklab_sim::Plan;
+use locklab_virtual_time::Config;
+use serde_json::Map;
+use std::collections::BTreeSet;
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
+
+/// Receives a problem that ended a run or made it irreproducible.
+type Warn = dyn Fn(&str) + Send + Sync;
+
+/// An adapter on a server recipe, ready to run in virtual time.
+pub struct VirtualLibrary {
+    pub(super) layout: Arc<Layout>,
+    pub(super) workers: Workers,
+    /// The name, servers and semantics. The promises depend on the scenario's lease.
+    pub(super) lock: RealLock,
+    /// The trace hashes of the failing runs that were already repeated.
+    pub(super) confirmed: Mutex<BTreeSet<u64>>,
+    abilities: AdapterDescription,
+    /// The files that the servers and an adapter read while starting.
+    files: Vec<PathBuf>,
+    programs: OnceLock<Programs>,
+    warn: Box<Warn>,
+    /// The shapes of the warnings so far.
+    warned: Mutex<BTreeSet<String>>,
+    /// Owns the directories in `layout`, and so is dropped last.
+    _site: Site,
+}
+
+impl VirtualLibrary {
+    /// The name in reports: `ADAPTER@RECIPE`. No built-in lock has such a name.
+    pub fn name_of(adapter: &Adapter, recipe: &Recipe) -> String {
+        format!("{}@{}", adapter.about.name, recipe.name)
+    }
+
+    /// Checks that this machine can run programs in virtual time.
+    ///
+    /// # Errors
+    ///
+    /// Returns what is missing.
+    pub fn check_platform() -> Result<(), String> {
+        locklab_virtual_time::probe().map_err(|error| error.to_string())
+    }
+
+    /// Starts the servers and one adapter once, to check that they work and to learn the lock's
+    /// semantics. `warn` later receives each distinct problem that ends a run.
+    ///
+    /// # Errors
+    ///
+    /// If a program is not installed, does not start, or cannot run in virtual time.
+    pub fn open(
+        site: Site,
+        (adapter, recipe): (Adapter, Recipe),
+        warn: impl Fn(&str) + Send + Sync + 'static,
+    ) -> Result<Self, RealError> {
+        if let Some(how) = site.why_not(&adapter) {
+            return Err(RealError::Adapter { name: adapter.about.name, how });
+        }
+        if let Some(how) = recipe.why_not() {
+            return Err(RealError::Server { name: recipe.name, how: format!("is {how}") });
+        }
+        let name = known_name(&Self::name_of(&adapter, &recipe));
+        let folders = site.folders(site.folder_of(&adapter)?, false)?;
+        let layout = Arc::new(Layout::new(adapter, recipe, folders));
+        let plan = Arc::new(Plan { clients: 1, ..Plan::default() });
+        let mut environment = VirtualEnvironment::start(&layout, &plan, Config::default())?;
+        let spec = run_spec(&layout, plan, USUAL_LEASE, 0);
+        let (lock, abilities) = host::describe(&spec, &mut environment)?;
+        Ok(Self {
+            lock: RealLock { name, ..lock },
+            confirmed: Mutex::default(),
+            abilities,
+            files: environment.world.files_read(),
+            workers: Workers::new(Arc::clone(&layout)),
+            layout,
+            programs: OnceLock::new(),
+            warn: Box::new(warn),
+            warned: Mutex::default(),
+            _site: site,
+        })
+    }
+
+    /// Adds the library to a registry, and lets scenario files name it.
+    #[must_use]
+    pub fn add_to(self, registry: Registry) -> Registry {
+        let lease = Setting {
+            key: "lease".to_owned(),
+            about: "The lease or session timeout that the adapter is given.".to_owned(),
+            values: Values::Duration { least: "1s".to_owned(), most: "1h".to_owned() },
+            default: humantime::format_duration(USUAL_LEASE).to_string(),
+            read_by: None,
+        };
+        let about = known_name(&self.layout.adapter.about.about);
+        let description = Description {
+            settings: vec![lease],
+            turns: 1,
+            ..Description::of_one(&self.lock, about)
+        };
+        KnownLocks::add_to_program(vec![description.clone()]);
+        let library = Arc::new(self);
+        registry.with_setup(description, move |scenario| {
+            LibraryLock::new(Arc::clone(&library), scenario.lock.lease().unwrap_or(USUAL_LEASE))
+        })
+    }
+
+    /// The names of a shipped adapter and recipe, or the absolute paths of others: the arguments
+    /// that select this library from any working directory.
+    pub fn sources(&self) -> (String, String) {
+        let Layout { adapter, recipe, .. } = &*self.layout;
+        let absolute = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        let adapter = match &adapter.path {
+            Some(path) => absolute(path).display().to_string(),
+            None => adapter.about.name.clone(),
+        };
+        let server = match recipe_text(&recipe.called) {
+            Ok(_) => recipe.called.clone(),
+            Err(_) => absolute(Path::new(&recipe.called)).display().to_string(),
+        };
+        (adapter, server)
+    }
+
+    /// The programs that its runs depend on. They are hashed on the first call.
+    pub fn programs(&self) -> &Programs {
+        self.programs.get_or_init(|| {
+            let (adapter, server) = self.sources();
+            let definitions = [&adapter, &server].map(PathBuf::from);
+            let mut files = self.files.clone();
+            files.extend(definitions.into_iter().filter(|path| path.is_absolute()));
+            // It contains the engine, the adapter kits, and the shipped adapters and recipes.
+            files.extend(std::env::current_exe());
+            if matches!(self.layout.adapter.files, AdapterFiles::Folder(_)) {
+                files.push(self.layout.folders.adapter.join(&self.layout.adapter.about.command[0]));
+            }
+            let library = format!("{} {}", self.abilities.name, self.abilities.version);
+            Programs { adapter, server, library, files: hash_files(&files) }
+        })
+    }
+
+    /// Reports a problem, unless a similar one was reported before.
+    pub(super) fn warn_once(&self, context: &str, problem: &str) {
+        if self.warned.lock().unwrap_or_else(PoisonError::into_inner).insert(shape(problem)) {
+            (self.warn)(&format!("{} {context}: {problem}", self.lock.name));
+        }
+    }
+}
+
+impl fmt::Debug for VirtualLibrary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("VirtualLibrary").field("lock", &self.lock).finish_non_exhaustive()
+    }
+}
+
+pub(super) fn run_spec(
+    layout: &Layout,
+    plan: Arc<Plan>,
+    lease: Duration,
+    seed: u64,
+) -> RunSpec<'_> {
+    // The engine ends runs itself when the process is asked to stop.
+    static NEVER: AtomicBool = AtomicBool::new(false);
+    RunSpec {
+        adapter: &layout.adapter,
+        recipe: &layout.recipe,
+        plan,
+        seed,
+        lease,
+        options: Map::new(),
+        mode: RunMode::AsPlanned,
+        traces: false,
+        stop: &NEVER,
+    }
+}
