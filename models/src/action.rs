@@ -1,4 +1,4 @@
-//! Actions: the transitions of a system as the search sees them.
+//! Actions: the transitions that the search explores.
 
 use crate::state::InFlightMessage;
 

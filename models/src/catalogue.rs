@@ -1,4 +1,4 @@
-//! The configurations that are checked and belong to no lock.
+//! Model configurations that do not belong to any lock.
 
 mod storage;
 

@@ -1,9 +1,9 @@
-//! A whole check: for each watched guarantee, whether it holds in every run within the bounds.
+//! Checks whether each monitored guarantee holds in every run within the bounds.
 //!
-//! A search breadth first comes first, for a while: the first break that it meets is told, and it
-//! is a shortest one. That guarantee is then no longer watched (a run ends where a watched one
-//! breaks), and the search begins again for the rest. What the search cannot exhaust, stateright's
-//! depth-first checker does, in much less memory and on several threads.
+//! A time-limited breadth-first search runs first, so the reported counterexample is a shortest
+//! one. Because a run ends at a violation, the violated guarantee is then dropped and the search
+//! restarts for the others. If breadth-first search cannot finish, stateright's depth-first checker
+//! takes over, using much less memory and several threads.
 
 use crate::action::SystemAction;
 use crate::cuts::{Bound, untried};
@@ -23,70 +23,70 @@ use std::time::Duration;
 pub struct Limits {
     /// The number of threads of the depth-first checker.
     pub threads: usize,
-    /// After so many different states a search breadth first gives way to one depth first.
+    /// The number of distinct states after which breadth-first search switches to depth-first.
     pub breadth: usize,
-    /// The largest number of states that a search depth first makes.
+    /// The maximum number of states that depth-first search generates.
     pub states: usize,
 }
 
-/// A landmark, and what the search made of it.
+/// Whether the search reached a landmark.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LandmarkResult {
     /// Its name.
     pub name: &'static str,
-    /// Set, if the search came by it.
+    /// Whether the search reached it.
     pub found: bool,
-    /// A shortest way there; none if only a search depth first came by it.
+    /// A shortest path to it; `None` if only depth-first search reached it.
     pub story: Option<Vec<StoryStep>>,
 }
 
 /// The outcome of a check for one guarantee.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CheckOutcome {
-    /// It holds in every run within the bounds, and some run put it to the test.
+    /// It holds in every run within the bounds, and at least one run exercised it.
     Exhausted {
-        /// The events that would have put it to a harder test, if a bound had allowed any.
+        /// Events that the bounds excluded, and that would have exercised it further.
         untried: Vec<&'static str>,
     },
-    /// No run within the bounds put it to the test, so that none could break it.
+    /// No run within the bounds exercised it.
     NotExercised {
-        /// The reason, in the words of its monitor.
+        /// The monitor's reason.
         reason: String,
     },
-    /// It breaks.
+    /// It is violated.
     Broken {
-        /// The reason, in the words of its monitor.
+        /// The monitor's reason.
         reason: String,
-        /// A shortest run that breaks it.
+        /// A shortest counterexample.
         story: Vec<StoryStep>,
-        /// The same for another host.
+        /// The same counterexample, in a form that another host can replay.
         route: Vec<RouteStep>,
     },
-    /// The search stopped before it had seen everything.
+    /// The search stopped before exploring all states.
     Stopped,
 }
 
 /// The results of a check.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CheckReport {
-    /// The outcome for each watched guarantee, in their order.
+    /// The outcome for each monitored guarantee, in order.
     pub outcomes: Vec<(Guarantee, CheckOutcome)>,
-    /// The number of different states that the last search has seen.
+    /// The number of distinct states in the last search.
     pub unique: usize,
-    /// The number of states that it has made.
+    /// The number of states that it generated.
     pub generated: usize,
     /// The number of actions in its longest run.
     pub depth: usize,
-    /// The number of moves that each bound forbade.
+    /// The number of steps that each bound pruned.
     pub cuts: Vec<(Bound, u64)>,
-    /// The goals that it did not reach: if there is one, what holds holds for want of trying.
+    /// The goals that were not reached. If there are any, the passing results may be vacuous.
     pub missed: Vec<Goal>,
-    /// The landmarks. One that was not found says the same.
+    /// The landmarks. A landmark that was not reached also makes passing results vacuous.
     pub landmarks: Vec<LandmarkResult>,
 }
 
-/// Checks a configuration; `watch` hears from time to time how far it has come, and says whether it
-/// shall go on.
+/// Checks a configuration. `watch` is called periodically with the progress, and returns whether to
+/// continue.
 pub fn check<P: Protocol>(
     configuration: &ModelConfig<P>,
     limits: Limits,

@@ -1,4 +1,4 @@
-//! The model in the terms of stateright.
+//! Adapts the model to stateright's interface.
 
 use crate::action::SystemAction;
 use crate::state::SystemState;

@@ -1,4 +1,4 @@
-//! Moves that a bound forbade, counted.
+//! Counts the steps that each bound pruned.
 
 use locklab_core::contract::Guarantee;
 use locklab_core::model::Bounds;

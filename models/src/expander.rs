@@ -1,8 +1,8 @@
-//! The expander: the interned parts of one search, and a cache of all steps.
+//! The interned components of one search, and a cache of their transitions.
 //!
-//! What a step leads to depends on one node and one input, and what an observer makes of it on what
-//! it knew before; each such question comes up in a great many states, and is answered once. What
-//! half a tick makes of a node is one more such question.
+//! The result of a step depends only on one node and one input, and the observer's next state only
+//! on its previous state and the step's events. Each such transition, including the passing of half
+//! a tick, occurs in many states and is computed once.
 
 mod observations;
 mod orbits;

@@ -1,9 +1,8 @@
-//! A model to look around in: from a state to everything that can happen next, in words.
+//! Interactive exploration: lists and describes the enabled steps of a state.
 //!
-//! stateright has an Explorer of its own. It shows what a state prints, addresses states by numbers that mean
-//! nothing to a person, and stops where a guarantee breaks, as every search does. This one names a state by the
-//! choices that lead to it, tells each step as a story does, and goes on past a break: what comes of two holders
-//! is what people want to see.
+//! stateright's own explorer shows raw debug output, addresses states by fingerprint, and stops at
+//! a violation. This one addresses a state by the choices that lead to it, describes each step as a
+//! story line, and continues past a violation to show its consequences.
 
 use crate::action::SystemAction;
 use crate::check::without_times;

@@ -1,13 +1,12 @@
-//! Trace validation: a run of another host, followed through the model step by step.
+//! Trace validation: checks step by step that a run from another host is a path of the model.
 //!
-//! Another host reports of a step what can be seen from outside: the node, the cause, and what left
-//! the node. That may fit more than one way of the model (a process that died before or after a write
-//! looks the same), so all states that fit are kept, and the run is a path of the model for as
-//! long as there is one.
+//! The host reports only what is externally visible: the node, the cause of the step, and its
+//! outputs. Several model paths may match (a crash before or after a write looks the same), so all
+//! matching states are kept. The run is valid as long as one remains.
 //!
-//! A host may spread the effects of a step over time, while a disk syncs or a process stands still;
-//! the model's steps are whole. That makes no difference to what is compared: nobody else sees the
-//! inside of a node, and a message that leaves earlier can arrive as late.
+//! A host may spread a step's effects over time, during a sync or a pause, whereas model steps are
+//! atomic. This does not affect the comparison: a node's internal state is invisible to other
+//! nodes, and a message that is sent earlier can still arrive at the same time.
 
 use crate::action::{StepCause, SystemAction};
 use crate::node::StepEnd;

@@ -1,12 +1,11 @@
-//! Interning: every part of a state is kept once, and known by a small number.
+//! Interning: each component of a state is stored once and identified by a small number.
 //!
-//! States differ from each other in a node or two. So a state holds the numbers of its parts, and
-//! the parts are interned: a state is a few words long, is copied and compared as such, and equal
-//! states have equal numbers because equal parts have. (SPIN calls this collapse compression:
-//! Holzmann, "State Compression in SPIN", 1997.)
+//! Most states differ in only one or two nodes. A state therefore holds just the numbers of its
+//! components, and is a few words long to copy and compare. SPIN calls this collapse compression
+//! (Holzmann, "State Compression in SPIN", 1997).
 //!
-//! A number is given in the order of arrival, so it means nothing outside of its search. Values
-//! never leave an interner, and are read without a lock.
+//! Numbers are assigned in insertion order and are valid only within one search. Values are never
+//! removed, and reads take no lock.
 
 use hashbrown::HashTable;
 use locklab_core::stable_hash::StableHasher;

@@ -1,9 +1,8 @@
-//! The model checker: every interleaving of a lock, within bounds.
+//! The model checker: explores every interleaving of a lock, within bounds.
 //!
-//! The simulator samples runs; this exhausts them. The nodes are the same, stepped by the same
-//! [`System`](locklab_core::system::System), and judged by the same monitors. What the
-//! simulator draws at random is here each possible choice in turn: which message arrives next,
-//! which timer fires, where a process dies.
+//! It runs the same nodes, [`System`](locklab_core::system::System) and monitors as the simulator.
+//! Where the simulator makes a random choice, the model checker tries each option: which message
+//! arrives next, which timer fires, and where a process crashes.
 //!
 //! ```
 //! use locklab_models::{CheckOutcome, Limits, ModelCheck};
@@ -24,27 +23,25 @@
 //!
 //! # Time
 //!
-//! There is none. A timer that runs may fire at any moment, or never; a message may take for
-//! ever. Every pause, every clock error and every delay is therefore among the runs, however
-//! unlikely: a process that is not scheduled for a while is a process that stands still. A lock
-//! that is exclusive only while clocks are good is not exclusive here, and the shortest way to the
-//! break is the story to tell.
+//! The untimed model has no clocks. An armed timer may fire at any moment or never, and a message
+//! may be delayed forever. This covers every pause, clock error and delay, however unlikely. A lock
+//! that relies on timing for mutual exclusion therefore fails here, and the shortest counterexample
+//! is reported.
 //!
-//! # How it is fast
+//! # Performance
 //!
-//! A [`SystemState`] is a handful of numbers (see `interner`); what a step leads to is computed once
-//! for each node state and input, and not once for each state of the system (see `expander`).
-//! With and without time it is one [`StateSpace`]; the two differ by what a [`Timing`] adds to nodes
-//! and messages.
+//! A [`SystemState`] is a few numbers (see `interner`). The result of a step is computed once per
+//! node state and input, not once per system state (see `expander`). The timed and untimed models
+//! share one [`StateSpace`] and differ only in what a [`Timing`] adds to nodes and messages.
 //!
-//! # How far it goes
+//! # Bounds
 //!
-//! [`Bounds`] say how often everything may happen, and a [`StateConstraint`] how far a server may go
-//! in terms of its protocol. Each move that one of them forbids is counted, and told with every
-//! verdict. So that an empty search cannot pass, a [`ModelConfig`] names goals and [`Landmark`]s that
-//! must be found. A search may begin where something is at stake ([`Prelude`]). Of states that differ only by who
-//! is who of nodes that are alike one is gone on from, where a configuration says which these are
-//! (see `symmetry`). Independent moves are tried in every order.
+//! [`Bounds`] limit how often each kind of event may occur, and a [`StateConstraint`] limits server
+//! state in protocol terms. Pruned steps are counted and reported with every verdict. To rule out a
+//! vacuous pass, a [`ModelConfig`] lists goals and [`Landmark`]s that the search must reach. A
+//! [`Prelude`] can start the search from an interesting state. If a configuration declares
+//! symmetric nodes, only one of each set of equivalent states is expanded (see `symmetry`). There
+//! is no partial-order reduction.
 //!
 //! [`Bounds`]: locklab_core::model::Bounds
 //! [`StateConstraint`]: locklab_core::model::StateConstraint
@@ -52,12 +49,12 @@
 //! [`Landmark`]: locklab_core::model::Landmark
 //! [`Prelude`]: locklab_core::model::Prelude
 //!
-//! # What is not looked at, and why that is sound
+//! # Omitted steps
 //!
-//! A delivery or a timer that changes nothing is skipped, and so is a message that is thrown
-//! away: what can happen after it can also happen while the message stays in the network for
-//! ever and the timer goes on running. What the guarantees look at (nodes, and what was seen of
-//! them) is the same in both.
+//! The search skips deliveries and timer firings that change nothing, and does not model dropping a
+//! message. This is sound: every behaviour after such a step is also possible with the message left
+//! in flight or the timer left armed, and the monitors see the same node states and events in both
+//! cases.
 
 mod action;
 pub mod catalogue;

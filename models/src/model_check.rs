@@ -1,8 +1,8 @@
-//! Checks of configurations, whatever their protocol.
+//! Type-erased model checks.
 //!
-//! Searches are compiled once and not for each lock: a configuration that is checked has lost the
-//! types of its protocol ([`Erased`]). That is slower only where a step is computed for the first
-//! time; what follows from it is numbers.
+//! Configurations are checked through [`Erased`], so the search is compiled once instead of once
+//! per lock. This slows down only the first computation of each step; everything else operates on
+//! interned numbers.
 
 use crate::catalogue;
 use crate::check::{CheckReport, Limits, check};
@@ -15,43 +15,44 @@ use locklab_core::family::{Description, of_families};
 use locklab_core::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
 use std::fmt::Debug;
 
-/// A configuration with its protocol's type forgotten.
+/// A type-erased model configuration.
 pub trait ModelCheck: Debug + Send + Sync {
     /// The protocol's name on the command line.
     fn protocol(&self) -> &'static str;
 
-    /// The configuration in a few words: servers, clients, what the storage does, and where the
-    /// search begins, if that is not the start. No two that [`model_checks`] gives at once are about
-    /// the same.
+    /// A short description: servers, clients, fencing and any prelude. It is unique among the
+    /// results of one [`model_checks`] call and identifies the configuration in baselines, so its
+    /// wording must stay stable.
     fn about(&self) -> String;
 
     /// The bounds of the search.
     fn bounds(&self) -> Bounds;
 
-    /// The constraint on servers in words, in terms of their protocol.
+    /// A description of the constraint on server state.
     fn constraint(&self) -> Option<&str>;
 
-    /// The protocol's servers, the clients, what their applications do, and what the storage checks.
+    /// The system under test: servers, clients, workload and fencing.
     fn system(&self) -> CheckedSystem<'_>;
 
-    /// The watched guarantees.
+    /// The monitored guarantees.
     fn watched(&self) -> &[Guarantee];
 
-    /// The watched guarantees that are known to break.
+    /// The monitored guarantees that are expected to be violated.
     fn breaks(&self) -> &[Guarantee];
 
-    /// Checks it; `watch` hears from time to time how far the check has come, and says whether it
-    /// shall go on.
+    /// Runs the check. `watch` is called periodically with the progress, and returns whether to
+    /// continue.
     fn check(&self, limits: Limits, watch: &mut dyn FnMut(SearchProgress) -> bool) -> CheckReport;
 
-    /// Walks at random beyond the bounds; `go_on` is asked before each walk.
+    /// Runs random walks beyond the bounds. `go_on` is called before each walk and returns whether
+    /// to continue.
     fn walk(&self, walks: WalkLimits, go_on: &mut dyn FnMut(&WalkReport) -> bool) -> WalkReport;
 
-    /// An explorer, to look around in its states.
+    /// Returns an interactive explorer of its states.
     fn explorer(&self) -> Explorer;
 }
 
-/// The system that a configuration is of.
+/// The system that a configuration checks.
 #[derive(Clone, Copy, Debug)]
 pub struct CheckedSystem<'a> {
     /// The lock, with its settings.
@@ -150,9 +151,8 @@ fn boxed(config: ModelConfig<Erased>) -> Box<dyn ModelCheck> {
     Box::new(config)
 }
 
-/// Everything that is checked without being asked for anything in particular: the configurations of
-/// these locks, and those of the storage alone. Where a number of servers is given, protocols with
-/// one server are left out.
+/// Returns the default checks: the configurations of these locks and of the storage alone. If a
+/// number of servers is given, single-server protocols are skipped.
 pub fn model_checks(locks: &[Description], size: ModelSize) -> Vec<Box<dyn ModelCheck>> {
     let is_there = |config: &ModelConfig<Erased>| {
         locks.iter().any(|lock| lock.name == config.setting.protocol.name())

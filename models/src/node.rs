@@ -1,4 +1,4 @@
-//! One node by itself: its machine, its armed timers, and everything that one input can lead to.
+//! A single node: its machine, its armed timers, and all possible results of one input.
 
 mod execution;
 

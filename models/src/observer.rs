@@ -1,4 +1,4 @@
-//! The observer of a run: its monitors, the servers' account, and the goals.
+//! The observer of a run: its monitors, server-side ownership and goals.
 
 use locklab_core::account::Account;
 use locklab_core::contract::{Event, Guarantee, HostEvent, LeaseEvent, Observation, Protocol};

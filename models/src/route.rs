@@ -1,9 +1,7 @@
-//! A way through a model in the terms of a host: the node that takes a step, the cause, and what
-//! leaves the node.
+//! Routes: model paths in a form that another host, such as the simulator, can replay.
 //!
-//! A story is for people. A route is for a host that is to make the same events happen, such as the
-//! simulator: it also says which timers a step starts, for how long, and which
-//! it stops.
+//! For each step, a route gives the node, the cause, the outputs, and the timers that are armed
+//! (with their durations) or disarmed.
 
 use crate::action::{StepCause, SystemAction};
 use crate::node::{Execution, NodeInput, StepEnd, Stepper};

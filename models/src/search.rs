@@ -1,9 +1,8 @@
-//! The shortest way to a break: breadth first, with a parent for each state.
+//! Breadth-first search for a shortest counterexample.
 //!
-//! stateright's checkers say *that* something breaks, and exhaust. Their own breadth-first search
-//! keeps the last break that it meets, not the first (its discoveries are overwritten), and clones
-//! the whole path of a state for each of its successors. This one stops at the first break, which
-//! is a shortest one, and keeps a fingerprint, a parent and an action for each state.
+//! stateright's breadth-first checker overwrites earlier discoveries with later ones and clones a
+//! state's whole path for each successor. This search stops at the first violation, which is a
+//! shortest one, and stores only a fingerprint, a parent and an action per state.
 
 use crate::action::SystemAction;
 use crate::cuts::Bound;

@@ -1,4 +1,4 @@
-//! A state: numbers of parts, messages on their way, and what was used up of the bounds.
+//! A state: interned components, messages in flight, and usage counts for the bounds.
 
 use locklab_core::model::MOST_IN_FLIGHT;
 use std::fmt::Debug;

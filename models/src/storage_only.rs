@@ -1,7 +1,7 @@
-//! The storage alone, against arbitrary clients.
+//! Checks the storage on its own, against arbitrary clients.
 //!
-//! There is no lock: a client has a token whenever it wants one, any of a few that are its own.
-//! Whatever the storage guarantees here, it guarantees behind every lock whose tokens are unique.
+//! There is no lock: each client may use any of a few unique tokens at any time. Whatever the
+//! storage guarantees here, it guarantees with every lock whose tokens are unique.
 
 use locklab_core::contract::NoServer;
 use locklab_core::prelude::*;

@@ -1,4 +1,4 @@
-//! A way through the model, told step by step.
+//! Describes a model path step by step.
 
 use crate::action::{StepCause, SystemAction};
 use crate::node::{NetworkMessage, StepEnd};

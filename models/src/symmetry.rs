@@ -1,24 +1,22 @@
-//! Nodes that are alike, and states that differ only by who is who.
+//! Symmetry reduction.
 //!
-//! Two clients that do the same, or two participants, may change places: whatever the system can
-//! do from one state it can do, with the places changed, from the other. So of all states that
-//! differ by a permutation of nodes that are alike only one is gone on from, the smallest
-//! (*canonical*) one. The states themselves are canonical, and a search need not know of it: this
-//! works breadth first, depth first and in the Explorer alike. (stateright has a symmetry of its
-//! own, which its depth-first checker alone heeds.)
+//! Two identical clients or participants are interchangeable: any behaviour from one state is also
+//! possible, with the nodes swapped, from the swapped state. Of all states that differ only by such
+//! a permutation, only the smallest (*canonical*) one is expanded. States are canonicalized when
+//! they are created, so this works for breadth-first search, depth-first search and the explorer.
+//! (stateright's own symmetry support applies only to its depth-first checker.)
 //!
-//! # The images of messages
+//! # Computing the permutation
 //!
-//! Parts of states are numbers here. A permutation is a table that says which number becomes which,
-//! and it is found by doing everything twice: where a node takes a step, the node that takes its
-//! place is given the step that takes that step's place, and what comes of the one becomes what
-//! comes of the other. All that must hold is that this is never contradicted: that a part which is
-//! come by in two ways becomes the same both times, that steps have as many outcomes, messages go
-//! where they should, bounds are spent alike, and observers see the same goals and breaks. Then the
-//! tables are an automorphism of all that is searched, whatever they mean, and to leave out all but
-//! one of several states is sound. It is looked at with each new step. Where it does not hold (a
-//! protocol in which the first of two servers is asked first), the nodes are not alike, and the
-//! search is begun anew without.
+//! State components are interned, so a permutation is a table from numbers to numbers. It is built
+//! by executing everything twice: whenever a node takes a step, its counterpart takes the
+//! corresponding step, and the results are mapped to each other. Each new step is checked for
+//! consistency: a component reached in two ways must have the same image, corresponding steps must
+//! have the same number of outcomes, messages must go to corresponding nodes, bounds must be
+//! consumed equally, and observers must see the same goals and violations. The tables are then an
+//! automorphism of the explored graph, which makes the reduction sound. If a check fails, for
+//! example because a protocol always contacts the first server first, the search restarts without
+//! symmetry.
 
 use crate::interner::NumberMap;
 use crate::state::{InFlightMessage, MOST_NODES, MessageSlot, SystemState};

@@ -1,49 +1,46 @@
-//! The timed model: every interleaving of a lock, with clocks that are off and nodes that stand
-//! still, within bounds that are numbers.
+//! The timed model: every interleaving of a lock under bounded clock drift and bounded pauses.
 //!
-//! In the [untimed model](crate) any timer fires at any moment, so a lease never excludes anybody.
-//! Here time passes, and a timer fires when its time has come: not before the fastest clock allows,
-//! and not after the slowest asks, unless its node stands still. So the model says *when* a lease
-//! excludes: it exhausts mutual exclusion while clocks and pauses are within what the settings of a
-//! lock cover, and breaks it one tick outside. [`border`] draws that border.
+//! In the [untimed model](crate) any timer can fire at any moment, so a lease never guarantees
+//! mutual exclusion. Here time advances, and a timer fires no earlier than the fastest clock allows
+//! and, unless its node is paused, no later than the slowest clock requires. The model therefore
+//! shows *when* a lease is safe: mutual exclusion holds while drift and pauses are within what the
+//! lock's settings tolerate, and is violated one tick beyond. [`border`] computes that threshold.
 //!
-//! The nodes are the same, stepped by the same [`System`](locklab_core::system::System).
+//! It runs the same nodes and [`System`](locklab_core::system::System) as the other hosts.
 //!
 //! # Time
 //!
-//! A *tick* is the unit in which bounds are given ([`TimeBounds`](locklab_core::model::TimeBounds)); time moves on by half a tick, so that
-//! what happens within a tick has an order. Moves take no time; between two half ticks any number
-//! of them happens, in any order. (A run in continuous time whose bounds are whole numbers can be
-//! moved onto whole numbers without changing the order of what happens: Henzinger, Manna and
+//! Bounds are given in *ticks* ([`TimeBounds`](locklab_core::model::TimeBounds)). Time advances by
+//! half a tick, so that events within one tick can be ordered. Steps take no time, and any number
+//! of them may occur in any order between two half ticks. (A continuous-time run with integer
+//! bounds can be mapped to integer times without reordering its events: Henzinger, Manna and
 //! Pnueli, "What good are digital clocks?", 1992.)
 //!
-//! No time of day and no count of ticks is in a state. Each timer that is measured has a window:
-//! how soon it may fire, and how soon it must. Both shrink while time passes, and stay at nothing.
-//! A state is therefore known again whenever all distances in it are the same, and there are
-//! finitely many, however long a run is.
+//! States contain no absolute time. Each measured timer has a window: the time until it may fire,
+//! and the time until it must. Both count down to zero. States with the same relative times are
+//! equal, so the state space is finite for runs of any length.
 //!
 //! # Clocks
 //!
-//! The rate of a clock is anything within the bound, and may change at any moment: a timer of 10
-//! ticks on a clock that is true within 25 % fires after 8 to 13.3 ticks of true time. A window is
-//! the whole of that range, rounded outwards to half ticks, so that what is exhausted is exhausted
-//! for every clock in between. What it adds to the truth: two timers of one node may fire as if they
-//! ran on two clocks.
+//! A clock may run at any rate within the bound and change rate at any moment. With 25 % drift, a
+//! 10-tick timer fires after 8 to 13.3 ticks of real time. The window covers this whole range,
+//! rounded outward to half ticks, so results hold for every such clock. This is an
+//! over-approximation: two timers of one node may behave as if they ran on different clocks.
 //!
-//! A reading of a clock is the same whenever somebody asks; what is armed for a later reading is
-//! measured from the moment of asking. That is sound for nodes that arm in the same step as they
-//! ask, and the model refuses others.
+//! Reading a clock always returns the same value, and a timer armed for a later reading is measured
+//! from the time of the read. This is sound for nodes that arm the timer in the same step as the
+//! read; the model rejects other nodes.
 //!
-//! # Pauses, delays, and other timers
+//! # Pauses, delays and other timers
 //!
-//! A client stands still for up to a bound, as often as it likes, but does what is due before it
-//! stands still again. It begins to at the last moment, when something must happen: to stand still
-//! before that is the same as to have nothing to do. Servers stand still for as long as they like.
-//! A message takes up to a bound, or as long as it likes; a message that takes for ever is lost.
+//! A client may pause repeatedly, each time for up to the bound, but handles everything that is due
+//! between pauses. A pause starts only when something is due, because pausing earlier is equivalent
+//! to being idle. Server pauses are unbounded. Message delay is either bounded or unbounded, and an
+//! infinite delay is a loss.
 //!
-//! Which timers are measured is part of a [`TimedConfig`](locklab_core::model::TimedConfig). The others fire at any moment or
-//! never, as in the untimed model, so that what is exhausted is exhausted for all of their settings:
-//! how long an application works, how soon it asks again.
+//! A [`TimedConfig`](locklab_core::model::TimedConfig) selects which timers are measured. The
+//! others may fire at any moment or never, as in the untimed model, so results hold for all their
+//! settings, such as hold times and retry intervals.
 
 pub mod border;
 mod check;

@@ -1,4 +1,4 @@
-//! Time in a model: a node's clock, and a choice of models without time and with it.
+//! The abstraction over timed and untimed models.
 
 use crate::state::{InFlightMessage, MessageSlot, NEVER};
 use locklab_core::contract::{Protocol, TimerExpiry};

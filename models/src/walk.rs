@@ -1,10 +1,10 @@
-//! Random walks: far beyond what can be exhausted, and without a promise to have seen everything.
+//! Random walks, which go far beyond the exhaustive bounds but prove nothing.
 //!
-//! A walk takes one of the moves of each state, all alike, until nothing can happen, something
-//! breaks, or it is long enough. Walks are numbered; each draws from its own number and the seed by a
-//! hash that is ours, so the first so many walks are the same for ever, and a walk that found
-//! something can be taken again by itself. (stateright has such a checker; its walks have no
-//! numbers, its generator may change with a release, and it looks at its clock once a second.)
+//! A walk picks uniformly among the enabled steps until none is left, a guarantee is violated, or
+//! the length limit is reached. Each walk's randomness is derived from its index and the seed with
+//! a stable hash, so any walk can be reproduced on its own. (stateright's simulation checker does
+//! not number its walks, may change its generator between releases, and checks the time only once
+//! per second.)
 
 use crate::action::SystemAction;
 use crate::check::without_times;

@@ -1,9 +1,8 @@
-//! The macros of the front page.
+//! The macros exported at the crate root.
 
-/// The locks of a program: `shelf` for those that come with Locklab, and families of your own.
+/// Lists the locks of a program: `shelf` for the built-in locks, followed by your own families.
 ///
-/// A [`Family`](crate::family::Family) says of a lock what others need to know besides its protocol:
-/// its settings, its models.
+/// A [`Family`](crate::family::Family) describes a lock's settings and model configurations.
 ///
 /// ```
 /// use locklab::locks::{ticket, ttl};
@@ -23,11 +22,11 @@ macro_rules! locks {
     };
 }
 
-/// Makes a test of each scenario file of a folder with each of these locks.
+/// Generates one test for each scenario file in a directory and each of these locks.
 ///
-/// It stands alone in a file below `tests/`, which `Cargo.toml` names with `harness = false`, so that
-/// each test has its own name (`cargo test holder_paused::my_lock`). With the usual harness all of them
-/// are one test.
+/// Put it alone in a file under `tests/` that has `harness = false` in `Cargo.toml`, so that each
+/// test has its own name (`cargo test holder_paused::my_lock`). With the default harness they run
+/// as a single test.
 ///
 /// ```no_run
 /// locklab::fault_tests! {

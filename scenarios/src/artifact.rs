@@ -1,19 +1,19 @@
-//! An artifact: a failure that anybody can look at and play again.
+//! Artifacts: recorded failures that can be inspected and replayed.
 //!
-//! It is one folder:
+//! An artifact is a directory:
 //!
-//! | file | holds |
+//! | File | Contents |
 //! | --- | --- |
-//! | `finding.json` | the lock, the guarantee, its verdict, and how it broke ([`FailureRecord`]) |
-//! | `scenario.toml` | the [scenario](crate::scenario), with every setting spelt out |
-//! | `schedule.json` | what [chance decides](crate::sim::schedule) |
-//! | `trace.jsonl` | everything that happened, one JSON object a line |
-//! | `story.txt` | the story of it |
+//! | `finding.json` | the lock, guarantee, verdict and reason ([`FailureRecord`]) |
+//! | `scenario.toml` | the [scenario](crate::scenario), with every setting explicit |
+//! | `schedule.json` | the run's [random decisions](crate::sim::schedule) |
+//! | `trace.jsonl` | the full trace, as JSON Lines |
+//! | `story.txt` | the story of the run |
 //! | `programs.json` | only for a real library: the [`Programs`] that ran |
 //!
-//! The first three are what is played. No generator of scenarios and no seed is asked, so an
-//! artifact means the same when the vocabulary of faults has grown or chance is drawn otherwise.
-//! The last two are for people, and are written anew with it.
+//! Replay reads the first three. It uses no scenario generator and no seed, so an artifact stays
+//! valid when fault kinds are added or sampling changes. The trace and the story are derived output
+//! and are regenerated with the artifact.
 
 mod programs;
 

@@ -1,4 +1,4 @@
-//! The catalogue: the scenarios that come with Locklab, embedded in the program.
+//! The catalogue of built-in scenarios, embedded in the binary.
 
 use crate::scenario::{KnownLocks, Scenario, add_exceptions};
 use locklab_protocols::family::Description;

@@ -1,15 +1,14 @@
-//! The envelope: how much of a fault a lock tolerates.
+//! Envelopes: how much of a fault a lock tolerates.
 //!
-//! A scenario says what happens with a pause of 15 s; this says with which pause it begins to
-//! happen. Each [kind](ScalableFault) of fault has one scenario that takes an amount, from none to
-//! more than any lock is made for. The scenario is played on many seeds (a [`Probe`]), at a grid of
-//! amounts first, then between the last amount that holds and the first that breaks, until the two
-//! are close: that is the [`FaultBorder`]. Beside it stands what the lock [promises](promised): the
-//! largest amount whose scenario keeps the assumptions of the promise.
+//! A scenario shows what happens with a 15 s pause; an envelope finds the shortest pause at which
+//! it happens. Each [kind](ScalableFault) of fault has one scenario with a variable magnitude. The
+//! scenario is run on many seeds (a [`Probe`]), first on a grid of magnitudes and then by bisection
+//! between the last that holds and the first that fails. The resulting threshold is a
+//! [`FaultBorder`]. It is compared with the [promised](promised) limit: the largest magnitude that
+//! still satisfies the promise's assumptions.
 //!
-//! Two things are not taken for granted. That more of a fault is worse: an amount beyond the
-//! border that holds again is said. And that nothing breaks between two amounts that hold: a
-//! border is what was found with so many seeds at these amounts, and no proof.
+//! Monotonicity is not assumed: a magnitude beyond the threshold that holds again is reported. The
+//! threshold is an empirical result for the tested magnitudes and seeds, not a proof.
 
 mod border;
 mod lease;

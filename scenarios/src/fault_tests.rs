@@ -205,7 +205,7 @@ fn told(scenario: &Scenario, entry: &RegisteredLock, seed: u64) -> Result<(), Fa
     let known: Vec<Guarantee> = known.into_iter().flat_map(Exceptions::breaks).collect();
     let broken = run.broken_promises().into_iter().filter(|broken| !known.contains(broken));
     let broken: Vec<String> =
-        broken.map(|broken| format!("{broken} is promised here and broke")).collect();
+        broken.map(|broken| format!("{broken} is promised here but was violated")).collect();
     if broken.is_empty() { Ok(()) } else { Err(Failed::from(broken.join("\n"))) }
 }
 

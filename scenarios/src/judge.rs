@@ -1,14 +1,14 @@
-//! Judging: many runs of one lock in one scenario become one verdict for each guarantee.
+//! Aggregates the runs of one lock in one scenario into one verdict per guarantee.
 //!
-//! A guarantee is *broken* if any run broke it; else *unknown* if any run could not decide; else
-//! *held* if at least one run exercised it; else *not exercised*. A goal of the scenario that no run
+//! A guarantee is *broken* if any run violated it; otherwise *unknown* if any run was inconclusive;
+//! otherwise *held* if at least one run exercised it; otherwise *not exercised*. A goal that no run
 //! reached changes no verdict, but a guarantee that was expected to hold does not pass without it.
 //!
-//! The verdict is then held against what is [expected](Expectations). Inside the assumptions of a
-//! promise a lock must hold and must be [put to the test](exercise), without anybody writing it
-//! down. What is written down are the exceptions: a break that is part of the scenario's story
-//! must break on some seed, or the harness has gone blind; what cannot be tried is named so. What
-//! else comes out is right here, and a baseline says whether it changed.
+//! The verdict is then compared with the [expectations](Expectations). When a promise's assumptions
+//! are satisfied, the guarantee is implicitly expected to hold and to be [exercised](exercise).
+//! Only exceptions are listed: a violation that the scenario demonstrates must occur on some seed,
+//! and a guarantee that cannot be exercised must be marked as such. Any other result is accepted
+//! here, and a baseline detects changes to it.
 
 mod assessment;
 mod estimate;

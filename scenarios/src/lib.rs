@@ -1,23 +1,21 @@
-//! Scenarios: what goes wrong, who meets it, and what becomes of it.
+//! Scenarios, and the suites and searches that run locks against them.
 //!
-//! A [`Scenario`](scenario::Scenario) is a situation as data: who works how hard, what fails when,
-//! what is known of each lock there, and what a run must reach to count. Those that come with
-//! Locklab are the [`catalogue`]: calm weather, each kind of fault alone, and the incidents of the
-//! public record with their times. The locks that are tested in
-//! them are objects of one type, [`AnyLock`](any_lock::AnyLock): a lock with its settings. Those
-//! that come with Locklab stand on the shelf ([`registry`]).
+//! A [`Scenario`](scenario::Scenario) describes a workload, the faults to inject, the expected
+//! results and the coverage goals. The built-in [`catalogue`] has fault-free scenarios, each kind
+//! of fault on its own, and reconstructions of published incidents. A lock under test is an
+//! [`AnyLock`](any_lock::AnyLock), and the [`registry`] lists the available locks.
 //!
-//! A [`suite`] runs locks in scenarios on many seeds, the same for all of them, and
-//! pools what the runs say into one [cell](judge::Cell) for each protocol, scenario and guarantee.
-//! A cell is then held against two things. What the lock [promises](promise) under assumptions
-//! that the scenario keeps must hold. And what the scenario expects must come out, the breaks
-//! too: a break that is no longer found means that the tests have gone blind.
+//! A [`suite`] runs each lock in each scenario on the same seeds and aggregates the runs into one
+//! [cell](judge::Cell) per lock, scenario and guarantee. Each cell is checked in two ways. A
+//! guarantee that the lock [promises](promise) must hold if the scenario satisfies its assumptions.
+//! The scenario's expectations must also be met, including expected violations: if one is no longer
+//! found, the test has lost its ability to detect it.
 //!
-//! # Bring your own lock
+//! # Test your own lock
 //!
-//! Write a [`Protocol`](locklab_protocols::contract::Protocol); its page shows a whole lock in
-//! some forty lines. Then it joins with one line, here `.with(..)`, which takes a lock with
-//! settings of its own as an example:
+//! Implement [`Protocol`](locklab_protocols::contract::Protocol), whose documentation has a
+//! complete lock in about forty lines, and add it with `.with(..)`. This example adds a lock with
+//! custom settings:
 //!
 //! ```
 //! use locklab_protocols::contract::Guarantee;
@@ -53,7 +51,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! A scenario of your own is a file like those of the catalogue; see [`scenario`].
+//! To write your own scenario file, see [`scenario`].
 
 pub mod any_lock;
 pub mod artifact;

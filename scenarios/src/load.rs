@@ -1,9 +1,9 @@
-//! How many locks a second a lock serves, and how long they take: its latency against the load.
+//! Measures throughput, and acquire latency as a function of load.
 //!
-//! A curve is made of runs without faults in which sections [arrive](Arrivals) at random, more and more of them.
-//! As long as a lock keeps up, it serves what is asked of it, and takes hardly longer than for one client alone.
-//! Then lines grow before its servers, and from one load to the next the time is no longer milliseconds but
-//! whatever patience clients have. The last load before that is the *knee* of the curve.
+//! A curve consists of fault-free runs with increasing rates of random [arrivals](Arrivals). Below
+//! saturation, a lock serves all requests with nearly the latency of a single client. Above it,
+//! server queues grow and latency jumps from milliseconds to the clients' timeout. The highest rate
+//! before that is the *knee* of the curve.
 
 mod over_time;
 

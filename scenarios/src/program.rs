@@ -1,7 +1,7 @@
-//! The program that runs: the locks that it knows, and how it is called.
+//! The running program: its registered locks and how it is invoked.
 //!
-//! Whoever brings locks of their own has a program of their own with all the commands of Locklab. What
-//! is printed to be pasted names that program, and a scenario file may speak of its locks.
+//! Users can build their own binary with all Locklab commands and their own locks. Printed commands
+//! then name that binary, and scenario files can refer to its locks.
 
 use crate::registry::Registry;
 use crate::scenario::KnownLocks;

@@ -1,9 +1,8 @@
-//! Runs whose events can be heard, however long they are.
+//! Runs whose events can be streamed, regardless of their length.
 //!
-//! A story, a diagram and the file of a trace are made of everything that happened in a run, and a
-//! simulated hour of a busy lock is a gigabyte of that. But a run is deterministic: whoever wants to
-//! hear it again plays it again. So a trace is kept only while it is short ([`MOST_KEPT`]), and a
-//! long run is played once more for each thing that is made of it.
+//! Stories, timelines and trace files need every event of a run, and one simulated hour of a busy
+//! lock produces about a gigabyte. Runs are deterministic, so only short traces are stored
+//! ([`MOST_KEPT`]). A long run is executed again for each output.
 
 use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use locklab_sim::{Recording, RunOutcome};

@@ -1,19 +1,17 @@
-//! The search for faults that nobody wrote down.
+//! Searches random scenarios for violations of promised guarantees.
 //!
-//! Run after run, each lock in turn meets a [drawn](draw) scenario. What breaks although it is
-//! promised there is a [`BrokenPromise`]; what breaks outside of what is promised is what such
-//! plans do. Findings are told apart by what broke and how, and the first of each sort is kept.
+//! The locks take turns running [generated](draw) scenarios. A violation in a scenario that
+//! satisfies the promise's assumptions is a [`BrokenPromise`]; other violations are expected.
+//! Findings are deduplicated by guarantee and cause, and the first of each is kept.
 //!
-//! A search also says what it looked at ([`SearchCoverage`]): which goals were reached, which kinds
-//! of faults were drawn and bit, how often each promise was put to the test. What was never reached
-//! was never tested, and a lock of which nothing was is not held to be good.
+//! A search also reports its coverage ([`SearchCoverage`]): the goals reached, the kinds of faults
+//! that were generated and took effect, and how often each promise was exercised. A lock whose
+//! promises were never exercised does not pass.
 //!
-//! Runs are numbered, and spread over threads in blocks that count whole, so the first so many
-//! runs find the same on any number of threads. Every sixteenth scenario of a lock is a control:
-//! it has no faults, and what breaks in it was not broken by any.
+//! Runs are numbered and distributed to threads in whole blocks, so the first N runs give the same
+//! result on any number of threads. Every sixteenth scenario of a lock is a fault-free control.
 //!
-//! With a [`Corpus`], plans that reached something new are kept, and later ones are mutated from
-//! them.
+//! With a [`Corpus`], scenarios that reach new coverage are saved and later mutated.
 
 mod corpus;
 mod coverage;

@@ -1,19 +1,18 @@
-//! Makes a failing run small: the least scenario in which the same guarantee still breaks.
+//! Shrinks a failing run to a minimal scenario that violates the same guarantee.
 //!
-//! Greedy and deterministic. Each pass proposes smaller scenarios, the boldest first:
-//! without half of the faults, with two clients, with one lock, with a fault that is shorter or
-//! strikes at the first event instead of the seventh, with times in whole seconds. A proposal is
-//! taken if the guarantee still breaks in it, and if what was promised is promised there too: a
-//! bug must not turn into a break that everybody knows. It is played first without any chance at
-//! all, then with the seed of the failure, then with a few others; whatever breaks first is taken.
+//! Shrinking is greedy and deterministic. Each pass proposes smaller scenarios, most aggressive
+//! first: half of the faults, two clients, one lock, shorter faults, earlier triggers, times in
+//! whole seconds. A candidate is accepted if it still violates the guarantee and any promise still
+//! applies, so that a bug does not shrink into an expected violation. Each candidate is tried with
+//! default decisions, then with the original seed, then with a few other seeds.
 //!
-//! At the end the [schedule](Schedule) of what chance decided is made small as well, until it lists
-//! only what matters. So the result depends on no seed.
+//! Finally the [schedule](Schedule) is shrunk to the random decisions that matter, so the result
+//! does not depend on a seed.
 //!
-//! That somebody waits for ever is another matter: without chance, polls that keep step starve.
-//! There the run keeps its chance, and its schedule lists all of it.
+//! Liveness violations are an exception: without randomness, clients that poll in lockstep can
+//! starve. These runs keep their full schedule.
 //!
-//! The number of runs is bounded; what is reached by then is what comes out.
+//! The number of runs is limited, and the best result so far is returned at the limit.
 
 use locklab_protocols::text::UsageError;
 mod edits;

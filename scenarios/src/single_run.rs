@@ -1,4 +1,4 @@
-//! One run, for a test: play it, look at it, or ask that the lock keeps its promises.
+//! A single run for use in tests: execute it, inspect it, or assert that the lock's promises hold.
 
 use crate::any_lock::AnyLock;
 use crate::artifact::story;
@@ -11,49 +11,49 @@ use locklab_sim::{Recording, RunOutcome};
 use std::fmt;
 use std::ops::Deref;
 
-/// A run of a lock in a scenario, and what came out of it.
+/// The result of running one lock in one scenario.
 ///
-/// It is an [`RunOutcome`] with the lock and the scenario beside it, so that it can say what was
-/// promised and tell what happened.
+/// It combines a [`RunOutcome`] with its lock and scenario, so that it can check promises and print
+/// the story.
 pub struct SingleRun<'a> {
     lock: &'a dyn AnyLock,
     scenario: &'a Scenario,
     outcome: RunOutcome,
 }
 
-/// Plays one run. The same lock, scenario and seed give the same run.
+/// Executes one run. The same lock, scenario and seed always give the same result.
 ///
 /// # Panics
 ///
-/// If a node of the lock panics.
+/// Panics if a node of the lock panics.
 pub fn run<'a>(lock: &'a dyn AnyLock, scenario: &'a Scenario, seed: u64) -> SingleRun<'a> {
     SingleRun { lock, scenario, outcome: lock.run(scenario, seed, Recording::Nothing) }
 }
 
 impl SingleRun<'_> {
-    /// The promises of the lock whose assumptions the scenario keeps, and which broke.
+    /// Returns the violated promises whose assumptions the scenario satisfies.
     pub fn broken_promises(&self) -> Vec<Guarantee> {
         let mut promised = promised(self.lock, self.scenario);
         promised.retain(|guarantee| self.is_broken(*guarantee));
         promised
     }
 
-    /// Returns true if a guarantee broke, promised or not.
+    /// Returns true if the guarantee was violated, whether or not it is promised.
     pub fn is_broken(&self, guarantee: Guarantee) -> bool {
         self.verdicts.get(&guarantee).is_some_and(Verdict::is_broken)
     }
 
-    /// Tells what happened, as far as it matters, in lines of text. The run is played once more for it.
+    /// Returns the story of the run as text. This executes the run again.
     pub fn story(&self) -> String {
         let seed = self.outcome.seed;
         story(&RepeatableRun::new(|record| self.lock.run(self.scenario, seed, record)))
     }
 
-    /// Asks that no promise broke.
+    /// Asserts that no promised guarantee was violated.
     ///
     /// # Panics
     ///
-    /// If one did, with the story of the run.
+    /// Panics with the story of the run if one was.
     #[track_caller]
     pub fn assert_promises(&self) {
         let broken = self.broken_promises();

@@ -1,12 +1,12 @@
-//! The suite: every lock meets every scenario on the same seeds.
+//! Suites: run every lock in every scenario on the same seeds.
 //!
-//! All locks meet the same workload and the same faults on the same seeds (common random
-//! numbers), so that a difference between them is theirs and not chance's. Runs are independent
-//! and spread over all cores; what comes out does not depend on how many there are.
+//! All locks get the same workload, faults and seeds (common random numbers), so differences are
+//! due to the locks and not to sampling. Runs are independent and use all cores, and results do not
+//! depend on the number of cores.
 //!
-//! Most verdicts are clear after a few runs. A suite can spend the others where there is
-//! [doubt](Suite::while_in_doubt): the seeds of each pair are then a beginning of all seeds, and how many
-//! they are follows from the runs alone.
+//! Most verdicts are clear after a few runs, so a suite can spend the remaining seeds only on
+//! [uncertain](Suite::while_in_doubt) cases. Each pair then uses a prefix of the seeds, whose
+//! length depends only on its results.
 
 use crate::any_lock::AnyLock;
 use crate::judge::{Cell, Expectations, Judgement, MeasureRow, Totals, WITNESS_SEEDS, judge};
@@ -26,7 +26,7 @@ const CLOSELY: u64 = 10;
 /// A lock that holds what it does not promise is looked at with all seeds in so many scenarios.
 const LOOKS: usize = 5;
 
-/// The results of a suite. In the order of the scenarios, then of the locks.
+/// The results of a suite, ordered by scenario and then by lock.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Comparison {
     /// One for each guarantee of each protocol in each scenario.
@@ -36,7 +36,7 @@ pub struct Comparison {
 }
 
 impl Comparison {
-    /// The results of one run, wherever it was made.
+    /// Builds the results of a single run from any host.
     pub fn of_one_run(lock: &dyn AnyLock, scenario: &Scenario, outcome: RunOutcome) -> Self {
         let (expectations, totals) = (Expectations::of(lock, scenario), Totals::of(outcome));
         let cells = judge(&expectations, &totals);
@@ -71,9 +71,9 @@ pub struct Suite<'a> {
 
 /// Runs every lock in every scenario on these seeds.
 ///
-/// `on_progress` is called after every run, from many threads. Once `stop` is set, runs that
-/// have begun are finished, unless [all are stopped](locklab_sim::stop_all_runs), and the others count
-/// as missing.
+/// `on_progress` is called after every run, from several threads. Once `stop` is set, runs in
+/// progress finish (unless [all runs are interrupted](locklab_sim::stop_all_runs)) and the rest
+/// count as missing.
 pub fn compare(
     registry: &Registry,
     scenarios: &[Scenario],
@@ -85,7 +85,7 @@ pub fn compare(
 }
 
 impl<'a> Suite<'a> {
-    /// Every lock, every scenario, these seeds.
+    /// Creates a suite of every lock in every scenario, on these seeds.
     pub fn new(registry: &'a Registry, scenarios: &'a [Scenario], seeds: Range<u64>) -> Self {
         let (at_least, shard, witnesses) = (None, (0, 1), false);
         Self { registry, scenarios, seeds, at_least, weighty: |_| false, shard, witnesses }
@@ -98,32 +98,32 @@ impl<'a> Suite<'a> {
         self
     }
 
-    /// Runs each pair with so many of the seeds, and with the others only if not every verdict is
-    /// [clear](Cell::is_clear) by then. What a lock holds without a promise, and breaks nowhere, is looked at with all
-    /// seeds, too, in the few scenarios in which most other locks break it.
+    /// Runs each pair on the given number of seeds first, and on the rest only if a verdict is not
+    /// yet [clear](Cell::is_clear). An unpromised guarantee that a lock has never violated also
+    /// gets all seeds in the few scenarios where most other locks violate it.
     #[must_use]
     pub fn while_in_doubt(mut self, at_least: Option<u64>) -> Self {
         self.at_least = at_least;
         self
     }
 
-    /// Looks more closely where people look first: what a lock holds there without a promise is run with ten seeds at the
-    /// least.
+    /// Marks important scenarios, in which an unpromised guarantee that holds gets at least ten
+    /// seeds.
     #[must_use]
     pub fn weighty(mut self, weighty: fn(&Cell) -> bool) -> Self {
         self.weighty = weighty;
         self
     }
 
-    /// Only the part with this number of so many, counted from 1: the pairs of a scenario and a
-    /// protocol are dealt out like cards. The parts together are the whole.
+    /// Restricts the suite to one shard, numbered from 1. Pairs of scenario and lock are assigned
+    /// to shards round-robin.
     ///
     /// # Panics
     ///
-    /// If there is no such part.
+    /// Panics if the shard does not exist.
     #[must_use]
     pub fn shard(mut self, number: usize, of: usize) -> Self {
-        assert!((1..=of).contains(&number), "there is no part {number} of {of}");
+        assert!((1..=of).contains(&number), "shard {number} of {of} does not exist");
         self.shard = (number - 1, of);
         self
     }

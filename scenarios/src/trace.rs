@@ -1,4 +1,4 @@
-//! A trace for programs: one JSON object a line, everything that happened, in order.
+//! Writes a full trace as JSON Lines.
 
 use crate::recorded_run::RecordedRun;
 use locklab_protocols::contract::Event;

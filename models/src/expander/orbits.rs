@@ -1,5 +1,5 @@
-//! Orbits: the images of steps and observations when nodes that are alike change places, found by
-//! doing everything twice.
+//! Computes the images of steps and observations under a permutation of symmetric nodes, by
+//! executing each step for both nodes.
 
 use super::{Expander, ObservationKey, Readiness, Transition, step_key};
 use crate::action::StepCause;

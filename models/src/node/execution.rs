@@ -1,4 +1,4 @@
-//! Steps of a machine, once for each combination of answers to what it asks.
+//! Executes a step once for each combination of results of its clock and random requests.
 
 use super::Stepper;
 use crate::timing::Timing;

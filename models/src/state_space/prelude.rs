@@ -1,4 +1,4 @@
-//! The beginning of a search: all nodes started, and what the configuration says has happened.
+//! The initial state of a search: all nodes started and the configuration's prelude applied.
 
 use super::StateSpace;
 use crate::action::{StepCause, SystemAction};

@@ -1,4 +1,4 @@
-//! Everything that can happen in a state, and what it leads to.
+//! The enabled steps of a state and their successors.
 
 use super::StateSpace;
 use crate::action::{StepCause, SystemAction};

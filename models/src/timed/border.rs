@@ -1,9 +1,9 @@
-//! The border between what a lock excludes and what it does not: drift, pauses, and the margin.
+//! Finds the combinations of drift, pause and margin for which a lock guarantees mutual exclusion.
 //!
-//! One search for each combination. What the settings of a lock cover at a rate is their own word
-//! ([`TimedBorder::slack`](locklab_core::model::TimedBorder::slack)); the search knows nothing of it, so the two must agree from two sides:
-//! every combination that is covered must be exhausted, and every pause that is longer by a tick
-//! must break the lock.
+//! There is one search per combination. The lock declares the pause that it tolerates at each drift
+//! ([`TimedBorder::slack`](locklab_core::model::TimedBorder::slack)), and the search checks that
+//! claim from both sides: every tolerated combination must hold, and a pause one tick longer must
+//! cause a violation.
 
 use super::check::{TimedReport, check};
 use crate::search::SearchProgress;

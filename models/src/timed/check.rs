@@ -1,4 +1,4 @@
-//! One search of the timed model, and what it found.
+//! One search of the timed model, and its result.
 
 use super::model::TimedModel;
 use super::story::{TimedStep, tell};

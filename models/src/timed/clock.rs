@@ -1,4 +1,4 @@
-//! The clock of a node: its measured timers, and whether it stands still.
+//! A node's clock: its measured timers, and whether the node is paused.
 
 use super::window::{Window, delay_halves, pause_halves, window};
 use crate::state::InFlightMessage;

@@ -1,4 +1,4 @@
-//! The timed model: the state space of a system in which time passes.
+//! The state space of the timed model.
 
 use super::clock::{ALWAYS, Timed};
 use crate::state_space::StateSpace;

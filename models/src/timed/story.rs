@@ -1,4 +1,4 @@
-//! A way through the timed model, told step by step with its times.
+//! Describes a timed model path step by step, with times.
 
 use super::model::TimedModel;
 use crate::action::SystemAction;

@@ -1,4 +1,4 @@
-//! Windows: durations by clocks that are off, in half ticks of true time.
+//! Timer windows: durations on drifting clocks, in half ticks of real time.
 
 use crate::state::{NEVER, NEVER_YET, sooner};
 use locklab_core::contract::Span;

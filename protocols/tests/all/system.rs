@@ -136,7 +136,7 @@ fn the_storage_shows_what_was_written() {
 }
 
 #[test]
-#[should_panic(expected = "cannot keep")]
+#[should_panic(expected = "cannot persist")]
 fn a_disk_fits_only_its_own_kind_of_node() {
     System::new(&setting()).restore(
         CLIENT,

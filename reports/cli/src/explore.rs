@@ -1,4 +1,4 @@
-//! `locklab explore`: a page to look around in the states of a small system.
+//! `locklab explore`: serves an interactive state explorer.
 
 use super::{check, note};
 use crate::error::CliError;

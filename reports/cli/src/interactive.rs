@@ -1,4 +1,4 @@
-//! `locklab serve` and `locklab client`: a lock service on a few terminals, to see how it works.
+//! `locklab serve` and `locklab client`: run a lock service interactively.
 
 use super::error::CliError;
 use super::named;

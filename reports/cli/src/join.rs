@@ -1,4 +1,4 @@
-//! Results of the model checker, on their way into a report.
+//! Adds model-checking results to a report.
 
 use super::error::CliError;
 use super::{note, read_text};

@@ -1,4 +1,4 @@
-//! `locklab lease`: what a longer lease buys, and what it costs.
+//! `locklab lease`: measures the trade-off between pause tolerance and failover time.
 
 use super::error::CliError;
 use super::named;

@@ -1,4 +1,4 @@
-//! `locklab live`: the same locks as processes of this machine.
+//! `locklab live`: runs built-in locks as local processes.
 
 use super::error::CliError;
 use super::output::{self, Output};

@@ -1,4 +1,4 @@
-//! `locklab load`: how many locks a second each lock serves, and how long they take.
+//! `locklab load`: measures throughput and acquire latency.
 
 use super::error::CliError;
 use super::output::{self, Output};

@@ -1,4 +1,4 @@
-//! `locklab merge`: the parts of a comparison or of a search, put together.
+//! `locklab merge`: merges the shards of a comparison or search.
 
 use super::error::CliError;
 use super::output::{self, Output};

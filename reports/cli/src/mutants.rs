@@ -1,4 +1,4 @@
-//! `locklab mutants`: plants known mistakes in the locks, and sees whether they are caught.
+//! `locklab mutants`: seeds known bugs into the locks and checks that they are caught.
 
 mod rows;
 

@@ -1,8 +1,7 @@
-//! The places that results go to.
+//! Output handling.
 //!
-//! Results were dear to make, so nothing that happens to one output keeps a command from the others: what
-//! cannot be written is told at once, the command goes on, and in the end its exit code says so
-//! ([`exit`]).
+//! Results are expensive to compute, so a failure to write one output does not prevent the others.
+//! The error is printed immediately and reflected in the final exit code ([`exit`]).
 
 mod claims;
 mod file;

@@ -1,4 +1,4 @@
-//! Running a suite, with a bar for those who watch and Ctrl-C for those who have seen enough.
+//! Runs a suite with a progress bar and Ctrl-C handling.
 
 use super::error::CliError;
 use super::stop::{runs_are_made, stop_runs_on_ctrl_c};

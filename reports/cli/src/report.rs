@@ -1,4 +1,4 @@
-//! `locklab report`: a report in any format, made later from its file.
+//! `locklab report`: converts a saved report to any format.
 
 use super::error::CliError;
 use super::join::Join;

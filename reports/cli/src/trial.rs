@@ -1,5 +1,5 @@
-//! `locklab trial`: one trial of a mutation score, asked for and answered in JSON. It is for
-//! `locklab mutants`, which runs it in programs with mistakes in them.
+//! `locklab trial`: runs one mutation trial, with JSON input and output. `locklab mutants` invokes
+//! it in mutated builds.
 
 use super::error::CliError;
 use super::output;

@@ -1,8 +1,7 @@
-//! The border of a lock, for people and for programs.
+//! Results of the timed model, as text and JSON.
 //!
-//! The ranges in which a lease excludes and in which it does not, by the timed model: one verdict
-//! for each margin, clock rate and pause. What the settings of a lock cover stands beside what was
-//! found, and each must agree with the other.
+//! There is one verdict per combination of margin, clock drift and pause. Each is compared with
+//! what the lock claims to tolerate.
 
 use crate::exit::Exit;
 use crate::terminal::{Terminal, TextStyle};

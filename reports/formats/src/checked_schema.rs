@@ -1,4 +1,4 @@
-//! JSON Schemas that are checked in, held against the types that they come from.
+//! Checks that the committed JSON Schemas match the types that generate them.
 
 use schemars::Schema;
 use std::path::Path;

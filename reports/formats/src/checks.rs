@@ -1,14 +1,12 @@
-//! The results of the model checker, for people and for programs.
+//! Model-checking results, as text and JSON.
 //!
-//! A verdict of a search is worth as much as its bounds, so the two are never apart: *exhausted*
-//! means that no run within these bounds breaks the guarantee, and that some run put it to the test;
-//! what no run put to the test reads *not exercised*, and what a bound left out that would have made
-//! the test harder is said beside the verdict. Nothing in the report for programs
-//! depends on the machine or the threads, unless a search stopped before its end.
+//! A verdict is meaningful only with its bounds, so the two are always shown together. `exhausted`
+//! means that no run within the bounds violates the guarantee and that at least one exercised it.
+//! Events that the bounds excluded are listed with the verdict. Unless a search stopped early, the
+//! JSON does not depend on the machine or the number of threads.
 //!
-//! What was written is read back by [`ModelReport::from_json`], and joins the report of a
-//! comparison as cells of its own ([`join`](crate::report::Report::join)): the same
-//! guarantees, looked at in another way.
+//! [`ModelReport::from_json`] reads the results back, and [`join`](crate::report::Report::join)
+//! adds them to a comparison report as separate cells.
 
 mod command;
 mod page;

@@ -1,20 +1,16 @@
-//! A run as a space-time diagram: who said what to whom when, who believed what, and what was so.
+//! Space-time diagrams of a run: messages, client beliefs and server-side ownership.
 //!
-//! The [`Diagram`] is data: a lane for each node, arrows, bars, bands, tokens. It is made from the
-//! stream of what happened and from the story's lines, which are its rows; whoever has both can
-//! have one, a simulated run as well as one of real processes. Pages draw it
-//! ([`html`](crate::html)).
+//! A [`Diagram`] is data: one lane per node, with arrows, bars, bands and tokens. It is built from
+//! the event stream and the story lines, which form its rows, so it works for both simulated and
+//! live runs. [`html`](crate::html) renders it.
 //!
-//! A run of half a minute has thousands of messages, and a diagram that shows them all shows
-//! nothing. So one can be [narrowed](Diagram::narrowed) to what a reader wants: the time around
-//! the break, and of the messages those that the story's lines come of. A step of a node takes no
-//! time, so what a node sent or did at a moment comes of the messages that were handed to it at
-//! that same moment; those come of what their senders were handed when they sent them, and so on
-//! back. A server that has to write to its disk before it answers is handed a message a little
-//! earlier: the last one it was handed counts. Messages that did not get through are kept too.
+//! A 30 s run has thousands of messages, so a diagram can be [narrowed](Diagram::narrowed) to the
+//! period around a violation and to the messages that caused the story lines. Steps take no time,
+//! so a node's action is attributed to the messages that it received at the same instant, and those
+//! recursively to what their senders received. If a server syncs before responding, its most
+//! recently received message is used. Dropped messages are kept too.
 //!
-//! Of a run that is too long to be kept, only what happens around the lines of its story is taken
-//! down in the first place.
+//! For a run that is too long to store, only the events around story lines are recorded.
 
 mod builder;
 mod drafts;

@@ -1,9 +1,9 @@
-//! The envelope for programs, `locklab/envelope/1`, and the file by which one goes on that was
-//! stopped, `locklab/envelope-state/1`.
+//! The envelope report, `locklab/envelope/1`, and its resumable state file,
+//! `locklab/envelope-state/1`.
 //!
-//! As in a report, everything is a whole number, and nothing depends on the machine, the clock or
-//! the number of threads. A state holds what was found of each amount; what is asked next follows
-//! from that alone, so an envelope that goes on ends as one that was never stopped.
+//! All values are integers and are independent of the machine, the clock and the number of threads.
+//! The state holds the result for each magnitude, which alone determines the next probe, so a
+//! resumed run gives the same result as an uninterrupted one.
 
 mod chart;
 mod lease;

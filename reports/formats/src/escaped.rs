@@ -1,4 +1,4 @@
-//! Texts from outside as a part of a page in Markdown.
+//! Escapes untrusted text for Markdown.
 
 use crate::visible::visible;
 use std::fmt::Write;

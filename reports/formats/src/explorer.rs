@@ -1,9 +1,8 @@
-//! A page to look around in a model: the way that somebody took as a story with its picture, like that of any
-//! run, and everything that can happen next.
+//! The model explorer page: the story and timeline of the chosen path, and the enabled steps.
 //!
-//! A model has no time, so its steps are counted: each stands a millisecond behind the one before, which the page
-//! reads as a number. What the observers of the model saw becomes the events of a run
-//! (`run.rs`), and from there on story and picture are made as always.
+//! The untimed model has no clock, so steps are placed one millisecond apart and displayed as step
+//! numbers. The model's observations are converted to run events (`run.rs`), from which the story
+//! and timeline are built as usual.
 
 mod run;
 #[cfg(test)]

@@ -1,15 +1,13 @@
-//! Pages: a report, an envelope or one run as one self-contained HTML file.
+//! Self-contained HTML pages for reports, envelopes and single runs.
 //!
-//! A page works without a server and without a network: its style, its scripts and its data are
-//! inside, and its content policy forbids everything else. A report may come from a stranger: the
-//! policy lets only our own script run, which it names by its hash, and the script makes elements and
-//! texts, and never reads markup. What matters most (the verdicts, the
-//! matrix, the findings with their commands) stands in the page as text; scripts add what is too
-//! much to spell out beforehand: the details behind each field, the charts, the diagrams.
+//! A page embeds its styles, scripts and data, and its content security policy blocks everything
+//! else. Reports may be untrusted, so the policy allows only Locklab's script, by hash, and that
+//! script creates DOM nodes without parsing markup. Verdicts, matrices and replay commands are
+//! static text. Scripts add cell details, charts and timelines.
 //!
-//! Charts and diagrams are drawn by the page itself, from data: thirteen hundred charts spelt out
-//! as SVG would not fit into five megabytes, and a diagram that is zoomed has to be laid out anew.
-//! A charting library would bring more script than all of it is.
+//! Charts and timelines are rendered in the browser: 1,300 pre-rendered SVG charts would exceed
+//! five megabytes, and zooming a timeline requires a new layout. A charting library would be larger
+//! than all of this code.
 
 mod answers;
 mod choice;

@@ -1,7 +1,6 @@
-//! How locks do under load, for programs: `locklab/load/1`.
+//! The load report, `locklab/load/1`.
 //!
-//! As in a report, everything is a whole number, and nothing depends on the machine, the clock or the number of
-//! threads.
+//! All values are integers and are independent of the machine, the clock and the number of threads.
 
 mod baseline;
 mod table;

@@ -1,10 +1,8 @@
-//! Putting the parts of a comparison together again.
+//! Merges the shards of a comparison.
 //!
-//! A comparison can be run in parts that know nothing of each other: `--shard 3/8` runs the third
-//! eighth of the seeds. The report of a part is a report like any other, and says of which whole
-//! it is a part. It holds what its numbers are made of, so the parts add up to the report that one
-//! machine would have written, to the byte. Parts that are not of one whole do not add up to
-//! anything, and are refused.
+//! Shards run independently: `--shard 3/8` runs the third eighth of the seeds. A shard's report is
+//! an ordinary report that identifies the full run and keeps its per-run data, so the merged report
+//! is byte-identical to an unsharded one. Shards of different runs are rejected.
 
 use crate::report::{Report, ReportCell, ReportFailure, ReportMeasures, Seeds};
 use locklab_protocols::text::UsageError;
@@ -25,7 +23,7 @@ impl std::str::FromStr for Shard {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || format!("`{text}` is not a shard; write I/N, such as `3/8`");
+        let wrong = || format!("`{text}` is not a shard; expected I/N, such as `3/8`");
         let (number, of) = text.split_once('/').ok_or_else(wrong)?;
         let (number, of) = (number.parse().map_err(|_| wrong())?, of.parse().map_err(|_| wrong())?);
         if (1..=of).contains(&number) { Ok(Self { number, of }) } else { Err(wrong()) }
@@ -77,28 +75,29 @@ pub fn merge(mut parts: Vec<ReportPart>) -> Result<Report, UsageError> {
 
 /// The whole of which these are the parts, sorted by their seeds.
 fn fit(parts: &[ReportPart]) -> Result<Seeds, String> {
-    let Some((name, first)) = parts.first() else { return Err("there are no parts".to_owned()) };
+    let Some((name, first)) = parts.first() else { return Err("no shards were given".to_owned()) };
     for (name, part) in parts {
         if let Some(partial) = part.partial {
             return Err(format!(
-                "`{name}` is not whole: it was stopped after {} of {} runs; run that part again",
+                "`{name}` is incomplete: it was interrupted after {} of {} runs; run that shard \
+                 again",
                 partial.runs, partial.of_runs
             ));
         }
         if part.shard.is_none() {
             return Err(format!(
-                "`{name}` is a whole report and no part of one; parts are made with `--shard`"
+                "`{name}` is a full report, not a shard; create shards with `--shard`"
             ));
         }
         if !part.checks.is_empty() {
             return Err(format!(
-                "`{name}` has checks of the model, which are of no part; they can join the whole"
+                "`{name}` contains model-checking results; add those after merging the shards"
             ));
         }
     }
     for (other, part) in &parts[1..] {
         same(name, first, part)
-            .map_err(|what| format!("`{other}` does not fit `{name}`: {what}"))?;
+            .map_err(|what| format!("`{other}` does not match `{name}`: {what}"))?;
     }
     let whole = first.shard.map(|shard| shard.whole).unwrap_or(first.seeds);
     tile(parts, whole)?;
@@ -108,32 +107,32 @@ fn fit(parts: &[ReportPart]) -> Result<Seeds, String> {
 /// Returns true if another part is of the same whole.
 fn same(name: &str, first: &Report, part: &Report) -> Result<(), String> {
     if part.version != first.version {
-        return Err(format!("it is of version {}, not {}", part.version, first.version));
+        return Err(format!("it is from version {}, not {}", part.version, first.version));
     }
     let whole = |report: &Report| report.shard.map(|shard| shard.whole);
     if whole(part) != whole(first) {
         let seeds = |report: &Report| match whole(report) {
-            Some(Seeds { first, count, .. }) => format!("{count} seeds from {first}"),
+            Some(Seeds { first, count, .. }) => format!("{count} seeds starting at {first}"),
             None => "nothing".to_owned(),
         };
-        return Err(format!("it is a part of {}, not of {}", seeds(part), seeds(first)));
+        return Err(format!("it is a shard of {}, not of {}", seeds(part), seeds(first)));
     }
     if part.protocols != first.protocols {
         let one = first.protocols.iter().zip(&part.protocols).find(|(one, other)| one != other);
         return Err(match one {
             Some((one, other)) if one.name == other.name => {
-                format!("its {} promises something else", one.name)
+                format!("its {} has different promises", one.name)
             }
-            _ => "it is of other protocols".to_owned(),
+            _ => "it has different locks".to_owned(),
         });
     }
     if part.scenarios != first.scenarios {
         let one = first.scenarios.iter().zip(&part.scenarios).find(|(one, other)| one != other);
         return Err(match one {
             Some((one, other)) if one.name == other.name && one.hash != other.hash => {
-                format!("its scenario {} has another text than that of `{name}`", one.name)
+                format!("its scenario {} differs from the one in `{name}`", one.name)
             }
-            _ => "it is of other scenarios".to_owned(),
+            _ => "it has different scenarios".to_owned(),
         });
     }
     let pairs = |report: &Report| -> Vec<(String, String)> {
@@ -142,20 +141,21 @@ fn same(name: &str, first: &Report, part: &Report) -> Result<(), String> {
     if pairs(part) == pairs(first) {
         Ok(())
     } else {
-        Err("it is of other pairs of a protocol and a scenario".to_owned())
+        Err("it has different combinations of lock and scenario".to_owned())
     }
 }
 
 /// Every seed of the whole is in one part.
 fn tile(parts: &[ReportPart], whole: Seeds) -> Result<(), String> {
     let end = |seeds: Seeds| seeds.first.saturating_add(seeds.count);
-    let missing = |from: u64, to: u64| Err(format!("seeds {from} to {} are in no part", to - 1));
+    let missing =
+        |from: u64, to: u64| Err(format!("seeds {from} to {} are not in any shard", to - 1));
     let mut next = whole.first;
     let mut before: Option<&str> = None;
     for (name, part) in parts.iter().filter(|(_, part)| part.seeds.count > 0) {
         let first = part.seeds.first;
         if first < whole.first || end(part.seeds) > end(whole) {
-            return Err(format!("`{name}` has seeds that are not of the whole"));
+            return Err(format!("`{name}` has seeds outside the overall range"));
         }
         if first > next {
             return missing(next, first);
@@ -163,14 +163,15 @@ fn tile(parts: &[ReportPart], whole: Seeds) -> Result<(), String> {
         if first < next {
             let last = end(part.seeds).min(next) - 1;
             let before = before.unwrap_or(name);
-            return Err(format!("seeds {first} to {last} are both in `{before}` and in `{name}`"));
+            return Err(format!("seeds {first} to {last} are in both `{before}` and `{name}`"));
         }
         for row in &part.measures {
             let seeds = row.by_run.seed.iter().copied();
             if !seeds.eq(first..end(part.seeds)) {
                 let (protocol, scenario) = (&row.protocol, &row.scenario);
                 return Err(format!(
-                    "`{name}` does not have the seeds that it says of {protocol} in {scenario}"
+                    "`{name}` does not contain the seeds that it declares for {protocol} in \
+                     {scenario}"
                 ));
             }
         }
@@ -200,8 +201,8 @@ fn of_pair(
             if *guarantees.entry(guarantee).or_insert(of_cell) != of_cell {
                 let scenario = &known.scenario;
                 return Err(unfit(&format!(
-                    "{guarantee} of {} in {scenario} is promised or expected otherwise than in \
-                     the other parts",
+                    "{guarantee} of {} in {scenario} has a different promise or expectation than \
+                     in the other shards",
                     known.protocol
                 )));
             }
@@ -211,7 +212,7 @@ fn of_pair(
         totals = totals.merge(of_part);
         let of_part = part.measures[row].wanted_goals().map_err(|why| unfit(&why))?;
         if *goals.get_or_insert_with(|| of_part.clone()) != of_part {
-            return Err(unfit(&"it has other goals than the other parts"));
+            return Err(unfit(&"its goals differ from those of the other shards"));
         }
     }
     witnesses.into_iter().for_each(|witness| totals.add_witness(witness));

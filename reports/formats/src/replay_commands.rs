@@ -1,4 +1,4 @@
-//! A failure is a command to paste.
+//! Builds the commands that replay a failure.
 
 use crate::visible::is_hidden;
 use locklab_scenarios::program;

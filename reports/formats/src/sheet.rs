@@ -1,4 +1,4 @@
-//! The look that all tables share: no box, one line below the heads.
+//! The shared table style: no borders, and one rule below the header.
 
 use crate::terminal::{Terminal, TextStyle};
 use comfy_table::{

@@ -1,22 +1,21 @@
-//! A way through the model, staged in the simulator.
+//! Replays a model counterexample in the simulator.
 //!
-//! A counterexample says which step follows which. To make the same steps follow each other in the
-//! simulator, where timers run for as long as they say, three things are found for it:
+//! A counterexample gives only the order of steps, but the simulator's timers have real durations.
+//! Reproducing that order requires:
 //!
-//! - a time for every step, such that each timer that fires has run for long enough, and none is
-//!   due before the way has come to it (`times`);
-//! - a delay for every message, and how long every timer runs whose length is left to chance: they
-//!   make a [`Schedule`](locklab_scenarios::sim::Schedule), which asks no seed (`plan`);
-//! - faults: whoever is late stands still until its time comes, whoever dies on the way crashes,
-//!   and where clocks are off (in the timed model) they run at the worst rate.
+//! - a time for every step, such that each timer fires when it is due and none is due too early
+//!   (`times`);
+//! - a delay for every message and a duration for every randomized timer, which form a
+//!   [`Schedule`](locklab_scenarios::sim::Schedule) (`plan`);
+//! - faults: late nodes are paused, nodes that crash in the model are crashed, and clocks in the
+//!   timed model run at the worst-case rate.
 //!
-//! # What cannot be staged
+//! # Limitations
 //!
-//! In the untimed model a timer fires whenever it likes. Not every such way has a time for each of
-//! its steps, even with pauses: a node that does something at a moment when another of its timers
-//! has long been due would have heard that timer first. Nor can a process be made to die between
-//! two effects of one step, where nothing that a fault can wait for lies between them; and a lock
-//! that is not on the shelf (the bare storage) has no scenario. [`stage`] says which it is.
+//! In the untimed model timers fire in any order, so some counterexamples have no valid timing even
+//! with pauses: a node would handle an overdue timer first. A crash also cannot be injected between
+//! two effects of one step unless a trigger event separates them, and the storage-only model has no
+//! scenario. [`stage`] reports which case applies.
 
 use locklab_protocols::text::UsageError;
 mod plan;

@@ -1,9 +1,7 @@
-//! The summary of a search for programs, `locklab/search/2`, and how summaries of parts become
-//! that of the whole.
+//! The search summary, `locklab/search/2`.
 //!
-//! A search can be run in parts that know nothing of each other: `--shard 3/8` makes the third
-//! eighth of its runs. What a summary says is counted over runs, so the parts add up to what one
-//! machine would have written, to the byte. Everything in it is a whole number.
+//! Shards run independently: `--shard 3/8` executes the third eighth of the runs. A summary
+//! consists of integer counts, so merged shards are byte-identical to an unsharded search.
 
 mod merge;
 

@@ -1,10 +1,9 @@
-//! The results of a comparison, for people at a terminal.
+//! Terminal tables for a comparison.
 //!
-//! From the widest view to the narrowest: each protocol with each guarantee over all scenarios
-//! ([`glance`]), what broke in which scenario ([`detail`]), what locking costs ([`measures`]), and
-//! each break with its reason and the command that shows it ([`findings`]), and beside all this
-//! what the model checker says ([`models`]). Whether a break is a finding or a complaint is said in
-//! words and marks; colours only repeat it.
+//! They show each lock and guarantee across all scenarios ([`glance`]), violations by scenario
+//! ([`detail`]), costs ([`measures`]), each violation with its reason and replay command
+//! ([`findings`]), and model-checking results ([`models`]). Unexpected results are marked in the
+//! text; colour only reinforces this.
 
 mod answers;
 mod comparison;

@@ -1,4 +1,4 @@
-//! The abilities of the terminal, and text made to fit it.
+//! Terminal capabilities, and text wrapping and colour.
 
 use std::fmt::Write;
 use std::io::IsTerminal;

@@ -1,9 +1,8 @@
-//! Texts from outside, made safe to look at.
+//! Escapes untrusted text for display.
 //!
-//! Scenario files, reports, names and paths may come from strangers. What a terminal, a browser or
-//! an editor would obey or hide in them (escape sequences, marks that turn the direction of writing,
-//! marks without a width) is shown as what it is, such as `\u{1b}`. Every output for people does so
-//! to what it takes in; what is written for programs keeps the texts as they are.
+//! Scenario files, reports, names and paths may be untrusted. Escape sequences, bidirectional
+//! overrides and zero-width characters are shown as escapes such as `\u{1b}` in all human-readable
+//! output. JSON output keeps the original text.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

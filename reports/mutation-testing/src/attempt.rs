@@ -1,9 +1,8 @@
-//! An attempt at a trial: a process of its own, within bounds.
+//! Runs one trial in a separate process, with time and memory limits.
 //!
-//! A mistake may hang a lock, overflow its stack or fill the memory. That ends one trial, after a
-//! bounded time, and says something of the mistake: the trial was [cut off](CutOff). What the trial
-//! had found until then counts too, for it tells of each part as soon as that is done. A process that
-//! somebody else killed says nothing, and its trial is missing.
+//! A mutant may hang, overflow the stack or exhaust memory. The trial is then [cut off](CutOff),
+//! which counts as a result. Its earlier findings also count, because it reports each stage as it
+//! completes. A trial that is killed externally has no result and counts as missing.
 
 use super::tree::VARIABLE;
 use super::trial::{CutOff, Trial, TrialTask};

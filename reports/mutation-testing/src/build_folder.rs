@@ -1,5 +1,5 @@
-//! The folder in which batches are built: a folder of its own below `target`, kept from call to call,
-//! so that only what changed is built again.
+//! The build directory for mutant batches. It persists under `target` so that builds are
+//! incremental.
 
 use super::layout::Layout;
 use super::tree::Batch;

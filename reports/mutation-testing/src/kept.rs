@@ -1,6 +1,6 @@
-//! The rows that an earlier call left behind, to go on from.
+//! Saved results of an earlier invocation, for resuming.
 //!
-//! A row is believed only if it is of the same trial of the same sources: both are in its key.
+//! A result is reused only if both the trial and the sources match its key.
 
 use super::score::{SCHEMA, Score};
 use super::trial::TrialTask;

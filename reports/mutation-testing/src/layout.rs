@@ -1,4 +1,4 @@
-//! The layout of a source tree: that of Locklab, or a crate of somebody's own.
+//! The layout of a source tree: Locklab's own, or a user's crate.
 
 use std::fs;
 use std::path::{Path, PathBuf};

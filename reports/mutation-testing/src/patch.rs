@@ -1,4 +1,4 @@
-//! A mistake as a file: some lines that say what it is, and a unified diff.
+//! The mutant file format: a header followed by a unified diff.
 //!
 //! ```text
 //! id: T1
@@ -13,15 +13,15 @@
 //! +++ b/protocols/locks/redis/common/keys.rs
 //! ```
 //!
-//! A line that begins with a blank goes on with the one before. `protocols` are the locks that are
-//! tried, `models` what is checked, if that is something else. `caught by` names scenarios that are
-//! known to catch it, which are tried first, or `search`. A `benign` one says `why` it is benign,
-//! an `open` one `why` it is thought to break something and what is known about that nothing
-//! catches it.
+//! A line that starts with a space continues the previous one. `protocols` lists the locks to test,
+//! and `models` the models to check if they differ. `caught by` lists scenarios that are known to
+//! catch the mutant and are tried first, or `search`. For a `benign` change, `why` explains why it
+//! is harmless. For an `open` mutant, it explains why it is believed to be a bug and why nothing
+//! catches it yet.
 //!
-//! A mistake that is about the locks of one family stands in the family's folder, even if others share
-//! the code that it patches. Those of the storage and of several families stand in `scenarios/mutants/`.
-//! A crate of your own has them in its folder `mutants/`.
+//! A mutant for one family belongs in that family's directory, even if it patches shared code.
+//! Mutants for the storage or for several families are in `scenarios/mutants/`. Your own crate
+//! keeps them in `mutants/`.
 
 use super::layout::Layout;
 use diffy::Patch;

@@ -1,7 +1,8 @@
-//! The track record: which mistakes were caught, by what, after how many runs, and how to see it.
+//! The Markdown results: which mutants were caught, by what, after how many runs, and how to
+//! reproduce them.
 //!
-//! Nothing in it depends on the machine. Those that nobody planted stand in a table of their own,
-//! `scenarios/mutants/bugs.toml`, for they are mended and cannot be found again by a run.
+//! The output is independent of the machine. Real bugs that have since been fixed cannot be found
+//! by a run, so they are listed in `scenarios/mutants/bugs.toml`.
 
 use super::patch::{FOLDER, Mutant, MutantKind};
 use super::score::Score;

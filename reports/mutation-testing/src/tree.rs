@@ -1,4 +1,4 @@
-//! A copy of the tree with patches applied, as many at once as do not touch each other's lines.
+//! A copy of the source tree with a batch of non-overlapping patches applied.
 
 use super::layout::{Layout, PROGRAM, with_whole_paths};
 use super::patch::Mutant;

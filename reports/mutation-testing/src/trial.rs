@@ -1,10 +1,9 @@
-//! The trial of one build of the locks, in a process of its own: the catalogue, the search,
-//! the model checker, each to its first catch.
+//! One trial of one build: runs the catalogue, the search and the model checker, each until its
+//! first catch.
 //!
-//! A catch is what would make the same command fail for whoever changes the locks: in the catalogue
-//! a guarantee that broke although it is promised or expected there (or, with many seeds, an
-//! expected break that is no longer found), in the search a broken promise, in a model a guarantee
-//! that should hold in every run and does not. A lock that panics is caught, too.
+//! A catch is anything that would make the corresponding command fail: an unexpected violation in
+//! the catalogue (or, with enough seeds, a missing expected violation), a violated promise in the
+//! search, a violated guarantee in a model, or a panic.
 
 use indicatif::ProgressBar;
 use locklab_models::{CheckOutcome, Limits, ModelCheck, model_checks};

@@ -82,12 +82,12 @@ fn parts_that_do_not_fit_are_refused_with_the_reason() {
         assert!(text.contains(from), "{from} is not in {text}");
         std::fs::write(folder.join(name), text.replace(from, to)).expect("written");
     };
-    refused(&[one, two], "seeds 9 to 10 are in no part");
-    refused(&[one, three], "seeds 7 to 8 are in no part");
-    refused(&[two, three], "seeds 5 to 6 are in no part");
+    refused(&[one, two], "seeds 9 to 10 are not in any shard");
+    refused(&[one, three], "seeds 7 to 8 are not in any shard");
+    refused(&[two, three], "seeds 5 to 6 are not in any shard");
     refused(
         &[one, two, two, three],
-        "seeds 7 to 8 are both in `part-2-3.json` and in `part-2-3.json`",
+        "seeds 7 to 8 are in both `part-2-3.json` and `part-2-3.json`",
     );
     let text = read(folder, two);
     std::fs::write(folder.join("cut.json"), &text[..text.len() * 2 / 3]).expect("written");
@@ -103,20 +103,20 @@ fn parts_that_do_not_fit_are_refused_with_the_reason() {
     change("\"version\":\"0.1.0\"", "\"version\":\"0.0.9\"", "old.json");
     refused(
         &[one, "old.json", three],
-        "`old.json` does not match `part-1-3.json`: it is of version 0.0.9",
+        "`old.json` does not match `part-1-3.json`: it is from version 0.0.9",
     );
     locklab_in(folder, &compare("6", "whole.json", &[]));
-    refused(&[one, "whole.json", three], "`whole.json` is a whole report and no part of one");
+    refused(&[one, "whole.json", three], "`whole.json` is a full report, not a shard");
     let others = locklab_in(folder, &compare("9", "nine.json", &["--shard", "2/3"]));
     assert_eq!(others.status.code(), Some(0));
-    refused(&[one, "nine.json", three], "it is a part of 9 seeds from 5, not of 6 seeds from 5");
+    refused(&[one, "nine.json", three], "it is a shard of 9 seeds from 5, not of 6 seeds from 5");
     // The same scenario with one setting changed.
     std::fs::write(folder.join("mine.toml"), SCENARIO.replace("12s", "13s")).expect("written");
     let other = locklab_in(folder, &compare("6", "text.json", &["--shard", "2/3"]));
     assert_eq!(other.status.code(), Some(0));
     refused(
         &[one, "text.json", three],
-        "`text.json` does not match `part-1-3.json`: its scenario mine has another text",
+        "`text.json` does not match `part-1-3.json`: its scenario mine differs",
     );
     // A part whose numbers were changed.
     let rows = read(folder, two);

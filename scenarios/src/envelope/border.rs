@@ -1,4 +1,4 @@
-//! The border at which something begins to break.
+//! The fault magnitude at which a guarantee starts to fail.
 
 use super::{Measure, Probe, ProbeVerdict};
 use std::collections::BTreeMap;

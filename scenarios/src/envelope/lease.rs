@@ -1,7 +1,7 @@
-//! The benefit of a lease, and its cost.
+//! The trade-off in choosing a lease duration.
 //!
-//! The longer a lease, the longer an owner may stand still before another one works beside it; and the longer all others
-//! wait for one that is dead. So nobody can say how long a lease should be without both numbers.
+//! A longer lease tolerates longer holder pauses, but makes other clients wait longer after the
+//! holder crashes. This module measures both.
 
 use super::{FaultBorder, Measure, Probe, ScalableFault, ToleranceSearch, border};
 use crate::any_lock::AnyLock;

@@ -1,4 +1,4 @@
-//! One amount of a fault, met on many seeds.
+//! Runs one fault magnitude on many seeds.
 
 use crate::registry::RegisteredLock;
 use crate::scenario::Scenario;

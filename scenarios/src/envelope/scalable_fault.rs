@@ -1,4 +1,4 @@
-//! The faults over which an envelope is drawn, and the scenario of each amount.
+//! The faults that an envelope varies, and the scenario for each magnitude.
 
 use crate::scenario::{Scenario, at, pause};
 use locklab_protocols::application::{Arrivals, Workload};

@@ -1,13 +1,12 @@
-//! The live host: the same locks as operating-system processes, with real sockets, real files and
-//! real stops.
+//! The live host: runs built-in locks as operating system processes, with real sockets, files and
+//! signals.
 //!
-//! A simulator is believed when its predictions come true. Here every server, client and storage
-//! node is a process of its own on this machine, driven by tokio. What a scenario says of faults is
-//! made real: a pause is SIGSTOP, a crash is SIGKILL, a partition is a relay that passes nothing
-//! on. What a run did goes through the same monitors, and comes out as the same
-//! [`RunOutcome`].
+//! This validates the simulator's predictions. Every server, client and storage node is a separate
+//! local process driven by tokio. A pause is SIGSTOP, a crash is SIGKILL, and a partition is a
+//! relay that drops messages. Runs are checked by the same monitors and produce the same
+//! [`RunOutcome`] as simulated runs.
 //!
-//! # How it hangs together
+//! # Design
 //!
 //! ```text
 //!             host process                                  node process (one for each node)
@@ -19,28 +18,27 @@
 //!   replay: the same nodes, stepped again ──▶ observer ──▶ Outcome
 //! ```
 //!
-//! - A [`node`] steps its share of a [`System`](locklab_protocols::system::System) and applies
-//!   the effects itself: frames over TCP or UDP ([`frame`]), an append-only file with checksums
-//!   ([`disk`]), timers on the machine's clocks ([`clocks`]).
-//! - It tells its host not what it observes but its *inputs* ([`journal`]), each before any effect
-//!   of it leaves the process. Nodes are pure, so the host steps them again and knows everything
-//!   that a simulator knows: every event, which client owns a lock by the servers' account, what
-//!   they agree on. While the run goes on it does so to aim faults; when it is over, in the order
-//!   of the machine's monotonic clock, to judge.
-//! - Where a fault waits for an event, the node that comes to it waits too, until the fault has
-//!   struck. So a holder is stopped exactly between its check and its write.
-//! - All of it exists once: a lock comes here without its types, as an [`Erased`] protocol, and what
-//!   is sent and kept is encoded ([`codec`]).
-//! - Nobody outlives the host: nodes die with it, and the last one out
-//!   removes the files.
+//! - A [`node`] steps its part of a [`System`](locklab_protocols::system::System) and applies the
+//!   effects itself: frames over TCP or UDP ([`frame`]), a checksummed append-only file ([`disk`]),
+//!   and timers on the system clocks ([`clocks`]).
+//! - Each node sends its *inputs* to the host ([`journal`]) before any of their effects leave the
+//!   process. Nodes are deterministic, so the host replays them and recovers everything that the
+//!   simulator would know, including events, server-side ownership and agreement. It does this
+//!   during the run to target faults, and again afterwards, in monotonic clock order, to compute
+//!   verdicts.
+//! - When a fault is triggered by an event, the node blocks at that event until the fault is
+//!   injected. A holder can therefore be paused exactly between its check and its write.
+//! - The host is compiled once: locks are passed as [`Erased`] protocols, and messages and disk
+//!   contents are encoded ([`codec`]).
+//! - Nodes exit with the host, and the last process to exit removes the files.
 //!
-//! # What is real, and what is not
+//! # What is emulated
 //!
-//! Processes, their stops and deaths, sockets, files and fsyncs are real, and so is time. Delays,
-//! losses and partitions are a relay's; a clock is wrong in a layer between the node and the
-//! machine's clocks; a power failure is a file cut at its last fsync; a disk that stalls or lies
-//! is the host withholding the call. A run says which of these it used. What needs more processes
-//! than [`MOST_NODES`] is not run, and its verdicts are `not-exercised`.
+//! Processes, signals, sockets, files, fsyncs and time are real. A relay injects delays, losses and
+//! partitions. Clock faults are applied on top of the system clocks. A power failure truncates the
+//! file to its last fsync, and disk faults withhold the system call. Each run reports which of
+//! these it used. A scenario that needs more than [`MOST_NODES`] processes is skipped, and its
+//! verdicts are `not-exercised`.
 
 use locklab_protocols::text::UsageError;
 pub mod bench;

@@ -1,4 +1,4 @@
-//! Is a verdict as it should be?
+//! Compares a verdict with its expectation.
 
 use super::{Cell, Judgement};
 use crate::scenario::ExpectedVerdict;
@@ -27,12 +27,12 @@ impl Assessment {
             // Somebody has written down that this promise is not kept.
             (Judgement::Broken, Some(ExpectedVerdict::Broken)) => Self::AsExpected,
             (Judgement::Broken, _) if cell.promised => {
-                Self::Regression(format!("{guarantee} is promised here and broke: {reason}"))
+                Self::Regression(format!("{guarantee} is promised here but was violated: {reason}"))
             }
             (Judgement::Broken, None) => Self::AsExpected,
-            (Judgement::Broken, Some(wanted)) => {
-                Self::Regression(format!("{guarantee} should be {wanted} and broke: {reason}"))
-            }
+            (Judgement::Broken, Some(wanted)) => Self::Regression(format!(
+                "{guarantee} was expected to be {wanted} but was violated: {reason}"
+            )),
             _ if cell.missing_runs > 0 && (expected.is_some() || cell.promised) => {
                 Self::Undecided(format!("{} runs are missing", cell.missing_runs))
             }
@@ -51,21 +51,21 @@ impl Assessment {
             (_, Some(ExpectedVerdict::Broken)) => {
                 let plural = if *runs == 1 { "" } else { "s" };
                 Self::Blind(format!(
-                    "{guarantee} should break here; {runs} run{plural} did not find it"
+                    "expected a violation of {guarantee}, but {runs} run{plural} found none"
                 ))
             }
             (Judgement::NotExercised, Some(_)) => {
-                Self::Blind(format!("{guarantee} was never put to the test: {reason}"))
+                Self::Blind(format!("{guarantee} was not exercised: {reason}"))
             }
             (Judgement::Held, Some(wanted)) => {
-                Self::Regression(format!("{guarantee} holds here now; {wanted} was expected"))
+                Self::Regression(format!("{guarantee} held, but was expected to be {wanted}"))
             }
         }
     }
 
     /// Some run could not decide it.
     fn open(cell: &Cell) -> Self {
-        Self::Undecided(format!("{} could not be decided: {}", cell.guarantee, cell.reason))
+        Self::Undecided(format!("{} is inconclusive: {}", cell.guarantee, cell.reason))
     }
 
     /// Returns true if it is as it should be.

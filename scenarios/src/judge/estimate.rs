@@ -1,10 +1,9 @@
-//! A number with how sure it is, in whole numbers.
+//! Estimates with confidence intervals, in integer arithmetic.
 //!
-//! Runs are the sample: what happens within one run hangs together, and a thousand grants of one
-//! run say less than one grant of a thousand runs. A ratio of sums (messages for each grant) is
-//! treated as the ratio estimator of cluster sampling (Cochran, Sampling Techniques, section
-//! 6.4), with Student's t for few runs; the middle of the runs by order statistics, which assumes
-//! nothing about how they are spread (David and Nagaraja, Order Statistics, section 7.1).
+//! The sampling unit is the run, because events within a run are correlated. A ratio of sums, such
+//! as messages per grant, uses the ratio estimator of cluster sampling (Cochran, Sampling
+//! Techniques, section 6.4), with Student's t for small samples. The median across runs uses
+//! distribution-free order statistics (David and Nagaraja, Order Statistics, section 7.1).
 
 /// A value and where it lies with 95 % confidence, in the same unit.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

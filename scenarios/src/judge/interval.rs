@@ -1,9 +1,9 @@
-//! The confidence interval of a rate: Wilson's score interval, in whole numbers.
+//! Wilson's score interval for a rate, in integer arithmetic.
 //!
-//! Of `n` runs `k` broke. The share of all seeds that break lies, with 95 % confidence, between
-//! `(k + z²/2 ± z·sqrt(k(n-k)/n + z²/4)) / (n + z²)` with `z = 1.96` (Wilson 1927). Reports must be
-//! equal to the byte on every machine, so this is done in integers: the result is in millionths,
-//! its ends rounded outwards.
+//! If `k` of `n` runs fail, the failure rate over all seeds lies within `(k + z²/2 ±
+//! z·sqrt(k(n-k)/n + z²/4)) / (n + z²)` with 95 % confidence, where `z = 1.96` (Wilson 1927).
+//! Reports must be byte-identical on every machine, so the result is computed in millionths and
+//! rounded outward.
 
 /// A share between two bounds, in millionths.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

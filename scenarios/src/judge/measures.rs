@@ -1,4 +1,4 @@
-//! The measures of many runs, as one row of a report. All numbers are whole.
+//! The metrics of many runs, as one report row. All values are integers.
 
 use super::estimate::{Estimate, middle, ratio};
 use super::pooled::{PooledMeasures, RunCounts};

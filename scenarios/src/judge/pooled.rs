@@ -1,5 +1,4 @@
-//! The sums over many runs, in a form that can be added up again: parts that were run apart come
-//! to the same as the whole.
+//! Mergeable totals over many runs, so that shards add up to the same result as a single run.
 
 use super::Latencies;
 use locklab_protocols::contract::Guarantee;

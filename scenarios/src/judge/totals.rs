@@ -145,7 +145,7 @@ impl VerdictCounts {
             (Judgement::Unknown, reason(&self.first_unknown))
         } else if self.held == 0 {
             let reason = match reason(&self.first_not_exercised) {
-                reason if reason.is_empty() => "no run looked at it".to_owned(),
+                reason if reason.is_empty() => "no run checked it".to_owned(),
                 reason => reason,
             };
             (Judgement::NotExercised, reason)

@@ -1,4 +1,4 @@
-//! One load second by second, over all its runs.
+//! Per-second results for one request rate, over all its runs.
 
 use super::LoadLatency;
 use locklab_sim::RunOutcome;

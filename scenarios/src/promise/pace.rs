@@ -1,11 +1,10 @@
-//! The time that a lock needs to serve everybody who waits, held against the time within which
-//! progress is demanded.
+//! Estimates how long a lock needs to serve every waiter, and compares that with the progress
+//! bound.
 //!
-//! It is reckoned from how quickly the lock [comes free and changes hands](Pace), and from what the
-//! scenario says of clients, sections and network. Where clients stand in line, each has its turn
-//! after all others. Where chance picks the next owner, most wait for few turns and some for many: a
-//! wait that one client in a hundred thousand exceeds takes ten turns for each client, if owners
-//! leave the lock alone for long enough that others find it free.
+//! The estimate uses the lock's [recovery and handover times](Pace) and the scenario's workload and
+//! network. With a queue, each client waits for one turn of every other client. With polling,
+//! waiting times have a long tail: one client in 100,000 waits more than ten turns per client,
+//! provided that owners leave the lock free long enough for others to find it.
 
 use super::{longest_section, slowest};
 use crate::scenario::Scenario;

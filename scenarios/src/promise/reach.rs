@@ -1,4 +1,4 @@
-//! The reach of a fault: the parts of the system that it can strike, and for how long nodes can stand still.
+//! Which parts of the system a fault can affect, and for how long it can pause nodes.
 
 use crate::scenario::Scenario;
 use locklab_protocols::contract::Trigger;

@@ -1,4 +1,4 @@
-//! The budget of a run: what its scenario says that it may use up, or whoever runs it.
+//! Event and memory limits of a run, from its scenario or from the caller.
 
 use super::Scenario;
 

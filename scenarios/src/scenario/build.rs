@@ -1,4 +1,4 @@
-//! Building a scenario in Rust, one setting after the other.
+//! The builder methods of a scenario.
 
 use super::{ClientSettings, ExpectedVerdict, LockSettings, Scenario, ServerSettings};
 use locklab_protocols::application::Workload;
@@ -24,17 +24,17 @@ macro_rules! settings {
 }
 
 impl Scenario {
-    /// A calm scenario with this name.
+    /// Creates a fault-free scenario with this name.
     pub fn new(name: impl Into<String>) -> Self {
         Self { name: name.into(), ..Self::default() }
     }
 
     settings! {
-        /// Sets how many clients there are.
+        /// Sets the number of clients.
         clients: usize,
-        /// Sets what the applications do.
+        /// Sets the workload.
         workload: Workload,
-        /// Sets what the storage checks.
+        /// Sets which operations the storage fences.
         fencing: Fencing,
         /// Sets the settings of its locks.
         lock: LockSettings,
@@ -44,67 +44,67 @@ impl Scenario {
         sync_time: Duration,
         /// Sets how long a sync of the storage takes.
         storage_sync_time: Option<Duration>,
-        /// Sets how long a message takes a server.
+        /// Sets the time for a server to process one message.
         service_time: Delay,
-        /// Sets whether servers sync many writes at once.
+        /// Sets whether servers batch disk syncs.
         group_commit: bool,
-        /// Sets the order in which a node takes what came while it stood still.
+        /// Sets the order in which a resumed node handles queued messages and timers.
         after_pause: AfterPause,
-        /// Sets when all faults end.
+        /// Sets when all faults are healed.
         heal_at: Duration,
-        /// Sets how long a run goes on after the heal.
+        /// Sets how long a run continues after faults are healed.
         settle: Duration,
-        /// Sets how soon after the heal a waiting client must be granted.
+        /// Sets how soon after the heal a waiting client must be granted the lock.
         progress_within: Duration,
-        /// Sets the number of events after which a run is given up.
+        /// Sets the event limit of a run.
         most_events: u64,
-        /// Sets the memory in MiB after which a run is given up.
+        /// Sets the memory limit of a run, in MiB.
         most_memory: u64,
     }
 
-    /// Sets a setting of every lock, written as in a file: a duration is text such as `"4s"`.
+    /// Sets a setting for every lock, in file syntax: a duration is a string such as `"4s"`.
     #[must_use]
     pub fn set(mut self, key: &str, value: impl Into<serde_json::Value>) -> Self {
         self.lock.set(key, value);
         self
     }
 
-    /// Sets a setting of one lock (`ttl`) or of the locks of one family (`ttl-family`).
+    /// Sets a setting for one lock (`ttl`) or one family (`ttl-family`).
     #[must_use]
     pub fn set_of(mut self, name: &str, key: &str, value: impl Into<serde_json::Value>) -> Self {
         self.lock.set_of(name, key, value);
         self
     }
 
-    /// Sets up one client otherwise than the others.
+    /// Sets overrides for one client.
     #[must_use]
     pub fn client(mut self, client: ClientId, settings: ClientSettings) -> Self {
         self.client.insert(client, settings);
         self
     }
 
-    /// Sets up one server otherwise than the others.
+    /// Sets overrides for one server.
     #[must_use]
     pub fn server(mut self, server: ServerId, settings: ServerSettings) -> Self {
         self.server.insert(server, settings);
         self
     }
 
-    /// Says what happens in it.
+    /// Sets the description.
     #[must_use]
     pub fn about(mut self, about: impl Into<String>) -> Self {
         self.about = about.into();
         self
     }
 
-    /// Says where it is from.
+    /// Sets the citation.
     #[must_use]
     pub fn source(mut self, source: impl Into<String>) -> Self {
         self.source = source.into();
         self
     }
 
-    /// Sets how many servers a protocol runs, if it can choose.
+    /// Sets the number of servers, for locks with a configurable cluster size.
     #[must_use]
     pub fn servers(mut self, servers: usize) -> Self {
         self.servers = Some(servers);
@@ -118,14 +118,14 @@ impl Scenario {
         self
     }
 
-    /// Keeps it for this protocol, and others that are named so.
+    /// Restricts the scenario to this lock. Call it repeatedly to allow several.
     #[must_use]
     pub fn only_for(mut self, protocol: impl Into<String>) -> Self {
         self.protocols.insert(protocol.into());
         self
     }
 
-    /// Names an exception: a guarantee of a protocol of which this must come out.
+    /// Sets the expected verdict for a guarantee of one lock.
     #[must_use]
     pub fn expect(
         mut self,
@@ -138,14 +138,14 @@ impl Scenario {
         self
     }
 
-    /// Asks that every protocol reaches this goal in some run.
+    /// Requires every lock to reach this goal in some run.
     #[must_use]
     pub fn sometimes(mut self, goal: Goal) -> Self {
         self.sometimes.insert(goal);
         self
     }
 
-    /// Asks that one protocol reaches this goal in some run.
+    /// Requires one lock to reach this goal in some run.
     #[must_use]
     pub fn sometimes_of(mut self, protocol: impl Into<String>, goal: Goal) -> Self {
         self.sometimes_of.entry(protocol.into()).or_default().insert(goal);
@@ -153,27 +153,27 @@ impl Scenario {
     }
 }
 
-/// At this moment.
+/// Injects the fault at this time.
 pub fn at(moment: Duration) -> StrikeTime {
     StrikeTime::At(moment)
 }
 
-/// Right after the first event of this kind, wherever it is.
+/// Injects the fault after the first event of this kind, at any node.
 pub fn after(event: Trigger) -> StrikeTime {
     StrikeTime::Event { event, nth: 1, at: Targets::default(), after: Duration::ZERO }
 }
 
-/// Right after the first grant.
+/// Injects the fault after the first grant.
 pub fn granted() -> StrikeTime {
     after(Trigger::Granted)
 }
 
-/// Nodes stand still for so long.
+/// Pauses the target nodes for the given duration.
 pub fn pause(target: impl Into<Targets>, lasting: Duration) -> FaultSpec {
     FaultSpec::Pause(Pause { target: target.into(), lasting: FaultDuration::For(lasting) })
 }
 
-/// Processes die and come back after so long, with their disks.
+/// Crashes the target nodes and restarts them after the given duration, with their disks intact.
 pub fn crash(target: Target, lasting: Duration) -> FaultSpec {
     FaultSpec::Crash(Crash {
         target: target.into(),

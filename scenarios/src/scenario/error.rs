@@ -1,4 +1,4 @@
-//! Errors in a scenario file: one message, with the place.
+//! Errors in a scenario file, with their location.
 
 use super::bounds::numbers;
 use locklab_sim::names;

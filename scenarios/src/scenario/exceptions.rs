@@ -1,9 +1,8 @@
-//! The exceptions to the promises of a lock in a scenario, and the file of a lock that says
-//! it for scenarios that are not about it.
+//! A lock's expected results in scenarios that do not mention it.
 //!
-//! Such a file is called `exceptions.toml`. Its first key lists locks; then each table is called
-//! after a scenario, and says of these locks what `[expect.LOCK]` and `[sometimes.LOCK]` of the
-//! scenario's own file would say. A table within it, called after a lock, is about that one:
+//! These are defined in the lock's `exceptions.toml`. The first key lists the locks. Each table is
+//! named after a scenario and has the same meaning as `[expect.LOCK]` and `[sometimes.LOCK]` in
+//! that scenario's file. A nested table named after a lock applies only to that lock:
 //!
 //! ```toml
 //! locks = ["redlock"]

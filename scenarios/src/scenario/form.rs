@@ -1,5 +1,5 @@
-//! The form of a scenario in a file. What can only be judged as a whole keeps its place, so that
-//! [`check`](super::check) can point at it.
+//! The serialized form of a scenario. Values that need cross-field validation keep their source
+//! spans, so that [`check`](super::check) can point at them.
 
 use super::bounds::{DEPTH, LOCKS, LOCKS_AT_ONCE, READS, SECTIONS, UPGRADES};
 use super::error::FormError;

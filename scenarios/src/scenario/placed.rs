@@ -1,4 +1,4 @@
-//! Values of a file that keep their places, so that a message can point at them.
+//! Values that keep their source spans for error messages.
 
 use super::error::FormError;
 use locklab_sim::bounds::NumberBounds;

@@ -1,12 +1,11 @@
-//! Plans that reached something new, to be mutated into others.
+//! The corpus: scenarios that reached new coverage, kept for mutation.
 //!
-//! What a run reaches is a set of [features](Feature). A plan is kept if its run has one that no
-//! run of the lock had before: what a fault met, a goal, a short sequence of events. So a search
-//! that goes on from a corpus begins where the last one ended, and not with plans that are as
-//! simple as the first ones always are (as coverage-guided fuzzers do; here, coverage is of what
-//! happens and not of lines of code).
+//! A run's coverage is a set of [features](Feature), such as the situation in which a fault was
+//! injected, a goal, or a short event sequence. A scenario is kept if its run has a feature that is
+//! new for its lock, so a later search can continue from where the last one stopped. This resembles
+//! coverage-guided fuzzing, with behavioural coverage instead of code coverage.
 //!
-//! On disk each plan is a scenario file; the seed of its run is the number in its name.
+//! Each entry is stored as a scenario file whose name ends with the seed of its run.
 
 use super::{SearchedRun, mutate};
 use crate::registry::RegisteredLock;

@@ -1,4 +1,4 @@
-//! The coverage of a search, and what it never came to.
+//! What a search covered, and what it never reached.
 
 use super::{Feature, SearchedRun};
 use locklab_protocols::contract::Guarantee;

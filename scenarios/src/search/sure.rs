@@ -1,4 +1,4 @@
-//! Confidence: bounds on the rate at which runs fail, from runs without a failure.
+//! Upper confidence bounds on a failure rate, from runs without a failure.
 
 /// The largest share of failing runs that so many runs without a failure leave room for, with
 /// 95 % confidence: the exact bound, `1 - 0.05^(1/n)`, which for many runs is the rule of three,

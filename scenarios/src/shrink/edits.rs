@@ -1,4 +1,4 @@
-//! The edits of which passes make their proposals.
+//! The edits from which shrinking passes build their candidates.
 
 use crate::scenario::Scenario;
 use std::time::Duration;

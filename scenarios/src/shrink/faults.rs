@@ -1,4 +1,4 @@
-//! Proposals that make each fault of a scenario smaller: sooner, shorter, weaker, plainer.
+//! Candidates that make each fault earlier, shorter, weaker or simpler.
 
 use super::edits::{rounder as rounder_time, with};
 use crate::scenario::Scenario;

@@ -1,4 +1,4 @@
-//! Passes that make a scenario smaller. Each pass proposes scenarios, the boldest first.
+//! Shrinking passes. Each proposes candidate scenarios, most aggressive first.
 
 use super::edits::{digits, rounded, rounder, with};
 use super::faults;

@@ -1,4 +1,4 @@
-//! Makes a schedule small: what does not matter is decided the plain way.
+//! Shrinks a schedule by replacing irrelevant decisions with their defaults.
 
 use super::{ChanceSource, Shrinker, breaks, run};
 use locklab_protocols::id::NodeId;

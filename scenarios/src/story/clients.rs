@@ -1,4 +1,4 @@
-//! Lines about the answers to clients and the work of their applications.
+//! Story lines for lock responses and application activity.
 
 use super::run_state::{Holding, LeaseEnd, Phase};
 use super::words::{list, span};
@@ -15,7 +15,7 @@ impl StoryWriter<'_> {
         };
         let waits: Vec<String> = circle.iter().map(wait).collect();
         let clients: Vec<ClientId> = circle.iter().map(|wait| wait.waiter.owner.client).collect();
-        let text = format!("finds a deadlock: {}", waits.join(", "));
+        let text = format!("detects a deadlock: {}", waits.join(", "));
         self.consequence(&[Consequence::Deadlock], &clients, (at, node), text);
     }
 
@@ -28,10 +28,10 @@ impl StoryWriter<'_> {
         match event {
             LockEvent::Granted { lock, token } => self.granted(at, client, lock, token),
             LockEvent::Refused { lock, definite: true } => {
-                self.trifle(at, client.into(), || format!("is refused {lock}"));
+                self.trifle(at, client.into(), || format!("is denied {lock}"));
             }
             LockEvent::Refused { lock, definite: false } => {
-                let text = format!("gives up asking for {lock}, and cannot tell whether it got it");
+                let text = format!("gives up its request for {lock}; the outcome is unknown");
                 self.consequence(&[Consequence::UnknownOutcome], &[client], here, text);
             }
             LockEvent::Lost { lock } => {
@@ -45,7 +45,9 @@ impl StoryWriter<'_> {
                 self.stops_believing(client, lock, u32::MAX);
             }
             LockEvent::Confirmed { lock } => {
-                self.trifle(at, client.into(), || format!("hears that it still has {lock}"));
+                self.trifle(at, client.into(), || {
+                    format!("receives confirmation that it still holds {lock}")
+                });
             }
             LockEvent::Released { lock, outcome: Completion::Done } => {
                 // A server may have let the lease run out while another one kept the lock.
@@ -55,22 +57,23 @@ impl StoryWriter<'_> {
                 match took.filter(|took| *took >= WORTH_A_WORD) {
                     Some(took) => {
                         let took = span(took);
-                        let text = format!("hears that {lock} is given back, after {took}");
+                        let text =
+                            format!("receives confirmation of its release of {lock} after {took}");
                         self.consequence(&[Consequence::SlowRelease], &[client], here, text);
                     }
                     None => {
                         self.trifle(at, client.into(), || {
-                            format!("hears that {lock} is given back")
+                            format!("receives confirmation of its release of {lock}")
                         });
                     }
                 }
             }
             LockEvent::Released { lock, outcome: Completion::Failed } => {
-                let text = format!("hears that {lock} was no longer its own to give back");
+                let text = format!("fails to release {lock}: it is no longer the owner");
                 self.consequence(&[Consequence::ReleaseFails], &[client], here, text);
             }
             LockEvent::Released { lock, outcome: Completion::Unknown } => {
-                let text = format!("cannot tell whether {lock} was given back");
+                let text = format!("does not know whether its release of {lock} succeeded");
                 self.consequence(&[Consequence::UnknownOutcome], &[client], here, text);
             }
         }
@@ -97,20 +100,20 @@ impl StoryWriter<'_> {
             consequences.push(Consequence::Overlap);
             let since: Vec<String> =
                 others.iter().map(|other| self.as_holder(*other, lock)).collect();
-            let believe = if others.len() == 1 { "believes that it holds" } else { "believe in" };
+            let believe = if others.len() == 1 { "believes it holds" } else { "believe they hold" };
             let names = list(&others);
-            text += &format!(" while {names} still {believe} it ({})", since.join("; "));
+            text += &format!(" while {names} still {believe} the lock ({})", since.join("; "));
             concerned.extend(&others);
         }
         let lost_by = self.state.lock(lock).lost_by.take();
         if let Some(owner) = lost_by.filter(|owner| others.is_empty() && owner.client != client) {
             consequences.push(Consequence::AfterLoss);
-            text += &format!("; the first since {owner} lost it");
+            text += &format!("; first grant since {owner} lost the lock");
         }
         let owners = self.state.other_owners(me, lock);
         if !owners.is_empty() && !self.state.lock(lock).owners.contains(&me) {
             consequences.push(Consequence::NotTheOwner);
-            text += &format!("; by the servers' account {} has it", list(&owners));
+            text += &format!("; the servers record {} as owner", list(&owners));
             concerned.extend(owners.iter().map(|owner| owner.client));
         }
         if let (Some(token), Some((newest, whose))) = (token, self.state.lock(lock).newest_grant)
@@ -118,7 +121,7 @@ impl StoryWriter<'_> {
             && self.state.belief(client, lock).is_none()
         {
             consequences.push(Consequence::TokenRepeats);
-            text += &format!("; {whose} was granted token {newest} before");
+            text += &format!("; token {newest} was already granted to {whose}");
         }
         self.consequence(&consequences, &concerned, (at, client.into()), text);
         self.believes_from_now(at, client, lock, token);
@@ -151,8 +154,8 @@ impl StoryWriter<'_> {
     fn as_holder(&self, client: ClientId, lock: LockId) -> String {
         let since = self.state.belief(client, lock).map_or(Time::ZERO, |belief| belief.since);
         match self.state.paused.get(&client.into()) {
-            Some(paused) => format!("{client} has stood still since {paused}"),
-            None => format!("{client} was granted it at {since}"),
+            Some(paused) => format!("{client} paused since {paused}"),
+            None => format!("{client} acquired it at {since}"),
         }
     }
 
@@ -161,18 +164,18 @@ impl StoryWriter<'_> {
             WorkEvent::Acquires { lock } => self.asks(at, client, lock),
             WorkEvent::Checked { lock } => {
                 self.state.client(client).phase = Phase::Checked;
-                let text = format!("checks that it still holds {lock}, is about to write");
+                let text = format!("checks that it still holds {lock} before writing");
                 self.routine(at, client.into(), client, text);
             }
             WorkEvent::Acknowledged { lock, version } => {
                 self.state.client(client).phase = Phase::Written;
                 let made = version.0;
                 self.trifle(at, client.into(), || {
-                    format!("hears that its write to {lock} is done: version {made}")
+                    format!("receives the acknowledgement of its write to {lock}: version {made}")
                 });
             }
             WorkEvent::Releases { lock } => {
-                self.routine(at, client.into(), client, format!("gives {lock} back"));
+                self.routine(at, client.into(), client, format!("releases {lock}"));
                 self.await_for_last(Awaited::Release(lock));
                 self.state.client(client).releases.insert(lock, at);
                 self.stops_believing(client, lock, 1);
@@ -181,17 +184,19 @@ impl StoryWriter<'_> {
                 self.state.client(client).modes.insert(lock, mode);
             }
             WorkEvent::Arrived { .. } => {
-                self.trifle(at, client.into(), || "has one more section to do".to_owned());
+                self.trifle(at, client.into(), || "queues another critical section".to_owned());
             }
             WorkEvent::Begins => {}
             WorkEvent::Due { lock, .. } => {
-                self.trifle(at, client.into(), || format!("finds the job of {lock} due"));
+                self.trifle(at, client.into(), || {
+                    format!("sees that the job guarded by {lock} is due")
+                });
             }
             WorkEvent::Runs { lock, .. } => {
-                self.routine(at, client.into(), client, format!("runs the job of {lock}"));
+                self.routine(at, client.into(), client, format!("runs the job guarded by {lock}"));
             }
             WorkEvent::Skips { lock } => {
-                self.trifle(at, client.into(), || format!("leaves {lock} to others"));
+                self.trifle(at, client.into(), || format!("skips the job guarded by {lock}"));
             }
             WorkEvent::ContinuesAfterLoss { lock } => {
                 self.routine(at, client.into(), client, format!("keeps working without {lock}"));
@@ -209,18 +214,18 @@ impl StoryWriter<'_> {
         }
         self.state.client(client).phase = Phase::Waiting;
         if self.state.client(client).waits.contains_key(&lock) {
-            self.trifle(at, client.into(), || format!("asks for {lock} again"));
+            self.trifle(at, client.into(), || format!("retries its request for {lock}"));
             return;
         }
         self.state.client(client).waits.insert(lock, at);
         let owners = self.state.other_owners(self.state.life(client), lock);
         let has = match owners.as_slice() {
             [] => String::new(),
-            owners => format!(", which {} has", list(owners)),
+            owners => format!(", owned by {}", list(owners)),
         };
         let mode = self.state.client(client).modes.get(&lock);
         let mode = mode.map_or_else(String::new, |mode| format!(" ({mode})"));
-        self.routine(at, client.into(), client, format!("asks for {lock}{mode}{has}"));
+        self.routine(at, client.into(), client, format!("requests {lock}{mode}{has}"));
     }
 
     /// Takes some of a client's grants of a lock away; its section ends with the last lock.
@@ -251,13 +256,13 @@ impl StoryWriter<'_> {
             if let Some((end, how)) = ended {
                 let ago = span(at.since(end));
                 text += &match how {
-                    LeaseEnd::Expired => format!("; its lease ended {ago} ago"),
-                    LeaseEnd::Released => format!("; it was given back {ago} ago"),
-                    LeaseEnd::Forgotten => format!("; the servers forgot it {ago} ago"),
+                    LeaseEnd::Expired => format!("; its lease expired {ago} ago"),
+                    LeaseEnd::Released => format!("; the lock was released {ago} ago"),
+                    LeaseEnd::Forgotten => format!("; the servers lost the grant {ago} ago"),
                 };
                 let others = self.state.other_owners(me, *lock);
                 if !others.is_empty() {
-                    text += &format!(", and {} has it", list(others));
+                    text += &format!(", and it is now owned by {}", list(others));
                 }
             }
             said.push(text);

@@ -192,8 +192,8 @@ fn what_is_wrong_with_a_file_of_exceptions_is_said_with_its_line() {
     );
     assert!(said("[calm.ttl]\nprogress = 1").ends_with(":2: expected a string such as \"broken\""));
     assert!(said("[calm.ttl]\nprogres = \"broken\"").contains(":2: unknown guarantee `progres`"));
-    assert!(said("[calm.ttl]\npromised = \"broken\"").contains(":2: what a lock promises "));
-    assert!(said("calm = 1").contains(":1: a table called after a scenario or a lock"));
+    assert!(said("[calm.ttl]\npromised = \"broken\"").contains(":2: a promised guarantee "));
+    assert!(said("calm = 1").contains(":1: expected a table named after a scenario or a lock"));
 }
 
 /// A lock of one's own may have a promise that is known not to be kept. Those that come with Locklab

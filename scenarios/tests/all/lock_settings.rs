@@ -117,7 +117,7 @@ fn a_setting_that_a_lock_has_no_use_for_is_an_error() {
         ),
         (
             "[lock.two-phase]\nwithout_lease = true\ndrift_percent = 5",
-            "some.toml:4: `drift_percent` of `two-phase` has no meaning where `without_lease` is",
+            "some.toml:4: `drift_percent` of `two-phase` has no effect when `without_lease` is",
         ),
     ];
     for (rest, expected) in complaints {

@@ -72,5 +72,5 @@ fn what_does_not_break_is_not_shrunk() {
     )
     .expect_err("nothing breaks")
     .to_string();
-    assert!(error.contains("does not break"), "{error}");
+    assert!(error.contains("is not violated"), "{error}");
 }

@@ -343,8 +343,8 @@ fn the_grant_after_a_lost_lease_is_told() {
     run.section(12_000, 2, 3);
     run.section(13_000, 2, 4);
     let told = saying(&run.outcome("crash", &[]), "is granted");
-    let after =
-        "  12.002 s  c2       is granted L1 with token 3 (lease 10 s); the first since c1 lost it";
+    let after = "  12.002 s  c2       is granted L1 with token 3 (lease 10 s); first grant since c1 lost \
+         the lock";
     assert_eq!(told.last().map(String::as_str), Some(after), "{told:?}");
 }
 
@@ -420,7 +420,7 @@ fn a_release_that_is_stuck_or_slow_is_told() {
         told,
         [
             "   1.100 s  c1       releases L1",
-            "   4.100 s  c1       hears that L1 is given back, after 3 s",
+            "   4.100 s  c1       receives confirmation of its release of L1 after 3 s",
             "   5.100 s  c2       releases L1 and gets no response (for 69.9 s)",
         ]
     );
@@ -455,7 +455,7 @@ fn nobody_says_that_no_answer_came() {
         run.happens(13_000, TraceEvent::Delivered { from, to, message, sent });
     }
     let outcome = run.outcome("pause", &[]);
-    assert_eq!(saying(&outcome, "cannot tell whether it got it").len(), 1);
+    assert_eq!(saying(&outcome, "the outcome is unknown").len(), 1);
     assert_eq!(saying(&outcome, "no answer"), [""; 0]);
 }
 

@@ -158,7 +158,7 @@ fn what_is_no_plan_of_a_corpus_is_refused() {
     assert!(refused("name = ").contains("a.toml"));
     assert!(refused("name = \"random-1\"").contains("it must name exactly one lock"));
     let unnumbered = "name = \"calm\"\nprotocols = [\"ttl\"]";
-    assert!(refused(unnumbered).contains("does not end with the seed"));
+    assert!(refused(unnumbered).contains("does not end with a seed"));
     let nowhere = Corpus::load(&folder.path().join("nowhere"), &["ttl"]).expect("none yet");
     assert_eq!(nowhere.plans().count(), 0);
 }

@@ -312,8 +312,8 @@ mod tests {
         let history = line(History::new(), 2, &[(1, 1, 2)]).at(7);
         assert_eq!(
             line(history, 3, &[(2, 1, 1)]).break_of(DeadlockFree::default()),
-            "0.007 s: c2 waits for L1 at s3, which c1 has there; c1 waits for L1 at s2, which c2 \
-             has there"
+            "0.007 s: c2 waits for L1 at s3, owned by c1 there; c1 waits for L1 at s2, owned by \
+             c2 there"
         );
     }
 

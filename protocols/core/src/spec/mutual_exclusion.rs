@@ -131,8 +131,8 @@ mod tests {
             History::new().at(3).takes(1, 1, None).at(1000).pauses(1).at(11_034).takes(2, 1, None);
         assert_eq!(
             history.break_of(MutualExclusion::default()),
-            "11.034 s: c2 was granted L1 at 11.034 s while c1 still believed that it held it \
-             (granted at 0.003 s, standing still since 1.000 s)"
+            "11.034 s: c2 was granted L1 at 11.034 s while c1 still believed that it held the \
+             lock (granted at 0.003 s, standing still since 1.000 s)"
         );
     }
 

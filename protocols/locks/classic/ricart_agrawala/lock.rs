@@ -64,7 +64,7 @@ impl Family for Locks {
     type Protocol = RicartAgrawala;
 
     fn locks() -> Vec<ListedLock<RicartAgrawala>> {
-        let about = "no server: a client asks all others, and timestamps decide";
+        let about = "serverless: a client needs permission from all peers, ordered by timestamp";
         vec![ListedLock { about, usual: RicartAgrawala::default() }]
     }
 

@@ -46,7 +46,7 @@ use serde::{Deserialize, Serialize};
 /// The number of neighbouring locks that are a range.
 const RANGE: u32 = 16;
 
-/// A ticket lock whose locks are divided among several servers.
+/// A ticket lock sharded across several servers.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
 )]
@@ -54,24 +54,24 @@ pub struct ShardedLock {
     /// The number of servers.
     #[schemars(range(min = 1, max = 64))]
     pub servers: usize,
-    /// The number of slots that the locks are spread over. A slot is at one server at a time, and moves as a whole.
+    /// The number of shards. Each shard is on one server at a time and moves as a unit.
     #[schemars(range(min = 1, max = 1024))]
     pub slots: u32,
-    /// The rule that puts a lock into its slot.
+    /// How locks are assigned to shards.
     pub placement: SlotPlacement,
-    /// The interval at which each server takes a slot from the one before it, as when machines are replaced one after the
-    /// other; never if there is none.
+    /// Interval at which each server takes a shard from its predecessor, as in a rolling
+    /// replacement; disabled if unset.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "1s", "most" = "365days", "read_by" = "servers"))]
     pub moves_every: Option<Duration>,
-    /// The time without an answer after which the other servers take a server for slow, and one that has less than half as
-    /// much to do relieves it of a slot; never if there is none.
+    /// Response timeout after which a server is considered overloaded, and a server with less than
+    /// half its load takes over one of its shards; disabled if unset.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "1ms", "most" = "500ms", "read_by" = "servers"))]
     pub slow_after: Option<Duration>,
 }
 
-/// The rules that put locks into slots.
+/// How locks are assigned to shards.
 #[derive(
     Clone,
     Copy,
@@ -88,10 +88,10 @@ pub struct ShardedLock {
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum SlotPlacement {
-    /// By a hash of the lock: neighbours are far apart.
+    /// By hash, which spreads adjacent locks across servers.
     #[default]
     Hash,
-    /// By ranges of sixteen neighbours, which are together: a scan stays at one server, and so does a crowd.
+    /// By ranges of sixteen adjacent locks, which keeps both scans and hot spots on one server.
     Ranges,
 }
 
@@ -152,7 +152,7 @@ impl Family for Locks {
     type Protocol = ShardedLock;
 
     fn locks() -> Vec<ListedLock<ShardedLock>> {
-        let about = "locks divided among servers, between which they move; no lease";
+        let about = "locks sharded across servers, with shard migration; no lease";
         vec![ListedLock { about, usual: ShardedLock::default() }]
     }
 
@@ -161,7 +161,7 @@ impl Family for Locks {
     }
 
     fn on_servers(protocol: &ShardedLock, servers: usize) -> Option<Result<ShardedLock, String>> {
-        let wrong = "is not from 1 to 64".to_owned();
+        let wrong = "must be between 1 and 64".to_owned();
         let right = (1..=64).contains(&servers);
         Some(if right { Ok(ShardedLock { servers, ..*protocol }) } else { Err(wrong) })
     }
@@ -276,12 +276,9 @@ impl Protocol for ShardedLock {
             servers.live().filter(|(_, server)| server.has(slot)).map(|(id, _)| id).collect();
         let serve = servers.live().filter(|(_, server)| server.served().any(|one| one == slot));
         match (have.len(), serve.count()) {
-            (0, _) => AgreementResult::Broken(format!(
-                "each server says that another has slot {}",
-                slot.0
-            )),
+            (0, _) => AgreementResult::Broken(format!("no server claims shard {}", slot.0)),
             (_, 0 | 1) => AgreementResult::Kept,
-            _ => AgreementResult::Broken(format!("{have:?} all serve slot {}", slot.0)),
+            _ => AgreementResult::Broken(format!("{have:?} all serve shard {}", slot.0)),
         }
     }
 

@@ -94,7 +94,7 @@ impl Family for Locks {
     type Protocol = TicketLock;
 
     fn locks() -> Vec<ListedLock<TicketLock>> {
-        let about = "one server that serves requests in order; no lease";
+        let about = "a single server with a FIFO queue; no lease";
         vec![ListedLock { about, usual: TicketLock::default() }]
     }
 

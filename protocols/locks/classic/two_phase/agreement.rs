@@ -211,11 +211,11 @@ impl Look<'_> {
         match self.decision(attempt) {
             Some(ABORTED) => Ok(()),
             // There would have been no commit without its vote.
-            Some(_) => Err(format!("{me} gave up {attempt}, which had been committed")),
+            Some(_) => Err(format!("{me} abandoned {attempt}, which had been committed")),
             // The promise was lost before it was durable: perhaps the vote was never sent.
             None if !was_durable => Ok(()),
             None if self.may_be_aborted(attempt) => self.decided(attempt, ABORTED, me),
-            None => Err(format!("{me} voted yes on {attempt} and gave it up on its own")),
+            None => Err(format!("{me} voted yes on {attempt} and then aborted it unilaterally")),
         }
     }
 
@@ -270,7 +270,7 @@ fn one_for_each_lock(me: ServerId, participant: &Participant) -> Result<(), Stri
         None => Ok(()),
         Some((lock, attempts)) => {
             let names: Vec<String> = attempts.iter().map(ToString::to_string).collect();
-            Err(format!("{me} gave {lock} to {} at once", names.join(" and ")))
+            Err(format!("{me} granted {lock} to {} at once", names.join(" and ")))
         }
     }
 }

@@ -54,14 +54,20 @@ impl Family for Locks {
     fn locks() -> Vec<ListedLock<TwoPhase>> {
         let lock = |conflict, about| ListedLock { about, usual: TwoPhase::with(conflict) };
         vec![
-            lock(ConflictPolicy::Refuse, "two-phase commit; a conflict is refused at once"),
-            lock(ConflictPolicy::WaitDie, "two-phase commit; the older waits, the younger dies"),
             lock(
-                ConflictPolicy::WoundWait,
-                "two-phase commit; the older wounds, the younger waits",
+                ConflictPolicy::Refuse,
+                "two-phase commit; conflicting requests are rejected immediately",
             ),
-            lock(ConflictPolicy::Wait, "two-phase commit; all wait, in order, until a timeout"),
-            lock(ConflictPolicy::Bare, "two-phase commit without order or timeouts: it deadlocks"),
+            lock(ConflictPolicy::WaitDie, "two-phase commit with wait-die deadlock prevention"),
+            lock(ConflictPolicy::WoundWait, "two-phase commit with wound-wait deadlock prevention"),
+            lock(
+                ConflictPolicy::Wait,
+                "two-phase commit; requests wait in lock order, with a timeout",
+            ),
+            lock(
+                ConflictPolicy::Bare,
+                "two-phase commit without lock ordering or timeouts; can deadlock",
+            ),
         ]
     }
 

@@ -60,52 +60,52 @@ pub enum Placement {
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
 )]
 pub struct TwoPhaseSettings {
-    /// The policy for attempts that conflict.
+    /// How conflicting attempts are resolved.
     #[schemars(skip)]
     pub conflict: ConflictPolicy,
-    /// The number of coordinators. A client sends its requests to each in turn, so that one that is
-    /// down does not keep it from trying again.
+    /// The number of coordinators. Clients use them round-robin, so a failed coordinator does not
+    /// block retries.
     #[schemars(range(min = 1, max = 255))]
     pub coordinators: usize,
-    /// The number of participants, besides the coordinators.
+    /// The number of participants, excluding coordinators.
     #[schemars(range(min = 1, max = 1_000))]
     pub participants: usize,
-    /// True if each lock is guarded by one participant, in turn, instead of by all of them.
+    /// Whether each lock is assigned to one participant, round-robin, instead of to all
+    /// participants.
     #[serde(with = "spread", rename = "spread")]
     #[schemars(with = "bool")]
     pub placement: Placement,
-    /// The time for which a committed lock stays with an owner that does not renew it; `None` for
-    /// ever.
+    /// Lease duration of a committed lock; `None` means that it never expires.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "1ms", "most" = "365days"))]
     pub lease: Option<Duration>,
-    /// True if locks are granted without a lease: a committed lock stays with its owner for ever.
+    /// Whether locks are granted without a lease and never expire.
     pub without_lease: bool,
-    /// The part of the lease that a client does not use, in percent, in case clocks drift.
+    /// Safety margin for clock drift: the percentage of the lease that the client does not use.
     #[schemars(range(min = 0, max = 99))]
     #[schemars(extend("read_by" = "clients"))]
     pub drift_percent: u32,
-    /// The time that the coordinator waits for votes if no attempt may wait for a lock.
+    /// How long the coordinator waits for votes when attempts cannot wait for locks.
     #[schemars(skip)]
     pub vote_timeout: Duration,
-    /// The time that an attempt may wait for a lock. After it, the coordinator aborts the attempt,
-    /// and a participant that has not voted forgets it.
+    /// How long an attempt may wait for a lock. After this the coordinator aborts it, and
+    /// participants that have not voted discard it.
     #[schemars(skip)]
     pub wait_timeout: Duration,
-    /// The time that a participant stays in doubt before it asks for the decision, and asks again.
+    /// Interval at which an in-doubt participant queries the decision.
     #[schemars(skip)]
     pub doubt_timeout: Duration,
-    /// The time without an answer after which a request, a decision or a release is sent again.
+    /// Retransmission timeout for requests, decisions and releases.
     #[schemars(skip)]
     pub repeat: Duration,
-    /// The time without success after which a client refuses an acquire.
+    /// How long a client tries to acquire a lock before failing.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
     pub acquire_timeout: Duration,
-    /// The time without an answer after which a client reports a release as unknown.
+    /// How long a client waits for a release response before reporting the outcome as unknown.
     #[schemars(skip)]
     pub release_timeout: Duration,
-    /// The time that a client waits before it tries again; doubled twice.
+    /// Initial retry delay; it doubles twice.
     #[schemars(skip)]
     pub retry: Span,
 }

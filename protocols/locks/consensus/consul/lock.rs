@@ -65,7 +65,7 @@ impl Family for Locks {
     type Protocol = Raft;
 
     fn locks() -> Vec<ListedLock<Raft>> {
-        let about = "Consul's lock: a key that a session holds, with a lock delay";
+        let about = "Consul's lock: a key held by a session, with a lock delay";
         vec![ListedLock { about, usual: usual() }]
     }
 

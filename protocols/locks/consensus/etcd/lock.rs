@@ -56,7 +56,7 @@ impl Family for Locks {
     type Protocol = Raft;
 
     fn locks() -> Vec<ListedLock<Raft>> {
-        let about = "etcd's mutex: a key with a lease, and a queue by create revision";
+        let about = "etcd's mutex: leased keys, queued by create revision";
         vec![ListedLock { about, usual: Raft::serving(&RULES) }]
     }
 

@@ -148,10 +148,12 @@ impl Look<'_> {
         }
         for index in known.max(server.log().base().index.0)..=commit_index {
             let Some(position) = server.log().position(Index(index)) else {
-                return Err(format!("s{id} has committed {index}, which it does not have"));
+                return Err(format!("s{id} has committed entry {index}, which is not in its log"));
             };
             if facts.state(("entry", index, 0), position.digest).is_some() {
-                return Err(format!("s{id} has committed another entry {index} than others had"));
+                return Err(format!(
+                    "s{id} has committed a different entry {index} than other servers"
+                ));
             }
         }
         let committed = facts.mark(("committed", 0, 0));
@@ -205,14 +207,16 @@ impl Look<'_> {
         }
         let term = server.current_term();
         if let Some(other) = facts.state(("leader of term", term.0, 0), id) {
-            return Err(format!("both s{other} and s{id} lead in term {term}"));
+            return Err(format!("both s{other} and s{id} are leaders in term {term}"));
         }
         let led = Index(*facts.mark(("led", term.0, 0)));
         let digest = *facts.mark(("led", term.0, 1));
         let there = server.log().position(led).map(|position| position.digest);
         let discarded = led < server.log().base().index;
         if !discarded && there != Some(digest) {
-            return Err(format!("s{id} leads in term {term} and has changed its log at {led}"));
+            return Err(format!(
+                "s{id} is the leader in term {term} and has rewritten its log at {led}"
+            ));
         }
         *facts.mark(("led", term.0, 0)) = self.last.index.0;
         *facts.mark(("led", term.0, 1)) = self.last.digest;
@@ -230,7 +234,9 @@ impl Look<'_> {
         match facts.state(("table", applied.0, 0), StableHasher::hash_of(table)) {
             Some(_) => {
                 let id = self.id;
-                Err(format!("s{id} has another lock table after entry {applied} than others had"))
+                Err(format!(
+                    "s{id} has a different lock table after entry {applied} than other servers"
+                ))
             }
             None => Ok(()),
         }
@@ -249,8 +255,8 @@ impl Look<'_> {
                 let applied = answered.applied;
                 if applied.0 < floor {
                     return Err(format!(
-                        "s{id} answered question {number} of c{client} as of entry {applied}, \
-                         though {floor} was committed when it came"
+                        "s{id} served read {number} of c{client} at entry {applied}, although \
+                         {floor} was committed when it arrived"
                     ));
                 }
             }
@@ -280,5 +286,5 @@ fn complete(leader: &RaftServer, facts: &mut Facts) -> Result<(), String> {
         return Ok(());
     }
     let id = leader.id;
-    Err(format!("{id} leads in term {term} without entry {committed}, which was committed before"))
+    Err(format!("{id} is the leader in term {term} but lacks committed entry {committed}"))
 }

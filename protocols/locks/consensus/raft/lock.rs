@@ -129,16 +129,16 @@ impl Raft {
     /// If there are too few, or too many: what is wrong with the number.
     pub(crate) fn on(&self, servers: usize) -> Result<Self, String> {
         match servers {
-            ..3 => Err("is less than 3, so that no server may fail".to_owned()),
+            ..3 => Err("is less than 3, which tolerates no server failure".to_owned()),
             3..100 => Ok(Self { servers, ..self.clone() }),
-            _ => Err("is more than 99".to_owned()),
+            _ => Err("exceeds the maximum of 99".to_owned()),
         }
     }
 
     /// Checks that the settings go together, as [`Family::settled`] asks.
     pub(crate) fn settled(self) -> Result<Self, (String, String)> {
         if usize::from(self.settings.first_leader) > self.servers {
-            let why = format!("is none of the {} servers", self.servers);
+            let why = format!("is not one of the {} servers", self.servers);
             return Err(("first_leader".to_owned(), why));
         }
         Ok(self)
@@ -209,7 +209,7 @@ impl Family for Locks {
     type Protocol = Raft;
 
     fn locks() -> Vec<ListedLock<Raft>> {
-        let about = "a lock service on a replicated log; sessions, queues, sets";
+        let about = "a lock service on a Raft log, with sessions, queues and lock sets";
         vec![ListedLock { about, usual: Raft::default() }]
     }
 

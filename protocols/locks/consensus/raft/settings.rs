@@ -13,43 +13,43 @@ use std::time::Duration;
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
 )]
 pub struct RaftSettings {
-    /// The service that keeps sessions in its own way.
+    /// The product whose session semantics are modelled.
     #[schemars(skip)]
     pub service: LockService,
-    /// The time to live of a session after its last renewal, by the leader's clock; Consul's leader gives it twice that.
+    /// Session TTL after the last renewal, on the leader's clock. Consul's leader allows twice
+    /// this.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "1ms", "most" = "365days"))]
     pub lease: Duration,
-    /// The part of the lease that a client does not use, in percent, in case clocks drift.
+    /// Safety margin for clock drift: the percentage of the lease that the client does not use.
     #[schemars(range(min = 0, max = 99))]
     #[schemars(extend("read_by" = "clients"))]
     pub drift_percent: u32,
-    /// The time for which nobody gets a lock after its owner has lost its session.
+    /// How long a lock cannot be acquired after its owner loses its session.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "60s", "read_by" = "servers"))]
     pub lock_delay: Duration,
-    /// The time that a client waits for a lock before it gives up; zero if it only tries.
+    /// How long a client waits for a lock before giving up; zero means try-lock.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
     pub acquire_timeout: Duration,
-    /// The time without an answer after which a client asks the next server.
+    /// Response timeout after which a client tries the next server.
     #[schemars(skip)]
     pub request_timeout: Duration,
-    /// The interval at which a waiting client asks for the holder of the lock, in case a grant was
-    /// lost.
+    /// Interval at which a waiting client queries the holder, in case a grant was lost.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "1ms", "most" = "365days", "read_by" = "clients"))]
     pub query_every: Duration,
-    /// The time for which a server believes in a leader that it does not hear from (section 5.2).
-    /// After that it campaigns within the same time again, at a random moment.
+    /// Minimum election timeout (section 5.2). A follower that receives nothing from the leader
+    /// starts an election after a random time between this and twice this.
     #[schemars(skip)]
     pub election_timeout: Duration,
     /// The interval at which a leader sends heartbeats.
     #[schemars(skip)]
     pub heartbeat: Duration,
-    /// The minimum number of applied entries between two snapshots of a server. If its table has
-    /// more than eight times as many rows, an eighth of the rows counts instead. Half as many
-    /// entries are kept behind a snapshot for followers that are a little late.
+    /// The minimum number of applied entries between snapshots, or one eighth of the lock table's
+    /// rows if that is larger. Half as many entries are retained after a snapshot for lagging
+    /// followers.
     #[schemars(range(min = 1, max = 1_000_000_000))]
     #[schemars(extend("read_by" = "servers"))]
     pub snapshot_every: u64,
@@ -61,46 +61,47 @@ pub struct RaftSettings {
     #[schemars(range(min = 1, max = 1_000_000))]
     #[schemars(extend("read_by" = "servers"))]
     pub append_limit: usize,
-    /// The interval at which a leader hands over to another server; never if there is none. If it
-    /// is shorter than a lease, the lock of a dead owner never comes free.
+    /// Interval between leadership transfers; disabled if unset. If it is shorter than the lease, a
+    /// crashed owner's lock is never freed.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "1ms", "most" = "365days", "read_by" = "servers"))]
     pub transfer_every: Option<Duration>,
-    /// The interval at which a leader removes a server from the configuration, or adds the removed
-    /// one again; never if there is none.
+    /// Interval at which the leader removes a server from the configuration or adds it back;
+    /// disabled if unset.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "1ms", "most" = "365days", "read_by" = "servers"))]
     pub reconfigure_every: Option<Duration>,
-    /// The number of the server that campaigns first, and so leads until it fails: a leader placed near its clients. With
-    /// 0 chance decides.
+    /// The server that starts the first election and so becomes the initial leader, for example to
+    /// place it near the clients. With 0 the choice is random.
     #[schemars(range(min = 0, max = 99))]
     #[schemars(extend("read_by" = "servers"))]
     pub first_leader: u16,
-    /// The time for which a client remembers that the servers called it the owner, and answers its application
-    /// (`asks_owner`) without asking them again.
+    /// How long a client caches a positive ownership check (`asks_owner`) before querying the
+    /// servers again.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
     pub owner_cache: Duration,
-    /// True if a client takes the word of its own server, which may be behind, that it is the owner (`asks_owner`): a read
-    /// of ZooKeeper without `sync`, a serializable one of etcd, a stale one of Consul.
+    /// Whether ownership checks (`asks_owner`) are served by the client's own, possibly lagging,
+    /// server: a ZooKeeper read without `sync`, an etcd serializable read, or a Consul stale read.
     #[schemars(extend("read_by" = "clients"))]
     pub stale_reads: bool,
-    /// The interval at which the leader writes into the log how much of each lease is used up, so that the next leader
-    /// gives only the rest; never if there is none, as by default in etcd, or if the lease is no longer.
+    /// Interval at which the leader logs the remaining TTL of each lease, so that the next leader
+    /// does not reset it. Disabled if unset (etcd's default), or if the lease is not longer than
+    /// this.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
     pub checkpoint_every: Option<Duration>,
-    /// True if the token is a counter of the lock itself, and not an index of the log: the sequence number of ZooKeeper's
-    /// node instead of `czxid`, Consul's `LockIndex` instead of `ModifyIndex`.
+    /// Whether the token is a per-lock counter instead of a log index: ZooKeeper's sequence number
+    /// instead of `czxid`, or Consul's `LockIndex` instead of `ModifyIndex`.
     #[schemars(extend("read_by" = "servers"))]
     pub counter: bool,
-    /// True if the key of a lock, with its counter, is deleted when its owner's session ends: Consul's behaviour `delete`
-    /// instead of `release`. It shows only with `counter`.
+    /// Whether a lock's key and counter are deleted when its owner's session ends (Consul's
+    /// `delete` behaviour instead of `release`). Has an effect only with `counter`.
     #[schemars(extend("read_by" = "servers"))]
     pub deletes_key: bool,
-    /// The interval at which the leader deletes the parent nodes, with their counters, of locks that nobody has or waits
-    /// for; never if there is none. Curator makes them containers, which ZooKeeper reaps each minute. It shows only with
-    /// `counter`.
+    /// Interval at which the leader deletes the parent nodes and counters of unused locks; disabled
+    /// if unset. Curator creates them as containers, which ZooKeeper reaps every minute. Has an
+    /// effect only with `counter`.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
     pub reap_every: Option<Duration>,

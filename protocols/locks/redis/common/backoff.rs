@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// The way in which the waits of a client follow each other.
+/// Backoff strategy for retrying a lock that is taken.
 #[derive(
     Clone,
     Copy,
@@ -27,16 +27,16 @@ use std::time::Duration;
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Backoff {
-    /// Any time from 50 to 150 ms, doubled after the first refusal and after the second.
+    /// A random delay of 50 to 150 ms, doubled after the first and second denials.
     #[default]
     DoubledTwice,
-    /// 50 ms each time.
+    /// A constant delay of 50 ms.
     Fixed,
-    /// Twice as long each time, from 50 up to 600 ms.
+    /// Doubles each time, from 50 ms up to 600 ms.
     Exponential,
-    /// Any time up to that of `exponential`.
+    /// A random delay up to the `exponential` value.
     FullJitter,
-    /// Any time from 50 ms to three times the last wait, up to 600 ms.
+    /// A random delay from 50 ms to three times the previous delay, capped at 600 ms.
     DecorrelatedJitter,
 }
 

@@ -18,41 +18,41 @@ const ROUNDING: Duration = Duration::from_millis(2);
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
 )]
 pub struct RedisSettings {
-    /// The time for which a server keeps a lock for its owner.
+    /// Lease duration: how long a server keeps a lock for its owner.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "1ms", "most" = "365days"))]
     pub lease: Duration,
-    /// The time for which a server grants a lock to no client after its lease ran out, by the clock
-    /// of the lease; a lock that was released is free at once. It gives the last messages of a
-    /// vanished owner time to arrive (Burrows, "The Chubby lock service", OSDI 2006, section 2.4;
-    /// Consul's sessions). Redis has none: zero.
+    /// How long a server refuses to grant a lock after its lease expires, on the lease's clock. A
+    /// released lock is free immediately. This lets a failed owner's in-flight messages arrive
+    /// (Burrows, "The Chubby lock service", OSDI 2006, section 2.4; also Consul sessions). Redis
+    /// has no lock delay.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "servers"))]
     pub lock_delay: Duration,
-    /// The part of the lease that a client does not use, in percent, in case clocks drift.
+    /// Safety margin for clock drift: the percentage of the lease that the client does not use.
     #[schemars(range(min = 0, max = 99))]
     #[schemars(extend("read_by" = "clients"))]
     pub drift_percent: u32,
-    /// The server's clock by which leases run out.
+    /// The server clock that measures lease expiry.
     #[schemars(extend("read_by" = "servers"))]
     pub expiry: Clock,
-    /// The moment at which a server's writes become durable.
+    /// When a server's writes become durable.
     #[schemars(extend("read_by" = "servers"))]
     pub persist: SyncPolicy,
-    /// The time without success after which a client refuses an acquire.
+    /// How long a client tries to acquire a lock before failing.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
     pub acquire_timeout: Duration,
-    /// The time without an answer after which a client reports a release as unknown.
+    /// How long a client waits for a release response before reporting the outcome as unknown.
     #[schemars(skip)]
     pub release_timeout: Duration,
-    /// The time without an answer after which a client repeats a request.
+    /// Response timeout after which a client resends a request.
     #[schemars(skip)]
     pub request_timeout: Duration,
-    /// The way in which the waits of a client follow each other, before it asks again for a lock that is taken.
+    /// Backoff strategy for retrying a lock that is taken.
     #[schemars(extend("read_by" = "clients"))]
     pub backoff: Backoff,
-    /// The time that a client waits before it asks again for the first time.
+    /// Delay before the first retry.
     #[schemars(skip)]
     pub retry: Span,
     /// The first wait between two attempts, which `backoff` builds on. By default it is random,
@@ -78,7 +78,7 @@ pub struct RedisSettings {
     pub never_expires: bool,
 }
 
-/// The moment at which a server's writes become durable.
+/// When a server's writes become durable.
 #[derive(
     Clone,
     Copy,
@@ -95,12 +95,12 @@ pub struct RedisSettings {
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum SyncPolicy {
-    /// Before the answer leaves (`appendfsync always`).
+    /// Before the response is sent (`appendfsync always`).
     #[default]
     Always,
-    /// Once a second (`appendfsync everysec`): a power failure takes the last second.
+    /// Once per second (`appendfsync everysec`); a power failure loses up to a second of writes.
     EverySecond,
-    /// Not at all (`appendonly no`, and no snapshots): a restart forgets everything.
+    /// Never (`appendonly no`, without snapshots); a restart loses all data.
     Never,
 }
 
@@ -196,7 +196,7 @@ impl RedisSettings {
             return Ok(());
         }
         let key = if self.retries_renewal { "renew_percent" } else { "retries_renewal" };
-        Err((key.to_owned(), "has no meaning unless `renews` is true".to_owned()))
+        Err((key.to_owned(), "has no effect unless `renews` is true".to_owned()))
     }
 
     /// Returns the true time between the end of the validity and the end of the lease if the

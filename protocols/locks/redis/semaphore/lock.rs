@@ -38,7 +38,7 @@ use serde::{Deserialize, Serialize};
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
 )]
 pub struct Semaphore {
-    /// The number of its permits.
+    /// The number of permits.
     #[schemars(range(min = 1, max = 1000))]
     #[schemars(extend("read_by" = "servers"))]
     pub permits: u32,
@@ -78,7 +78,7 @@ impl Family for Locks {
     type Protocol = Semaphore;
 
     fn locks() -> Vec<ListedLock<Semaphore>> {
-        let about = "permits that expire by the clocks of clients: the classic, and its flaws";
+        let about = "a semaphore whose permits expire by client clocks; known to be flawed";
         vec![ListedLock { about, usual: Semaphore::default() }]
     }
 

@@ -1,4 +1,4 @@
-//! `locklab check --out`: what breaks in the model, as artifacts that the simulator plays.
+//! `locklab check --out`: saves counterexamples as artifacts that the simulator can replay.
 
 use crate::output;
 use locklab_formats::staging::{self, ClockRates, StagedRun};

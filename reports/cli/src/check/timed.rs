@@ -1,4 +1,4 @@
-//! `locklab check --timed`: the border between what a lease excludes and what it does not.
+//! `locklab check --timed`: finds the clock drift and pauses that a lease tolerates.
 
 use super::{Check, Watch};
 use crate::error::CliError;

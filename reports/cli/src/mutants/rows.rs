@@ -1,5 +1,4 @@
-//! The rows of a score while its trials are made: each is written down as soon as it is there, so that
-//! whatever happens next takes nothing with it.
+//! Saves each trial result as soon as it is available, so that an interruption loses nothing.
 
 use super::Job;
 use crate::note;

@@ -1,4 +1,4 @@
-//! The files that a command reads and writes, so that no output destroys another one, or an input.
+//! Tracks input and output paths, so that no output overwrites an input or another output.
 
 use crate::error::CliError;
 use locklab_formats::visible::visible_path;

@@ -1,4 +1,4 @@
-//! A folder of files that belong together, such as an artifact.
+//! An output directory, such as an artifact.
 
 use super::file::folder_of;
 use super::unfinished::Unfinished;

@@ -1,4 +1,4 @@
-//! Files that are being written: removed if somebody stops the program in the middle.
+//! Partially written files, which are removed if the program is interrupted.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};

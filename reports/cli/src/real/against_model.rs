@@ -1,4 +1,4 @@
-//! `locklab real --against-model`: a real server is given what the simulated ones were given.
+//! `locklab real --against-model`: sends the same commands to a real server and its model.
 
 use crate::error::CliError;
 use crate::{note, on_ctrl_c, output};

@@ -1,4 +1,4 @@
-//! `locklab real --list`: adapters, servers, and what is installed of them.
+//! `locklab real --list`: lists adapters and servers, and which are installed.
 
 use locklab_formats::tables::painted;
 use locklab_formats::terminal::{Terminal, TextStyle};

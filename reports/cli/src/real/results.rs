@@ -1,4 +1,4 @@
-//! The results of real runs: a report, and a table with what the simulator says beside it.
+//! The results of real runs: a report, and a table that compares them with the simulator.
 
 use super::Real;
 use locklab_formats::ReplayCommands;

@@ -1,8 +1,7 @@
-//! The command that does a check again.
+//! Reconstructs the command that repeats a check.
 //!
-//! A report of checks does not say with which arguments it was made, and a command that stood in a
-//! file would have to be believed. So it is found: the arguments with which `locklab check` comes
-//! to a configuration that is about the same.
+//! A command stored in a file could not be trusted, so this finds the `locklab check` arguments
+//! that produce a matching configuration.
 
 use super::{CheckedConfiguration, bounds};
 use locklab_models::{MOST_NODES, model_checks};

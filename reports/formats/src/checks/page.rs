@@ -1,4 +1,4 @@
-//! One check on a terminal.
+//! Terminal output for one check.
 
 use super::words::after;
 use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee};

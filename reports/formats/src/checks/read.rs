@@ -1,4 +1,4 @@
-//! A report of checks, read back: strictly, for what it says is taken for proved.
+//! Reads a model-checking report. Validation is strict because its results are treated as proofs.
 
 use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee, ModelReport, SCHEMA};
 use locklab_protocols::contract::Guarantee;

@@ -1,4 +1,4 @@
-//! Checks that no search made, for tests.
+//! Sample checks for tests.
 
 use super::{
     BoundHits, CheckVerdict, CheckedConfiguration, CheckedGuarantee, CheckedLandmark, ModelReport,

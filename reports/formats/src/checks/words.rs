@@ -1,5 +1,4 @@
-//! The results of a search in words, and the moves of a run: what was seen of each, or else what it
-//! was.
+//! Describes the results of a search and the steps of a counterexample.
 
 use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee};
 use crate::terminal::many;

@@ -1,4 +1,4 @@
-//! Draws as it hears: the stream of what happened becomes lanes, arrows, bars and bands.
+//! Builds lanes, arrows, bars and bands from a stream of events.
 
 use super::drafts::{ArrowDraft, BandDraft, EndingDraft, Lanes, LeaderDraft, Span, TokenDraft};
 use super::moments::Moments;

@@ -1,4 +1,4 @@
-//! Drafts of a diagram while a run is heard, and their lanes in the end: nodes have no places before all are known.
+//! Diagram elements recorded during a run. Lanes are assigned at the end, once all nodes are known.
 
 use super::{Arrow, ArrowFate, Band, Bar, LeaderBar, LeaseEnding, TokenLabel};
 use locklab_protocols::id::{ClientId, LockId, NodeId, ServerId, Token};

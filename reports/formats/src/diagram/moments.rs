@@ -1,4 +1,4 @@
-//! The moments of a long run that its diagram shows.
+//! Selects the moments of a long run that its diagram shows.
 
 use super::narrow::window;
 use locklab_protocols::time::Time;

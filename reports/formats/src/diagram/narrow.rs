@@ -1,4 +1,4 @@
-//! The part of a long run that a reader wants to see.
+//! Narrows a diagram to the relevant part of a run.
 
 use super::{Arrow, ArrowFate, Bar, Diagram, LeaseEnding};
 use locklab_protocols::time::Time;

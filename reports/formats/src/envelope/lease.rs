@@ -1,4 +1,4 @@
-//! The benefits and costs of leases, for people and for programs, `locklab/leases/1`.
+//! The lease trade-off report, as text and as JSON (`locklab/leases/1`).
 
 use crate::terminal::{Terminal, TextStyle};
 use locklab_scenarios::envelope::{LeaseCost, LeaseTradeOff};

@@ -78,7 +78,7 @@ fn an_address_that_leads_nowhere_has_no_answer() {
 
 #[test]
 fn moments_are_steps() {
-    let text = "c1 is granted L1 (c2 was granted it at 0.003 s) for 10 s, after (1.012 s)";
-    let steps = "c1 is granted L1 (c2 was granted it at step 3) for 10 s, after (step 1012)";
+    let text = "c1 is granted L1 (c2 acquired it at 0.003 s) for 10 s, after (1.012 s)";
+    let steps = "c1 is granted L1 (c2 acquired it at step 3) for 10 s, after (step 1012)";
     assert_eq!(run::with_steps(text), steps);
 }

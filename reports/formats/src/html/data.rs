@@ -1,5 +1,5 @@
-//! The data for the scripts of a page, as short as it gets: rows instead of objects, texts
-//! that come again by their number, moments in microseconds.
+//! Compact data for a page's scripts: arrays instead of objects, interned strings, and times in
+//! microseconds.
 
 use crate::diagram::{ArrowFate, Bar, Diagram};
 use crate::report::{Amount, Quantiles, Report, ReportCell, ReportFailure, ReportLine};

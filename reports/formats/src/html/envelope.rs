@@ -1,7 +1,6 @@
-//! The page of an envelope: for each kind of fault and measure, a bar for each lock.
+//! The envelope page: one bar per lock for each fault and metric.
 //!
-//! Nothing here needs a script: the bars are drawn beforehand, and the words beside each say the
-//! same.
+//! It needs no script, and each bar has a text equivalent.
 
 use crate::envelope::{EnvelopeReport, EnvelopeRow};
 use crate::visible::visible_record;

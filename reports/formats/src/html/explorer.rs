@@ -1,4 +1,4 @@
-//! The page of a model in which somebody looks around.
+//! The model explorer page.
 
 use super::{ConnectPolicy, DIAGRAM, DOM, PLAYER, page_with};
 use maud::html;

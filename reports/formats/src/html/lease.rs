@@ -1,4 +1,4 @@
-//! The page of what leases buy and cost: two bars for each lease.
+//! The lease trade-off page, with two bars per lease duration.
 
 use super::envelope::bar;
 use crate::envelope::{LeaseReport, LeaseRow, LeaseTime, time};

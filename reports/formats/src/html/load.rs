@@ -1,7 +1,7 @@
-//! The page of loads: a chart for each lock, how long it takes against how much is asked of it.
+//! The load page: one chart of latency by request rate for each lock.
 //!
-//! Both axes are logarithmic: a lock that keeps up is a line that is nearly level, and the knee is where it
-//! leaves that. Nothing here needs a script, and the table below each chart says the same.
+//! Both axes are logarithmic, so the line is nearly flat until the lock saturates. The page needs
+//! no script, and each chart has a table with the same data.
 
 mod map;
 mod over_time;

@@ -1,7 +1,8 @@
-//! The summary of a lock in plain words, drawn from the results and from nothing else.
+//! Summarizes a lock in prose, using only the report's results.
 //!
-//! The two uses of a lock are told apart (Kleppmann 2016): for *efficiency* it is enough that
-//! work is seldom done twice; for *correctness* it must never happen, or the data must survive it.
+//! It distinguishes two uses of a lock (Kleppmann 2016). For *efficiency*, duplicate work only
+//! needs to be rare. For *correctness*, it must never happen, or the data must be protected against
+//! it.
 
 use super::summary_point::{Rating, SummaryPoint};
 use crate::advice::Tier;

@@ -1,5 +1,4 @@
-//! The model checker on a report's page: what was exhausted, what broke and how, and
-//! within which bounds. All of it is text, and needs no script.
+//! The model-checking section of a report: verdicts, counterexamples and bounds, as static text.
 
 use super::command;
 use super::summary_point::{Rating, SummaryPoint};

@@ -1,4 +1,4 @@
-//! The breaks and their places: each scenario with each lock, by what goes wrong in it.
+//! The matrix of violations by scenario and lock, grouped by kind of fault.
 
 use super::pair_link;
 use super::products::products;

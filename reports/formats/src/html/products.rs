@@ -1,4 +1,4 @@
-//! The choice of a product above the tables of a page.
+//! The product filter above a page's tables.
 
 use crate::report::Report;
 use maud::{Markup, html};

@@ -1,4 +1,4 @@
-//! The page of a search: what it found, what it looked at, and how sure that makes one.
+//! The search page: findings, coverage and confidence bounds.
 
 use crate::summary::{FaultRow, FindingRow, ProtocolRow, Summary};
 use crate::terminal::{many, percent};

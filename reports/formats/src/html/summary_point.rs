@@ -1,4 +1,4 @@
-//! The points of which the summary of a lock is made, by its runs and by its models.
+//! The bullet points of a lock summary.
 
 /// One thing to know of a lock.
 #[derive(Clone, PartialEq, Eq, Debug)]

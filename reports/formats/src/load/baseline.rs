@@ -1,7 +1,7 @@
-//! Loads held against those of an earlier version: does a lock still keep up with as much, and as quickly?
+//! Compares a load report with a baseline, to detect throughput and latency regressions.
 //!
-//! Runs are simulated, so that the same code gives the same curve on every machine. What is different was changed by
-//! somebody; small changes are not worth a red build.
+//! Runs are simulated, so any difference is caused by a change to the code. Small differences are
+//! tolerated.
 
 use super::{LoadReport, ReportCurve, ReportPoint};
 use crate::terminal::many;

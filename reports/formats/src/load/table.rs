@@ -1,4 +1,4 @@
-//! Loads at a terminal: a line for each.
+//! The terminal table of a load report.
 
 use super::{LoadReport, ReportCurve, ReportPoint, share, time};
 use crate::tables::painted;

@@ -1,4 +1,4 @@
-//! A run that broke something, told.
+//! A failing run, with its story.
 
 use super::{Report, ReportContext};
 use crate::diagram::Diagram;

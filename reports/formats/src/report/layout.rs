@@ -1,5 +1,4 @@
-//! JSON with one line for each record: short enough to store, and a difference of two reports
-//! shows whole records.
+//! JSON with one record per line, which is compact and produces readable diffs.
 
 use crate::visible::is_hidden;
 use serde::Serialize;

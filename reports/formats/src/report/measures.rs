@@ -1,4 +1,4 @@
-//! The measures of one protocol in one scenario.
+//! The metrics of one lock in one scenario.
 
 use super::cell::guarantee;
 use super::{ReportCell, ReportError};
@@ -296,7 +296,7 @@ impl ReportMeasures {
         let totals = self.totals(cells)?;
         if totals.runs() != self.runs {
             let (said, found) = (self.runs, totals.runs());
-            return self.contradicts(&format!("it has {found} runs and says {said}"));
+            return self.contradicts(&format!("it has {found} runs but declares {said}"));
         }
         let (protocol, scenario) = (self.protocol.clone(), self.scenario.clone());
         let goals = goals(&self.goals)?;
@@ -304,7 +304,7 @@ impl ReportMeasures {
         if Self::from(&MeasureRow::of(&known, &totals)) == *self {
             Ok(())
         } else {
-            self.contradicts("its numbers are not what its runs add up to")
+            self.contradicts("its totals do not match its runs")
         }
     }
 
@@ -326,10 +326,10 @@ impl ReportMeasures {
             }
         }
         let Some(runs) = self.by_run.runs()? else {
-            return self.contradicts("the columns of its runs differ in length");
+            return self.contradicts("its per-run columns differ in length");
         };
         let Some(seconds) = self.seconds.seconds() else {
-            return self.contradicts("the columns of its seconds differ in length");
+            return self.contradicts("its per-second columns differ in length");
         };
         let latencies = self.latencies.iter().copied().collect();
         let (bites, cut_short) = (self.bites.clone(), self.cut_short.clone());
@@ -345,7 +345,7 @@ impl ReportMeasures {
 
     fn contradicts<T>(&self, what: &str) -> Result<T, ReportError> {
         let (protocol, scenario) = (&self.protocol, &self.scenario);
-        Err(ReportError(format!("it contradicts itself on {protocol} in {scenario}: {what}")))
+        Err(ReportError(format!("inconsistent data for {protocol} in {scenario}: {what}")))
     }
 }
 
@@ -432,7 +432,7 @@ impl ReportRuns {
 fn goals(names: &[String]) -> Result<BTreeSet<Goal>, ReportError> {
     let goal = |name: &String| {
         let found = Goal::ALL.into_iter().find(|goal| goal.name() == name.as_str());
-        found.ok_or_else(|| ReportError(format!("it names a goal that there is not: `{name}`")))
+        found.ok_or_else(|| ReportError(format!("unknown goal `{name}`")))
     };
     names.iter().map(goal).collect()
 }

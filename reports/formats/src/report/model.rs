@@ -1,10 +1,9 @@
-//! The results of the model checker, in the report of a comparison.
+//! Model-checking results within a comparison report.
 //!
-//! The two look at the same locks in different ways: a comparison samples runs, a search exhausts
-//! what can happen within bounds. A report keeps both, and never mixes them: the cells of searches
-//! say that they are ([`CellSource::Model`]), no table of runs counts them, and the checks of which
-//! they were made stand beside them, with bounds and stories. A cell that is not what its check
-//! says makes the report contradict itself.
+//! Simulation samples runs, while model checking is exhaustive within bounds, so a report never
+//! mixes them. Model cells are marked ([`CellSource::Model`]) and excluded from run counts, and
+//! their checks are stored alongside with bounds and counterexamples. A report whose model cell
+//! disagrees with its check is rejected.
 
 use locklab_protocols::text::UsageError;
 mod cells;

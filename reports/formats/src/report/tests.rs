@@ -117,7 +117,7 @@ fn what_was_stopped_is_marked_and_read_back() {
         merge(vec![("a.json".to_owned(), part)]).expect_err("it is no whole part").to_string();
     assert_eq!(
         refused,
-        "`a.json` is not whole: it was stopped after 10 of 48 runs; run that part again"
+        "`a.json` is incomplete: it was interrupted after 10 of 48 runs; run that shard again"
     );
     let baseline = Baseline::of(&report, Tolerances::default());
     let refused = changes(&baseline, &report).expect_err("it is not whole").to_string();
@@ -277,17 +277,17 @@ fn what_contradicts_itself_is_refused() {
     let said = changed(|report| drop(report.measures.remove(0)));
     assert!(said.ends_with(" was judged, and its runs were not measured"), "{said}");
     let said = changed(|report| report.measures[0].grants += 1);
-    assert!(said.contains("its numbers are not what its runs add up to"), "{said}");
+    assert!(said.contains("its totals do not match its runs"), "{said}");
     let said = changed(|report| {
         report.measures[0].by_run.grants.pop();
     });
-    assert!(said.contains("columns of its runs differ in length"), "{said}");
+    assert!(said.contains("per-run columns differ in length"), "{said}");
     let said = changed(|report| report.measures[0].by_run.seed[1] = 1);
-    assert!(said.contains("columns of its runs differ in length"), "{said}");
+    assert!(said.contains("per-run columns differ in length"), "{said}");
     let said = changed(|report| "luck".clone_into(&mut report.cells[0].guarantee));
     assert_eq!(said, "unknown guarantee `luck`");
     let said = changed(|report| report.measures[0].by_run.grants[0] = u64::MAX);
-    assert!(said.contains("its numbers are not"), "{said}");
+    assert!(said.contains("its totals do not match"), "{said}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Faults, delays and lengths of timers for steps that have their times.
+//! Derives faults, delays and timer durations from timed steps.
 
 use super::times::{MOMENT, RunEnd, Times, last_step, step_before};
 use super::{APART, ClockRates, StagedRun};

@@ -1,8 +1,7 @@
-//! A time for every step: a system of difference constraints.
+//! Assigns a time to every step by solving a system of difference constraints.
 //!
-//! Each constraint says that one step is at least so long after another, or (the same with a sign)
-//! at most so long. The smallest solution is the longest path from the beginning to each step
-//! (Bellman and Ford); a circle of positive length means that there is none.
+//! Each constraint bounds the time between two steps. The earliest solution is the longest path
+//! from the start to each step (Bellman-Ford). A positive cycle means that there is no solution.
 
 use super::{APART, ClockRates, LEISURE};
 use locklab_models::{RouteCause, RouteEffect, RouteStep};

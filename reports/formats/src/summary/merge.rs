@@ -1,4 +1,4 @@
-//! Summaries, put together: those of the parts of one search, or of several searches.
+//! Merges the summaries of a search's shards, or of several searches.
 
 use super::{CorpusRow, FindingRow, PromiseRow, Summary};
 use crate::merge::Shard;

@@ -1,4 +1,4 @@
-//! The breaks by scenario.
+//! Violations by scenario.
 
 use super::summary_table::{SummaryTable, is_idle};
 use crate::report::{ReportCell, ReportVerdict};

@@ -1,4 +1,4 @@
-//! The breaks in words, each with the command that shows it.
+//! Violations with their reasons and replay commands.
 
 use super::summary_table::{SummaryTable, complaint, reason};
 use crate::ReplayCommands;

@@ -1,4 +1,4 @@
-//! The harm of what broke, in the words of the work that is done under the lock.
+//! The impact of violations on the application.
 
 use crate::report::{Report, ReportHarm, ReportMeasures, ReportScenario};
 use crate::terminal::{many, percent};
@@ -57,7 +57,7 @@ fn lost(row: &ReportMeasures) -> Option<String> {
 /// The jobs that nobody did.
 fn missed(row: &ReportMeasures) -> Option<String> {
     let jobs = row.jobs.filter(|jobs| jobs.missed > 0)?;
-    Some(format!("nobody did {} of {}", jobs.missed, many(jobs.due, "job")))
+    Some(format!("{} of {} never ran", jobs.missed, many(jobs.due, "job")))
 }
 
 /// The critical sections that did not finish because the lock was lost.

@@ -1,4 +1,4 @@
-//! The results of live runs, beside those of the simulator.
+//! Results of live runs, compared with the simulator.
 
 use crate::escaped::escaped;
 use crate::report::ReportMeasures;

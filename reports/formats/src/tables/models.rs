@@ -1,4 +1,4 @@
-//! The results of the model checker, beside those of runs.
+//! Model-checking results in a comparison.
 
 use crate::checks::page;
 use crate::report::Report;

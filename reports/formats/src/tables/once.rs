@@ -38,9 +38,9 @@ pub fn once(
     let knows = !outcome.coverage.struck.is_empty();
     for (position, bites) in outcome.bites.iter().enumerate() {
         let said = match bites.struck {
-            None => "never struck".to_owned(),
-            Some(at) if bites.count == 0 => format!("struck at {at} and was never felt"),
-            Some(at) => format!("struck at {at}, felt {}", felt(bites, knows)),
+            None => "never injected".to_owned(),
+            Some(at) if bites.count == 0 => format!("injected at {at}, no effect"),
+            Some(at) => format!("injected at {at}, took effect {}", felt(bites, knows)),
         };
         let cut_short = bites.cut_short.map_or_else(String::new, |cut| format!(", {cut}"));
         page += &format!("fault {} ({}): {said}{cut_short}\n", position + 1, bites.kind);
@@ -58,7 +58,8 @@ fn loaded(load: &ServerLoad, end: Time) -> String {
     let messages = u32::try_from(messages).unwrap_or(u32::MAX);
     let mean = span(waited / messages.max(1));
     format!(
-        "busy for {busy} of the time; {messages} messages, {mean} in line in the mean, {longest_line} at most at once"
+        "utilization {busy}; {messages} messages, mean queueing time {mean}, longest queue \
+         {longest_line}"
     )
 }
 
@@ -148,8 +149,8 @@ fn witness(cell: &ReportCell, report: &Report) -> Option<String> {
 fn not_counted(cell: &ReportCell) -> Vec<String> {
     let runs = many(cell.runs, "run");
     let of_runs = [
-        (cell.not_exercised_runs, &cell.first_not_exercised, "not put to the test"),
-        (cell.unknown_runs, &cell.first_unknown, "not decided"),
+        (cell.not_exercised_runs, &cell.first_not_exercised, "not exercised"),
+        (cell.unknown_runs, &cell.first_unknown, "inconclusive"),
     ];
     let of_runs = of_runs.into_iter().filter_map(|(count, first, what)| {
         let RunReason { seed, reason } = first.as_ref()?;
@@ -198,7 +199,7 @@ pub fn complaints(report: &Report, terminal: &Terminal) -> String {
             0 | 1 => String::new(),
             _ => format!("{} in {}: ", cell.protocol, cell.scenario),
         };
-        let line = format!("NOT AS IT SHOULD BE: {place}{}", complaint(cell));
+        let line = format!("UNEXPECTED: {place}{}", complaint(cell));
         // A missed goal is the same complaint for every guarantee.
         if line != previous {
             page += &format!("{}\n", terminal.paint(TextStyle::Bad, &terminal.wrap(&line, 4)));

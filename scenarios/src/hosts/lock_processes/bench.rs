@@ -1,9 +1,9 @@
-//! The cost of locking on this machine: grants a second and waits, and beside them what the
-//! simulator counts of the same work.
+//! Measures throughput and latency on this machine, next to the simulated costs of the same
+//! workload.
 //!
-//! Clients do nothing but take the lock, read and write the resource, and give the lock back. Nodes
-//! talk to each other directly, without the relay. They write their journals all the same, and the
-//! host follows them: on a machine with few processors that is part of what is measured.
+//! Clients only acquire the lock, read and write the resource, and release the lock. Nodes
+//! communicate directly, without the relay. They still write journals that the host processes,
+//! which affects the results on machines with few cores.
 
 use super::{LiveError, Options};
 use crate::judge::{Expectations, MeasureRow, Totals};

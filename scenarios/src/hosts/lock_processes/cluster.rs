@@ -1,4 +1,4 @@
-//! The host of a live run: it starts the nodes, hears their journals, and lets faults strike.
+//! The host of a live run: starts the nodes, reads their journals and injects faults.
 
 mod hearing;
 mod managed_nodes;

@@ -1,8 +1,6 @@
-//! The things that the nodes of a protocol take and keep, as bytes: in journals and in the files of
-//! disks.
+//! Encodes a node's inputs and disk contents for journals and data files.
 //!
-//! The live host knows a protocol without its types ([`Erased`]). What is sent and kept is encoded,
-//! and the protocol decodes it.
+//! The live host uses type-erased protocols ([`Erased`]), so the protocol itself decodes the bytes.
 
 use locklab_protocols::contract::{Disk, EncodedValue, Erased, ErasedDisk, Input, Side};
 use locklab_protocols::id::NodeId;

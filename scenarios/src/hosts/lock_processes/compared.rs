@@ -1,8 +1,8 @@
-//! Prediction and reality: what the simulator says of a lock in a scenario, and one live run.
+//! Compares one live run with the simulator's prediction for the same lock and scenario.
 //!
-//! The simulator is asked on many seeds, for chance differs; a live run is one more throw of the
-//! dice, by a machine. It is as predicted if nothing broke that the simulator never breaks, and
-//! nothing held that it always breaks. What a live run did not put to the test says nothing.
+//! The simulator runs many seeds. The live run matches if it violates nothing that the simulator
+//! never violates, and nothing holds that the simulator always violates. Guarantees that the live
+//! run did not exercise are ignored.
 
 use super::{LiveRun, Options};
 use crate::judge::{Cell, Expectations, Judgement, Totals, judge};

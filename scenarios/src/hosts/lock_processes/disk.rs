@@ -1,22 +1,22 @@
-//! The disk of a node: an append-only file with checksums.
+//! A node's disk: an append-only file with checksums.
 //!
-//! The file begins with 8 bytes, `LKLBDSK1`. Records follow, each with a header of 20 bytes
-//! (numbers are little-endian) and a payload:
+//! The file starts with the 8 bytes `LKLBDSK1`, followed by records. Each has a 20-byte
+//! little-endian header and a payload:
 //!
-//! | bytes | what |
+//! | Bytes | Field |
 //! | --- | --- |
-//! | 4 | the CRC-32 (IEEE) of everything in the record that follows |
-//! | 4 | the length of the payload |
-//! | 8 | how much of the file was durable when the record was written, in bytes |
-//! | 4 | 0: the payload is one change; 1: it is everything, and takes the place of all before it |
+//! | 4 | CRC-32 (IEEE) of the rest of the record |
+//! | 4 | payload length |
+//! | 8 | length of the file that was durable when the record was written |
+//! | 4 | 0 for a single change; 1 for a snapshot that replaces all earlier records |
 //!
-//! `write` appends a record; `sync` is fsync. When the machine dies in the middle, the end of the
-//! file may be torn. A damaged record is taken for that, and cut off with a note, only if no later
-//! record says that it was durable; otherwise the file is corrupt and is not guessed at. What the
-//! note cannot know: whether the very last sync before the machine died had come to its end.
+//! `write` appends a record and `sync` calls fsync. A power failure may tear the end of the file. A
+//! damaged record is truncated, with a note, only if no later record shows that it was durable;
+//! otherwise the file is reported as corrupt. Recovery cannot tell whether the final sync before
+//! the failure completed.
 //!
-//! Once the file has grown to several times what is in it, it is written anew: to a file beside
-//! it that takes its place when it is durable.
+//! When the file is several times larger than its contents, it is compacted into a new file, which
+//! replaces it once durable.
 
 #[cfg(test)]
 mod tests;

@@ -1,5 +1,5 @@
-//! The live host as a host of the fault engine: signals for processes, rules for links, messages for
-//! the layer between a node and its clocks and disk.
+//! Implements the fault engine's host for live runs, using signals, link rules and control messages
+//! for clocks and disks.
 
 use super::LiveError;
 use super::cluster::{Cluster, ClusterEvent};

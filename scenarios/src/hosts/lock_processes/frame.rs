@@ -1,18 +1,18 @@
-//! Frames: what goes over a socket between two nodes.
+//! The wire format between nodes.
 //!
-//! A frame is a header of 21 bytes and a payload. Numbers are little-endian.
+//! A frame has a 21-byte little-endian header and a payload.
 //!
-//! | bytes | what |
+//! | Bytes | Field |
 //! | --- | --- |
 //! | 4 | `LKLB` |
-//! | 1 | the version of the encoding, 1 |
-//! | 8 | the run: a number that all nodes of a run share and nobody else knows |
-//! | 4 | the length of the payload, at most 4 MiB |
-//! | 4 | the CRC-32 (IEEE) of the payload |
+//! | 1 | encoding version, 1 |
+//! | 8 | run id, known only to the nodes of the run |
+//! | 4 | payload length, at most 4 MiB |
+//! | 4 | CRC-32 (IEEE) of the payload |
 //!
-//! The payload is an [`Envelope`] in postcard's encoding. What is not such a frame is refused with
-//! a [`FrameError`], the connection is closed, and the node lives on: a port is open to everybody on
-//! the machine. No memory is set aside for a length that was only claimed.
+//! The payload is a postcard-encoded [`Envelope`]. Any local process can connect to a node, so an
+//! invalid frame produces a [`FrameError`] and closes the connection without stopping the node.
+//! Memory is not allocated in advance for the declared length.
 
 use super::codec::decode_packet;
 use super::codec::written;

@@ -1,11 +1,10 @@
-//! An interactive lock service: servers that a person starts, and a client to talk to it: documentation that runs.
+//! An interactive lock service: manually started servers and a line-based client.
 //!
-//! Servers and clients find each other by their numbers: server 2 listens at the base port plus 2,
-//! client 1 at the base port plus 101, all on this machine. A server keeps its disk in a folder
-//! and comes back to it; each start is a new life. There is no host, and no application on the
-//! client: a person types what it is to do.
+//! Nodes find each other on localhost by number: server 2 listens on the base port plus 2, and
+//! client 1 on the base port plus 101. A server keeps its data in a directory, and each start is a
+//! new incarnation. There is no host process, and the user takes the place of the application.
 //!
-//! It is not meant for production: no node must prove its name, and nothing is encrypted.
+//! It is not for production use: there is no authentication or encryption.
 
 use super::frame::{self, Envelope, FrameError};
 use super::fresh_number;

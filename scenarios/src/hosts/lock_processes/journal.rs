@@ -1,14 +1,12 @@
-//! The words of a node and its host to each other, over the node's standard input and output.
+//! The protocol between a node and its host, over the node's standard input and output.
 //!
-//! A node does not report observations. It reports its *inputs*, each with the moment at which it
-//! took it, before any effect of it leaves the process. A node is a pure function of its inputs, so
-//! whoever has the journal has the node: the host plays it on a [`System`] of its own, and sees
-//! every event, what the servers together make of a lock, and what they agree on, exactly as the
-//! simulator does.
+//! A node reports each *input*, with its time, before any of its effects leave the process. A node
+//! is a pure function of its inputs, so the host replays the journal on its own [`System`] and sees
+//! the same events, ownership and agreement as the simulator would.
 //!
-//! The effects of a step are not all applied at once: a sync takes its time, a full stop may be
-//! asked for at an event ([`ControlMessage::Go`]), a disk may stall. Where effects wait, both sides know
-//! it by the same rule ([`Barrier`]), and [`JournalEntry::Went`] says that they went on.
+//! A step's effects may be deferred by a sync, a stalled disk, or a breakpoint at an event
+//! ([`ControlMessage::Go`]). Both sides determine these points by the same rule ([`Barrier`]), and
+//! [`JournalEntry::Went`] records that the effects continued.
 //!
 //! [`System`]: locklab_protocols::system::System
 

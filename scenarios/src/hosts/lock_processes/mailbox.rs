@@ -1,11 +1,10 @@
-//! A node's way to the others: what comes in at its port, and what it sends.
+//! A node's network endpoint.
 //!
-//! Frames travel over TCP or as datagrams. Over TCP each pair of nodes has a connection of its own
-//! in each direction, made when there is something to send and made again when it broke. What
-//! cannot be sent now is lost, as on any network: a protocol that needs it says it again. Queues
-//! are bounded; what does not fit is lost too. As datagrams, one frame each, they may also be lost
-//! where a receiver is slow or stands still, and a frame that is longer than a datagram never
-//! arrives.
+//! Frames travel over TCP or UDP. With TCP, each pair of nodes has one connection per direction,
+//! opened on demand and reopened after a failure. A message that cannot be sent immediately, or
+//! does not fit in the bounded queue, is dropped, and protocols must retry. With UDP, each frame is
+//! one datagram. It may also be dropped if the receiver is slow or paused, and always if it is too
+//! large.
 
 mod connection_limiter;
 mod inbox;

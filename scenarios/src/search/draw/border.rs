@@ -1,9 +1,8 @@
-//! Takes a scenario to the border of what a promise assumes.
+//! Pushes a scenario to the limits of a promise's assumptions.
 //!
-//! A lock is at its weakest where it has just enough of everything: clocks that are wrong by as much as
-//! its margin covers, and a pause that uses up what they leave of it. Amounts that are drawn from round
-//! numbers are seldom there, and two of them at once never. So some scenarios use up, to the last, a few
-//! of the amounts that a promise allows; other faults come on top of that.
+//! A lock is weakest when it has no slack: clock drift uses up its margin, and a pause uses up the
+//! rest. Randomly chosen values rarely reach one such limit and almost never two. Some scenarios
+//! therefore set a few values to exactly the promised limit, and add other faults on top.
 
 use super::{Draw, millis};
 use crate::promise;

@@ -1,4 +1,4 @@
-//! Draws faults from the whole vocabulary.
+//! Generates faults of every kind.
 
 use crate::any_lock::AnyLock;
 use crate::scenario::Scenario;

@@ -1,4 +1,4 @@
-//! Makes a new scenario of one that reached something.
+//! Mutates a corpus scenario.
 
 use super::Draw;
 use super::faults::FaultDraw;

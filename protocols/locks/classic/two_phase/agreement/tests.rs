@@ -124,7 +124,7 @@ impl Cluster {
 }
 
 fn gave_up_alone() -> String {
-    format!("s2 voted yes on {FIRST} and gave it up on its own")
+    format!("s2 voted yes on {FIRST} and then aborted it unilaterally")
 }
 
 #[test]
@@ -302,7 +302,7 @@ fn a_vote_does_not_end_with_an_abort_that_cannot_have_been_decided() {
     let committed = |cluster: &mut Cluster| {
         cluster.is(3, 1, &[prepares(FIRST), commits(FIRST)]).is_fine(3);
     };
-    gives_up(committed).is_broken(2, &format!("s2 gave up {FIRST}, which had been committed"));
+    gives_up(committed).is_broken(2, &format!("s2 abandoned {FIRST}, which had been committed"));
 }
 
 #[test]
@@ -318,9 +318,9 @@ fn the_highest_floor_counts() {
 fn a_lock_has_one_attempt_at_each_participant() {
     let mut cluster = Cluster::new();
     cluster.is(2, 1, &[prepares(FIRST), prepares(SECOND)]);
-    cluster.is_broken(2, &format!("s2 gave L1 to {FIRST} and {SECOND} at once"));
+    cluster.is_broken(2, &format!("s2 granted L1 to {FIRST} and {SECOND} at once"));
     cluster.is(3, 1, &[prepares(FIRST), commits(FIRST), prepares(SECOND)]);
-    cluster.is_broken(3, &format!("s3 gave L1 to {FIRST} and {SECOND} at once"));
+    cluster.is_broken(3, &format!("s3 granted L1 to {FIRST} and {SECOND} at once"));
     let decide = TwoPhaseMessage::Decide(FIRST, Decision::Abort);
     cluster.is(4, 1, &[prepares(FIRST)]);
     cluster.step(4, Input::Message { from: NodeId::Server(ServerId(1)), body: decide });

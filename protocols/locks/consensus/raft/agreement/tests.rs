@@ -91,7 +91,7 @@ fn a_term_has_one_leader() {
     cluster.server(3).leads_in(2);
     cluster.is_fine(3);
     cluster.server(2).leads_in(1);
-    cluster.is_broken(2, "both s1 and s2 lead in term 1");
+    cluster.is_broken(2, "both s1 and s2 are leaders in term 1");
 }
 
 #[test]
@@ -176,7 +176,7 @@ fn a_commit_index_does_not_go_back_within_a_life() {
 fn a_server_that_commits_an_entry_has_it_as_all_others_must() {
     let mut cluster = Cluster::of(3);
     cluster.server(1).has(&[1, 1], 3);
-    cluster.is_broken(1, "s1 has committed 3, which it does not have");
+    cluster.is_broken(1, "s1 has committed entry 3, which is not in its log");
 
     let mut cluster = Cluster::of(3);
     cluster.server(1).has(&[1, 1], 1);
@@ -189,7 +189,7 @@ fn a_server_that_commits_an_entry_has_it_as_all_others_must() {
         "s1 has committed entry 2, which s2 does not have, though 3 of 3 would vote for s2",
     );
     cluster.server(2).commit_index = Index(2);
-    cluster.is_broken(2, "s2 has committed another entry 2 than others had");
+    cluster.is_broken(2, "s2 has committed a different entry 2 than other servers");
 }
 
 /// Figure 8 of the paper, and the rule that prevents it.
@@ -253,9 +253,9 @@ fn a_leader_only_appends() {
     cluster.server(1).kept.log.discard_up_to(Index(3));
     cluster.is_fine(1);
     cluster.server(1).has(&[1, 2, 1], 0);
-    cluster.is_broken(1, "s1 leads in term 2 and has changed its log at 3");
+    cluster.is_broken(1, "s1 is the leader in term 2 and has rewritten its log at 3");
     cluster.server(1).kept.log.discard_up_to(Index(3));
-    cluster.is_broken(1, "s1 leads in term 2 and has changed its log at 3");
+    cluster.is_broken(1, "s1 is the leader in term 2 and has rewritten its log at 3");
     // Discarded entries cannot be compared.
     cluster.server(1).has(&[1, 2, 2, 2, 2], 0);
     cluster.server(1).kept.log.discard_up_to(Index(5));
@@ -266,7 +266,7 @@ fn a_leader_only_appends() {
     cluster.server(1).has(&[1, 2], 0);
     cluster.is_fine(1);
     cluster.server(1).has(&[1], 0);
-    cluster.is_broken(1, "s1 leads in term 2 and has changed its log at 2");
+    cluster.is_broken(1, "s1 is the leader in term 2 and has rewritten its log at 2");
 }
 
 #[test]
@@ -287,12 +287,12 @@ fn a_leader_has_what_was_committed() {
     cluster.server(3).kept.log.discard_up_to(Index(2));
     cluster.is_fine(3);
     cluster.server(2).leads_in(4);
-    cluster.is_broken(2, "s2 leads in term 4 without entry 2, which was committed before");
+    cluster.is_broken(2, "s2 is the leader in term 4 but lacks committed entry 2");
     // It has discarded the log up to there, but with another entry.
     cluster.server(3).leads_in(5);
     cluster.server(3).has(&[1, 3], 0);
     cluster.server(3).kept.log.discard_up_to(Index(2));
-    cluster.is_broken(3, "s3 leads in term 5 without entry 2, which was committed before");
+    cluster.is_broken(3, "s3 is the leader in term 5 but lacks committed entry 2");
 }
 
 /// Every leader is checked when an entry is committed.
@@ -304,7 +304,7 @@ fn a_leader_must_have_what_is_committed_while_it_leads() {
         cluster.server(1).kept.current_term = Term(2);
         cluster.server(2).has(&[1, 2], 0);
         cluster.server(3).leads_in(term);
-        let without = "without entry 2, which was committed before";
+        let without = "but lacks committed entry 2";
         cluster.is_broken(1, &format!("s3 leads in term {term} {without}"));
     }
 }
@@ -329,7 +329,7 @@ fn the_same_entries_make_the_same_table() {
     cluster.server(2).last_applied = Index(6);
     cluster.is_fine(2);
     cluster.server(2).last_applied = Index(7);
-    cluster.is_broken(2, "s2 has another lock table after entry 7 than others had");
+    cluster.is_broken(2, "s2 has a different lock table after entry 7 than other servers");
     cluster.server(3).table = table(1);
     cluster.server(3).last_applied = Index(7);
     cluster.is_fine(3);
@@ -396,7 +396,7 @@ fn an_answer_knows_what_was_committed_when_the_question_came() {
     asked_before.server(1).answered = answered(5, 2);
     asked_before.is_broken(
         1,
-        "s1 answered question 5 of c9 as of entry 2, though 3 was committed when it came",
+        "s1 served read 5 of c9 at entry 2, although 3 was committed when it arrived",
     );
 
     // It was asked and answered in one step: what was committed before the step counts.
@@ -406,7 +406,7 @@ fn an_answer_knows_what_was_committed_when_the_question_came() {
     at_once.server(1).answered = answered(2, 1);
     at_once.is_broken(
         1,
-        "s1 answered question 2 of c9 as of entry 1, though 2 was committed when it came",
+        "s1 served read 2 of c9 at entry 1, although 2 was committed when it arrived",
     );
 }
 

@@ -1,4 +1,4 @@
-//! All curves at a glance: a row for each lock and place, a column for each load, darker where it takes longer.
+//! A heat map of latency, with one row per lock and location and one column per request rate.
 
 use super::Axis;
 use crate::load::{ReportCurve, time};

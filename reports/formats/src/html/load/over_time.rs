@@ -1,4 +1,4 @@
-//! One load second by second: a chart, and its numbers.
+//! Per-second chart and table for one request rate.
 
 use super::{ALONG, Sample, chart};
 use crate::load::ReportPoint;

@@ -1,10 +1,8 @@
-//! The results of a search, as cells of the report of a comparison.
+//! Converts model-checking results to report cells.
 //!
-//! The words differ, because the two look differently. A guarantee that no run within the bounds
-//! breaks is *exhausted* there and *held* here; a search that did not come by what it was to come
-//! by has proved nothing, so nothing was *exercised*. There are no seeds and no rates: of all
-//! states within the bounds none or some way leads to a break, and how many do says nothing of how
-//! often it happens.
+//! `exhausted` becomes `held`, or `not-exercised` if the search missed a required goal. Model cells
+//! have no seeds or rates, because the number of violating paths says nothing about how often a
+//! violation occurs.
 
 use crate::checks::{CheckVerdict, CheckedConfiguration, CheckedGuarantee};
 use crate::report::{CellAssessment, CellSource, ReportCell, ReportVerdict, ShareRange};

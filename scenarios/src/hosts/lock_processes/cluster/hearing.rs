@@ -1,4 +1,4 @@
-//! The words of the nodes of a run, and what the host makes of them.
+//! Processes the output of a run's nodes.
 
 use super::{Cluster, ClusterEvent, Heard, PATIENCE};
 use crate::hosts::lock_processes::LiveError;

@@ -1,5 +1,4 @@
-//! The nodes of a run as processes: how they are started, killed, robbed of their disks, and
-//! started again.
+//! Starts, kills, wipes and restarts the node processes of a run.
 
 use super::{Cluster, ClusterEvent};
 use crate::hosts::lock_processes::LiveError;

@@ -1,10 +1,8 @@
-//! Interference with the nodes of a run: by the machine that has no memory left, or by a person
-//! at another terminal.
+//! Handles external interference with a run's nodes, such as the OOM killer or a manual signal.
 //!
-//! No plan has it, and it happened all the same. So it is taken down as a fault like those of the
-//! plan: a node that was killed has crashed, and is started again; one that was stopped stands
-//! still, until somebody lets it go on or all faults end. What the lock promises is held against the
-//! scenario with these faults in it.
+//! It is recorded as an additional fault. A killed node has crashed and is restarted. A stopped
+//! node is paused until it is continued or faults are healed. Promises are evaluated against the
+//! scenario including these faults.
 
 use super::{Cluster, ClusterEvent};
 use crate::hosts::lock_processes::LiveError;
