@@ -10,7 +10,8 @@ mod abi {
     include!("src/linux/abi.rs");
 }
 
-const SOURCES: [&str; 7] = ["gate", "channel", "native", "clock", "threads", "trap", "loader"];
+const SOURCES: [&str; 8] =
+    ["gate", "channel", "native", "shortcut", "clock", "threads", "trap", "loader"];
 
 const FLAGS: &str = "-std=gnu11 -O2 -Wall -Wextra -Werror -static-pie -fPIE -nostdlib \
     -ffreestanding -fno-stack-protector -fcf-protection=none -fno-strict-aliasing \

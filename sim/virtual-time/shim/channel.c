@@ -6,7 +6,7 @@
 #include <sys/epoll.h>
 #include <sys/uio.h>
 
-/* Where this process's threads wait in WAKE. A forked world and its template use different halves. */
+/* Where this process's threads wait in WAKE. A fork and its template use different halves. */
 long wake_offset;
 
 /* Copies guest memory to DATA, if it fits. */
@@ -112,7 +112,7 @@ long await_reply(long slot, ucontext_t *context, bool has_turn) {
             set_signal_mask(args[1] & ~RESERVED_SIGNALS);
             set_signal_mask(~0UL);
             return args[0];
-        case ORDER_RETURN_NATIVE: return execute_and_log(&order);
+        case ORDER_RETURN_NATIVE: return log_call(order.number, execute(order));
         case ORDER_EXECUTE: shared[RESULT] = execute(order); break;
         case ORDER_READ: attach(args[0], args[1]); break;
         case ORDER_READ_STRING: attach_string(args[0]); break;

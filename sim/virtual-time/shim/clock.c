@@ -96,8 +96,8 @@ void *build_vdso(void) {
         .e_phnum = 2,
     };
     image->segments[0] = (Elf64_Phdr){PT_LOAD, PF_R | PF_X, 0, 0, 0, size, size, 4096};
-    image->segments[1] = (Elf64_Phdr){
-        PT_DYNAMIC, PF_R, dynamic, dynamic, dynamic, sizeof image->dynamic, sizeof image->dynamic, 8};
+    image->segments[1] = (Elf64_Phdr){PT_DYNAMIC, PF_R, dynamic, dynamic, dynamic,
+                                      sizeof image->dynamic, sizeof image->dynamic, 8};
     image->dynamic[0] = (Elf64_Dyn){DT_HASH, {offsetof(struct vdso, hash)}};
     image->dynamic[1] = (Elf64_Dyn){DT_SYMTAB, {offsetof(struct vdso, symbols)}};
     image->dynamic[2] = (Elf64_Dyn){DT_SYMENT, {sizeof(Elf64_Sym)}};

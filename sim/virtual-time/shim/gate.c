@@ -60,7 +60,7 @@ __asm__(".text\n"
 /* Each thread must call this: the setting is not inherited. */
 void trap_system_calls(void) {
     if (sys(prctl, PR_SET_SYSCALL_USER_DISPATCH, PR_SYS_DISPATCH_ON, gate_start,
-            gate_end - gate_start))
+            (u64)gate_end - (u64)gate_start))
         sys(exit_group, EXIT_NO_DISPATCH);
 }
 

@@ -16,11 +16,14 @@ struct image {
 static u64 page_start(u64 address) { return address & -(u64)PAGE; }
 static u64 page_end(u64 address) { return page_start(address + PAGE - 1); }
 
-/* Returns `result` unless it is an error, in which case the host ends the run. */
+/* Makes the host end the run. */
+static _Noreturn void fail(long error, const char *path) {
+    for (;;) ask_host(&(struct call){REQUEST_LOAD_FAILED, {(long)path, error}}, NULL);
+}
+
 static long check(long result, const char *path) {
-    if (result >= 0) return result;
-    ask_host(&(struct call){REQUEST_LOAD_FAILED, {(long)path, -result}}, NULL);
-    return sys(exit_group, 127);
+    if (result < 0) fail(-result, path);
+    return result;
 }
 
 static long open_program(const char *path) {
@@ -38,7 +41,8 @@ static long map_segment(long fd, const Elf64_Phdr *segment, u64 bias) {
     if (end > file_end)
         result = sys(mmap, start, end - start, protection, flags | MAP_ANONYMOUS, -1, 0);
     if (result < 0 || !segment->p_filesz) return result;
-    result = sys(mmap, start, file_end - start, protection, flags, fd, page_start(segment->p_offset));
+    u64 offset = page_start(segment->p_offset);
+    result = sys(mmap, start, file_end - start, protection, flags, fd, offset);
     if (result >= 0 && end > file_end && protection & PROT_WRITE)
         memset((void *)file_end, 0, page_end(file_end) - file_end);
     return result;
@@ -50,7 +54,7 @@ static void load_elf(long fd, const char *path, struct image *image) {
     check(sys(pread64, fd, &header, sizeof header, 0), path);
     if (header.e_ident[EI_CLASS] != ELFCLASS64 || header.e_machine != EM_X86_64 ||
         header.e_phnum > MAX_SEGMENTS)
-        check(-ENOEXEC, path);
+        fail(ENOEXEC, path);
     check(sys(pread64, fd, segments, header.e_phnum * sizeof *segments, header.e_phoff), path);
     const Elf64_Phdr *end = segments + header.e_phnum;
 
@@ -97,8 +101,7 @@ static char *parse_script_line(char *line, char **argument) {
  * there must be room for them. Returns the new start of the arguments. */
 static char **load_program(char *path, char **arguments, struct image *image) {
     static char lines[MAX_SCRIPT_DEPTH][SCRIPT_LINE];
-    for (int depth = 0;; depth++) {
-        if (depth == MAX_SCRIPT_DEPTH) check(-ELOOP, path);
+    for (int depth = 0; depth < MAX_SCRIPT_DEPTH; depth++) {
         char *line = lines[depth], *argument = NULL;
         long fd = open_program(path);
         check(sys(pread64, fd, line, SCRIPT_LINE - 1, 0), path);
@@ -110,10 +113,12 @@ static char **load_program(char *path, char **arguments, struct image *image) {
         sys(close, fd);
         arguments[0] = path;
         /* It is too late to return ENOEXEC, so do what a shell or `execvp` would do then. */
-        path = line[0] == '#' && line[1] == '!' ? parse_script_line(line + 2, &argument) : "/bin/sh";
+        bool is_script = line[0] == '#' && line[1] == '!';
+        path = is_script ? parse_script_line(line + 2, &argument) : "/bin/sh";
         if (argument) *--arguments = argument;
         *--arguments = path;
     }
+    fail(ELOOP, path);
 }
 
 static void join_world(void) {

@@ -53,10 +53,9 @@ long execute(struct call call) {
     return result;
 }
 
-long execute_and_log(const struct call *call) {
-    long result = execute(*call);
+long log_call(long number, long result) {
     u64 error = result < 0 && result > -4096 ? -result : 0;
     if (shared[NATIVE_CALLS] < 2 * BUDGET)
-        shared[NATIVE_LOG + shared[NATIVE_CALLS]++] = call->number | error << 32;
+        shared[NATIVE_LOG + shared[NATIVE_CALLS]++] = number | error << 32;
     return result;
 }

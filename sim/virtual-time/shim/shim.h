@@ -57,7 +57,10 @@ extern long wake_offset;
 
 /* native.c: calls that the kernel executes. */
 long execute(struct call call);
-long execute_and_log(const struct call *call);
+long log_call(long number, long result);
+
+/* shortcut.c: calls whose answers the host has given in advance. */
+bool try_shortcut(const struct call *call, long *result);
 
 /* clock.c */
 u64 read_clock(long clock);

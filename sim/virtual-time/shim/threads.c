@@ -41,7 +41,7 @@ long start_thread(long slot, long flags, long stack, long tls, const ucontext_t 
     return raw_clone(flags, thread, tls, run_new_thread, thread);
 }
 
-/* Every guest process is a child of the host, which reaps it and emulates the guests' family tree. */
+/* Every guest process is a child of the host, which reaps it. `wait` is emulated. */
 long fork_process(void) {
     long child = sys(clone, CLONE_PARENT | SIGCHLD);
     if (child == 0) {
@@ -57,7 +57,7 @@ long exec_program(char *path, char **arguments, char **environment) {
     while (arguments && arguments[count]) count++;
     size_t size = (count + 2) * sizeof(char *);
     long list = sys(mmap, 0, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (list < 0) return list;
+    if (list <= 0) return -ENOMEM;
     *(char **)list = path;
     memcpy((char **)list + 1, arguments, count * sizeof(char *));
     long error = sys(execveat, SHIM_FD, "", list, environment, AT_EMPTY_PATH);

@@ -71,7 +71,8 @@ static long change_action(const struct call *call, ucontext_t *context) {
         if (error) return error;
     }
     /* The host decides whether a signal interrupts a call, is ignored, or kills. */
-    return wanted ? ask_host(&(struct call){SYS_rt_sigaction, {signal, (long)&action}}, context) : 0;
+    if (wanted) ask_host(&(struct call){SYS_rt_sigaction, {signal, (long)&action}}, context);
+    return 0;
 }
 
 /* Changes the mask that the kernel restores when the SIGSYS handler returns. */
@@ -125,7 +126,9 @@ static long handle(const struct call *call, ucontext_t *context) {
         registers[REG_RIP] = (greg_t)gate_syscall_and_resume;
         return call->number;
     }
-    return is_native(call) ? execute_and_log(call) : ask_host(call, context);
+    if (is_native(call)) return log_call(call->number, execute(*call));
+    long result;
+    return try_shortcut(call, &result) ? log_call(call->number, result) : ask_host(call, context);
 }
 
 /* All signals are blocked in here. One that the host raises is delivered on return. */

@@ -32,11 +32,13 @@ mod network;
 mod trace;
 
 #[cfg(supported)]
-#[path = "linux/mod.rs"]
-mod platform;
+mod linux;
+#[cfg(supported)]
+use linux as platform;
+#[cfg(any(test, not(supported)))]
+mod unsupported;
 #[cfg(not(supported))]
-#[path = "unsupported.rs"]
-mod platform;
+use unsupported as platform;
 
 pub use config::{Command, Config, GUEST_ROOT};
 pub use error::Error;

@@ -16,7 +16,7 @@ pub struct Call {
     pub thread: u32,
     /// The name of the call.
     pub name: &'static str,
-    /// Its result, or the negated errno. A successful call to the real kernel shows 0.
+    /// Its result, or the negated errno. A call that succeeded without the host shows 0.
     pub result: i64,
     /// The bytes that it sent or printed, or the path that it opened.
     pub data: Vec<u8>,

@@ -1,5 +1,6 @@
 //! The API on platforms without the engine. No world can be created, so no method can be called.
 #![allow(missing_docs, reason = "the items are documented in the Linux implementation")]
+#![cfg_attr(supported, allow(dead_code, unreachable_pub, reason = "compiled only for its test"))]
 
 use crate::{
     Call, Clocks, Command, Config, Error, Event, Network, NodeId, ProcessId, RequestId, Time,
@@ -76,5 +77,19 @@ pub struct Snapshot(Infallible);
 impl Snapshot {
     unreachable_methods! {
         fn fork(&mut Self, Config) -> Result<World, Error>;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn every_public_function_of_the_engine_is_here() {
+        let engine = concat!(include_str!("linux/world.rs"), include_str!("linux/snapshot.rs"));
+        let functions = engine.split("pub fn ").skip(1).filter_map(|rest| rest.split_once('('));
+        let names: Vec<_> = functions.map(|(name, _)| name).collect();
+        assert!(names.contains(&"run_until"));
+        for name in names {
+            assert!(include_str!("unsupported.rs").contains(&format!("fn {name}(")), "{name}");
+        }
     }
 }

@@ -28,6 +28,8 @@ abi! {
     BUDGET = 256;
     /// The most bytes that one read or write transfers.
     MAX_TRANSFER = 256 * 1024;
+    /// The size of each buffer of a lent socket.
+    LENT_CAPACITY = 4096;
     /// The wall clock at the start of a world, in seconds: 15 January 2027.
     EPOCH_SECONDS = 1_800_000_000;
 
@@ -67,12 +69,30 @@ abi! {
     HOST_PID = 20;
     /// Files changed since this real time, in nanoseconds, show a fixed time instead.
     FRESH_SINCE = 21;
-    /// The calls that went straight to the kernel: the number, and the errno in the upper half.
+    /// The descriptor of the socket that the shim may use on its own, or all ones.
+    LENT_FD = 22;
+    /// Whether that socket is nonblocking.
+    LENT_NONBLOCKING = 23;
+    /// How many bytes `LENT_INPUT` holds.
+    LENT_AVAILABLE = 24;
+    /// How many of them the guest has read.
+    LENT_READ = 25;
+    /// How many bytes the guest has put in `LENT_OUTPUT`.
+    LENT_WRITTEN = 26;
+    /// How many words of `AWAITED_FUTEXES` are in use, or all ones if the list is not valid.
+    AWAITED_COUNT = 27;
+    /// The calls that did not reach the host: the number, and the errno in the upper half.
     NATIVE_LOG = 32;
     /// One futex for each thread, and as many for the threads of a forked world.
     WAKE = NATIVE_LOG + 2 * BUDGET;
+    /// The addresses of the futexes that threads of the running node wait on.
+    AWAITED_FUTEXES = WAKE + 2 * MAX_THREADS;
+    /// The unread bytes of the lent socket.
+    LENT_INPUT = AWAITED_FUTEXES + MAX_THREADS;
+    /// The bytes written to it.
+    LENT_OUTPUT = LENT_INPUT + LENT_CAPACITY / 8;
     /// One route for each system call number.
-    ROUTES = WAKE + 2 * MAX_THREADS;
+    ROUTES = LENT_OUTPUT + LENT_CAPACITY / 8;
     /// The number of routes.
     ROUTE_COUNT = 512;
     /// Pairs of C strings, a path prefix and its replacement, ended by an empty string.

@@ -6,7 +6,7 @@
 //! - An emulated kernel, which is plain data and can be cloned: `kernel`, `process`, `signal`,
 //!   `timer`, `file` and `tcp`.
 //! - What connects them: `scheduler` runs one thread at a time, `syscall` answers its requests,
-//!   and `world` and `snapshot` are the public interface.
+//!   `shortcut` answers some in advance, and `world` and `snapshot` are the public interface.
 
 #![allow(non_upper_case_globals, reason = "libc names system calls `SYS_read` and so on")]
 
@@ -24,6 +24,7 @@ mod process;
 mod recorder;
 mod routes;
 mod scheduler;
+mod shortcut;
 mod signal;
 mod snapshot;
 mod syscall;

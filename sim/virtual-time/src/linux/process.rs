@@ -98,6 +98,8 @@ pub(super) struct Thread {
     pub(super) pending_signals: SignalSet,
     /// The futex that is cleared and woken when it exits, or 0.
     pub(super) exit_futex: u64,
+    /// The descriptor that it will probably use next.
+    pub(super) likely_fd: Option<i32>,
 }
 
 impl Thread {
@@ -116,6 +118,7 @@ impl Thread {
             signal_mask: 0,
             pending_signals: 0,
             exit_futex: 0,
+            likely_fd: None,
         }
     }
 }

@@ -129,14 +129,18 @@ impl<'a> Turn<'a> {
         channel.set(TID, self.tid.into());
         channel.set(PENDING_SIGNALS, self.kernel.pending_signals(self.tid));
         channel.set(NUMBER, self.request.number);
-        match (reply, self.request.signal_mask.filter(|_| has_raised)) {
+        let loan = self.offer_shortcuts();
+        let resumed = match (reply, self.request.signal_mask.filter(|_| has_raised)) {
             (Reply::Native, _) => self.guest.order(ORDER_RETURN_NATIVE, &self.request.args),
             (Reply::Value(value), None) => self.guest.order(ORDER_RETURN, &[value as u64]),
             (Reply::Value(value), Some(mask)) => {
                 self.guest.order(ORDER_RETURN_UNMASKED, &[value as u64, mask])
             }
-        }?;
-        Ok(())
+        };
+        // What a guest has sent counts even if it has crashed since.
+        self.record_native_calls()?;
+        loan.map_or(Ok(()), |loan| self.settle(loan))?;
+        Ok(resumed.map(drop)?)
     }
 
     /// Raises the next pending signal for real, so that its handler runs when the call returns.
@@ -159,8 +163,8 @@ impl<'a> Turn<'a> {
         }
     }
 
-    /// Copies the thread's new request, and what it did on its own, out of the shared memory.
-    pub(super) fn receive(&mut self) -> Outcome<()> {
+    /// Adds to the trace what the thread has done without the host.
+    fn record_native_calls(&mut self) -> Outcome<()> {
         let channel = self.guest.channel;
         let native_calls = channel.take(NATIVE_CALLS);
         if native_calls > 2 * BUDGET {
@@ -176,7 +180,12 @@ impl<'a> Turn<'a> {
             );
         }
         self.kernel.nodes[self.node.0].clock_reads += channel.take(CLOCK_READS).min(2 * BUDGET);
+        Ok(())
+    }
 
+    /// Copies the thread's new request out of the shared memory.
+    pub(super) fn receive(&mut self) -> Outcome<()> {
+        let channel = self.guest.channel;
         self.request = Request {
             number: channel.get(NUMBER),
             args: std::array::from_fn(|index| channel.get(ARGUMENTS + index as u64)),

@@ -128,7 +128,7 @@ impl Snapshot {
         template.launcher.use_directory(&directory).map_err(Error::io("use the copied files"))?;
         // The previous copy may have been killed in the middle of a turn.
         let channel = &template.launcher.channel;
-        let stale = (WAKE + MAX_THREADS..ROUTES).chain([NATIVE_CALLS, CLOCK_READS]);
+        let stale = (WAKE + MAX_THREADS..AWAITED_FUTEXES).chain([NATIVE_CALLS, CLOCK_READS]);
         stale.for_each(|index| channel.set(index, 0));
 
         let mut world = World {

@@ -12,6 +12,9 @@ pub(super) const SECOND: u64 = 1_000_000_000;
 /// What a guest's monotonic clock shows at the start. Programs treat 0 as "not set".
 const UPTIME: u64 = 1_000 * SECOND;
 
+/// The least time between two checks of a node's timers, which bounds the cost of a tiny interval.
+const TIMER_SLACK: u64 = 50_000;
+
 /// What guests see in addition to the reading of the simulator's clock.
 fn offset(clock: Clock) -> u64 {
     match clock {
@@ -100,7 +103,8 @@ impl Kernel {
             self.notify(node);
         }
         let scheduled = self.nodes[node.0].timer_check.filter(|&at| at > now);
-        if let Some(next) = deadlines.into_iter().filter_map(|it| self.due(node, it)).min()
+        let earliest = deadlines.into_iter().filter_map(|it| self.due(node, it)).min();
+        if let Some(next) = earliest.map(|at| at.max(Time(now.0.saturating_add(TIMER_SLACK))))
             && scheduled.is_none_or(|at| next < at)
         {
             self.nodes[node.0].timer_check = Some(next);

@@ -20,4 +20,13 @@ macro_rules! cases {
     };
 }
 
-cases!(orderly_close, reset, connecting, back_pressure, epoll, signals, processes);
+cases!(
+    orderly_close,
+    request_and_reply,
+    reset,
+    connecting,
+    back_pressure,
+    epoll,
+    signals,
+    processes
+);

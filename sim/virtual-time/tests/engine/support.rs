@@ -6,22 +6,38 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::Duration;
 
+/// Overrides where guests are built, for a user who cannot write to the target directory.
+const BUILD_DIRECTORY: &str = "LOCKLAB_TEST_GUESTS";
+
+const HEADER: &str = include_str!("../guests/guest.h");
+
+fn source(name: &str) -> &'static str {
+    match name {
+        "behavior" => include_str!("../guests/behavior.c"),
+        "conformance" => include_str!("../guests/conformance.c"),
+        "network" => include_str!("../guests/network.c"),
+        _ => panic!("there is no guest {name}"),
+    }
+}
+
 /// Compiles `tests/guests/NAME.c` once for each set of flags.
 pub(crate) fn compile(name: &str, flags: &[&str]) -> PathBuf {
     static BUILT: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
-    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}{}", flags.concat()));
+    let directory = std::env::var(BUILD_DIRECTORY).unwrap_or(env!("CARGO_TARGET_TMPDIR").into());
+    let program = Path::new(&directory).join(format!("{name}{}", flags.concat()));
     let mut built = BUILT.lock().unwrap();
     if built.insert(program.clone()) {
         // Another test process may be running the previous build.
-        let unfinished = program.with_extension(std::process::id().to_string());
+        let build = tempfile::tempdir_in(directory).unwrap();
+        std::fs::write(build.path().join("guest.h"), HEADER).unwrap();
+        std::fs::write(build.path().join("guest.c"), source(name)).unwrap();
         let status = std::process::Command::new("cc")
-            .args(["-std=gnu2x", "-Wall", "-Wextra", "-Werror", "-pthread", "-o"])
-            .arg(&unfinished)
-            .arg(format!("{}/tests/guests/{name}.c", env!("CARGO_MANIFEST_DIR")))
+            .args(["-std=gnu2x", "-Wall", "-Wextra", "-Werror", "-pthread", "guest.c"])
             .args(flags)
+            .current_dir(&build)
             .status();
         assert!(status.unwrap().success(), "{name}.c does not compile");
-        std::fs::rename(unfinished, &program).unwrap();
+        std::fs::rename(build.path().join("a.out"), &program).unwrap();
     }
     program
 }

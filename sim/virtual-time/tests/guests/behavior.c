@@ -32,17 +32,22 @@ static void entropy(char **) {
     fstat(creat("file", 0600), &status);
     printf("%lx\n%lx\n%lx\n", random, device, *(unsigned long *)getauxval(AT_RANDOM));
     printf("%d\n%s\n%llu\n", getpid(), order, __rdtsc());
-    printf("%p %p\n%s\n", (void *)&status, malloc(1), getcwd(NULL, 0));
+    printf("%p %p\n%s\n", (void *)&status, sbrk(0), getcwd(order, sizeof order));
     printf("%ld.%ld\n", status.st_mtim.tv_sec, status.st_mtim.tv_nsec);
+}
+
+static void print_elapsed(double wall, double monotonic) {
+    printf("wall %.0f ", now(CLOCK_REALTIME) - wall);
+    printf("monotonic %.0f\n", now(CLOCK_MONOTONIC) - monotonic);
 }
 
 /* Sleeps for 10 s, then until the wall clock shows 100 s after the start. */
 static void sleeper(char **) {
     double wall = now(CLOCK_REALTIME), monotonic = now(CLOCK_MONOTONIC);
     sleep(10);
-    printf("wall %.0f monotonic %.0f\n", now(CLOCK_REALTIME) - wall, now(CLOCK_MONOTONIC) - monotonic);
+    print_elapsed(wall, monotonic);
     clock_nanosleep(CLOCK_REALTIME, TIMER_ABSTIME, &(struct timespec){.tv_sec = wall + 100}, NULL);
-    printf("wall %.0f monotonic %.0f\n", now(CLOCK_REALTIME) - wall, now(CLOCK_MONOTONIC) - monotonic);
+    print_elapsed(wall, monotonic);
 }
 
 static void watch_clock(char **) {

@@ -6,6 +6,7 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
+#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/time.h>
 #include <sys/timerfd.h>
@@ -61,6 +62,32 @@ static void orderly_close(char **) {
     SHOW(read(client, buffer, 9));
     SHOW(write(client, "x", 1));
     SHOW(events(client));
+}
+
+/* The calls that the shim answers by itself on the socket that was used last. */
+static void request_and_reply(char **) {
+    connect_pair();
+    struct pollfd entry = {client, POLLIN, 0};
+    SHOW(write(client, "a", 1) + send(client, "bc", 2, MSG_NOSIGNAL) + write(client, "d", 1));
+    SHOW(poll(&entry, 1, 0));
+    SHOW(ioctl(client, FIONBIO, &(int){1}));
+    SHOW(read(client, buffer, 9));
+    SHOW(fcntl(client, F_GETFL) & O_NONBLOCK);
+    SHOW(recv(server, buffer, 4, MSG_WAITALL));
+    SHOW(write(server, buffer, 4));
+    SHOW(poll(&entry, 1, -1));
+    SHOW(read(client, buffer, 1) + recv(client, buffer + 1, 2, 0));
+    SHOW(poll(&entry, 1, 0) * entry.revents);
+    SHOW(recv(client, buffer + 3, 9, MSG_DONTWAIT));
+    SHOW(read(client, buffer, 9));
+    puts(buffer);
+
+    if (!fork()) {
+        setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+        if (write(client, "last ", 5) + write(client, "words", 5)) __builtin_trap();
+    }
+    wait(NULL);
+    SHOW(recv(server, buffer, 10, MSG_WAITALL));
 }
 
 static void reset(char **) {
@@ -225,6 +252,7 @@ static void processes(char **) {
 
 int main(int, char **argv) {
     RUN_CASE(orderly_close);
+    RUN_CASE(request_and_reply);
     RUN_CASE(reset);
     RUN_CASE(connecting);
     RUN_CASE(back_pressure);

@@ -49,7 +49,7 @@ impl Turn<'_> {
     }
 
     /// The file behind a descriptor, if it is emulated.
-    pub(super) fn lookup(&self, fd: i32) -> Option<FileId> {
+    pub(crate) fn lookup(&self, fd: i32) -> Option<FileId> {
         self.kernel.processes[&self.pid].fds.get(&fd).copied()
     }
 

@@ -19,7 +19,7 @@ impl Turn<'_> {
             FUTEX_WAKE => Ok(self.futex_wake(address, count, ALL_BITS, is_shared)),
             FUTEX_WAKE_BITSET => Ok(self.futex_wake(address, count, bits, is_shared)),
             FUTEX_CMP_REQUEUE if self.read_int(address)? != self.int(5) => fail(EAGAIN),
-            // Waking a waiter instead of moving it is a spurious wake-up, which callers must handle.
+            // Waking a waiter instead of moving it is a spurious wake-up, which is allowed.
             FUTEX_REQUEUE | FUTEX_CMP_REQUEUE => {
                 Ok(self.futex_wake(address, count.saturating_add(self.int(3)), ALL_BITS, is_shared))
             }

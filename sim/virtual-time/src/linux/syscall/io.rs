@@ -61,6 +61,7 @@ impl Turn<'_> {
 
     fn receive_into(&mut self, buffers: &[Buffer], flags: i32) -> Outcome {
         let file = self.target()?;
+        self.expect_use_of(self.int(0));
         let timeout = self.kernel.file(file).receive_timeout;
         loop {
             let parts = next_parts(buffers, self.request.transferred);
@@ -87,6 +88,7 @@ impl Turn<'_> {
 
     fn send_from(&mut self, buffers: &[Buffer], flags: i32) -> Outcome {
         let file = self.target()?;
+        self.expect_use_of(self.int(0));
         let timeout = self.kernel.file(file).send_timeout;
         loop {
             let parts = next_parts(buffers, self.request.transferred);

@@ -1,7 +1,7 @@
 //! The emulated system calls.
 //!
-//! A handler runs again from its start each time that a blocked thread is woken, so it must not
-//! change anything before it decides to block. All arguments come from the guest and may be invalid.
+//! A handler runs again from its start each time that a blocked thread is woken, so it must keep
+//! any progress in the request. All arguments come from the guest and may be invalid.
 
 mod descriptor;
 mod futex;

@@ -85,7 +85,10 @@ impl Turn<'_> {
             events |= if events & EPOLLOUT != 0 { EPOLLWRNORM } else { 0 };
             events &= Events::from(wanted) | ALWAYS | Events::from(POLLNVAL);
             entry[6..].copy_from_slice(&(events as u16).to_le_bytes());
-            ready += usize::from(events != 0);
+            if events != 0 {
+                ready += 1;
+                self.expect_use_of(fd);
+            }
         }
         self.await_any(ready).inspect(|_| self.write(self.arg(0), &entries))
     }
@@ -195,6 +198,9 @@ impl Turn<'_> {
                     interest.events = 0;
                 }
             });
+        }
+        if let Some(&(_, (fd, _), ..)) = ready.first() {
+            self.expect_use_of(fd);
         }
         self.write(self.arg(1), &bytes);
         self.await_any(ready.len())

@@ -190,9 +190,11 @@ impl Turn<'_> {
 
     fn connect_unix(&mut self, file: FileId) -> Outcome {
         let wanted = self.read_unix_name()?;
-        let listener = self.kernel.files.iter().find(|(_, it)| {
-            it.node == self.node
-                && matches!(&it.kind, FileKind::UnixSocket { name, backlog: Some(_) } if *name == wanted)
+        let listener = self.kernel.files.iter().find(|(_, file)| match &file.kind {
+            FileKind::UnixSocket { name, backlog: Some(_) } => {
+                file.node == self.node && *name == wanted
+            }
+            _ => false,
         });
         let listener = *listener.ok_or(Stop::Errno(ENOENT))?.0;
         let [client, server] = self.connected_pair();

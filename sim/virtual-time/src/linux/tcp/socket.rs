@@ -13,8 +13,11 @@ const EPHEMERAL_PORTS: (u16, u16) = (32768, 60999);
 impl Tcp {
     pub(crate) fn ephemeral_port(&mut self) -> u16 {
         let (first, last) = EPHEMERAL_PORTS;
-        self.ephemeral_ports += 1;
-        first + (self.ephemeral_ports % u64::from(last - first + 1)) as u16
+        let mut candidates = (first..=last).map(|_| {
+            self.ephemeral_ports += 1;
+            first + (self.ephemeral_ports % u64::from(last - first + 1)) as u16
+        });
+        candidates.find(|port| !self.listeners.contains_key(port)).unwrap_or(first)
     }
 
     pub(crate) fn is_listening(&self, port: u16) -> bool {
@@ -114,6 +117,15 @@ impl Tcp {
 
     pub(crate) fn unread_bytes(&self, id: EndId) -> usize {
         self.end(id).inbox.len()
+    }
+
+    /// The unread bytes, if the connection is open both ways and has at most `limit` of them, and
+    /// room to send more than that.
+    pub(crate) fn unread_if_quiet(&mut self, id: EndId, limit: usize) -> Option<&[u8]> {
+        let end = self.ends.get_mut(&id)?;
+        let is_closing = end.has_received_fin || end.is_read_closed || end.is_write_closed;
+        let has_room = end.inbox.len() <= limit && end.send_room() > limit;
+        (end.is_established() && !is_closing && has_room).then(|| &*end.inbox.make_contiguous())
     }
 
     pub(crate) fn take_error(&mut self, id: EndId) -> Option<i32> {
