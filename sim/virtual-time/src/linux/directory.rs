@@ -12,12 +12,14 @@ use std::sync::Once;
 
 const PREFIX: &str = "locklab-world-";
 
-/// Files that replace the machine's own, so that name lookup knows `localhost` and nothing else.
-const ETC_FILES: [(&str, &str); 4] = [
-    ("hosts", "127.0.0.1 localhost\n"),
-    ("host.conf", "multi on\n"),
-    ("resolv.conf", ""),
-    ("nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\nservices: files\n"),
+/// Files that replace the machine's own. Name lookup knows `localhost` and nothing else.
+const REPLACED_FILES: [(&str, &str); 5] = [
+    ("/etc/hosts", "127.0.0.1 localhost\n"),
+    ("/etc/host.conf", "multi on\n"),
+    ("/etc/resolv.conf", ""),
+    ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\nservices: files\n"),
+    // Node's `process.memoryUsage()` throws without this. It shows 64 MiB.
+    ("/proc/self/stat", "1 (guest) R 0 0 0 0 0 0 0 0 0 0 0 0 0 0 20 0 1 0 0 67108864 16384 0\n"),
 ];
 
 /// A directory that is removed on drop or, if the host is killed, by the next host.
@@ -33,12 +35,12 @@ impl Directory {
     /// Creates a directory with the files that every world has.
     pub(super) fn new() -> io::Result<Self> {
         let directory = Self::empty()?;
-        for (name, mode) in [("tmp", 0o1777), (".shm", 0o1777), (".etc", 0o755)] {
+        for (name, mode) in [("tmp", 0o1777), (".shm", 0o1777), (".replaced", 0o755)] {
             fs::create_dir(directory.root.join(name))?;
             fs::set_permissions(directory.root.join(name), Permissions::from_mode(mode))?;
         }
-        for (name, text) in ETC_FILES {
-            let path = directory.root.join(".etc").join(name);
+        for (original, text) in REPLACED_FILES {
+            let path = directory.replacement(original);
             fs::write(&path, text)?;
             fs::set_permissions(path, Permissions::from_mode(0o644))?;
         }
@@ -91,6 +93,10 @@ impl Directory {
         }
     }
 
+    fn replacement(&self, original: &str) -> PathBuf {
+        self.root.join(".replaced").join(original.replace('/', "_"))
+    }
+
     /// The rules by which the shim translates paths, encoded for `PATH_RULES`.
     pub(super) fn path_rules(&self) -> Vec<u8> {
         let mut rules = Vec::new();
@@ -101,8 +107,8 @@ impl Directory {
         };
         add(GUEST_ROOT, &self.root);
         add("/dev/shm", &self.root.join(".shm"));
-        for (name, _) in ETC_FILES {
-            add(&format!("/etc/{name}"), &self.root.join(".etc").join(name));
+        for (original, _) in REPLACED_FILES {
+            add(original, &self.replacement(original));
         }
         // glibc finds the main thread's stack in `maps`.
         for visible in ["/proc/self/maps", "/proc/self/fd"] {

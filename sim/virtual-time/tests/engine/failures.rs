@@ -1,6 +1,6 @@
 //! A guest that misbehaves is named, and never hangs the host.
 
-use crate::support::{Lab, guest, lab_with, seeded};
+use crate::support::{Lab, compile, guest, lab_with, seeded};
 use locklab_virtual_time::{Command, Config, Error, Event, ExitStatus};
 use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
@@ -59,4 +59,24 @@ fn a_program_that_cannot_start_is_explained() {
     lab.world.spawn(node, &Command::new("/virtual/script", ["x"])).unwrap();
     let error = lab.try_run(1.0).unwrap_err();
     assert!(error.to_string().contains("cannot load /no/such/interpreter"), "{error}");
+}
+
+#[test]
+fn the_probe_explains_a_restricted_machine() {
+    const AS_HOST: &str = "LOCKLAB_TEST_AS_RESTRICTED_HOST";
+    if std::env::var_os(AS_HOST).is_some() {
+        return println!("{}", locklab_virtual_time::probe().unwrap_err());
+    }
+    for (call, advice) in
+        [(libc::SYS_personality, "seccomp=unconfined"), (libc::SYS_prctl, "PR_SET_TSC")]
+    {
+        let output = std::process::Command::new(compile("behavior", &[]))
+            .args(["forbid", &call.to_string()])
+            .arg(std::env::current_exe().unwrap())
+            .args(["the_probe_explains", "--nocapture"])
+            .env(AS_HOST, "1")
+            .output();
+        let printed = String::from_utf8(output.unwrap().stdout).unwrap();
+        assert!(printed.contains(advice), "{printed}");
+    }
 }

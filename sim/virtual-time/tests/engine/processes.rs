@@ -82,3 +82,11 @@ fn scripts_run_in_the_private_directory() {
     assert!(files.contains(&"/usr/bin/env".into()), "{files:?}");
     assert!(files.iter().any(|file| file.ends_with("libc.so.6")), "{files:?}");
 }
+
+#[test]
+fn guests_see_a_fixed_machine() {
+    let script =
+        "uname -nr; nproc; cat /etc/hosts; cut -d' ' -f24 /proc/self/stat; ls /sys 2> /dev/null";
+    let (mut lab, ..) = lab_with(&shell(script));
+    assert_eq!(lab.text(1.0), "localhost 6.1.0\n1\n127.0.0.1 localhost\n16384\n");
+}

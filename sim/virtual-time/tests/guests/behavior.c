@@ -1,7 +1,10 @@
 /* Guests that use clocks, randomness, threads and files, and guests that misbehave. */
 #include "guest.h"
 
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <sys/auxv.h>
+#include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -97,6 +100,19 @@ static void corrupt(char **) {
     getppid();
 }
 
+/* forbid NUMBER COMMAND...: runs a command, for real, with one system call failing. */
+static void forbid(char **args) {
+    struct sock_filter rules[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ, atoi(args[0]), 0, 1),
+        BPF_STMT(BPF_RET, SECCOMP_RET_ERRNO | EPERM),
+        BPF_STMT(BPF_RET, SECCOMP_RET_ALLOW),
+    };
+    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+    prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){4, rules});
+    execv(args[1], args + 1);
+}
+
 int main(int, char **argv) {
     RUN_CASE(entropy);
     RUN_CASE(sleeper);
@@ -107,5 +123,6 @@ int main(int, char **argv) {
     RUN_CASE(segfault);
     RUN_CASE(unsupported);
     RUN_CASE(corrupt);
+    RUN_CASE(forbid);
     return 2;
 }
