@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# Checks that a real library on a real server gives the same trace hashes in two invocations: with random faults, from
+# different directories, and once under CPU load.
+#
+#     virtual-time.sh [SEEDS [ADAPTER@RECIPE...]]
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+
+runs=${LIBRARY_RUNS:-$PWD/target/debug/examples/library-runs}
+seeds=${1:-5}
+libraries=("${@:2}")
+[ ${#libraries[@]} -gt 0 ] || libraries=(redis-py@redis)
+
+if [ "$(uname -sm)" != "Linux x86_64" ]; then
+    echo "virtual time needs Linux x86-64: determinism was NOT checked"
+    exit 0
+fi
+if ! command -v redis-server > /dev/null || ! python3 -c 'import redis' 2> /dev/null; then
+    [ -e target/clients/activate ] || reports/ci/install-servers.sh redis-server -- redis
+    # shellcheck disable=SC1091
+    . target/clients/activate
+fi
+
+[ -x "$runs" ] || cargo build --locked --example library-runs
+
+scratch=$(mktemp -d)
+load=
+trap '[ -z "$load" ] || kill "$load"; rm -rf "$scratch"' EXIT
+mkdir "$scratch/idle" "$scratch/under-load"
+
+hashes() (
+    cd "$scratch/$1"
+    "$runs" "$2" "$seeds" 2> warnings | cut --delimiter ' ' --fields 1-3 > hashes || { cat warnings; exit 1; }
+    cat warnings
+    # A run that never started would be perfectly repeatable, so the seeds must also differ from each other.
+    [ "$(cut --delimiter ' ' --fields 3 hashes | sort --unique | wc --lines)" = "$seeds" ]
+    ! grep --quiet 'not deterministic' warnings
+)
+
+for library in "${libraries[@]}"; do
+    hashes idle "$library"
+    while kill -0 $$; do :; done &
+    load=$!
+    hashes under-load "$library"
+    kill "$load"
+    load=
+    diff "$scratch"/{idle,under-load}/hashes
+    echo "$library: $seeds seeds gave the same trace hashes twice"
+done

@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# Measures virtual time against wall-clock mode for one library. It takes about 15 minutes, most of them in wall-clock mode.
+#
+#     cargo build --release --bins --example library-runs
+#     reports/ci/virtual-time-benchmark.sh [ADAPTER [RECIPE]]
+#
+# SCENARIOS, SEEDS, STARTS and SEARCH_RUNS make it shorter. BIN is the directory of the programs.
+set -euo pipefail
+
+adapter=${1:-redis-py}
+recipe=${2:-redis}
+bin=${BIN:-$(dirname "${BASH_SOURCE[0]}")/../../target/release}
+standard="calm gc-pause-past-lease holder-crash server-restart cut-both-ways clock-jump-forward connection-reset
+    pause-and-reset operator-flush"
+seeds=${SEEDS:-5}
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+
+# Prints the wall and CPU seconds of a Locklab command. Its verdicts do not matter here, but an error does.
+measure() {
+    local TIMEFORMAT='%R %U %S' code=0
+    { time "$bin/locklab" "$@" --server "$recipe" --quiet > /dev/null 2> "$scratch/errors" || code=$?; } 2> "$scratch/time"
+    [ "$code" != 2 ] || { cat "$scratch/errors" >&2; return 1; }
+    awk '{ print $1, $2 + $3 }' "$scratch/time"
+}
+
+median() {
+    sort --general-numeric-sort | awk '{ all[NR] = $1 } END { print all[int((NR + 1) / 2)] }'
+}
+
+echo "scenario: seconds in wall-clock mode, seconds and CPU seconds per seed in virtual time, speedup"
+for scenario in ${SCENARIOS:-$standard}; do
+    real=$(measure real "$adapter" --scenario "$scenario" --lease 10s)
+    # This includes starting the programs, and the second run of each failing seed.
+    virtual=$(RAYON_NUM_THREADS=1 measure compare --adapter "$adapter" --scenario "$scenario" --seeds "$seeds")
+    echo "$scenario $real $virtual" |
+        awk -v seeds="$seeds" '{ printf "%-20s %6.1f %6.2f %6.2f %6.1f\n", $1, $2, $4 / seeds, $5 / seeds, $2 * seeds / $4 }'
+done | tee "$scratch/speedups"
+echo "median speedup: $(awk '{ print $5 }' "$scratch/speedups" | median)"
+
+# A run of this scenario is little more than a fork, `init` and the cleanup.
+printf 'name = "start"\nheal_at = "1ms"\nsettle = "2ms"\nprogress_within = "1ms"\n' > "$scratch/start.toml"
+"$bin/examples/library-runs" "$adapter@$recipe" "${STARTS:-1000}" "$scratch/start.toml" > "$scratch/starts"
+echo "forked start: $(awk '{ print $4 }' "$scratch/starts" | median) ms (median)"
+awk 'NR == 10 { early = $5 } END { print "host memory:", early, "KiB after 10 runs,", $5, "KiB after", NR }' "$scratch/starts"
+
+search=(search --adapter "$adapter" --runs "${SEARCH_RUNS:-64}" --no-shrink --out "$scratch/findings")
+one=$(measure "${search[@]}" --jobs 1)
+two=$(measure "${search[@]}" --jobs 2)
+echo "$one $two" | awk '{ printf "two jobs: %.2f times the runs of one\n", $1 / $3 }'
