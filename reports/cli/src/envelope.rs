@@ -95,7 +95,7 @@ impl Envelope {
             (self.first_seed, self.seeds),
             self.numbers.conditions(),
         )?;
-        let known = store.check(&registry, &stop)?;
+        let known = store.check(&registry, &stop);
         if known > 0 {
             super::note(self.quiet, &format!("going on: {known} amounts are known already"));
         }

@@ -71,6 +71,7 @@ pub struct EnvelopeRow {
     /// Amounts beyond that at which it held again.
     pub holds_again: Vec<u64>,
     /// True if clients wait in vain for ever even without the fault.
+    #[serde(default)]
     pub stuck: bool,
     /// Up to which amount it is promised; none if it is not even promised without the fault.
     pub promised: Option<u64>,

@@ -39,6 +39,7 @@ pub struct MutantRow {
     /// The program in which it was planted.
     pub program: String,
     /// The [key](super::kept::key) of the trial.
+    #[serde(default)]
     pub key: String,
 }
 
@@ -50,6 +51,7 @@ pub struct ControlTrial {
     /// Its trial.
     pub trial: Trial,
     /// The [key](super::kept::key) of the trial.
+    #[serde(default)]
     pub key: String,
 }
 

@@ -1,7 +1,7 @@
 //! The probe of each amount, in memory and in a file.
 
 use crate::error::CliError;
-use crate::output::Output;
+use crate::output::{self, Output};
 use crate::own_numbers::{conditions, options};
 use crate::read_text;
 use locklab_formats::envelope::{EnvelopeState, ProbeKey};
@@ -51,15 +51,18 @@ impl ProbeStore {
                 let why = format!("it was asked with {was}, and now with {is}");
                 return Err(CliError::unfit("a state to go on from", path, &why));
             }
-            state = known;
+            match EnvelopeState::is_of_another_version(&text) {
+                true => warn_of_stale_state("another version of Locklab wrote them"),
+                false => state = known,
+            }
         }
         let file = path.map(Output::anew).transpose()?;
         Ok(Self { file, numbers, inside: Mutex::new(StoreInner { state, unwritten: 0 }) })
     }
 
-    /// Plays again what is known first of each of these locks, so that a state that another build
-    /// made is not gone on from. How many amounts are known.
-    pub(super) fn check(&self, registry: &Registry, stop: &AtomicBool) -> Result<usize, CliError> {
+    /// Repeats the first saved probe of each lock, and discards the state if one differs, because
+    /// it then comes from another build. Returns the number of probes that are kept.
+    pub(super) fn check(&self, registry: &Registry, stop: &AtomicBool) -> usize {
         let state = self.inside().state.clone();
         let mut checked: BTreeSet<&str> = BTreeSet::new();
         for ((protocol, over, amount), known) in &state.probes {
@@ -71,14 +74,14 @@ impl ProbeStore {
             let seeds = state.first_seed..state.first_seed + state.seeds;
             if Probe::of(entry, &self.scenario(*over, *amount), seeds, stop).as_ref() != Some(known)
             {
-                let what = format!(
-                    "cannot go on: {protocol} does something else with {over} {amount} than the \
-                     state says, so it is another build's; remove it to begin again"
-                );
-                return Err(CliError::File(what));
+                warn_of_stale_state(&format!(
+                    "`{protocol}` now behaves differently with {over} {amount}"
+                ));
+                self.inside().state.probes.clear();
+                return 0;
             }
         }
-        Ok(state.probes.len())
+        state.probes.len()
     }
 
     /// The known probe of an amount, or a new one; and a flag that it is new. `None` if `stop`
@@ -129,4 +132,10 @@ impl ProbeStore {
     fn inside(&self) -> MutexGuard<'_, StoreInner> {
         self.inside.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn warn_of_stale_state(reason: &str) {
+    output::tell(&format!(
+        "warning: the saved results are out of date ({reason}); computing them again"
+    ));
 }

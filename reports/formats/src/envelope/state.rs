@@ -102,20 +102,24 @@ impl EnvelopeState {
         text
     }
 
+    /// Returns true if another version of Locklab wrote this state. Its probes may be out of date.
+    pub fn is_of_another_version(text: &str) -> bool {
+        serde_json::from_str(text)
+            .is_ok_and(|form: StateForm| form.version != env!("CARGO_PKG_VERSION"))
+    }
+
     /// Reads the state of an envelope with these seeds.
     ///
     /// # Errors
     ///
-    /// If the text is cut short, is no state, is another version's, or one of other seeds.
+    /// If the text is cut short, is no state, has another schema, or one of other seeds.
     pub fn from_json(text: &str, first_seed: u64, seeds: u64) -> Result<Self, EnvelopeStateError> {
         let form: StateForm = serde_json::from_str(text).map_err(|error| {
             let cut = if error.is_eof() { "it is cut short" } else { "it is no state" };
             EnvelopeStateError(format!("{cut}: {error}"))
         })?;
-        let version = env!("CARGO_PKG_VERSION");
-        if form.schema != SCHEMA || form.version != version {
-            let (schema, of) = (&form.schema, &form.version);
-            let what = format!("it is `{schema}` of version {of}, not `{SCHEMA}` of {version}");
+        if form.schema != SCHEMA {
+            let what = format!("its schema is `{}`; this program reads `{SCHEMA}`", form.schema);
             return Err(EnvelopeStateError(what));
         }
         if (form.first_seed, form.seeds) != (first_seed, seeds) {
