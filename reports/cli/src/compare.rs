@@ -6,6 +6,7 @@ use super::output_files::OutputFiles;
 use super::own_numbers::OwnNumberOptions;
 use super::play::play;
 use super::report::Format;
+use super::require::Require;
 use super::run_budget::BudgetOptions;
 use super::{named, note};
 use clap::{Args, value_parser};
@@ -38,6 +39,8 @@ pub(super) struct Compare {
     /// into the same report as a single run. A shard is not judged
     #[arg(long, value_name = "I/N", requires = "json")]
     shard: Option<Shard>,
+    #[command(flatten)]
+    require: Require,
     /// Write the report for programs to this file
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
@@ -64,6 +67,7 @@ impl Compare {
             .with_budget(self.budget)
             .within(self.run_budget.budget());
         let (scenarios, mut calls) = named::scenarios(&self.scenarios, &registry)?;
+        let scenarios = scenarios.into_iter().map(|one| self.require.apply(one)).collect();
         let scenarios = self.numbers.put_into(scenarios, &registry, &mut calls)?;
         self.run_budget.add_to(&mut calls);
         let chosen = named::those_that_meet(

@@ -28,7 +28,7 @@ impl CliError {
         let why = without_types(&why.to_string());
         let made_by = match what {
             "a report" => "compare --json FILE",
-            "a baseline" => "gate --baseline FILE --json REPORT --update",
+            "a baseline" => "gate --baseline FILE --report REPORT --update",
             "a check of the model" => "check --json FILE",
             "the summary of a search" => "search --json FILE",
             "a state to go on from" => "envelope --state FILE",

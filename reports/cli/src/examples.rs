@@ -96,19 +96,19 @@ Examples:
 
 pub(super) const GATE: &str = "\
 Examples:
-  locklab gate --baseline reports/baseline.json
-      run what the baseline ran, and see what changed
-  locklab gate --baseline reports/baseline.json --json report.json
-      look at a comparison that was made before
-  locklab gate --baseline reports/baseline.json --check check.json
-      with what the model checker found
-  locklab gate --baseline reports/baseline.json --update
-      make what comes out now the baseline; read the difference before you commit it
+  locklab gate --baseline baseline.json --report report.json --update
+      create or update a baseline from a report
+  locklab gate --baseline baseline.json
+      run the baseline's scenarios and show what changed
+  locklab gate --baseline baseline.json --junit junit.xml --markdown comment.md
+      also write the verdict for a CI system
+  locklab gate --baseline baseline.json --check check.json
+      include the results of the model checker
 
-What makes it red: a guarantee that held and breaks; a break that is no longer found; a rate whose
-confidence interval no longer meets the former one; a measure that is worse by more than its
-tolerance; what is no longer run or put to the test; what was known and is unknown; a check of the
-model that is not as it should be. Everything else that changed is told as news, and passes.";
+The gate fails on a new violation, a known violation that is no longer found, a rate outside its
+confidence interval, a metric beyond its tolerance, anything that is no longer run, exercised or
+decided, an unexpected model checker result, and a violated requirement. Other changes are listed
+and pass.";
 
 pub(super) const MUTANTS: &str = "\
 Examples:

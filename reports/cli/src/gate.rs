@@ -1,21 +1,25 @@
-//! `locklab gate`: is everything as it was?
+//! `locklab gate`: compares results with a baseline and fails on regressions.
+
+mod paths;
 
 use super::error::CliError;
 use super::join::Join;
 use super::output::{self, Output};
 use super::play::play;
+use super::require::Require;
 use super::stop::end_on_ctrl_c;
 use super::{heading, load_report, named, note, read_text};
 use clap::Args;
 use locklab_formats::ReplayCommands;
 use locklab_formats::exit::Exit;
 use locklab_formats::gate::{
-    Baseline, BaselineChange, ChangeReason, Tolerances, changes, check_whole,
+    Baseline, BaselineChange, ChangeReason, GateVerdict, Tolerances, check_whole,
 };
+use locklab_formats::junit::gate_junit;
+use locklab_formats::markdown::gate_markdown;
 use locklab_formats::report::{Report, ReportContext, ReportVerdict, Seeds};
-use locklab_formats::terminal::{Terminal, TextStyle, many};
+use locklab_formats::terminal::{Terminal, TextStyle};
 use locklab_formats::visible::visible_path;
-use locklab_formats::visible::visible_record;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
@@ -23,29 +27,37 @@ use locklab_scenarios::scenario::Scenario;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
-/// So many news are shown unless all are asked for.
-const SHOWN: usize = 20;
+/// The number of passing changes that are listed without `--all`.
+const MAX_LISTED: usize = 20;
 
-/// Compares with what is known to come out, and fails where something got worse.
+/// Compares results with a baseline and fails on regressions.
 #[derive(Args, Debug)]
 pub(super) struct Gate {
-    /// The baseline: which protocols, scenarios and seeds to run, what comes out, and how much
-    /// worse it may be
+    /// The baseline: the locks, scenarios and seeds to run, their known results, and tolerances
     #[arg(long, value_name = "FILE")]
     baseline: PathBuf,
-    /// The report of a comparison that has been made already, instead of making one
-    #[arg(long, value_name = "REPORT")]
-    json: Option<PathBuf>,
+    /// Read the results from a report that `compare --json` or `real --json` wrote, instead of
+    /// running the baseline's scenarios
+    #[arg(long, alias = "json", value_name = "REPORT")]
+    report: Option<PathBuf>,
     #[command(flatten)]
     join: Join,
-    /// Take what comes out now as the baseline, and show how it changes. Its tolerances stay. If
-    /// there is no such file, it is made of the report, or of the whole catalogue
+    #[command(flatten)]
+    require: Require,
+    /// Write the gate's verdict to FILE as JUnit XML, with one failure for each regression
+    #[arg(long, value_name = "FILE", conflicts_with = "update")]
+    junit: Option<PathBuf>,
+    /// Write the gate's verdict to FILE as Markdown, for a pull request comment
+    #[arg(long, value_name = "FILE", conflicts_with = "update")]
+    markdown: Option<PathBuf>,
+    /// Save the current results as the baseline, keeping its tolerances, and show the changes. A
+    /// missing baseline is created from the report, or from all built-in scenarios
     #[arg(long)]
     update: bool,
-    /// Show all news, however many
+    /// List every change, not only the first 20 that pass
     #[arg(long)]
     all: bool,
-    /// No progress and no notes
+    /// Hide progress and notes
     #[arg(long, short)]
     quiet: bool,
 }
@@ -53,15 +65,65 @@ pub(super) struct Gate {
 impl Gate {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let baseline = self.baseline()?;
-        let output = self.update.then(|| Output::anew(&self.baseline)).transpose()?;
-        let mut report = match &self.json {
+        let updated = self.update.then(|| Output::anew(&self.baseline)).transpose()?;
+        let junit = self.junit.as_deref().map(Output::at).transpose()?;
+        let markdown = self.markdown.as_deref().map(Output::at).transpose()?;
+        let Some(report) = self.results(baseline.as_ref())? else { return Ok(Exit::Stopped) };
+        let comparable = baseline.as_ref().filter(|old| !self.update || old.seeds == report.seeds);
+        if baseline.is_some() && comparable.is_none() {
+            note(self.quiet, "the old baseline used different seeds, so no changes are shown");
+        }
+        let verdict = GateVerdict::new(comparable, &report, &self.require.guarantees)
+            .map_err(CliError::asked)?;
+        if let Some(file) = junit {
+            file.write(|to| to.write_all(gate_junit(&verdict).as_bytes()));
+        }
+        if let Some(file) = markdown {
+            file.write(|to| to.write_all(gate_markdown(&verdict).as_bytes()));
+        }
+        output::print(&self.page(&verdict, terminal));
+        if let Some(file) = updated {
+            let tolerances =
+                baseline.as_ref().map_or_else(Tolerances::default, |old| old.tolerances);
+            let mut new = Baseline::of(&report, tolerances);
+            paths::make_relative(
+                &mut new,
+                &self.baseline,
+                baseline.as_ref(),
+                self.report.as_deref(),
+            );
+            file.write(|to| to.write_all(new.to_json().as_bytes()));
+        }
+        Ok(if self.update || verdict.is_green() { Exit::Fine } else { Exit::Broken })
+    }
+
+    /// Reads the baseline; `None` if `--update` is about to create it.
+    fn baseline(&self) -> Result<Option<Baseline>, CliError> {
+        if self.update && !self.baseline.exists() {
+            return Ok(None);
+        }
+        let text = read_text(&self.baseline)?;
+        // With a report, nothing in the old baseline is needed to write a new one.
+        if self.update && self.report.is_some() && Baseline::is_of_another_version(&text) {
+            note(self.quiet, "the old baseline has an unknown version, so no changes are shown");
+            return Ok(None);
+        }
+        let mut baseline = Baseline::from_json(&text)
+            .map_err(|why| CliError::unfit("a baseline", &self.baseline, &why))?;
+        paths::resolve(&mut baseline, &self.baseline);
+        Ok(Some(baseline))
+    }
+
+    /// Reads or produces the report to judge; `None` if the run was interrupted.
+    fn results(&self, baseline: Option<&Baseline>) -> Result<Option<Report>, CliError> {
+        let mut report = match &self.report {
             Some(path) => {
                 end_on_ctrl_c()?;
                 load_report(path)?
             }
-            None => match self.played(baseline.as_ref())? {
+            None => match self.simulate(baseline)? {
                 Some(report) => report,
-                None => return Ok(Exit::Stopped),
+                None => return Ok(None),
             },
         };
         check_whole(&report).map_err(CliError::Asked)?;
@@ -70,71 +132,34 @@ impl Gate {
             let message = "nothing held or broke in these runs, so a gate with such a baseline would watch nothing";
             return Err(CliError::Asked(message.to_owned()));
         }
-        if let Some(own) = report.scenarios.iter().find(|one| !one.options.is_empty()) {
-            let (name, options) = (&own.name, own.options.trim());
-            let message = format!(
-                "`{name}` was played with `{options}`, and a gate plays scenarios as they are: write these numbers into a \
-                 scenario file"
-            );
-            return Err(CliError::Asked(message));
+        if let Some(overridden) = report.scenarios.iter().find(|one| !one.options.is_empty()) {
+            let (name, options) = (&overridden.name, overridden.options.trim());
+            return Err(CliError::Asked(format!(
+                "`{name}` was run with `{options}`, which a baseline cannot record; move these values into a scenario file"
+            )));
         }
         self.join.to(&mut report, self.quiet)?;
-        let changes = match &baseline {
-            Some(baseline) if self.update && baseline.seeds != report.seeds => {
-                note(self.quiet, "the seeds are others, so the two cannot be compared");
-                Vec::new()
-            }
-            Some(baseline) => changes(&visible_record(baseline), &visible_record(&report))
-                .map_err(CliError::asked)?,
-            None => Vec::new(),
-        };
-        output::print(&self.page(&changes, &report, terminal));
-        if let Some(output) = output {
-            let tolerances = baseline.map_or_else(Tolerances::default, |old| old.tolerances);
-            let text = Baseline::of(&report, tolerances).to_json();
-            output.write(|file| file.write_all(text.as_bytes()));
-            return Ok(Exit::Fine);
-        }
-        let is_red = changes.iter().any(|change| change.why.is_regression());
-        Ok(if is_red { Exit::Broken } else { Exit::Fine })
+        Ok(Some(report))
     }
 
-    /// The baseline; none if one is about to be made.
-    fn baseline(&self) -> Result<Option<Baseline>, CliError> {
-        if self.update && !self.baseline.exists() {
-            return Ok(None);
-        }
-        let text = read_text(&self.baseline)?;
-        // A report says by itself what was run. Without one, that stands in the old baseline alone.
-        if self.update && self.json.is_some() && Baseline::is_of_another_version(&text) {
-            note(
-                self.quiet,
-                "the old baseline is another version's, so the two cannot be compared",
-            );
-            return Ok(None);
-        }
-        let read = Baseline::from_json(&text);
-        read.map(Some).map_err(|why| CliError::unfit("a baseline", &self.baseline, &why))
-    }
-
-    /// Runs what the baseline ran; `None` if somebody stopped it.
-    fn played(&self, baseline: Option<&Baseline>) -> Result<Option<Report>, CliError> {
+    /// Runs the baseline's locks, scenarios and seeds; `None` if the run was interrupted.
+    fn simulate(&self, baseline: Option<&Baseline>) -> Result<Option<Report>, CliError> {
         if baseline.is_some_and(|baseline| baseline.processes) {
             return Err(CliError::Asked(format!(
-                "the baseline is of real processes, which the gate does not run: `{} real ... --json FILE` does, and \
-                 `gate --json FILE` compares",
+                "the baseline is of real processes, which the gate does not run; run `{} real ... --json FILE`, then \
+                 `gate --report FILE`",
                 program::call()
             )));
         }
         let (registry, scenarios, calls) = match baseline {
-            Some(baseline) => self.named(baseline)?,
+            Some(baseline) => self.load_inputs(baseline)?,
             None => (program::locks().clone(), catalogue::all(), ReplayCommands::default()),
         };
         let seeds = baseline.map_or(Seeds::while_in_doubt(1), |baseline| baseline.seeds);
         let found = play(&registry, &scenarios, seeds, self.quiet)?;
-        let ran =
+        let context =
             ReportContext { registry: &registry, scenarios: &scenarios, seeds, calls: &calls };
-        let report = Report::of(&found, &ran);
+        let report = Report::of(&found, &context);
         if let Some(partial) = report.partial {
             let (runs, all) = (partial.runs, partial.of_runs);
             note(false, &format!("stopped after {runs} of {all} runs; nothing is compared"));
@@ -143,22 +168,18 @@ impl Gate {
         Ok(Some(report))
     }
 
-    /// The parts of the baseline that still exist.
-    fn named(
+    /// The baseline's locks and scenarios that still exist. The others become regressions.
+    fn load_inputs(
         &self,
         baseline: &Baseline,
     ) -> Result<(Registry, Vec<Scenario>, ReplayCommands), CliError> {
-        let shelf = program::locks();
+        let locks = program::locks();
         let mut calls = ReplayCommands::default();
-        let there = |name: &&String| {
-            let there = shelf.entry(name);
-            if let Err(why) = &there {
-                note(self.quiet, &format!("{name}: {why}"));
-            }
-            there.is_ok()
+        let exists = |name: &&String| {
+            locks.entry(name).inspect_err(|why| note(self.quiet, &format!("{name}: {why}"))).is_ok()
         };
-        let names: Vec<&String> = baseline.protocols.iter().filter(there).collect();
-        let registry = shelf.only(&names).map_err(CliError::asked)?;
+        let names: Vec<&String> = baseline.protocols.iter().filter(exists).collect();
+        let registry = locks.only(&names).map_err(CliError::asked)?;
         let mut scenarios = Vec::new();
         for known in &baseline.scenarios {
             let name = known.path.as_deref().unwrap_or(&known.name);
@@ -170,73 +191,61 @@ impl Gate {
         Ok((registry, scenarios, calls))
     }
 
-    fn page(&self, changes: &[BaselineChange], report: &Report, terminal: &Terminal) -> String {
-        let (red, news): (Vec<&BaselineChange>, Vec<&BaselineChange>) =
-            changes.iter().partition(|change| change.why.is_regression());
+    fn page(&self, verdict: &GateVerdict<'_>, terminal: &Terminal) -> String {
         let mut page = String::new();
-        if !red.is_empty() {
-            page += &heading(terminal, "What must not change");
-            page += &listed(&red, terminal);
+        if !verdict.is_green() {
+            page += &heading(terminal, "Regressions");
+            page += &listed(verdict.regressions(), terminal);
         }
-        if !news.is_empty() {
-            page += &heading(terminal, "News");
-            let shown = if self.all { news.len() } else { news.len().min(SHOWN) };
-            page += &listed(&news[..shown], terminal);
-            if shown < news.len() {
-                let _ = writeln!(page, "and {} more; `--all` shows them\n", news.len() - shown);
+        let others = verdict.other_changes();
+        if !others.is_empty() {
+            page += &heading(terminal, "Other changes");
+            let shown = if self.all { others.len() } else { others.len().min(MAX_LISTED) };
+            page += &listed(&others[..shown], terminal);
+            if shown < others.len() {
+                let _ = writeln!(page, "and {} more; `--all` shows them\n", others.len() - shown);
             }
         }
-        let outcome = match (self.update, red.is_empty()) {
-            (true, _) => "the baseline is written anew",
+        if let Some(violations) = verdict.expected_violations().summary() {
+            let _ = writeln!(page, "{violations}.");
+        }
+        let outcome = match (self.update, verdict.is_green()) {
+            (true, _) => "baseline updated",
             (false, true) => "the gate is green",
             (false, false) => "the gate is RED",
         };
-        let pairs = report.measures.len();
-        let checks = match report.checks.len() {
-            0 => String::new(),
-            number => format!(", {} of the model checker", many(number, "configuration")),
-        };
-        let _ = writeln!(
-            page,
-            "{pairs} pairs of a protocol and a scenario{checks}, {} regressions, {} news: {outcome}.",
-            red.len(),
-            news.len()
-        );
-        if !self.update && !red.is_empty() {
-            let path = visible_path(&self.baseline);
-            // Real processes are run by another command.
-            let report = match &self.json {
-                Some(file) if report.is_of_processes() => {
-                    format!(" --json {}", visible_path(file))
-                }
-                _ => String::new(),
-            };
+        let _ = writeln!(page, "{}: {outcome}.", verdict.counts());
+        if !self.update && verdict.regressions().iter().any(|change| !change.is_requirement()) {
+            // The gate cannot run real processes itself.
+            let report = self.report.as_deref().filter(|_| verdict.report().is_of_processes());
+            let report =
+                report.map(|file| format!(" --report {}", visible_path(file))).unwrap_or_default();
+            let (call, baseline) = (program::call(), visible_path(&self.baseline));
             let _ = writeln!(
                 page,
-                "If this is meant: {} gate --baseline {path}{report} --update, and read the difference.",
-                program::call()
+                "To accept these changes: {call} gate --baseline {baseline}{report} --update"
             );
         }
         page
     }
 }
 
-/// Changes by their places, one line each.
-fn listed(changes: &[&BaselineChange], terminal: &Terminal) -> String {
+/// Lists changes, one per line, grouped by lock and scenario.
+fn listed(changes: &[BaselineChange], terminal: &Terminal) -> String {
     let mut page = String::new();
-    for of_place in changes.chunk_by(|one, other| one.place() == other.place()) {
-        let _ = writeln!(page, "{}", terminal.paint(TextStyle::Bold, &of_place[0].place()));
-        for change in of_place {
+    for group in changes.chunk_by(|one, other| one.place() == other.place()) {
+        let _ = writeln!(page, "{}", terminal.paint(TextStyle::Bold, &group[0].place()));
+        for change in group {
             let BaselineChange { what, was, is, note, .. } = change;
             let what = what.as_deref().unwrap_or("");
             let note = note.as_ref().map(|note| format!("  ({note})")).unwrap_or_default();
             let text = format!("  {:<11} {what:<17} {was} -> {is}{note}", change.why.name());
-            let paint = match change.why {
+            let style = match change.why {
                 why if why.is_regression() => TextStyle::Bad,
                 ChangeReason::Better => TextStyle::Good,
                 _ => TextStyle::Plain,
             };
-            let _ = writeln!(page, "{}", terminal.paint(paint, &terminal.wrap(&text, 32)));
+            let _ = writeln!(page, "{}", terminal.paint(style, &terminal.wrap(&text, 32)));
             if let Some(replay) = &change.replay
                 && change.why.is_regression()
             {

@@ -35,6 +35,7 @@ mod play;
 mod real;
 mod replay;
 mod report;
+mod require;
 mod run;
 mod run_budget;
 mod search;

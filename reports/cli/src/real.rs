@@ -8,6 +8,7 @@ use super::adapter::{lease, option};
 use super::error::CliError;
 use super::output::{self, Output};
 use super::output_files::OutputFiles;
+use super::require::Require;
 use super::{named, note, on_ctrl_c};
 use clap::{Args, value_parser};
 use locklab_formats::ReplayCommands;
@@ -66,6 +67,8 @@ pub(super) struct Real {
     /// An option for the adapter, such as `cautious=true`; may be given several times
     #[arg(long = "option", value_name = "KEY=VALUE", value_parser = option)]
     options: Vec<(String, Value)>,
+    #[command(flatten)]
+    require: Require,
     /// Every adapter that is installed, on each of its servers
     #[arg(long, conflicts_with_all = ["adapter", "server"])]
     all: bool,
@@ -176,7 +179,7 @@ impl Real {
                     program::locks().entry(name).map_err(CliError::asked)?;
                 }
                 let recipe = Arc::new(recipe);
-                for scenario in scenarios {
+                for scenario in scenarios.into_iter().map(|one| self.require.apply(one)) {
                     let scaled = Arc::new(self.at_its_pace(&scenario, &adapter)?);
                     let scenario = Arc::new(scenario);
                     let (adapter, recipe) = (&adapter, &recipe);

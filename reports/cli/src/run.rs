@@ -4,6 +4,7 @@ use super::error::CliError;
 use super::output::{self, Output};
 use super::own_numbers::OwnNumberOptions;
 use super::play::play;
+use super::require::Require;
 use super::run_budget::BudgetOptions;
 use super::stop::stop_runs_on_ctrl_c;
 use super::{heading, named, note};
@@ -54,6 +55,8 @@ pub(super) struct Run {
     /// Tell the first run that breaks this guarantee
     #[arg(long, value_name = "GUARANTEE", requires = "seeds", value_parser = guarantees())]
     guarantee: Option<String>,
+    #[command(flatten)]
+    require: Require,
     /// If the check of a history is inconclusive, retry it with TIMES the usual number of steps
     #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
     budget: u32,
@@ -140,7 +143,10 @@ impl Run {
         let registry = program::locks().only(&[self.protocol()]).map_err(CliError::asked)?;
         let registry = registry.with_budget(self.budget).within(self.run_budget.budget());
         let scenario = named::scenario(&self.scenario, &registry, &mut calls)?;
-        let scenario = self.numbers.put_into(vec![scenario], &registry, &mut calls)?.remove(0);
+        let scenario = self
+            .numbers
+            .put_into(vec![self.require.apply(scenario)], &registry, &mut calls)?
+            .remove(0);
         self.run_budget.add_to(&mut calls);
         let lock = registry.build(self.protocol(), &scenario).map_err(CliError::asked)?;
         named::meets(&scenario, lock.as_ref())?;

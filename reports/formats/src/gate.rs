@@ -1,27 +1,21 @@
-//! The gate: what changed since the baseline, and which of it must not pass.
+//! The gate: compares a report with a baseline and decides which changes are regressions.
 //!
-//! Runs are deterministic, so where nothing changed in the code, nothing changes here: any
-//! difference is real. But not every difference is worse. A change that shifts a single message
-//! plays every seed another way, and then counts and latencies move a little, as they would with
-//! other seeds. So the differences are told apart:
+//! Simulated runs are deterministic, so unchanged code gives unchanged results. But a change that
+//! shifts one message alters every run, and counts and latencies then move as they would with
+//! other seeds. The gate therefore separates two kinds of change:
 //!
-//! - *Regressions* make the gate red. A guarantee that held, or was not put to the test, breaks. A
-//!   break that was found is not found: the laboratory has gone blind, or the lock was repaired, and only a person can
-//!   say which. A rate moved so far that the intervals of before and after do not meet. A measure
-//!   is worse by more than its tolerance, and not by what runs scatter anyway. Something is no
-//!   longer run, or no longer put to the test. Something that was known is unknown.
-//!   A check of the model, if one joined the report, says of a guarantee what it did not say, or
-//!   is not as it should be.
-//! - *News* are told, and pass: what is better, what is new, what moved as chance moves it, and
-//!   what the promises and the texts of the scenarios say now.
+//! - *Regressions* fail it: a new violation; a known violation that is no longer found; a rate
+//!   whose confidence interval no longer overlaps the old one; a metric that is worse by more than
+//!   its tolerance and its variation between runs; anything that is no longer run, exercised or
+//!   decided; and a changed or unexpected result of the model checker.
+//! - *Other changes* are listed and pass: improvements, additions, random variation, and changes
+//!   to promises or to the text of a scenario.
 //!
-//! Real processes never run twice alike. Of them only that counts as a change which chance does not explain, and a
-//! promise that broke.
+//! Runs of real processes are not repeatable, so their rates are compared statistically. A broken
+//! promise, or the first violation of a safety guarantee, is a regression however rare it is.
 //!
-//! A baseline is taken over from a report by [`Baseline::of`], and a person reads the difference
-//! before they check it in.
+//! [`Baseline::of`] makes a baseline from a report, and [`GateVerdict`] holds the result.
 
-use locklab_protocols::text::UsageError;
 mod baseline;
 mod cells;
 mod change;
@@ -30,14 +24,18 @@ mod measures;
 mod models;
 #[cfg(test)]
 mod tests;
+mod verdict;
+mod version_1;
 
 pub use baseline::{Baseline, BaselineCell, BaselineModel, BaselinePair, BaselineScenario};
 pub use baseline::{BaselineError, SCHEMA};
 pub use change::{BaselineChange, ChangeReason};
 pub use gated_measure::{BaselineMeasure, GatedMeasure, Tolerances};
+pub use verdict::GateVerdict;
 
 use crate::ReplayCommands;
 use crate::report::{CellAssessment, Report, ReportCell, ReportMeasures};
+use locklab_protocols::text::UsageError;
 use std::collections::BTreeMap;
 
 /// One protocol in one scenario.
@@ -56,6 +54,7 @@ struct ReportIndex<'a> {
 /// If the two cannot be compared: they are of different seeds, or the report is a part of one.
 pub fn changes(baseline: &Baseline, report: &Report) -> Result<Vec<BaselineChange>, UsageError> {
     fits(baseline, report)?;
+    let baseline = &*baseline.in_current_units();
     let said = ReportIndex::of(report);
     let mut calls = ReplayCommands::default();
     for scenario in &baseline.scenarios {
@@ -168,7 +167,10 @@ fn of_pair(
             None => changes.extend(cells::of_cell(pair, *guarantee, (was, is), calls)),
         }
     }
-    changes.extend(cells.into_iter().filter_map(cells::of_new_cell));
+    changes.extend(cells.into_iter().filter_map(|cell| match baseline.predates(&cell.guarantee) {
+        true => cells::of_newer_guarantee(cell),
+        false => cells::of_new_cell(cell),
+    }));
     if baseline.processes {
         // There is no run that could be replayed.
         let blind = changes.iter_mut().filter(|change| change.why == ChangeReason::Blind);

@@ -1,12 +1,16 @@
-//! A report for the test page of a CI: one suite for each protocol, one case for each verdict.
+//! JUnit XML for CI systems: one suite for each lock, one case for each verdict.
 //!
-//! A case fails if its verdict is not as promised and expected. A break outside of all promises
-//! is a finding and no failure; what was never put to the test is skipped, and so is what cannot
-//! be said. What the model checker says stands in the suite of its protocol, in classes of its own.
-//! What XML cannot hold, such as an escape sequence, is shown as `\u{1b}`.
+//! A case passes only if its guarantee held, and fails if the verdict contradicts a promise or an
+//! expectation. Expected violations are skipped, as test runners report expected failures; so are
+//! guarantees that were not exercised or not decided. Model checker results are separate classes
+//! in their lock's suite. Characters that XML forbids are written as `\u{1b}`.
+
+mod gate;
+
+pub use gate::gate_junit;
 
 use crate::checks::{CheckedConfiguration, CheckedGuarantee};
-use crate::report::{CellAssessment, Report, ReportCell, ReportVerdict};
+use crate::report::{CellAssessment, CellSource, Report, ReportCell, ReportVerdict};
 use crate::tables::progress;
 use crate::visible::visible_record;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
@@ -16,7 +20,7 @@ pub fn junit(report: &Report) -> String {
     let report = &*visible_record(report);
     let mut all = quick_junit::Report::new("locklab");
     if let Some(partial) = report.partial {
-        // Whoever reads only this file must not take a part for the whole.
+        // A partial report must not look like a complete one.
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
         status.set_type("partial").set_message(progress(partial, report));
         let mut suite = TestSuite::new("comparison");
@@ -33,6 +37,10 @@ pub fn junit(report: &Report) -> String {
         }
         all.add_test_suite(suite);
     }
+    xml(&all)
+}
+
+fn xml(all: &quick_junit::Report) -> String {
     let mut text = all.to_string().expect("a report has a form in XML");
     if !text.ends_with('\n') {
         text.push('\n');
@@ -53,7 +61,7 @@ fn case(cell: &ReportCell) -> TestCase {
     case
 }
 
-/// The verdict of the model checker on a guarantee, with the way to a break.
+/// The verdict of the model checker on a guarantee, with its counterexample.
 fn checked_case(
     cell: &ReportCell,
     check: &CheckedConfiguration,
@@ -70,17 +78,32 @@ fn checked_case(
 }
 
 fn plain_case(cell: &ReportCell) -> TestCase {
-    let status = match (cell.standing, cell.verdict) {
-        (CellAssessment::Regression, _) => failed("regression", cell),
-        (CellAssessment::Blind, _) => failed("blind", cell),
-        (CellAssessment::Undecided, _) => skipped(&cell.why),
-        (CellAssessment::AsExpected, ReportVerdict::Held | ReportVerdict::Broken) => {
-            TestCaseStatus::success()
-        }
-        (CellAssessment::AsExpected, ReportVerdict::NotExercised | ReportVerdict::Unknown) => {
-            skipped(&cell.reason)
-        }
+    let status = match cell.standing {
+        CellAssessment::Regression => failed("regression", cell),
+        CellAssessment::Blind => failed("blind", cell),
+        CellAssessment::Undecided => skipped(&cell.why),
+        CellAssessment::AsExpected => tolerated(cell),
     };
+    case_of(cell, status)
+}
+
+/// The status of a cell that does not fail.
+fn tolerated(cell: &ReportCell) -> TestCaseStatus {
+    let ReportCell { broken_runs, runs, reason, .. } = cell;
+    match (cell.verdict, cell.source) {
+        (ReportVerdict::Held, _) if cell.is_complaint() => skipped(&cell.why),
+        (ReportVerdict::Held, _) => TestCaseStatus::success(),
+        (ReportVerdict::Broken, CellSource::Model) => {
+            skipped(&format!("expected violation: {reason}"))
+        }
+        (ReportVerdict::Broken, _) => {
+            skipped(&format!("expected violation in {broken_runs} of {runs} runs: {reason}"))
+        }
+        (ReportVerdict::NotExercised | ReportVerdict::Unknown, _) => skipped(reason),
+    }
+}
+
+fn case_of(cell: &ReportCell, status: TestCaseStatus) -> TestCase {
     let mut case = TestCase::new(&cell.guarantee, status);
     case.set_classname(format!("{}.{}", cell.protocol, cell.scenario));
     case

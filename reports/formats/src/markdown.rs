@@ -1,18 +1,26 @@
-//! A report for a comment on a pull request: what is wrong first, then what holds, in Markdown.
+//! Markdown for a pull request comment: unexpected results first, then expected violations, then
+//! the table of verdicts.
 
-use crate::escaped::escaped;
+mod gate;
+
+pub use gate::gate_markdown;
 
 use crate::checks;
-use crate::escaped::write_command;
+use crate::escaped::{escaped, write_command};
+use crate::exit::Exit;
 use crate::html::lock_summary;
-use crate::report::{CellAssessment, Report, ReportCell, ReportVerdict};
+use crate::report::{CellAssessment, ExpectedViolations, Report, ReportCell, ReportVerdict};
 use crate::tables::{not_run, progress};
+use crate::terminal::many;
 use crate::visible::visible_record;
 use locklab_protocols::contract::Guarantee;
 use std::fmt::Write;
 
-/// No comment names more than this.
-const NAMED: usize = 50;
+/// The maximum length of a list in a comment.
+const MAX_LISTED: usize = 50;
+
+/// The sign for a result that passes, but is not a plain success.
+const WARNING: &str = "\u{26a0}\u{fe0f}";
 
 /// The report as Markdown.
 pub fn markdown(report: &Report) -> String {
@@ -20,14 +28,8 @@ pub fn markdown(report: &Report) -> String {
     let mut page = String::new();
     let runs = report.runs();
     let wrong: Vec<&ReportCell> = report.cells.iter().filter(|cell| cell.is_complaint()).collect();
-    let line = match wrong.len() {
-        0 if report.partial.is_some() => "\u{23f8} Locklab was stopped".to_owned(),
-        0 if report.asks_nothing() => "Locklab: nothing is promised here".to_owned(),
-        0 => "\u{2705} Locklab: all is as promised and expected".to_owned(),
-        1 => "\u{274c} Locklab: 1 verdict is not as it should be".to_owned(),
-        many => format!("\u{274c} Locklab: {many} verdicts are not as they should be"),
-    };
-    let _ = writeln!(page, "## {line}\n");
+    let expected = report.expected_violations();
+    let _ = writeln!(page, "## {}\n", headline(report, wrong.len(), &expected));
     let _ = writeln!(
         page,
         "{} locks, {} scenarios, {}: {runs} runs.\n",
@@ -44,7 +46,7 @@ pub fn markdown(report: &Report) -> String {
     if !report.checks.is_empty() {
         let _ = writeln!(page, "The model checker: {}\n", checks::summary(&report.checks));
     }
-    for cell in wrong.iter().take(NAMED) {
+    for cell in wrong.iter().take(MAX_LISTED) {
         let [protocol, scenario, why] =
             [&cell.protocol, &cell.scenario, &cell.why].map(|text| escaped(text));
         let _ = writeln!(page, "- **{protocol}** in **{scenario}**: {why}");
@@ -52,12 +54,13 @@ pub fn markdown(report: &Report) -> String {
             write_command(&mut page, replay);
         }
     }
-    if wrong.len() > NAMED {
-        let _ = writeln!(page, "- and {} more", wrong.len() - NAMED);
+    if wrong.len() > MAX_LISTED {
+        let _ = writeln!(page, "- and {} more", wrong.len() - MAX_LISTED);
     }
     if !wrong.is_empty() {
         page.push('\n');
     }
+    expected_violations(&expected, &mut page);
     table(report, &mut page);
     let _ = writeln!(page, "\n<details><summary>What to make of each lock</summary>\n");
     for protocol in &report.protocols {
@@ -70,6 +73,39 @@ pub fn markdown(report: &Report) -> String {
         models(report, &mut page);
     }
     page
+}
+
+/// The verdict in one line. It has a green tick only if no run violated anything.
+fn headline(report: &Report, unexpected: usize, expected: &ExpectedViolations<'_>) -> String {
+    let (sign, verdict) = match unexpected {
+        1.. => ("\u{274c}", many(unexpected, "unexpected result")),
+        0 if report.partial.is_some() => ("\u{23f8}", "stopped early".to_owned()),
+        0 if report.asks_nothing() => (WARNING, "nothing is promised here".to_owned()),
+        0 if Exit::of(report) != Exit::Fine => (WARNING, "inconclusive".to_owned()),
+        0 if !expected.cells().is_empty() => (WARNING, "no unexpected results".to_owned()),
+        0 => ("\u{2705}", "all is as promised and expected".to_owned()),
+    };
+    let violations = expected.summary().map(|text| format!("; {text}")).unwrap_or_default();
+    format!("{sign} Locklab: {verdict}{violations}")
+}
+
+/// Lists the violations that do not fail the command.
+fn expected_violations(expected: &ExpectedViolations<'_>, page: &mut String) {
+    let Some(summary) = expected.summary() else { return };
+    let _ = writeln!(page, "<details><summary>{summary}</summary>\n");
+    for cell in expected.cells().iter().take(MAX_LISTED) {
+        let [lock, scenario, guarantee] =
+            [&cell.protocol, &cell.scenario, &cell.guarantee].map(|text| escaped(text));
+        let (broken, runs) = (cell.broken_runs, cell.runs);
+        let _ = writeln!(
+            page,
+            "- **{lock}** in **{scenario}**: {guarantee} violated in {broken} of {runs} runs"
+        );
+    }
+    if expected.cells().len() > MAX_LISTED {
+        let _ = writeln!(page, "- and {} more", expected.cells().len() - MAX_LISTED);
+    }
+    page.push_str("\nTo fail on one of these, pass `--require GUARANTEE`.\n\n</details>\n\n");
 }
 
 /// The results of the model checker: a row for each configuration, and below what it is worth.

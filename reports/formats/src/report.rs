@@ -21,6 +21,7 @@ mod measures;
 mod model;
 #[cfg(test)]
 mod tests;
+mod violations;
 
 pub use about::{ReportAssumption, ReportContext, ReportFault, ReportPromise, ReportProtocol};
 pub use about::{ReportHarm, ReportNotRun, ReportScenario, Seeds};
@@ -30,6 +31,7 @@ pub use measures::{
     Amount, Amounts, Quantiles, ReportJobs, ReportMeasures, ReportRuns, ReportSeconds,
 };
 pub use model::JoinResult;
+pub use violations::ExpectedViolations;
 
 use crate::ReplayCommands;
 use crate::checks::CheckedConfiguration;

@@ -87,7 +87,7 @@ fn a_report_has_many_formats_now_and_later() {
     assert!(
         formats[1].contains("<testsuite name=\"ttl\"") && formats[1].contains("failures=\"0\"")
     );
-    assert!(formats[2].contains("all is as promised and expected"));
+    assert!(formats[2].contains("no unexpected results; 1 expected violation"));
 }
 
 #[test]
@@ -212,7 +212,7 @@ fn a_comparison_says_what_holds_and_what_breaks() {
         "Nothing broke in: calm.",
         "cargo run --release -- run gc-pause-past-lease --protocol ttl --seed 1",
         "4 runs: 1 protocol, 2 scenarios, seeds 1 to 2.",
-        "all is as promised and expected",
+        "no unexpected results.\n1 expected violation;",
     ] {
         assert!(text.contains(part), "no `{part}` in:\n{text}");
     }

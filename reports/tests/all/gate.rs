@@ -1,5 +1,8 @@
 //! The gate, as a pipeline sees it.
 
+mod ci_output;
+mod paths;
+
 use crate::program::{locklab_in, stderr, stdout};
 use std::path::Path;
 
@@ -34,7 +37,7 @@ fn unchanged_it_is_green_twenty_times_in_a_row() {
         assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
         assert_eq!(
             stdout(&output),
-            "2 pairs of a protocol and a scenario, 0 regressions, 0 news: the gate is green.\n"
+            "1 expected violation.\n2 lock-scenario pairs, 0 regressions, 0 other changes: the gate is green.\n"
         );
     }
 }
@@ -52,15 +55,15 @@ fn a_guarantee_that_breaks_makes_it_red_with_a_command_that_shows_it() {
         "cargo run --release -- run mine.toml --protocol ttl --seed ",
         "scenario mine\n  text ",
         "the gate is RED.",
-        "If this is meant: cargo run --release -- gate --baseline baseline.json --update",
+        "To accept these changes: cargo run --release -- gate --baseline baseline.json --update",
     ] {
         assert!(said.contains(part), "{part} is not in {said}");
     }
-    // If it is meant, the baseline is written anew, and it is green.
+    // After an update, the gate is green.
     let updated = locklab_in(folder.path(), &[&GATE[..], &["--update"]].concat());
     assert_eq!(updated.status.code(), Some(0));
     assert!(stdout(&updated).contains("held 12/12 -> broken "));
-    assert!(stdout(&updated).ends_with("the baseline is written anew.\n"));
+    assert!(stdout(&updated).ends_with("baseline updated.\n"));
     assert_eq!(locklab_in(folder.path(), &GATE).status.code(), Some(0));
 }
 
@@ -121,17 +124,20 @@ fn bad_input_gets_one_clear_message() {
 }
 
 #[test]
-fn a_baseline_of_an_older_version_is_written_anew_from_a_report() {
+fn a_baseline_of_an_unknown_version_is_replaced_from_a_report() {
     let folder = tempfile::tempdir().expect("a folder");
     baseline(folder.path(), "15s");
     let path = folder.path().join("baseline.json");
     let known = std::fs::read_to_string(&path).expect("it is there");
-    let old = known.replace("locklab/baseline/2", "locklab/baseline/1");
+    let old = known.replace("locklab/baseline/2", "locklab/baseline/9");
     assert_ne!(old, known);
     std::fs::write(&path, &old).expect("written");
     let output = locklab_in(folder.path(), &[&GATE[..], &["--update"]].concat());
     assert_eq!(output.status.code(), Some(2), "{output:?}");
-    assert!(stderr(&output).contains("gate --baseline FILE --json REPORT --update"), "{output:?}");
+    assert!(
+        stderr(&output).contains("gate --baseline FILE --report REPORT --update"),
+        "{output:?}"
+    );
     assert_eq!(std::fs::read_to_string(&path).expect("it is there"), old);
     let with_report = ["--json", "report.json", "--update"];
     let output = locklab_in(folder.path(), &[&GATE[..], &with_report].concat());

@@ -95,7 +95,7 @@ fn what_is_not_as_it_should_be_decides_how_the_command_ends() {
         let text = stdout(&output);
         assert_eq!(output.status.code(), Some(code), "{changes:?}: {text}{}", stderr(&output));
         assert!(text.contains(said), "no `{said}` in:\n{text}");
-        assert!(text.contains("all is as promised and expected"), "the runs are as they were");
+        assert!(text.contains("no unexpected results"), "the runs are as they were");
         assert!(
             text.contains("1 configuration, 44794 states; 1 is NOT as it should be."),
             "{text}"
@@ -197,8 +197,8 @@ fn the_gate_sees_what_got_worse_in_the_model() {
     let checked = ["--check", "check.json"];
     let made = gate(&[&report[..], &checked, &["--update"]].concat());
     assert_eq!(made.0, Some(0), "{}", made.1);
-    let green = "2 pairs of a protocol and a scenario, 1 configuration of the model checker, 0 \
-                 regressions, 0 news: the gate is green.\n";
+    let green = "4 expected violations, including lost updates in 3 runs.\n2 lock-scenario pairs, \
+                 1 model checker configuration, 0 regressions, 0 other changes: the gate is green.\n";
     assert_eq!(gate(&[&report[..], &checked].concat()), (Some(0), green.to_owned()));
     assert_eq!(gate(&checked), (Some(0), green.to_owned()), "it runs the comparison itself");
     let (code, said) = gate(&report);

@@ -3,6 +3,7 @@
 mod interface;
 mod json_keys;
 mod scenario_files;
+mod stored_files;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -3,8 +3,8 @@
 //! A report tells a reader everything; a baseline holds what the gate compares, one line for each
 //! protocol and scenario, so that a change of it can be read in a review.
 
-use super::Pair;
 use super::gated_measure::{BaselineMeasure, GatedMeasure, Tolerances};
+use super::{Pair, version_1};
 use crate::checks::CheckedConfiguration;
 use crate::report::{Report, ReportCell, ReportVerdict, Seeds};
 use locklab_protocols::contract::Guarantee;
@@ -19,7 +19,7 @@ pub const SCHEMA: &str = "locklab/baseline/2";
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Baseline {
-    /// Always `locklab/baseline/2`.
+    /// `locklab/baseline/2`, or `locklab/baseline/1` if it was read from such a file.
     pub schema: String,
     /// The version of Locklab that made it.
     pub version: String,
@@ -56,7 +56,7 @@ pub struct BaselineScenario {
     pub name: String,
     /// The hash of its text.
     pub hash: String,
-    /// The path of its file, if it is not one of the catalogue.
+    /// The path of its file relative to the baseline; `None` for a built-in scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
 }
@@ -225,17 +225,18 @@ impl Baseline {
         crate::report::text_of(self)
     }
 
-    /// Returns true if a text is a baseline that another version of this program wrote.
+    /// Returns true if a text is a baseline in a version of the format that cannot be read.
     pub fn is_of_another_version(text: &str) -> bool {
         let schema = serde_json::from_str(text).ok().and_then(|label: Label| label.schema);
-        schema.is_some_and(|schema| schema != SCHEMA && schema.starts_with("locklab/baseline/"))
+        let is_known = |schema: &str| [SCHEMA, version_1::SCHEMA].contains(&schema);
+        schema.is_some_and(|schema| !is_known(&schema) && schema.starts_with("locklab/baseline/"))
     }
 
     /// Reads a baseline.
     ///
     /// # Errors
     ///
-    /// If the text is cut short, is no baseline, is another version's, or contradicts itself.
+    /// If the text is cut short, is no baseline, has an unknown version, or contradicts itself.
     pub fn from_json(text: &str) -> Result<Self, BaselineError> {
         let broken = |error: serde_json::Error| {
             let why = if error.is_eof() { "it is cut short" } else { "it is no baseline" };
@@ -243,7 +244,7 @@ impl Baseline {
         };
         let label: Label = serde_json::from_str(text).map_err(broken)?;
         match label.schema.as_deref() {
-            Some(SCHEMA) => {}
+            Some(SCHEMA | version_1::SCHEMA) => {}
             Some(other) => {
                 let what = format!("its schema is `{other}`; this program reads `{SCHEMA}`");
                 return Err(BaselineError(what));

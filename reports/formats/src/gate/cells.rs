@@ -1,7 +1,7 @@
 //! The result for a guarantee, beside what was known.
 
 use super::baseline::{BaselineCell, BaselinePair};
-use super::change::{BaselineChange, ChangeReason};
+use super::change::{BaselineChange, ChangeReason, REQUIRED};
 use crate::ReplayCommands;
 use crate::report::{CellAssessment, ReportCell, ReportVerdict};
 use locklab_protocols::contract::Guarantee;
@@ -56,11 +56,18 @@ pub(super) fn of_cell(
     changes
 }
 
-/// Returns true if runs that are never alike can come out as both say, and no promise broke.
+/// Returns true if random variation between runs of real processes explains the difference.
+///
+/// It never explains a broken promise or the first violation of a safety guarantee: a single run
+/// proves those. A missed `progress` deadline may be due to a busy machine.
 pub(super) fn is_by_chance(pair: &BaselinePair, was: &BaselineCell, is: &ReportCell) -> bool {
-    let fit = |was, now| !apart(wilson(was, pair.runs_beside(is)), wilson(now, is.runs));
-    let kept = is.standing != CellAssessment::Regression;
-    kept && fit(was.broken, is.broken_runs) && fit(was.held, is.held_runs)
+    let is_safety = is.guarantee != Guarantee::Progress.name();
+    let is_new_violation = is_safety && was.broken == 0 && is.broken_runs > 0;
+    let overlap = |was, now| !apart(wilson(was, pair.runs_beside(is)), wilson(now, is.runs));
+    !is_new_violation
+        && is.standing != CellAssessment::Regression
+        && overlap(was.broken, is.broken_runs)
+        && overlap(was.held, is.held_runs)
 }
 
 /// Describes a difference that chance explains.
@@ -72,7 +79,9 @@ pub(super) fn of_chance(
     let same = (was.held, was.broken) == (is.held_runs, is.broken_runs);
     let change = BaselineChange::of(pair.key(), &is.guarantee, ChangeReason::Moved);
     (!same).then(|| {
-        change.between(known_of(was, pair.runs_beside(is)), found(is)).noted("as chance has it")
+        change
+            .between(known_of(was, pair.runs_beside(is)), found(is))
+            .noted("within random variation")
     })
 }
 
@@ -85,6 +94,19 @@ pub(super) fn of_new_cell(is: &ReportCell) -> Option<BaselineChange> {
     };
     let change = BaselineChange::of((&is.protocol, &is.scenario), &is.guarantee, why);
     Some(change.between("not in the baseline", found(is)).replayed(is.replay.clone()))
+}
+
+/// A guarantee that is newer than the baseline. A violation fails only if the report forbids it.
+pub(super) fn of_newer_guarantee(is: &ReportCell) -> Option<BaselineChange> {
+    let change = of_new_cell(is)?.noted("the baseline predates this guarantee");
+    Some(if is.is_alarm() { change } else { BaselineChange { why: ChangeReason::New, ..change } })
+}
+
+/// The violation of a required guarantee.
+pub(super) fn of_required(is: &ReportCell) -> BaselineChange {
+    let change =
+        BaselineChange::of((&is.protocol, &is.scenario), &is.guarantee, ChangeReason::Breaks);
+    change.between(REQUIRED, found(is)).replayed(is.replay.clone())
 }
 
 /// It broke and breaks: as often?

@@ -1,6 +1,10 @@
 //! One thing that changed, from what to what.
 
+use crate::report::ReportCell;
 use std::fmt;
+
+/// Stands in place of the old value where a requirement, not the baseline, fails the gate.
+pub(super) const REQUIRED: &str = "required";
 
 /// The reason why a change is reported.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -141,6 +145,17 @@ impl BaselineChange {
         let mut change = Self::whole(ChangeReason::Text).between("its text", "another text");
         change.scenario = Some(scenario.to_owned());
         change.noted("what else changed there may be about that")
+    }
+
+    /// Returns true if it is an unmet requirement, which updating the baseline does not resolve.
+    pub fn is_requirement(&self) -> bool {
+        self.was == REQUIRED
+    }
+
+    /// Returns true if it concerns this cell's lock, scenario and guarantee.
+    pub(super) fn is_about(&self, cell: &ReportCell) -> bool {
+        [&self.protocol, &self.scenario, &self.what].map(Option::as_ref)
+            == [&cell.protocol, &cell.scenario, &cell.guarantee].map(Some)
     }
 
     /// The subject of the change.

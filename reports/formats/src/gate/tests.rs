@@ -362,21 +362,31 @@ fn of_real_processes_only_that_counts_which_chance_does_not_explain() {
     assert!(changes(&simulated, &live).is_err(), "the two are not of a kind");
 }
 
-#[test]
-fn a_promise_that_breaks_is_no_chance() {
+/// The reason for the change when a guarantee that always held in the baseline of real processes
+/// is violated in one run of 20.
+fn one_new_violation(guarantee: &str, standing: CellAssessment) -> ChangeReason {
     let mut live = REPORT.clone().of_processes("locklab real");
     let baseline = real(&live, None);
-    let held = |cell: &&mut ReportCell| {
-        (cell.protocol.as_str(), cell.scenario.as_str()) == ("ttl", "calm")
-            && cell.guarantee == "mutual-exclusion"
+    let is_it = |cell: &&mut ReportCell| {
+        [&cell.protocol, &cell.scenario, &cell.guarantee] == ["ttl", "calm", guarantee]
     };
-    let cell = live.cells.iter_mut().find(held).expect("it is there");
+    let cell = live.cells.iter_mut().find(is_it).expect("it is there");
     (cell.verdict, cell.held_runs, cell.broken_runs) = (ReportVerdict::Broken, 19, 1);
-    (cell.first_broken_seed, cell.standing) = (Some(4), CellAssessment::Regression);
-    let change = only(changes(&baseline, &live).expect("they fit"), "mutual-exclusion");
-    assert_eq!(change.why, ChangeReason::Breaks);
-    let cell = live.cells.iter_mut().find(held).expect("it is there");
-    cell.standing = CellAssessment::AsExpected;
-    let change = only(changes(&baseline, &live).expect("they fit"), "mutual-exclusion");
-    assert_eq!(change.why, ChangeReason::Moved);
+    (cell.first_broken_seed, cell.standing) = (Some(4), standing);
+    only(changes(&baseline, &live).expect("they fit"), guarantee).why
+}
+
+#[test]
+fn random_variation_never_explains_a_new_safety_violation() {
+    for guarantee in ["mutual-exclusion", "no-lost-update", "token-order"] {
+        for standing in [CellAssessment::AsExpected, CellAssessment::Regression] {
+            assert_eq!(one_new_violation(guarantee, standing), ChangeReason::Breaks);
+        }
+    }
+}
+
+#[test]
+fn random_variation_explains_a_missed_deadline_unless_progress_is_promised() {
+    assert_eq!(one_new_violation("progress", CellAssessment::AsExpected), ChangeReason::Moved);
+    assert_eq!(one_new_violation("progress", CellAssessment::Regression), ChangeReason::Breaks);
 }

@@ -83,7 +83,12 @@ fn opening(report: &Report) -> Markup {
         }
         @if wrong.is_empty() {
             @if report.partial.is_none() {
-                @if report.asks_nothing() {
+                @if let Some(violations) = report.expected_violations().summary() {
+                    p class="banner notable" {
+                        @if report.asks_nothing() { "Nothing is promised here" } @else { "No unexpected results" }
+                        "; " (violations) "."
+                    }
+                } @else if report.asks_nothing() {
                     p class="banner" {
                         "Nothing is promised here, so the command does not fail, whatever breaks."
                     }

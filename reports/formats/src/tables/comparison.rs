@@ -170,8 +170,10 @@ fn summary(table: &SummaryTable<'_>) -> String {
     let cells = report.sampled().count();
     let found = report.sampled().filter(|cell| cell.verdict == ReportVerdict::Broken).count();
     let complaints = report.sampled().filter(|cell| cell.is_complaint()).count();
+    let violations = report.expected_violations().summary();
     let outcome = match (complaints, report.partial) {
         (0, None) if report.asks_nothing() => "nothing is promised here".to_owned(),
+        (0, None) if violations.is_some() => "no unexpected results".to_owned(),
         (0, None) => "all is as promised and expected".to_owned(),
         (0, Some(_)) => "nothing is wrong so far".to_owned(),
         (1, _) => "1 is NOT as it should be".to_owned(),
@@ -188,6 +190,9 @@ fn summary(table: &SummaryTable<'_>) -> String {
         many(table.protocols.len(), "protocol"),
         many(table.scenarios.len(), "scenario")
     );
+    if let Some(violations) = violations {
+        text += &format!("\n{violations}; `--require GUARANTEE` makes one fail.");
+    }
     if let Some(fewest) = fewest_runs(&report.measures) {
         let room = percent(failure_rate_at_most(fewest), 1);
         text += &format!(

@@ -8,7 +8,7 @@ use super::{FENCED, RealRun, UNFENCED};
 use crate::judge::{Expectation, Expectations, MeasureRow, Totals, judge};
 use crate::promise;
 use crate::registry::Registry;
-use crate::scenario::Scenario;
+use crate::scenario::{ExpectedVerdict, Scenario};
 use crate::suite::Comparison;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::family::Description;
@@ -85,7 +85,9 @@ impl RealResults {
                 };
                 let expected = |guarantee: Guarantee| {
                     let promised = promised(&guarantee);
-                    (guarantee, Expectation { expected: None, promised })
+                    let required = scenario.required().any(|one| one == guarantee);
+                    let expected = required.then_some(ExpectedVerdict::Held);
+                    (guarantee, Expectation { expected, promised })
                 };
                 let expectations = Expectations {
                     protocol: lock.name.to_owned(),

@@ -134,7 +134,7 @@ fn a_comment_counts_no_state_as_a_run() {
     };
     assert_eq!(table(&page), table(&alone), "the table of the runs");
     for part in [
-        "all is as promised and expected",
+        "no unexpected results",
         "2 locks, 3 scenarios, seeds 1 to 2: 12 runs.",
         "The model checker: 1 configuration, 123456 states; all is as expected.",
         "| **ttl** | 1 server, 2 clients, a storage of a test | token-order | mutual-exclusion | - |",
@@ -145,7 +145,7 @@ fn a_comment_counts_no_state_as_a_run() {
     }
     let page = markdown::markdown(&joined([sample::wrong("ttl")]));
     for part in [
-        "2 verdicts are not as they should be",
+        "2 unexpected results",
         "- **ttl** in **model: 1 server, 2 clients, a storage of a test**: token-order should hold",
         "| \u{274c} mutual-exclusion | \u{274c} token-order | - |",
     ] {

@@ -1,0 +1,117 @@
+//! The gate's verdict on a report, shared by the terminal, Markdown and JUnit output.
+
+use super::change::{BaselineChange, ChangeReason, REQUIRED};
+use super::{Baseline, cells, changes};
+use crate::report::{ExpectedViolations, Report, ReportCell, ReportVerdict};
+use crate::terminal::many;
+use crate::visible::visible_record;
+use locklab_protocols::contract::Guarantee;
+use locklab_protocols::text::UsageError;
+use std::borrow::Cow;
+
+/// The result of comparing a report with a baseline. Its texts are safe to display.
+#[derive(Clone, Debug)]
+pub struct GateVerdict<'a> {
+    report: Cow<'a, Report>,
+    regressions: Vec<BaselineChange>,
+    other_changes: Vec<BaselineChange>,
+}
+
+impl<'a> GateVerdict<'a> {
+    /// Compares a report with a baseline, if there is one. A baseline cannot excuse a violation of
+    /// a `required` guarantee, or of one that a scenario requires beyond the lock's promises.
+    ///
+    /// # Errors
+    ///
+    /// As [`changes`].
+    pub fn new(
+        baseline: Option<&Baseline>,
+        report: &'a Report,
+        required: &[Guarantee],
+    ) -> Result<Self, UsageError> {
+        let report = visible_record(report);
+        let all =
+            baseline.map(|baseline| changes(&visible_record(baseline), &report)).transpose()?;
+        let (mut regressions, mut other_changes): (Vec<_>, Vec<_>) =
+            all.into_iter().flatten().partition(|change| change.why.is_regression());
+        for cell in report.sampled().filter(|cell| violates_requirement(cell, required)) {
+            if !regressions.iter().any(|change| change.is_about(cell)) {
+                other_changes.retain(|change| !change.is_about(cell));
+                regressions.push(cells::of_required(cell));
+            }
+        }
+        regressions.extend(never_exercised(&report, required));
+        Ok(Self { report, regressions, other_changes })
+    }
+
+    /// The report that was judged.
+    pub fn report(&self) -> &Report {
+        &self.report
+    }
+
+    /// The changes that fail the gate.
+    pub fn regressions(&self) -> &[BaselineChange] {
+        &self.regressions
+    }
+
+    /// The changes that pass.
+    pub fn other_changes(&self) -> &[BaselineChange] {
+        &self.other_changes
+    }
+
+    /// Returns true if there is no regression.
+    pub fn is_green(&self) -> bool {
+        self.regressions.is_empty()
+    }
+
+    /// Returns true if the gate fails because of this cell.
+    pub(crate) fn fails(&self, cell: &ReportCell) -> bool {
+        self.regressions.iter().any(|change| change.is_about(cell))
+    }
+
+    /// The violations that pass the gate.
+    pub fn expected_violations(&self) -> ExpectedViolations<'_> {
+        ExpectedViolations::unless(&self.report, |cell| self.fails(cell))
+    }
+
+    /// A phrase such as `2 lock-scenario pairs, 1 regression, 0 other changes`.
+    pub fn counts(&self) -> String {
+        let mut counts = vec![many(self.report.measures.len(), "lock-scenario pair")];
+        if !self.report.checks.is_empty() {
+            counts.push(many(self.report.checks.len(), "model checker configuration"));
+        }
+        counts.push(many(self.regressions.len(), "regression"));
+        counts.push(many(self.other_changes.len(), "other change"));
+        counts.join(", ")
+    }
+}
+
+fn violates_requirement(cell: &ReportCell, required: &[Guarantee]) -> bool {
+    let by_scenario = cell.expected == Some(ReportVerdict::Held) && !cell.promised;
+    let by_caller = required.iter().any(|guarantee| guarantee.name() == cell.guarantee);
+    cell.verdict == ReportVerdict::Broken && (by_scenario || by_caller)
+}
+
+/// A regression for each lock and required guarantee that no run decided.
+fn never_exercised(report: &Report, required: &[Guarantee]) -> Vec<BaselineChange> {
+    let mut changes = Vec::new();
+    for lock in &report.protocols {
+        for guarantee in required {
+            let is_decided = |cell: &ReportCell| {
+                cell.protocol == lock.name
+                    && cell.guarantee == guarantee.name()
+                    && matches!(cell.verdict, ReportVerdict::Held | ReportVerdict::Broken)
+            };
+            if !report.sampled().any(is_decided) {
+                let change = BaselineChange::of(
+                    (&lock.name, ""),
+                    guarantee.name(),
+                    ChangeReason::NotExercised,
+                );
+                let change = change.between(REQUIRED, "not decided in any scenario");
+                changes.push(BaselineChange { scenario: None, ..change });
+            }
+        }
+    }
+    changes
+}
