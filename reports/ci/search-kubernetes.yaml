@@ -1,4 +1,5 @@
-# Kubernetes: a search every night, in 8 parts, each going on from the plans that its former nights kept. The image is that of
+# Kubernetes 1.29 or later (for `backoffLimitPerIndex`).
+# Runs a search every night, in 8 parts, each going on from the plans that its former nights kept. The image is that of
 # `Containerfile`; `locklab-search` is a volume that all pods can write to. Findings are folders in it: `locklab replay FOLDER`.
 # What all parts looked at, as one page, from any pod with that volume:
 #

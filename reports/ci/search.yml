@@ -1,4 +1,4 @@
-# GitHub Actions: a search on four machines, every night, each going on from the plans that its former nights kept. Copy it to
+# GitHub Actions: a nightly search on four machines, each continuing from its own corpus. Copy this file to
 # .github/workflows/.
 name: search for failures
 on:
@@ -15,17 +15,23 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: cargo build --release --locked --bin locklab
-      - uses: actions/cache@v4
+      # `actions/cache` saves only if the job succeeds, and a finding fails it. So restore and save separately.
+      - uses: actions/cache/restore@v4
         with:
           path: corpus
-          key: corpus-${{ matrix.number }}-${{ github.run_id }}
+          key: corpus-${{ matrix.number }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: corpus-${{ matrix.number }}-
-      # Each night and each machine begins at a number of its own, or all of them would draw the same plans.
+      # Each night and each shard needs its own seed range, or they would all generate the same scenarios.
       - run: |
           mkdir -p findings
           first=$(((GITHUB_RUN_NUMBER * 4 + ${{ matrix.number }}) * 100000000))
-          target/release/locklab search --time 1h --quiet --corpus corpus --out findings --first-seed $first \
+          target/release/locklab search --time 1h --quiet --corpus corpus --out findings --first-seed "$first" \
             --json findings/search-${{ matrix.number }}.json
+      - if: always()
+        uses: actions/cache/save@v4
+        with:
+          path: corpus
+          key: corpus-${{ matrix.number }}-${{ github.run_id }}-${{ github.run_attempt }}
       - if: always()
         uses: actions/upload-artifact@v4
         with: { name: "findings-${{ matrix.number }}", path: findings, if-no-files-found: ignore }
@@ -38,7 +44,7 @@ jobs:
       - run: cargo build --release --locked --bin locklab
       - uses: actions/download-artifact@v4
         with: { pattern: "findings-*", path: parts }
-      # A finding makes the exit code 1, and the page is there all the same.
+      # With a finding, `merge` exits with 1 but still writes the page.
       - run: target/release/locklab merge parts/*/search-*.json -o search.json --html search.html || [ -s search.html ]
       - uses: actions/upload-artifact@v4
         with: { name: search, path: search.html }

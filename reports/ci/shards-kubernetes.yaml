@@ -1,4 +1,5 @@
-# Kubernetes: a large comparison as an Indexed Job of 16 parts. Kubernetes runs a pod that died
+# Kubernetes 1.29 or later (for `backoffLimitPerIndex`).
+# Runs a large comparison as an Indexed Job of 16 parts. Kubernetes runs a pod that died
 # again, with the same index. The image holds the `locklab` binary; `locklab-parts` is a volume
 # that all pods can write to. When the Job is complete, merge from any pod with that volume:
 #

@@ -1,31 +1,39 @@
-# One step of a workflow for GitHub Actions: compares locks, holds what came out against a baseline, and says so on the
-# pull request. `uses: OWNER/locklab/reports/ci/action@v0.1.0`, or `./reports/ci/action` in a clone of this repository.
+# A GitHub Action that runs `locklab compare`, checks the result against a baseline, and publishes the gate's verdict.
+# Use `OWNER/locklab/reports/ci/action@v0.1.0`, or `./reports/ci/action` in a clone of this repository.
 name: Locklab
-description: Puts locks through the faults that break them, and fails where something got worse than the baseline.
+description: Injects faults into locks, and fails if the results are worse than a baseline.
 inputs:
   baseline:
-    description: >-
-      The baseline, a file of your repository. `locklab gate --update` writes one.
+    description: The baseline file in your repository, written by `locklab gate --update`
     required: true
   compare:
     description: >-
-      Arguments for `locklab compare`, such as `--protocol raft --scenario calm`; those with which the baseline was made
+      The arguments for `locklab compare` that the baseline was made with, such as `--protocol raft --scenario calm`
     default: ""
   locklab:
     description: >-
-      A command that stands for `locklab`, such as `cargo run --release --` in a crate with locks of its own; built from this repository if left out
+      The command to run as `locklab`, such as `cargo run --release --` in a crate with its own locks. By default,
+      Locklab is built from this repository
+    default: ""
+  name:
+    description: >-
+      The name of the uploaded artifact; by default `locklab-` and a random suffix. Runs with different names or
+      baselines keep separate comments
     default: ""
   comment:
     description: >-
-      Comment on the pull request; needs `pull-requests: write`
+      Comment on the pull request. This needs `pull-requests: write`, is skipped for forks, and never fails the job
     default: "true"
   token:
-    description: The token with which to comment
+    description: The token for commenting
     default: ${{ github.token }}
 outputs:
   folder:
-    description: The folder with gate.txt, report.json, report.html, junit.xml and comment.md
+    description: The directory with the gate's verdict (gate.txt, junit.xml, comment.md) and the report (report.json, report.html)
     value: ${{ steps.gate.outputs.folder }}
+  artifact:
+    description: The name of the uploaded artifact
+    value: ${{ steps.gate.outputs.artifact }}
 runs:
   using: composite
   steps:
@@ -51,25 +59,34 @@ runs:
         LOCKLAB: ${{ inputs.locklab }}
         BASELINE: ${{ inputs.baseline }}
         COMPARE: ${{ inputs.compare }}
-        FOLDER: ${{ runner.temp }}/locklab
+        NAME: ${{ inputs.name }}
       run: |
-        echo "folder=$FOLDER" >> "$GITHUB_OUTPUT"
+        # Artifact names must be unique within a workflow run, which may use this action several times.
+        out=$(mktemp -d "$RUNNER_TEMP/locklab-XXXXXXXX")
+        echo "folder=$out" >> "$GITHUB_OUTPUT"
+        echo "artifact=${NAME:-$(basename "$out")}" >> "$GITHUB_OUTPUT"
         export LOCKLAB="${LOCKLAB:-$HOME/.cache/locklab/bin/locklab}"
         read -ra arguments <<< "$COMPARE"
-        "$GITHUB_ACTION_PATH/gate.sh" "$BASELINE" "$FOLDER" "${arguments[@]}"
+        "$GITHUB_ACTION_PATH/gate.sh" "$BASELINE" "$out" "${arguments[@]}"
     - if: always() && steps.gate.outputs.folder != ''
       shell: bash
-      run: |
-        comment="${{ runner.temp }}/locklab/comment.md"
-        [ ! -e "$comment" ] || cat "$comment" >> "$GITHUB_STEP_SUMMARY"
-    - if: always() && inputs.comment == 'true' && github.event_name == 'pull_request'
+      env:
+        COMMENT: ${{ steps.gate.outputs.folder }}/comment.md
+      run: '[ ! -e "$COMMENT" ] || cat "$COMMENT" >> "$GITHUB_STEP_SUMMARY"'
+    # The token of a pull request from a fork is read-only. The job summary has the same text.
+    - if: >-
+        always() && steps.gate.outputs.folder != '' && inputs.comment == 'true' && github.event_name == 'pull_request'
+        && github.event.pull_request.head.repo.full_name == github.repository
       shell: bash
       env:
+        COMMENT: ${{ steps.gate.outputs.folder }}/comment.md
         GH_TOKEN: ${{ inputs.token }}
         PULL_REQUEST: ${{ github.event.pull_request.number }}
-      run: '"$GITHUB_ACTION_PATH/comment.sh" "${{ runner.temp }}/locklab/comment.md"'
+      run: |
+        "$GITHUB_ACTION_PATH/comment.sh" "$COMMENT" ||
+          echo "::warning::Locklab could not comment; the job needs the permission pull-requests: write"
     - if: always() && steps.gate.outputs.folder != ''
       uses: actions/upload-artifact@v4
       with:
-        name: locklab
-        path: ${{ runner.temp }}/locklab
+        name: ${{ steps.gate.outputs.artifact }}
+        path: ${{ steps.gate.outputs.folder }}

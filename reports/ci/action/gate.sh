@@ -1,29 +1,35 @@
 #!/usr/bin/env bash
-# Compares locks, writes the report in every form that a CI reads, and holds it against a baseline. The exit code is that of
-# the gate.
+# Runs `compare`, checks the report against a baseline, and exits with the gate's exit code.
+# junit.xml and comment.md contain the gate's verdict.
 #
-#     gate.sh BASELINE FOLDER [ARGUMENT OF `compare`...]
+#     gate.sh BASELINE DIRECTORY [ARGUMENT FOR `compare`...]
 #
-# The variable LOCKLAB has the program, if it is not `locklab`.
+# LOCKLAB is the command to run, if it is not `locklab`. NAME distinguishes the comments of
+# several runs with the same baseline.
 set -uo pipefail
-baseline=$1 folder=$2
+baseline=$1 out=$2
 shift 2
 read -ra locklab <<< "${LOCKLAB:-locklab}"
-mkdir -p "$folder"
+mkdir -p "$out"
+rm -f "$out"/{junit.xml,gate.md,gate.txt}
 
-# What breaks is for the gate to judge: only a comparison that could not be made ends here.
-"${locklab[@]}" compare "$@" --quiet --json "$folder/report.json" --html "$folder/report.html" \
-    --junit "$folder/junit.xml" --markdown "$folder/report.md" > /dev/null
-compared=$?
-[ "$compared" -lt 2 ] || [ "$compared" = 3 ] || exit "$compared"
+"${locklab[@]}" compare "$@" --quiet --json "$out/report.json" --html "$out/report.html" \
+    --markdown "$out/report.md" > /dev/null
+status=$?
+# These are verdicts, which the gate judges. Any other code means that there is no complete report.
+if [[ $status == [013] ]]; then
+    "${locklab[@]}" gate --baseline "$baseline" --report "$out/report.json" \
+        --junit "$out/junit.xml" --markdown "$out/gate.md" | tee "$out/gate.txt"
+    status=${PIPESTATUS[0]}
+fi
 
-"${locklab[@]}" gate --baseline "$baseline" --json "$folder/report.json" | tee "$folder/gate.txt"
-gated=${PIPESTATUS[0]}
+key=$(printf '%s\n' "${NAME:-}" "$baseline" | cksum)
 {
-    printf '<!-- locklab -->\n\n'
-    # As a block of code that no name in it can end.
-    sed 's/^/    /' "$folder/gate.txt"
-    printf '\n'
-    cat "$folder/report.md"
-} > "$folder/comment.md"
-exit "$gated"
+    printf '<!-- locklab %s -->\n\n' "${key%% *}"
+    if [[ $status == [01] && -s $out/gate.md ]]; then
+        cat "$out/gate.md"
+    else
+        printf '## ❌ Locklab: the gate could not run\n\nExit code %s; see the job log.\n' "$status"
+    fi
+} > "$out/comment.md"
+exit "$status"

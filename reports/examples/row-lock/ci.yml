@@ -7,8 +7,11 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: cargo test
-      - run: cargo run -- compare --protocol row-lock --json report.json --html report.html
-      - run: cargo run -- gate --baseline baseline.json --json report.json
+      # Exit codes 1 and 3 are verdicts, which the gate judges.
+      - run: cargo run -- compare --protocol row-lock --json report.json --html report.html || [[ $? == [13] ]]
+      - run: cargo run -- gate --baseline baseline.json --report report.json --markdown gate.md
+      - if: always() && hashFiles('gate.md') != ''
+        run: cat gate.md >> "$GITHUB_STEP_SUMMARY"
       - uses: actions/upload-artifact@v4
         if: always()
         with: { name: report, path: report.html }

@@ -65,6 +65,9 @@ fn the_action_gates_and_keeps_one_comment() {
     comment(folder);
     let text = fs::read_to_string(folder.join("comment")).expect("it commented");
     assert!(text.contains("the gate is RED") && text.contains("mutual-exclusion"), "{text}");
+    assert!(!text.contains('\u{2705}'), "{text}");
+    let junit = folder.join("out/junit.xml");
+    assert!(fs::read_to_string(&junit).expect("it was written").contains("<failure"));
     let calls = fs::read_to_string(folder.join("calls")).expect("it was called");
     let calls: Vec<&str> = calls.lines().collect();
     let posted = "--method POST repos/owner/name/issues/7/comments";
@@ -72,4 +75,6 @@ fn the_action_gates_and_keeps_one_comment() {
 
     write("quiet.toml", "no scenario");
     assert_eq!(gate(folder), Some(2));
+    let text = fs::read_to_string(folder.join("out/comment.md")).expect("it was written");
+    assert!(text.contains("the gate could not run") && !junit.exists(), "{text}");
 }

@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# Lints the shipped CI recipes with actionlint and shellcheck.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+top=$PWD
+
+if ! { command -v actionlint && command -v shellcheck; } > /dev/null; then
+    tools=$top/target/workflow-linters
+    if [ ! -x "$tools/bin/actionlint" ]; then
+        command -v micromamba > /dev/null ||
+            { echo "install actionlint and shellcheck, or micromamba" >&2; exit 1; }
+        micromamba create --yes --quiet --prefix "$tools" --channel conda-forge actionlint shellcheck > /dev/null
+    fi
+    PATH=$tools/bin:$PATH
+fi
+
+shellcheck reports/ci/action/*.sh reports/ci/*.sbatch .ci/steps/{compatibility,workflows}.sh
+
+# actionlint reads a composite action only through a workflow that uses it, inside a repository.
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+mkdir -p "$scratch/.git" "$scratch/.github/workflows"
+cp -r reports/ci/action "$scratch/action"
+cp reports/ci/*.yml reports/examples/row-lock/ci.yml "$scratch/.github/workflows"
+cat > "$scratch/.github/workflows/uses-the-action.yml" <<'YAML'
+on: pull_request
+jobs:
+  gate:
+    runs-on: ubuntu-latest
+    steps:
+      - id: gate
+        uses: ./action
+        with: { baseline: b.json, compare: --seeds 1, locklab: locklab, name: one, comment: "false", token: none }
+      - run: echo "${{ steps.gate.outputs.folder }} ${{ steps.gate.outputs.artifact }}"
+YAML
+cd "$scratch"
+actionlint
