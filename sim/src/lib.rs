@@ -19,7 +19,7 @@
 //! ```
 
 pub mod aborts;
-mod after_pause;
+pub mod after_pause;
 pub mod aim;
 pub mod bounds;
 mod budget;
