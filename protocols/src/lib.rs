@@ -16,6 +16,7 @@
 //! ```
 
 pub mod locks;
+pub mod profiles;
 
 pub use locklab_core::{
     account, application, contract, family, id, model, prelude, schemars, serde, spec, stable_hash,

@@ -44,7 +44,7 @@
 pub use locklab_protocols::{
     application, contract, family, id, locks, model, prelude, spec, storage, system, text, time,
 };
-pub use locklab_protocols::{schemars, serde};
+pub use locklab_protocols::{profiles, schemars, serde};
 pub use locklab_scenarios as scenarios;
 pub use locklab_scenarios::fault_tests::FaultTests;
 pub use locklab_scenarios::proptest;

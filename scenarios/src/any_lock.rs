@@ -13,6 +13,7 @@ pub(crate) use simulated::SimulatedLock;
 use crate::artifact::Programs;
 use crate::scenario::Scenario;
 use locklab_protocols::contract::{Promise, Protocol, Semantics};
+use locklab_protocols::profiles::Product;
 use locklab_sim::fault::Fault;
 use locklab_sim::{Recording, RunOutcome, Schedule};
 use std::fmt::Debug;
@@ -53,6 +54,11 @@ pub trait AnyLock: Debug + Send + Sync {
 
     /// Returns why the lock cannot run with this scenario's settings, if it cannot.
     fn unsupported_setting(&self, _scenario: &Scenario) -> Option<String> {
+        None
+    }
+
+    /// Returns the product that the lock imitates, if it was built from a profile.
+    fn product(&self) -> Option<&'static Product> {
         None
     }
 
@@ -108,7 +114,8 @@ impl Scenario {
     /// the workload needs, or one of the faults cannot apply to it. The text does not name the lock, so that reports
     /// can group locks by it.
     pub fn why_not_for(&self, lock: &dyn AnyLock) -> Option<String> {
-        if !self.lists(lock.name()) {
+        let names = lock.product().map_or_else(|| vec![lock.name()], Product::names);
+        if !names.into_iter().any(|name| self.lists(name)) {
             let names: Vec<&str> = self.protocols.iter().map(String::as_str).collect();
             return Some(format!("it is only for {}", names.join(", ")));
         }

@@ -5,11 +5,13 @@ use crate::scenario::{KnownLocks, LockSettings, RunBudget, Scenario};
 use locklab_protocols::contract::{Erased, Portable, Protocol};
 use locklab_protocols::family::{Description, Family, describe};
 use locklab_protocols::locks;
-use locklab_protocols::text::UsageError;
+use locklab_protocols::profiles::{self, Product};
+use locklab_protocols::text::{UsageError, parse_duration};
 use locklab_sim::Simulator;
 use locklab_sim::names::{nearest, unknown};
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 /// Sets a lock up for a scenario.
 type Build = dyn Fn(&Scenario) -> Box<dyn AnyLock> + Send + Sync;
@@ -25,7 +27,25 @@ pub struct RegisteredLock {
     erased: Option<Arc<BuildErased>>,
 }
 
+/// The products that are not built-in locks themselves. They run only when they are named.
+static PRODUCTS: LazyLock<Registry> = LazyLock::new(|| {
+    let products = profiles::products().iter().filter(|product| !product.is_builtin());
+    let locks = products.map(|product| product.description().clone());
+    Registry::empty().with_described(locks.collect(), Simulator::of_erased)
+});
+
 impl RegisteredLock {
+    /// Returns the product that it imitates, or `None` for an algorithm or a user-defined lock.
+    pub fn product(&self) -> Option<&'static Product> {
+        Product::of(&self.description)
+    }
+
+    /// Returns the lease that it has unless a scenario sets one or selects the product's.
+    pub fn default_lease(&self) -> Option<Duration> {
+        let setting = self.description.settings.iter().find(|setting| setting.key == "lease")?;
+        parse_duration(&setting.default).ok()
+    }
+
     /// The name of the lock.
     pub fn name(&self) -> &str {
         self.description.name
@@ -73,7 +93,10 @@ fn set_up(lock: &Description, scenario: &Scenario) -> Erased {
             panic!("a scenario is checked before it is run: `{key}` of {} {why}", lock.name)
         })
     };
-    if !scenario.lists(lock.name) {
+    let product = Product::of(lock).filter(|product| !product.is_builtin());
+    if !scenario.lists_lock(lock)
+        || product.is_some_and(|one| scenario.conflict_with(one).is_some())
+    {
         return with(&LockSettings::default(), None);
     }
     let servers = scenario.servers_for(lock);
@@ -93,7 +116,7 @@ impl Registry {
 
     /// All the locks on the shelf.
     pub fn shelf() -> Self {
-        Self::empty().with_described(locks::descriptions(), |lock| {
+        Self::empty().with_described(profiles::builtin_locks(), |lock| {
             locks::system_builder(lock)
                 .map_or_else(|| Simulator::of_erased(lock), Simulator::of_builder)
         })
@@ -114,14 +137,14 @@ impl Registry {
         simulator: fn(&Erased) -> Simulator,
     ) -> Self {
         for description in locks {
-            let known = description.clone();
+            let (known, product) = (description.clone(), Product::of(&description));
             let erased = Arc::new(move |scenario: &Scenario| set_up(&known, scenario));
             self.add(RegisteredLock {
                 description,
                 erased: Some(erased.clone()),
                 build: Arc::new(move |scenario| {
                     let lock = erased(scenario);
-                    Box::new(SimulatedLock { simulator: simulator(&lock), lock })
+                    Box::new(SimulatedLock { simulator: simulator(&lock), lock, product })
                 }),
             });
         }
@@ -226,7 +249,8 @@ impl Registry {
         Ok(erased(scenario))
     }
 
-    /// The entry with this name, or of the lock that is known by it: a product or library that behaves so.
+    /// The entry with this name or alias. A product's name resolves to its profile, provided that
+    /// the registry has the product's algorithm.
     ///
     /// # Errors
     ///
@@ -237,17 +261,30 @@ impl Registry {
             return Ok(found);
         }
         // Products are written in many ways: `Redisson`, `ZooKeeper`, `GET_LOCK`.
-        let typed = name.to_lowercase().replace('_', "-");
-        let names = |entry: &RegisteredLock| {
-            let description = entry.description();
-            let others = description.also_called.clone();
-            [vec![description.name], others].concat()
+        let typed = profiles::normalize(name);
+        let is_called = |entry: &&RegisteredLock| {
+            entry.name() == typed || entry.description.also_called.contains(&typed.as_str())
         };
-        let found = entries.find(|entry| names(entry).contains(&typed.as_str()));
-        found.ok_or_else(|| {
-            let all: Vec<&str> = self.entries.iter().flat_map(names).collect();
-            let is_near = nearest(&typed, all.iter().copied()).is_some();
-            unknown("protocol", name, if is_near { all } else { self.names() }).into()
+        let product = || {
+            let name = profiles::find(name)?.name();
+            self.entries.iter().chain(self.products()).find(|entry| entry.name() == name)
+        };
+        entries.find(is_called).or_else(product).ok_or_else(|| {
+            let aliases = self.entries.iter().flat_map(|entry| &entry.description.also_called);
+            match nearest(&typed, aliases.copied())
+                .filter(|_| nearest(&typed, self.names()).is_none())
+            {
+                Some(alias) => unknown("protocol", name, [alias]).into(),
+                None => unknown_lock(name, self.names()).into(),
+            }
+        })
+    }
+
+    /// Returns the products that are not entries themselves, but whose algorithm is one.
+    pub fn products(&self) -> impl Iterator<Item = &RegisteredLock> {
+        let is_entry = |name: &str| self.entries.iter().any(|entry| entry.name() == name);
+        PRODUCTS.entries.iter().filter(move |lock| {
+            !is_entry(lock.name()) && lock.product().is_some_and(|one| is_entry(one.algorithm()))
         })
     }
 
@@ -270,4 +307,18 @@ impl Registry {
     pub fn descriptions(&self) -> Vec<Description> {
         self.entries.iter().map(|entry| entry.description.clone()).collect()
     }
+}
+
+/// Returns the error message for a name that is neither one of `locks` nor a product.
+pub(crate) fn unknown_lock<'a>(name: &str, locks: impl IntoIterator<Item = &'a str>) -> String {
+    profiles::why_not_modelled(name).unwrap_or_else(|| {
+        let known: Vec<&str> = locks.into_iter().collect();
+        let products = profiles::names().filter(|product| *product != name);
+        let mut all = known.clone();
+        products.for_each(|product| all.push(product));
+        match nearest(&profiles::normalize(name), all) {
+            Some(near) => format!("unknown protocol `{name}`; did you mean `{near}`?"),
+            None => unknown("protocol", name, known),
+        }
+    })
 }

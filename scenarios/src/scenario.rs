@@ -109,6 +109,7 @@ mod lock;
 mod nodes;
 mod own_numbers;
 mod placed;
+mod products;
 mod require;
 mod span;
 mod workload;

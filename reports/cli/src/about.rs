@@ -1,11 +1,14 @@
 //! `locklab about`: what a lock is, in the words of its users.
 
+mod profile;
+
 use super::error::CliError;
 use super::output;
 use clap::Args;
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::{Terminal, TextStyle};
 use locklab_protocols::locks;
+use locklab_protocols::profiles::Product;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::program;
 use locklab_scenarios::real::Adapter;
@@ -21,7 +24,7 @@ token, or a service that knows the number of the order (an idempotency key).";
 /// Says what a lock is.
 #[derive(Args, Debug)]
 pub(super) struct About {
-    /// The locks, or products and libraries that behave like one
+    /// Locks, products or libraries
     #[arg(required = true)]
     names: Vec<String>,
 }
@@ -46,8 +49,16 @@ fn of_lock(lock: &RegisteredLock, terminal: &Terminal) -> String {
     if !others.is_empty() {
         let _ = writeln!(text, "{}", terminal.wrap(&format!("also: {}", others.join(", ")), 6));
     }
-    let folder = lock.description().family.replace('-', "_");
-    if let Some(page) = locks::file(&folder, "page.md") {
+    for (heading, items) in lock.product().map(profile::sections).unwrap_or_default() {
+        let _ = writeln!(text, "\n{}\n", terminal.paint(TextStyle::Bold, &heading));
+        for item in items {
+            let _ = writeln!(text, "{}", terminal.wrap(&format!("- {item}"), 2).trim_end());
+        }
+    }
+    // The algorithm's page describes guarantees that a product on it may not have.
+    let algorithm = lock.product().filter(|product| !product.is_builtin()).map(Product::algorithm);
+    let directory = lock.description().family.replace('-', "_");
+    if let Some(page) = locks::file(&directory, "page.md").filter(|_| algorithm.is_none()) {
         text += "\n";
         text += &shown(page, terminal);
     }
@@ -58,7 +69,12 @@ fn of_lock(lock: &RegisteredLock, terminal: &Terminal) -> String {
     for rest in ["compare --protocol", "list settings"] {
         let _ = writeln!(text, "  {call} {rest} {name}");
     }
-    text + &commands(|adapter| adapter.about.simulated_as.as_deref() == Some(name))
+    if let Some(algorithm) = algorithm {
+        let _ = writeln!(text, "  {call} about {algorithm}");
+    }
+    text + &commands(|Adapter { about, .. }| {
+        about.name == name || about.simulated_as.as_deref() == Some(name)
+    })
 }
 
 /// Scenarios that tell most of a lock: those that are about it and break it, and the pause that nobody expects,

@@ -97,10 +97,10 @@ pub(super) fn chosen(
     let modelled = models(ModelSize::default());
     let meant = |name: &String| match name.as_str() {
         "storage" => Ok("storage"),
-        name => program::locks().entry(name).map(RegisteredLock::name),
+        name => program::locks().entry(name).map(algorithm_of),
     };
     let meant = names.iter().map(meant).collect::<Result<Vec<&str>, _>>();
-    let names = meant.map_err(CliError::asked)?;
+    let (typed, names) = (names, meant.map_err(CliError::asked)?);
     if let Some(name) = names.iter().find(|name| !modelled.contains(name)) {
         let there = modelled.join(", ");
         return Err(CliError::Asked(format!("`{name}` has no model; there are: {there}")));
@@ -113,9 +113,27 @@ pub(super) fn chosen(
             many(servers, "server")
         )));
     }
+    warn_of_products(typed);
     let mut chosen = model_checks(&program::locks().descriptions(), size);
     chosen.retain(|one| names.is_empty() || names.contains(&one.protocol()));
     Ok(chosen)
+}
+
+/// Returns the name of the lock to check: for a product, its algorithm.
+fn algorithm_of(lock: &RegisteredLock) -> &str {
+    lock.product().map_or(lock.name(), |product| product.algorithm())
+}
+
+/// Warns that a check of an algorithm is not a check of the products that were named.
+fn warn_of_products(names: &[String]) {
+    let locks = names.iter().filter_map(|name| program::locks().entry(name).ok());
+    for lock in locks.filter(|lock| algorithm_of(lock) != lock.name()) {
+        let (name, algorithm) = (lock.name(), algorithm_of(lock));
+        output::tell(&format!(
+            "warning: checking the algorithm `{algorithm}`; the result does not apply to `{name}`, \
+             which has other settings"
+        ));
+    }
 }
 
 fn models(size: ModelSize) -> Vec<&'static str> {

@@ -6,13 +6,15 @@ use super::output::{self, Output};
 use super::own_numbers::{SystemOptions, fits_locks, in_words, options};
 use super::play::play;
 use clap::{Args, ValueEnum, value_parser};
-use locklab_formats::advice::{Danger, Needs, dangers, page, rank};
+use locklab_formats::advice::{Danger, Needs, page, product_dangers, rank};
 use locklab_formats::exit::Exit;
 use locklab_formats::html;
 use locklab_formats::report::Seeds;
 use locklab_formats::terminal::Terminal;
+use locklab_protocols::profiles::{self, Product};
 use locklab_scenarios::program;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::scenario::KnownLocks;
 use locklab_scenarios::sim::names::unknown;
 use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::story::span;
@@ -48,7 +50,7 @@ pub(super) struct Choose {
     /// Write the answer as a page to this file
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// The lease of the locks that have one
+    /// The lease of the locks that have one [default: each product's own]
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     lease: Option<Duration>,
     /// No progress
@@ -84,10 +86,9 @@ impl Choose {
         };
         let numbers = self.system.with_lease(self.lease);
         fits_locks(&numbers, &registry)?;
-        let mut dangers = dangers(needs);
+        let mut dangers = product_dangers(needs, &numbers, &registry);
         for danger in &mut dangers {
-            let scenario = numbers.put_into_worst_case(danger.scenario.clone());
-            danger.scenario = named::checked(scenario, &registry)?;
+            danger.scenario = named::checked(danger.scenario.clone(), &registry)?;
         }
         if let Some(folder) = &self.scenarios {
             write_all(folder, &dangers)?;
@@ -130,7 +131,7 @@ impl Choose {
         if !pause.is_empty() {
             self.pause = parse_duration(&pause).map_err(|wrong| CliError::Asked(wrong.into()))?;
         }
-        let known = products().into_iter().collect::<Vec<_>>().join(", ");
+        let known = servers().into_iter().collect::<Vec<_>>().join(", ");
         let have = answer(&format!(
             "{}\nWhich of these do you run already? [anything] ",
             Terminal::of_stdout().wrap(&known, 0)
@@ -162,40 +163,64 @@ fn chosen(question: &str, answers: [&'static str; 2]) -> Result<&'static str, Cl
     }
 }
 
-/// Returns the products that some of the locks run on.
-fn products() -> BTreeSet<&'static str> {
-    let locks = program::locks().entries().iter();
-    locks.flat_map(|lock| lock.description().runs_on).copied().collect()
+/// Returns the locks that are compared unless others are named: the main products, and the
+/// user's own locks that run on some server. Reference algorithms are not products.
+fn candidates() -> impl Iterator<Item = &'static RegisteredLock> {
+    let all = program::locks();
+    all.entries().iter().chain(all.products()).filter(|lock| match lock.product() {
+        Some(product) => product.profile().compared,
+        None => {
+            !lock.description().runs_on.is_empty() && KnownLocks::shelf().get(lock.name()).is_none()
+        }
+    })
 }
 
-/// The locks for those who run one of these already; for everybody, the locks of all products. One that is not known may be
-/// another name of a lock.
-fn those_on(have: &[String]) -> Result<Registry, CliError> {
-    let all = program::locks();
-    let mut wanted: Vec<&str> = Vec::new();
-    for name in have {
-        let name = name.to_lowercase();
-        // A product has other names, too: those of the lock that is called after it.
-        let meant = all.entry(&name).map_or(&*name, RegisteredLock::name);
-        let name = if products().contains(meant) { meant } else { &*name };
-        let on = |runs_on: &[&str]| runs_on.contains(&name);
-        let fitting = all.entries().iter().filter(|lock| on(lock.description().runs_on));
-        let before = wanted.len();
-        wanted.extend(fitting.map(|lock| lock.name()));
-        if wanted.len() == before {
-            match all.entry(name) {
-                Ok(lock) => wanted.push(lock.name()),
-                Err(_) => return Err(CliError::Asked(unknown("product", name, products()))),
-            }
-        }
+/// Returns the servers that the candidates run on.
+fn servers() -> BTreeSet<&'static str> {
+    candidates().flat_map(|lock| lock.description().runs_on).copied().collect()
+}
+
+/// Returns the locks that `--have NAME` selects: all candidates on a server or on a deployment, or
+/// one product or algorithm.
+fn selected_by(name: &str) -> Result<Vec<&'static str>, CliError> {
+    let typed = profiles::normalize(name);
+    let lock = program::locks().entry(&typed).ok();
+    let hosted = lock.and_then(RegisteredLock::product).and_then(Product::deployment);
+    let hosted = hosted.filter(|on| on.name == typed || on.aliases.contains(&typed));
+    // An alias such as `valkey` or `pg` names a server, too.
+    let server = lock.map(RegisteredLock::name).filter(|name| servers().contains(name));
+    let server = server.unwrap_or(&typed);
+    let fits = |lock: &&RegisteredLock| {
+        lock.product().and_then(Product::deployment) == hosted
+            && (hosted.is_some() || lock.description().runs_on.contains(&server))
+    };
+    let fitting: Vec<&str> = candidates().filter(fits).map(RegisteredLock::name).collect();
+    match lock {
+        _ if !fitting.is_empty() => Ok(fitting),
+        Some(lock) => Ok(vec![lock.name()]),
+        None => Err(CliError::Asked(
+            profiles::why_not_modelled(name)
+                .unwrap_or_else(|| unknown("product", &typed, servers())),
+        )),
     }
-    let is_wanted = |name: &&str| have.is_empty() || wanted.contains(name);
-    let of_a_product = all.entries().iter().filter(|lock| {
-        let is_own = lock.description().runs_on.is_empty();
-        !have.is_empty() || !is_own
-    });
-    let names: Vec<&str> = of_a_product.map(|lock| lock.name()).filter(is_wanted).collect();
-    all.only(&names).map_err(CliError::asked)
+}
+
+/// Returns the locks for a user who has these products; if there are none, every candidate that
+/// can be acquired per operation.
+fn those_on(have: &[String]) -> Result<Registry, CliError> {
+    let mut names: Vec<&str> = Vec::new();
+    if have.is_empty() {
+        let is_general =
+            |product: &Product| product.deployment().is_none() && product.profile().per_operation;
+        let general = candidates().filter(|lock| lock.product().is_none_or(is_general));
+        names.extend(general.map(RegisteredLock::name));
+    }
+    for name in have {
+        let mut selected = selected_by(name)?;
+        selected.retain(|name| !names.contains(name));
+        names.extend(selected);
+    }
+    program::locks().only(&names).map_err(CliError::asked)
 }
 
 fn write_all(folder: &Path, dangers: &[Danger]) -> Result<(), CliError> {

@@ -33,6 +33,9 @@ enum ListKind {
     /// The locks on the shelf
     #[value(aliases = ["protocol", "locks", "lock"])]
     Protocols,
+    /// The products that have a profile
+    #[value(aliases = ["product", "profiles"])]
+    Products,
     /// The scenarios of the catalogue
     #[value(alias = "scenario")]
     Scenarios,
@@ -96,11 +99,18 @@ impl ListKind {
             Self::Protocols => {
                 let shelf = program::locks();
                 let entries = shelf.entries().iter();
-                let about = |entry: &RegisteredLock| match &entry.description().also_called[..] {
-                    [] => entry.about().to_owned(),
-                    names => format!("{} (also: {})", entry.about(), names.join(", ")),
+                entries.map(with_aliases).collect()
+            }
+            Self::Products => {
+                // Of the many combinations with deployments, only those with a name of their own.
+                let is_listed = |lock: &&RegisteredLock| {
+                    let has_alias = !lock.description().also_called.is_empty();
+                    lock.product().is_some_and(|one| one.deployment().is_none() || has_alias)
                 };
-                entries.map(|entry| listed(entry.name(), &about(entry))).collect()
+                let all = program::locks().entries().iter().chain(program::locks().products());
+                let mut products: Vec<Listed> = all.filter(is_listed).map(with_aliases).collect();
+                products.sort_by(|a, b| a.name.cmp(&b.name));
+                products
             }
             Self::Scenarios => {
                 let all = catalogue::all();
@@ -119,6 +129,14 @@ impl ListKind {
             Self::Settings => settings(None).unwrap_or_default(),
         }
     }
+}
+
+fn with_aliases(lock: &RegisteredLock) -> Listed {
+    let about = match &lock.description().also_called[..] {
+        [] => lock.about().to_owned(),
+        names => format!("{} (also: {})", lock.about(), names.join(", ")),
+    };
+    Listed { name: lock.name().to_owned(), about }
 }
 
 /// The settings of one lock; or all that there are: the numbers of a scenario, and what locks have,

@@ -1,11 +1,14 @@
 //! Names on the command line, and what they mean.
 
+pub(super) mod product_notes;
+
 use super::error::CliError;
 use super::output;
 use locklab_formats::ReplayCommands;
 use locklab_formats::advice::{find_danger, usual_dangers};
 use locklab_formats::terminal::many;
 use locklab_protocols::family::Description;
+use locklab_protocols::profiles::Product;
 use locklab_scenarios::any_lock::AnyLock;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::envelope::ScalableFault;
@@ -25,8 +28,13 @@ pub(super) fn protocols(names: &[String]) -> Result<Registry, CliError> {
     }
     let meant = names.iter().map(|name| shelf.entry(name).map(RegisteredLock::name));
     let meant = meant.collect::<Result<Vec<&str>, _>>().map_err(CliError::asked)?;
-    let wanted: Vec<&str> = shelf.names().into_iter().filter(|name| meant.contains(name)).collect();
-    shelf.only(&wanted).map_err(CliError::asked)
+    let all = shelf.entries().iter().chain(shelf.products()).map(RegisteredLock::name);
+    let wanted: Vec<&str> = all.filter(|name| meant.contains(name)).collect();
+    let chosen = shelf.only(&wanted).map_err(CliError::asked)?;
+    for note in chosen.entries().iter().flat_map(|lock| product_notes::notes(lock, None)) {
+        output::tell(&note);
+    }
+    Ok(chosen)
 }
 
 /// These scenarios, each once, or the whole catalogue and the dangers; and how they are called.
@@ -94,6 +102,7 @@ pub(super) fn those_that_meet(
     (registry, locks_are_named): (Registry, bool),
     (mut scenarios, scenarios_are_named): (Vec<Scenario>, bool),
 ) -> Result<Chosen, CliError> {
+    let registry = if locks_are_named { registry } else { with_products(&registry, &scenarios)? };
     let is_for = |scenario: &Scenario, entry: &RegisteredLock| {
         scenario.is_for(entry.build(scenario).as_ref())
     };
@@ -128,6 +137,19 @@ pub(super) fn those_that_meet(
         }
     };
     Ok(Chosen { registry: locks, scenarios, left_out })
+}
+
+/// Adds the products that the scenarios name, so that what they specify for those is checked.
+fn with_products(registry: &Registry, scenarios: &[Scenario]) -> Result<Registry, CliError> {
+    let named: Vec<&str> =
+        scenarios.iter().flat_map(Scenario::products).map(Product::name).collect();
+    let products = registry.products().filter(|lock| named.contains(&lock.name()));
+    let mut names = registry.names();
+    for lock in products {
+        product_notes::notes(lock, None).iter().for_each(|note| output::tell(note));
+        names.push(lock.name());
+    }
+    registry.only(&names).map_err(CliError::asked)
 }
 
 /// A scenario that options have changed, held against the rules of a file again.

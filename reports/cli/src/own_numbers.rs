@@ -114,7 +114,7 @@ impl OwnNumberOptions {
 fn warn_of_locks_without_lease(file: &str, scenario: &Scenario, registry: &Registry) {
     for lock in registry.entries().iter().map(RegisteredLock::description) {
         if lock.has("lease")
-            && scenario.lists(lock.name)
+            && scenario.lists_lock(lock)
             && !scenario.lock.of(lock).contains_key("lease")
         {
             output::tell(&format!(

@@ -29,7 +29,9 @@ pub(super) struct ManPage {
 fn with_names(command: clap::Command) -> clap::Command {
     let locks = program::locks().descriptions().into_iter();
     let locks = locks.flat_map(|lock| [vec![lock.name], lock.also_called].concat());
-    let locks: Vec<&'static str> = locks.collect();
+    let mut locks: Vec<&'static str> = locks.chain(locklab_protocols::profiles::names()).collect();
+    locks.sort_unstable();
+    locks.dedup();
     // They are needed until the end, and then nobody counts.
     let scenarios = catalogue::all().into_iter().map(|scenario| &*scenario.name.leak());
     let scenarios: Vec<&'static str> = scenarios.collect();

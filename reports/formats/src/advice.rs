@@ -8,6 +8,7 @@ mod advised;
 mod answers;
 mod dangers;
 mod page;
+mod products;
 mod questions;
 mod ranking;
 
@@ -16,5 +17,6 @@ pub use answers::{AnsweredLock, Answers, MetDanger};
 pub use dangers::{DANGER, Danger, Needs, dangers, find_danger, usual_dangers};
 pub use locklab_scenarios::sim::fault::Tier;
 pub use page::page;
+pub use products::{caveats, product_dangers, timeouts_used};
 pub use questions::AnsweredQuestion;
 pub use ranking::{DangerOutcome, RankedLock, rank};

@@ -4,6 +4,7 @@ use super::AnyLock;
 use crate::artifact::Programs;
 use crate::scenario::Scenario;
 use locklab_protocols::contract::{Guarantee, Promise, Semantics};
+use locklab_protocols::profiles::Product;
 use locklab_protocols::spec::linearizable::Budget;
 use locklab_protocols::spec::{MonitorSettings, Monitors, Verdict};
 use locklab_protocols::time::Time;
@@ -72,6 +73,10 @@ impl RecheckedLock {
 impl AnyLock for RecheckedLock {
     fn name(&self) -> &str {
         self.lock.name()
+    }
+
+    fn product(&self) -> Option<&'static Product> {
+        self.lock.product()
     }
 
     fn servers(&self) -> usize {

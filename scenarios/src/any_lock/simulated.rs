@@ -3,6 +3,7 @@
 use super::AnyLock;
 use crate::scenario::Scenario;
 use locklab_protocols::contract::{Erased, Promise, Protocol, Semantics};
+use locklab_protocols::profiles::Product;
 use locklab_sim::{Recording, RunOutcome, Schedule, Simulator};
 use std::fmt;
 
@@ -10,6 +11,7 @@ use std::fmt;
 pub(crate) struct SimulatedLock {
     pub(crate) lock: Erased,
     pub(crate) simulator: Simulator,
+    pub(crate) product: Option<&'static Product>,
 }
 
 impl AnyLock for SimulatedLock {
@@ -44,6 +46,14 @@ impl AnyLock for SimulatedLock {
 
     fn play(&self, scenario: &Scenario, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
         self.simulator.play(&scenario.plan(), schedule, record)
+    }
+
+    fn unsupported_setting(&self, scenario: &Scenario) -> Option<String> {
+        scenario.conflict_with(self.product.filter(|product| !product.is_builtin())?)
+    }
+
+    fn product(&self) -> Option<&'static Product> {
+        self.product
     }
 }
 

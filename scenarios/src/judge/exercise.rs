@@ -137,7 +137,7 @@ pub(crate) fn can_strike(fault: &Fault, lock: &dyn AnyLock) -> bool {
 pub fn goals(lock: &dyn AnyLock, scenario: &Scenario) -> BTreeSet<Goal> {
     let semantics = lock.semantics();
     let all = scenario.sometimes.iter().filter(|goal| can_reach(**goal, semantics));
-    let own = scenario.sometimes_of.get(lock.name()).into_iter().flatten();
+    let own = scenario.sometimes_of.get(scenario.expectation_key(lock)).into_iter().flatten();
     all.chain(own).copied().collect()
 }
 

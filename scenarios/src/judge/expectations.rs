@@ -46,7 +46,7 @@ impl Expectations {
                 Demand::NotFelt => Some(ExpectedVerdict::NotExercised),
                 Demand::Nothing => None,
             };
-            let named = scenario.exception(lock.name(), guarantee, promised);
+            let named = scenario.exception(scenario.expectation_key(lock), guarantee, promised);
             Expectation { expected: named.or_else(by_rule), promised }
         };
         let of_guarantee = |guarantee| (guarantee, expectation(guarantee));

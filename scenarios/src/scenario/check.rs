@@ -9,7 +9,7 @@ use super::lock::{self, KnownLocks, LockFormValue, WHERE_POSSIBLE, family_of, ta
 use super::nodes::Others;
 use super::placed::{Lasts, Named, placed, within};
 use super::require::EVERY_LOCK;
-use super::{Exceptions, ExpectedVerdict, Scenario};
+use super::{Exceptions, ExpectedVerdict, Scenario, products};
 use locklab_protocols::spec::Goal;
 use locklab_sim::bounds::{DOUBLED, LOST};
 use locklab_sim::fault::{Fault, FaultDuration, Target};
@@ -35,6 +35,7 @@ pub(super) fn check(
     strictness: Strictness,
 ) -> Result<Scenario, FormError> {
     replace_budget(&mut form, locks.budget());
+    let locks = &products::resolve(&mut form, locks)?;
     if locks.are_among_others() {
         pass_over_others(&mut form, locks);
     }

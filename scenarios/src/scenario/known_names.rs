@@ -2,6 +2,7 @@
 
 use super::ExpectedVerdict;
 use super::error::FormError;
+use crate::registry::unknown_lock;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Goal;
 use locklab_sim::names;
@@ -12,8 +13,7 @@ pub(super) fn protocol(name: &Spanned<String>, protocols: &[&str]) -> Result<(),
     if protocols.contains(&name.as_ref().as_str()) {
         return Ok(());
     }
-    let text = names::unknown("protocol", name.as_ref(), protocols.iter().copied());
-    Err(FormError::new(name.span(), text))
+    Err(FormError::new(name.span(), unknown_lock(name.as_ref(), protocols.iter().copied())))
 }
 
 pub(super) fn guarantee(name: &Spanned<String>) -> Result<Guarantee, FormError> {

@@ -17,8 +17,10 @@ pub use lacked::place_of_setting;
 use super::Scenario;
 use super::budget::RunBudget;
 use super::placed::Named;
+use super::products::names_of;
 use locklab_protocols::family::Description;
-use locklab_protocols::{locks, text};
+use locklab_protocols::profiles::{self, Product};
+use locklab_protocols::text;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 use std::borrow::Cow;
@@ -133,6 +135,12 @@ impl LockSettings {
         table.extend(possible.map(|(key, value)| (key.clone(), value.clone())));
         without_voided(&mut table, family.clone(), lock);
         table.extend(family.filter(|(key, _)| lock.has(key)).map(|(k, v)| (k.clone(), v.clone())));
+        for name in names_of(lock).into_iter().skip(1).rev() {
+            let inherited =
+                self.of.get(name).into_iter().flatten().filter(|(key, _)| lock.has(key));
+            without_voided(&mut table, inherited.clone(), lock);
+            table.extend(inherited.map(|(key, value)| (key.clone(), value.clone())));
+        }
         without_voided(&mut table, own.clone(), lock);
         table.extend(own.map(|(key, value)| (key.clone(), value.clone())));
         table
@@ -172,6 +180,14 @@ pub(super) fn takes(lock: &Description, key: &str, value: &Value) -> bool {
     lock.settings.iter().any(|setting| setting.key == key && setting.values.check(value).is_ok())
 }
 
+/// Returns true if a scenario with this list of protocols is for `lock`.
+fn is_listed(lock: &Description, listed: &[Spanned<String>]) -> bool {
+    listed.is_empty() || {
+        let names = names_of(lock);
+        listed.iter().any(|name| names.contains(&name.as_ref().as_str()))
+    }
+}
+
 /// The name that stands for the locks of a lock's family.
 pub fn family_of(lock: &Description) -> String {
     format!("{}{FAMILY}", lock.family)
@@ -202,7 +218,7 @@ pub struct KnownLocks<'a> {
 }
 
 /// The shelf, described once.
-static SHELF: LazyLock<Vec<Description>> = LazyLock::new(locks::descriptions);
+static SHELF: LazyLock<Vec<Description>> = LazyLock::new(profiles::builtin_locks);
 
 /// The locks of this program, and those on the shelf that it does not know by another meaning.
 static OF_PROGRAM: RwLock<Option<&'static [Description]>> = RwLock::new(None);
@@ -255,6 +271,22 @@ impl<'a> KnownLocks<'a> {
         Self { chosen: Some(names.iter().copied().collect()), ..self }
     }
 
+    /// Returns the products among the locks that a scenario is read for.
+    pub(super) fn chosen_products(&self) -> Vec<&'static Product> {
+        self.chosen.iter().flatten().filter_map(|name| profiles::find(name)).collect()
+    }
+
+    /// Adds those of these products whose algorithm is known, unless a lock has the same name.
+    pub(super) fn with_products(&self, products: &[&'static Product]) -> Self {
+        let mut known = self.clone();
+        for product in products {
+            if known.get(product.name()).is_none() && known.get(product.algorithm()).is_some() {
+                known.all.to_mut().push(product.description().clone());
+            }
+        }
+        known
+    }
+
     /// The same for scenarios that speak of other locks as well: what they say of those is passed
     /// over.
     #[must_use]
@@ -265,15 +297,14 @@ impl<'a> KnownLocks<'a> {
     /// Returns true if a scenario can have this setting for all of its locks: some of them has it, and is not said to
     /// be without it.
     pub(super) fn can_set(&self, key: &str, scenario: &Scenario) -> bool {
-        let is_meant = |lock: &&Description| {
-            scenario.protocols.is_empty() || scenario.protocols.contains(lock.name)
-        };
+        let is_meant = |lock: &&Description| scenario.lists_lock(lock);
         let is_void = |lock: &Description| {
             let table = scenario.lock.of(lock);
             let is_set = |flag: &str| table.get(flag) == Some(&Value::Bool(true));
             lock.voids.iter().any(|(flag, voided)| voided.contains(&key) && is_set(flag))
         };
-        self.all.iter().filter(is_meant).any(|lock| lock.has(key) && !is_void(lock))
+        let known = self.with_products(&scenario.products());
+        known.all.iter().filter(is_meant).any(|lock| lock.has(key) && !is_void(lock))
     }
 
     /// Returns true if a scenario may speak of other locks as well.
@@ -317,9 +348,7 @@ impl<'a> KnownLocks<'a> {
 
     /// Those that a scenario with this list of protocols is for.
     fn listed(&self, listed: &[Spanned<String>]) -> impl Iterator<Item = &Description> {
-        self.all.iter().filter(|lock| {
-            listed.is_empty() || listed.iter().any(|name| name.as_ref() == lock.name)
-        })
+        self.all.iter().filter(|lock| is_listed(lock, listed))
     }
 
     /// The names of those that have a setting.

@@ -112,7 +112,7 @@ pub(super) struct ClientForm {
     #[serde(skip_serializing_if = "Option::is_none")]
     sections: Option<Spanned<u32>>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    lock: LockForm,
+    pub(super) lock: LockForm,
 }
 
 /// `[server.N]`.
@@ -120,7 +120,7 @@ pub(super) struct ClientForm {
 #[serde(deny_unknown_fields, default)]
 pub(super) struct ServerForm {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    lock: LockForm,
+    pub(super) lock: LockForm,
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]

@@ -34,6 +34,7 @@ use faults::{FaultDraw, is_cut_at_a_renewal};
 use locklab_protocols::application::{Arrivals, LockDistribution, LockOrder, Workload};
 use locklab_protocols::contract::{Fencing, Guarantee, Promise, Sharing, Span, Trigger};
 use locklab_protocols::family::{Description, Draw as DrawnSetting, DrawnValues, Setting, Values};
+use locklab_protocols::profiles::{DEPLOYED_ON, TIMEOUTS};
 use locklab_protocols::text::parse_duration;
 use locklab_sim::chance::Chance;
 use locklab_sim::fault::{Fault, FaultGroup, FaultSpec, KindInfo};
@@ -316,7 +317,7 @@ impl Draw {
             let drawn = lock.draws.iter().map(|drawn| drawn.key);
             drawn.chain(["lease", lock.servers_key]).any(|other| other == key)
         };
-        for setting in lock.settings.iter().filter(|setting| !is_drawn(&setting.key)) {
+        for setting in drawable_settings(lock).filter(|setting| !is_drawn(&setting.key)) {
             let mut chance = Chance::new(seed, &("setting", &*setting.key));
             if chance.percent(UNUSUAL) {
                 let value = unusual_value(setting, &mut chance);
@@ -406,6 +407,11 @@ fn drawn_value(
             text(lease * percent / 100 + Duration::from_millis(more as u64)).into()
         }
     }
+}
+
+/// Returns a lock's settings, except for the two that only preset other settings.
+fn drawable_settings(lock: &Description) -> impl Iterator<Item = &Setting> {
+    lock.settings.iter().filter(|setting| ![TIMEOUTS, DEPLOYED_ON].contains(&setting.key.as_str()))
 }
 
 /// Another value of a setting than the usual one, and not far from it.

@@ -13,6 +13,7 @@ mod field_reports;
 mod load;
 mod lock_settings;
 mod own_lock;
+mod products;
 mod properties;
 mod raft_random;
 mod recorded_run;

@@ -32,6 +32,8 @@ use std::sync::Arc;
 pub struct Erased {
     usual: Arc<dyn AnyProtocol>,
     own: BTreeMap<NodeId, Self>,
+    /// The name that replaces the protocol's own.
+    name: Option<&'static str>,
 }
 
 /// The kind of a node of a lock protocol.
@@ -202,7 +204,13 @@ impl<P: Portable> AnyProtocol for P {
 impl Erased {
     /// Returns the same protocol without its types.
     pub fn new<P: Portable>(protocol: P) -> Self {
-        Self { usual: Arc::new(protocol), own: BTreeMap::new() }
+        Self { usual: Arc::new(protocol), own: BTreeMap::new(), name: None }
+    }
+
+    /// Returns the same protocol under another name, such as that of the product that it imitates.
+    #[must_use]
+    pub fn named(self, name: &'static str) -> Self {
+        Self { name: (name != self.usual.name()).then_some(name), ..self }
     }
 
     /// Returns the same with one node that has other settings. Such a lock promises nothing, for promises are reckoned
@@ -278,7 +286,7 @@ impl Protocol for Erased {
     type Client = ErasedNode;
 
     fn name(&self) -> &'static str {
-        self.usual.name()
+        self.name.unwrap_or_else(|| self.usual.name())
     }
 
     fn servers(&self) -> usize {
@@ -367,7 +375,9 @@ impl PartialOrd for Erased {
 
 impl Ord for Erased {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.usual.compare(&*other.usual).then_with(|| self.own.cmp(&other.own))
+        self.usual
+            .compare(&*other.usual)
+            .then_with(|| (&self.own, self.name).cmp(&(&other.own, other.name)))
     }
 }
 

@@ -237,7 +237,7 @@ impl Family for Locks {
     }
 
     fn also_called() -> &'static [(&'static str, &'static str)] {
-        &[("gfs2", "dlm"), ("ocfs2", "dlm"), ("vms", "dlm"), ("lock-manager", "dlm")]
+        &[("lock-manager", "dlm")]
     }
 
     fn settled(protocol: Dlm) -> Result<Dlm, (String, String)> {

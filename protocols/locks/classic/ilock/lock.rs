@@ -90,10 +90,6 @@ impl Family for Locks {
         vec![ListedLock { about, usual: ILock::default() }]
     }
 
-    fn also_called() -> &'static [(&'static str, &'static str)] {
-        &[("hazelcast-ilock", "ilock")]
-    }
-
     fn on_servers(protocol: &ILock, servers: usize) -> Option<Result<ILock, String>> {
         Some(match servers {
             2..100 => Ok(ILock { servers, ..*protocol }),

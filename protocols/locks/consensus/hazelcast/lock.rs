@@ -64,10 +64,6 @@ impl Family for Locks {
         &["hazelcast"]
     }
 
-    fn also_called() -> &'static [(&'static str, &'static str)] {
-        &[("fencedlock", "hazelcast"), ("hazelcast-fenced-lock", "hazelcast")]
-    }
-
     fn unused(_: &Raft) -> Vec<&'static str> {
         Raft::lacks_all_but(&["acquire_timeout", "query_every"])
     }

@@ -94,15 +94,6 @@ impl Family for Locks {
         &["zookeeper"]
     }
 
-    fn also_called() -> &'static [(&'static str, &'static str)] {
-        &[
-            ("kazoo", "zookeeper"),
-            ("zk", "zookeeper"),
-            ("interprocessmutex", "curator"),
-            ("interprocessreadwritelock", "curator-read-write"),
-        ]
-    }
-
     fn unused(_: &Raft) -> Vec<&'static str> {
         Raft::lacks_all_but(&[
             "acquire_timeout",

@@ -327,34 +327,6 @@ impl Family for Locks {
         }
     }
 
-    fn also_called() -> &'static [(&'static str, &'static str)] {
-        &[
-            ("postgresql", "postgres"),
-            ("pg", "postgres"),
-            ("postgres-advisory", "postgres"),
-            ("pg-advisory-lock", "postgres"),
-            ("advisory-lock", "postgres"),
-            ("pgbouncer", "postgres"),
-            ("row-level-lock", "select-for-update"),
-            ("for-update", "select-for-update"),
-            ("mariadb", "mysql"),
-            ("get-lock", "mysql"),
-            ("mssql", "sqlserver"),
-            ("sql-server", "sqlserver"),
-            ("sp-getapplock", "sqlserver"),
-            ("pg-advisory-xact-lock", "postgres"),
-            ("innodb", "select-for-update"),
-            ("skip-locked", "select-for-update"),
-            ("nowait", "select-for-update"),
-            ("row-lock", "select-for-update"),
-            ("galera", "mysql"),
-            ("percona", "mysql"),
-            ("flyway", "postgres"),
-            ("rails", "postgres"),
-            ("quartz", "select-for-update"),
-        ]
-    }
-
     fn unused(protocol: &DatabaseLock) -> Vec<&'static str> {
         match protocol.kind {
             DatabaseLockKind::Postgres => vec!["engine", "nodes"],

@@ -253,17 +253,6 @@ impl Family for Locks {
         }
     }
 
-    fn also_called() -> &'static [(&'static str, &'static str)] {
-        &[
-            ("kubernetes", "kubernetes-lease"),
-            ("k8s", "kubernetes-lease"),
-            ("client-go", "kubernetes-lease"),
-            ("leader-election", "kubernetes-lease"),
-            ("dynamo", "dynamodb"),
-            ("dynamodb-lock-client", "dynamodb"),
-        ]
-    }
-
     /// The times of Amazon's client follow from its lease.
     fn unused(protocol: &RecordLock) -> Vec<&'static str> {
         match protocol.recipe {

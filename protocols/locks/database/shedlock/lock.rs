@@ -175,16 +175,6 @@ impl Family for Locks {
         &["postgres", "mysql", "sqlserver"]
     }
 
-    fn also_called() -> &'static [(&'static str, &'static str)] {
-        &[
-            ("scheduler-lock", "shedlock"),
-            ("schedulerlock", "shedlock"),
-            ("cron", "shedlock"),
-            ("cronjob", "shedlock"),
-            ("scheduled-job", "shedlock"),
-        ]
-    }
-
     fn draws() -> Vec<Draw> {
         vec![
             Draw { key: "database_time", percent: 50, from: DrawnValues::OneOf(&["true"]) },

@@ -139,10 +139,6 @@ impl Family for Locks {
         &["kubernetes"]
     }
 
-    fn also_called() -> &'static [(&'static str, &'static str)] {
-        &[("single-replica", "deployment"), ("stateful-set", "statefulset")]
-    }
-
     /// Returns a configuration of each kind, in which a rollout may begin at any moment.
     fn models(size: ModelSize) -> Vec<ModelConfig<SingleReplica>> {
         let of = |kind, breaks| {

@@ -98,10 +98,6 @@ impl Family for Locks {
         &["redis"]
     }
 
-    fn also_called() -> &'static [(&'static str, &'static str)] {
-        &[("rreadwritelock", "read-write")]
-    }
-
     fn unused(_: &ReadWrite) -> Vec<&'static str> {
         vec!["persist", "lock_delay", "token", "never_expires"]
     }

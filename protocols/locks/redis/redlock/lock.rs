@@ -138,15 +138,6 @@ impl Family for Locks {
         &["redis"]
     }
 
-    fn also_called() -> &'static [(&'static str, &'static str)] {
-        &[
-            ("node-redlock", "redlock"),
-            ("pottery", "redlock"),
-            ("redsync", "redlock"),
-            ("rslock", "redlock"),
-        ]
-    }
-
     fn on_servers(protocol: &Redlock, servers: usize) -> Option<Result<Redlock, String>> {
         let wrong = "is not from 1 to 64".to_owned();
         let right = (1..=64).contains(&servers);

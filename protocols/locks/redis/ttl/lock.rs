@@ -122,18 +122,6 @@ impl Family for Locks {
         &["redis"]
     }
 
-    fn also_called() -> &'static [(&'static str, &'static str)] {
-        &[
-            ("setnx", "ttl-naive"),
-            ("redis", "ttl"),
-            ("valkey", "ttl"),
-            ("redis-py", "ttl"),
-            ("redisson", "ttl-watchdog-silent"),
-            ("rlock", "ttl-watchdog-silent"),
-            ("python-redis-lock", "ttl-watchdog-silent"),
-        ]
-    }
-
     fn unused(protocol: &Ttl) -> Vec<&'static str> {
         let renewal = ["renew_percent", "retries_renewal"];
         let deadline = ["reports_loss", "never_expires"];

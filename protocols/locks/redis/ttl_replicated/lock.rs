@@ -112,10 +112,6 @@ impl Family for Locks {
         &["redis"]
     }
 
-    fn also_called() -> &'static [(&'static str, &'static str)] {
-        &[("sentinel", "ttl-replicated"), ("redis-sentinel", "ttl-replicated")]
-    }
-
     fn voids() -> &'static [(&'static str, &'static [&'static str])] {
         RedisSettings::VOIDS
     }

@@ -1,9 +1,11 @@
 //! The answer to somebody who asked: the locks that fit, each with a reason, or why none does.
 
 use super::dangers::{DANGER, Danger, LONGEST_WORK, Needs};
+use super::products::{conditions, has_token, product};
 use super::ranking::{DangerOutcome, RankedLock};
 use crate::terminal::many;
 use locklab_protocols::contract::Sharing;
+use locklab_protocols::profiles::Product;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::Scenario;
@@ -54,6 +56,11 @@ impl AdvisedLock {
     pub fn command(&self, needs: Needs, options: &str) -> String {
         let (call, name) = (program::call(), &self.name);
         let pause = humantime::format_duration(needs.pause).to_string().replace(' ', "");
+        let lease = product(name).and_then(Product::default_lease);
+        let options = &match lease.filter(|_| !options.contains("--lease")) {
+            Some(lease) => format!(" --lease {}s{options}", lease.as_secs()),
+            None => options.to_owned(),
+        };
         if needs.fence || !needs.nothing_lost {
             let fenced = if needs.fence { "-fenced" } else { "" };
             return format!("{call} run {DANGER}pause{fenced} {name} --pause {pause}{options}");
@@ -82,7 +89,9 @@ impl Advice {
         let is_harmed = |lock: &RankedLock| {
             lock.met(dangers, Tier::Rare, DangerOutcome::is_harm).next().is_some()
         };
-        fitting.sort_by_cached_key(|lock| (is_harmed(lock), shared(lock)));
+        let is_unfenced =
+            |lock: &RankedLock| needs.fence && needs.nothing_lost && !has_token(&lock.name);
+        fitting.sort_by_cached_key(|lock| (is_harmed(lock), is_unfenced(lock), shared(lock)));
         let advised = |lock: &RankedLock| AdvisedLock {
             name: lock.name.clone(),
             about: program::locks().entry(&lock.name).map_or("", RegisteredLock::about).to_owned(),
@@ -108,8 +117,8 @@ pub fn made_with(needs: Needs, seeds: u64) -> String {
     let fence =
         if needs.fence { "checks the tokens of reads and writes" } else { "checks no token" };
     format!(
-        "{} of each lock in each danger; what the lock guards {fence}. Servers sync what they grant before they \
-         answer, which Redis does only with `appendfsync always`.",
+        "{} of each lock in each danger; what the lock guards {fence}. Products run on their stock servers, so a \
+         Redis crash loses all locks. Algorithms run on servers that sync each grant.",
         many(seeds, "run")
     )
 }
@@ -131,7 +140,10 @@ fn none(ranked: &[RankedLock], dangers: &[Danger], needs: Needs) -> String {
     let bare: Vec<&str> = bare.map(|lock| lock.name.as_str()).collect();
     let harm = harm(needs);
     match bare.as_slice() {
-        [] => format!("None of these locks will do by itself: with each of them {harm}."),
+        [] => format!(
+            "None of these locks will do by itself: with each of them {harm}.{}",
+            without_tokens(ranked, needs)
+        ),
         names => {
             let gives = if names.len() == 1 { "gives" } else { "give" };
             let others = match names.len() == ranked.len() {
@@ -144,6 +156,16 @@ fn none(ranked: &[RankedLock], dangers: &[Danger], needs: Needs) -> String {
             )
         }
     }
+}
+
+/// Names the locks that a fence cannot protect, if the user has one.
+fn without_tokens(ranked: &[RankedLock], needs: Needs) -> String {
+    let names = ranked.iter().map(|lock| lock.name.as_str());
+    let names: Vec<&str> = names.filter(|name| needs.fence && !has_token(name)).collect();
+    if names.is_empty() {
+        return String::new();
+    }
+    format!(" The fence has no token to check with {}.", names.join(", "))
 }
 
 /// Why a lock is advised: what does harm to it, and what else there is to know.
@@ -163,7 +185,7 @@ fn reason(lock: &RankedLock, dangers: &[Danger], needs: Needs) -> String {
         ),
         (false, _) => match names(&all, DangerOutcome::is_waste).as_str() {
             "" => "In no run was work done twice.".to_owned(),
-            wasted => format!("Work is done twice only when: {wasted}."),
+            wasted => format!("Work is done twice when: {wasted}."),
         },
     };
     match names(&all, DangerOutcome::is_outage).as_str() {
@@ -172,9 +194,22 @@ fn reason(lock: &RankedLock, dangers: &[Danger], needs: Needs) -> String {
             let _ = write!(reason, " Somebody is left waiting when: {waits}.");
         }
     }
-    let missed = names(&[Tier::Everyday], |outcome, _| outcome == DangerOutcome::NotMet);
+    match names(&all, |outcome, _| matches!(outcome, DangerOutcome::Aborted(_))).as_str() {
+        "" => {}
+        aborts => {
+            let _ = write!(reason, " A job is aborted when: {aborts}.");
+        }
+    }
+    let missed = lock.met(dangers, Tier::Everyday, |outcome, _| outcome == DangerOutcome::NotMet);
+    let missed = missed.filter(|danger| danger.scenario.lists(&lock.name));
+    let missed = missed.map(|danger| danger.name.as_str()).collect::<Vec<_>>().join("; ");
     if !missed.is_empty() {
-        let _ = write!(reason, " Not put to the test: {missed}.");
+        let _ = write!(reason, " Not exercised: {missed}.");
+    }
+    if let Some(Danger { scenario, .. }) = dangers.first() {
+        for condition in conditions(&lock.name, needs, scenario) {
+            let _ = write!(reason, " {condition}");
+        }
     }
     reason
 }

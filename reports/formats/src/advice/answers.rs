@@ -1,6 +1,7 @@
 //! The outcomes of the usual dangers in a comparison, read off its report: for each lock, without a fence and with one.
 
 use super::dangers::{Danger, Needs, usual_dangers};
+use super::products::is_per_operation;
 use super::ranking::DangerOutcome;
 use crate::report::{Report, ReportCell, ReportMeasures, ReportProtocol, ReportVerdict};
 use locklab_protocols::contract::Guarantee;
@@ -148,9 +149,11 @@ impl<'a> ReportIndex<'a> {
             unfenced: met(dangers),
             fenced: met(fenced),
             wait: calm
+                .filter(|_| is_per_operation(&lock.name))
                 .and_then(|row| row.acquire_latency)
                 .map(|wait| Duration::from_nanos(wait.p99)),
             messages_milli: calm
+                .filter(|_| is_per_operation(&lock.name))
                 .and_then(|row| row.messages_per_grant_permille.as_ref())
                 .map(|one| one.value),
             syncs_milli: calm.and_then(|row| row.by_run.syncs_per_grant_permille()),
@@ -165,7 +168,9 @@ impl<'a> ReportIndex<'a> {
         let broke = |guarantee| of(guarantee).map_or(0, |cell| cell.broken_runs);
         let was_met = cells.iter().any(|cell| cell.verdict != ReportVerdict::NotExercised);
         let needs = Needs { nothing_lost: true, fence: false, pause: Duration::ZERO };
-        let outcome = DangerOutcome::of_runs(broke, was_met, needs);
+        let aborted = self.measures.get(&pair).into_iter().flat_map(|row| &row.by_run.aborted);
+        let outcome = DangerOutcome::of_runs(broke, was_met, needs)
+            .unless_aborted(aborted.filter(|jobs| **jobs > 0).count());
         MetDanger {
             scenario: danger.scenario.name.clone(),
             outcome,

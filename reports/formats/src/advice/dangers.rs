@@ -5,7 +5,7 @@ use locklab_protocols::contract::{Fencing, Trigger};
 use locklab_protocols::id::ClientId;
 use locklab_protocols::text::SignedDuration;
 use locklab_scenarios::program;
-use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::{ClientSettings, Scenario, crash, pause};
 use locklab_scenarios::sim::fault::Tier;
 use locklab_scenarios::sim::fault::{
@@ -47,6 +47,9 @@ const SERVED_WITHIN: Duration = Duration::from_secs(90);
 /// The longest time that a holder works, in all dangers that are not about long work.
 pub(super) const LONGEST_WORK: Duration = Duration::from_secs(2);
 
+/// The name of the scenario in which a replica takes over.
+pub(super) const LATE_REPLICA: &str = "late-replica";
+
 /// The dangers, the most frequent first.
 pub fn dangers(needs: Needs) -> Vec<Danger> {
     let short = span(needs.pause);
@@ -80,7 +83,7 @@ pub fn dangers(needs: Needs) -> Vec<Danger> {
     lossy.scenario.network = Network { loss_percent: 5, ..lossy.scenario.network };
     let pauses = (at(Trigger::Checked, 2, 0), pause(Target::Subject, needs.pause));
     let late = "a server dies before its replica has heard";
-    let late_replica = late_replica(danger(Tier::Rare, late, "late-replica", None));
+    let late_replica = late_replica(danger(Tier::Rare, late, LATE_REPLICA, None));
     let all = [
         danger(Tier::Calm, "nothing goes wrong", "calm", None),
         danger(
@@ -145,6 +148,19 @@ fn partition(needs: Needs) -> Danger {
     };
     let scenario = scenario(needs, "partition").about(format!("{name}.")).client(ClientId(3), long);
     Danger { tier: Tier::Rare, name: name.to_owned(), scenario: scenario.fault(when, split.into()) }
+}
+
+/// Repeated rollouts, for those of `locks` that are workloads; `None` if there is none.
+pub(super) fn rollout(needs: Needs, locks: &Registry) -> Option<Danger> {
+    let (name, key) = ("a new version is rolled out", "rollout_every");
+    let mut workloads =
+        locks.entries().iter().filter(|lock| lock.description().has(key)).peekable();
+    workloads.peek()?;
+    let scenario = scenario(needs, "rollout").about(format!("{name}."));
+    let scenario = workloads.fold(scenario, |scenario, lock| {
+        scenario.only_for(lock.name()).set_of(lock.name(), key, "20s")
+    });
+    Some(Danger { tier: Tier::Everyday, name: name.to_owned(), scenario })
 }
 
 /// So long a long job takes: longer than any of the locks waits for an owner that it does not hear.

@@ -2,6 +2,7 @@
 
 use super::advised::{Advice, AdvisedLock, made_with};
 use super::dangers::{Danger, Needs};
+use super::products::{caveats, timeouts_used};
 use super::ranking::{DangerOutcome, RankedLock};
 use crate::sheet::{cell, sheet, text};
 use crate::terminal::{Terminal, TextStyle};
@@ -22,6 +23,11 @@ pub fn page(
     page += &legend(dangers, needs, seeds, terminal);
     page.push('\n');
     page += &table(ranked, dangers, seeds, terminal);
+    let names = || ranked.iter().map(|lock| lock.name.as_str());
+    let _ = writeln!(page, "\n{}", terminal.wrap(&timeouts_used(names(), dangers), 0).trim_end());
+    for caveat in caveats(names()) {
+        let _ = writeln!(page, "{}", terminal.wrap(&format!("- {caveat}"), 2).trim_end());
+    }
     page
 }
 
@@ -51,9 +57,10 @@ fn advice(
 
 fn legend(dangers: &[Danger], needs: Needs, seeds: u64, terminal: &Terminal) -> String {
     let intro = format!(
-        "{} `twice`: two did the work at once. `lost`: an update was lost. `waits`: somebody was not served. `-`: the danger \
-         missed this lock as set up here. `wait`: the 99th percentile of waits for a grant, in seconds, when nothing goes wrong. \
-         `msgs`: messages for each grant.",
+        "{} `twice`: two clients worked at once. `lost`: an update was lost. `waits`: a client was not served. \
+         `aborts`: a job was aborted. `-`: not tested with this lock. `wait`: the 99th percentile of the time to acquire, \
+         in seconds, without faults. `msgs`: messages per grant, without heartbeats between servers. Each product that \
+         can have a replica has one in the failure that needs it.",
         made_with(needs, seeds)
     );
     let mut text = terminal.wrap(&intro, 0).trim_end().to_owned() + "\n\n";
@@ -101,6 +108,7 @@ fn table(ranked: &[RankedLock], dangers: &[Danger], seeds: u64, terminal: &Termi
                 DangerOutcome::NotServed(runs) => (TextStyle::Notable, share(runs, "waits")),
                 DangerOutcome::DoneTwice(runs) => (TextStyle::Notable, share(runs, "twice")),
                 DangerOutcome::UpdateLost(runs) => (TextStyle::Bad, share(runs, "lost")),
+                DangerOutcome::Aborted(runs) => (TextStyle::Notable, share(runs, "aborts")),
             };
             cell(style, text)
         });

@@ -152,7 +152,7 @@ impl Answers {
             true => " Without one, each of them loses updates in some everyday danger.".to_owned(),
             false => {
                 format!(
-                    " Without one, only {} lost none in everyday dangers, in at least {} of each. A longer pause may differ.",
+                    " Without one, only {} lost none in everyday dangers, in at least {} of each. That reflects their timeouts.",
                     listed(alone.into_iter()),
                     many(self.fewest_runs(), "run")
                 )

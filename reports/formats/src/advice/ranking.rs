@@ -1,6 +1,7 @@
 //! The ranking of locks by the outcomes of dangers.
 
 use super::dangers::{Danger, Needs};
+use super::products::is_per_operation;
 use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::judge::{Cell, Judgement, MeasureRow};
 use locklab_scenarios::sim::fault::Tier;
@@ -23,6 +24,8 @@ pub enum DangerOutcome {
     DoneTwice(u64),
     /// Something that was written was lost, in so many runs.
     UpdateLost(u64),
+    /// Nothing was violated, but in this many runs a job was aborted because its lock was lost.
+    Aborted(u64),
 }
 
 /// A lock with what came out.
@@ -69,6 +72,11 @@ impl DangerOutcome {
         }
     }
 
+    /// Replaces `Fine` if jobs were aborted in `runs` runs: an aborted job is not a success.
+    pub(super) fn unless_aborted(self, runs: usize) -> Self {
+        if self == Self::Fine && runs > 0 { Self::Aborted(runs as u64) } else { self }
+    }
+
     /// Returns the number of runs in which it happened.
     fn runs(self) -> u64 {
         match self {
@@ -76,14 +84,15 @@ impl DangerOutcome {
             Self::TwoAtOnce(runs)
             | Self::NotServed(runs)
             | Self::DoneTwice(runs)
-            | Self::UpdateLost(runs) => runs,
+            | Self::UpdateLost(runs)
+            | Self::Aborted(runs) => runs,
         }
     }
 
     /// The guarantee that broke when it happened, if one did.
     pub fn guarantee(self) -> Option<Guarantee> {
         match self {
-            Self::Fine | Self::NotMet => None,
+            Self::Fine | Self::NotMet | Self::Aborted(_) => None,
             Self::TwoAtOnce(_) | Self::DoneTwice(_) => Some(Guarantee::MutualExclusion),
             Self::NotServed(_) => Some(Guarantee::Progress),
             Self::UpdateLost(_) => Some(Guarantee::NoLostUpdate),
@@ -96,7 +105,11 @@ impl DangerOutcome {
         match self {
             Self::UpdateLost(_) => true,
             Self::DoneTwice(_) => tier == Tier::Calm,
-            Self::Fine | Self::NotMet | Self::TwoAtOnce(_) | Self::NotServed(_) => false,
+            Self::Fine
+            | Self::NotMet
+            | Self::TwoAtOnce(_)
+            | Self::NotServed(_)
+            | Self::Aborted(_) => false,
         }
     }
 
@@ -178,7 +191,11 @@ pub fn rank(comparison: &Comparison, dangers: &[Danger], needs: Needs) -> Vec<Ra
 fn of_lock(name: &str, comparison: &Comparison, dangers: &[Danger], needs: Needs) -> RankedLock {
     let outcome = |danger: &Danger| {
         let of_it = |cell: &&Cell| cell.protocol == name && cell.scenario == danger.scenario.name;
+        let rows = comparison.measures.iter();
+        let rows = rows.filter(|row| row.protocol == name && row.scenario == danger.scenario.name);
+        let aborted = rows.flat_map(|row| row.pooled.runs.values()).filter(|run| run.aborted > 0);
         DangerOutcome::of(&comparison.cells.iter().filter(of_it).collect::<Vec<_>>(), needs)
+            .unless_aborted(aborted.count())
     };
     let calm = dangers.iter().find(|danger| danger.tier == Tier::Calm);
     let calm = calm.and_then(|calm| {
@@ -200,11 +217,17 @@ fn of_lock(name: &str, comparison: &Comparison, dangers: &[Danger], needs: Needs
         has_unsure_tokens: tokens().any(|cell| cell.not_exercised_runs < cell.runs)
             && !tokens().any(|cell| cell.promised),
         outcomes: dangers.iter().map(outcome).collect(),
-        wait,
-        messages_milli: calm
-            .and_then(|row| row.messages_per_grant_milli.as_ref())
-            .map(|one| one.value),
+        wait: wait.filter(|_| is_per_operation(name)),
+        messages_milli: calm.filter(|_| is_per_operation(name)).and_then(messages_per_grant_milli),
     }
+}
+
+/// Returns the messages per grant, in thousandths. Heartbeats between servers are excluded, because
+/// all locks of a cluster share them.
+fn messages_per_grant_milli(row: &MeasureRow) -> Option<u64> {
+    let runs = row.pooled.runs.values();
+    let messages: u64 = runs.map(|run| run.messages.saturating_sub(run.heartbeats)).sum();
+    (messages * 1000).checked_div(row.grants)
 }
 
 #[cfg(test)]

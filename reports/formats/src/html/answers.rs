@@ -3,7 +3,7 @@
 
 use super::{address, pair_link, prose};
 use crate::advice::{
-    AnsweredLock, AnsweredQuestion, Answers, Danger, DangerOutcome, MetDanger, Tier,
+    AnsweredLock, AnsweredQuestion, Answers, Danger, DangerOutcome, MetDanger, Tier, timeouts_used,
 };
 use crate::report::Report;
 use crate::terminal::many;
@@ -41,7 +41,8 @@ pub(super) fn section(report: &Report) -> Option<Markup> {
                 (table(&answers.dangers, &shown))
             }
             p class="small dim" {
-                "Most leases last 10 s here; a lock that bears the pause waits longer than that for a silent owner. "
+                (timeouts_used(shown.iter().map(|lock| &*lock.name), &answers.dangers))
+                (prose(" For products with their own defaults, run `choose`. "))
                 b { "wait" } ": for a turn among three clients that work for 1 to 2 s each."
             }
             @if !more.is_empty() {
@@ -155,6 +156,7 @@ pub(super) fn said(outcome: DangerOutcome) -> (&'static str, &'static str, u64) 
         }
         DangerOutcome::NotServed(runs) => ("waits", "not served", runs),
         DangerOutcome::UpdateLost(runs) => ("bad", "update lost", runs),
+        DangerOutcome::Aborted(runs) => ("notable", "aborted", runs),
     }
 }
 

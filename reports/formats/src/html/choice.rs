@@ -2,7 +2,7 @@
 
 use super::answers::said;
 use super::{command, prose};
-use crate::advice::{Advice, Danger, Needs, RankedLock, Tier, made_with};
+use crate::advice::{Advice, Danger, Needs, RankedLock, Tier, caveats, made_with, timeouts_used};
 use crate::terminal::many;
 use locklab_scenarios::story::span;
 use maud::{Markup, html};
@@ -20,6 +20,7 @@ pub fn choice(
         true => "Nothing that is written may be lost",
         false => "Work that is done twice is only a waste",
     };
+    let names = || ranked.iter().map(|lock| lock.name.as_str());
     let body = html! {
         main id="content" {
             h1 { (title) }
@@ -33,7 +34,7 @@ pub fn choice(
                     li {
                         h2 { (lock.name) }
                         p { (lock.about) }
-                        p { b { (lock.reason) } }
+                        p { b { (prose(&lock.reason)) } }
                         (command(&lock.command(needs, options)))
                     }
                 }
@@ -45,12 +46,14 @@ pub fn choice(
             p { (prose(&made_with(needs, seeds))) }
             p class="small dim" {
                 b { "two owners" } ": two did the work at once. "
-                b { "not served" } ": somebody still waited a minute and a half after it was over. "
+                b { "not served" } ": a client was still waiting long after the fault had ended. "
                 b { "\u{2013}" } ": it did not strike this lock as it is set up here."
             }
             div class="scroll" tabindex="0" role="region" aria-label="Locks and dangers" {
                 (table(ranked, dangers, seeds))
             }
+            p { (timeouts_used(names(), dangers)) }
+            @for caveat in caveats(names()) { p class="small dim" { (prose(&caveat)) } }
         }
     };
     super::page(title, body, "{}", &[super::DOM, "copies();"].concat())

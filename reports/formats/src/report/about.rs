@@ -6,8 +6,8 @@ use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::text::UsageError;
 use locklab_protocols::time::nanos;
 use locklab_scenarios::promise;
-use locklab_scenarios::registry::Registry;
-use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::scenario::{Scenario, SettingsTable};
 use locklab_scenarios::sim::fault::Tier;
 use locklab_scenarios::sim::fault::{Fault, FaultDuration};
 use schemars::JsonSchema;
@@ -207,7 +207,7 @@ impl ReportContext<'_> {
         let entries = self.registry.entries().iter();
         let known = entries.map(|entry| ReportProtocol {
             name: entry.name().to_owned(),
-            about: entry.about().to_owned(),
+            about: about(entry),
             runs_on: entry.description().runs_on.iter().map(|on| (*on).to_owned()).collect(),
             promises: entry.build(&usual).promises().iter().map(ReportPromise::from).collect(),
         });
@@ -240,6 +240,15 @@ impl ReportContext<'_> {
             }
         }
         not_run
+    }
+}
+
+/// Returns a lock's description, followed by what its simulation omits if it is a product.
+fn about(lock: &RegisteredLock) -> String {
+    let caveats = lock.product().map(|product| product.caveats(&SettingsTable::new()));
+    match caveats.unwrap_or_default().join(" ").as_str() {
+        "" => lock.about().to_owned(),
+        caveats => format!("{}. {caveats}", lock.about()),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Which lock may I use? The answers, and what came of each danger.
 
-use crate::advice::{Answers, DangerOutcome, MetDanger, Tier};
+use crate::advice::{Answers, DangerOutcome, MetDanger, Tier, timeouts_used};
 use crate::report::Report;
 use crate::sheet::{cell, sheet, text};
 use crate::terminal::{Terminal, TextStyle};
@@ -23,7 +23,7 @@ pub(super) fn answers(report: &Report, terminal: &Terminal) -> String {
         let _ = writeln!(page, "  {letter}  {}{tier}", danger.name);
     }
     let legend = "lost: an update was lost; lost*: not with a fence, which refuses old tokens. two: two worked at once, and \
-                  nothing was lost. waits: somebody was not served. -: it did not strike this lock as it is set up here.";
+                  nothing was lost. waits: a client was not served. abort: a job was aborted. -: not tested.";
     let legend = terminal.paint(TextStyle::Dim, &terminal.wrap(legend, 0));
     let _ = writeln!(page, "\n{legend}\n");
     let heads = shown().map(|(letter, _)| letter.to_string());
@@ -44,6 +44,9 @@ pub(super) fn answers(report: &Report, terminal: &Terminal) -> String {
         table.add_row(first.chain(fields).chain([cell(TextStyle::Plain, wait)]));
     }
     let _ = writeln!(page, "{}", text(table, u16::from(terminal.width >= 100)));
+    let timeouts = timeouts_used(answers.locks.iter().map(|lock| &*lock.name), &answers.dangers);
+    let note = format!("{timeouts} For products with their own defaults, run `choose`.");
+    let _ = writeln!(page, "{}\n", terminal.paint(TextStyle::Dim, &terminal.wrap(&note, 0)));
     page
 }
 
@@ -54,5 +57,6 @@ fn said(met: &MetDanger) -> (TextStyle, &'static str) {
         DangerOutcome::TwoAtOnce(_) | DangerOutcome::DoneTwice(_) => (TextStyle::Notable, "two"),
         DangerOutcome::NotServed(_) => (TextStyle::Notable, "waits"),
         DangerOutcome::UpdateLost(_) => (TextStyle::Bad, "lost"),
+        DangerOutcome::Aborted(_) => (TextStyle::Notable, "abort"),
     }
 }

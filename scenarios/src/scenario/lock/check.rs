@@ -2,9 +2,11 @@
 
 use super::lacked::{ORIGINAL_KEYS, usable_servers};
 use super::{COMMON, KnownLocks, LockForm, LockFormValue, LockSettings, WHERE_POSSIBLE};
-use super::{family_of, takes};
+use super::{family_of, is_listed, takes};
+use crate::registry::unknown_lock;
 use crate::scenario::check::Strictness;
 use crate::scenario::error::FormError;
+use crate::scenario::products::names_of;
 use locklab_protocols::contract::Side;
 use locklab_protocols::family::Description;
 use locklab_sim::names;
@@ -71,7 +73,8 @@ pub(in crate::scenario) fn check_of_node(
 fn read_by(side: Side, readers: &[&Description], places: &Places) -> Result<(), FormError> {
     for ((table, key), place) in places {
         let is_meant = |lock: &&&Description| {
-            ["", WHERE_POSSIBLE, lock.name, &family_of(lock)].contains(&&**table)
+            ["", WHERE_POSSIBLE, &family_of(lock)].contains(&&**table)
+                || names_of(lock).contains(&&**table)
         };
         let is_of_others = |lock: &&&Description| {
             let setting = lock.settings.iter().find(|setting| setting.key == *key);
@@ -187,20 +190,18 @@ fn named<'l>(
     locks: &'l KnownLocks<'_>,
 ) -> Result<Vec<&'l Description>, FormError> {
     let text = name.as_ref().as_str();
-    let named: Vec<&Description> = match locks.get(text) {
-        Some(lock) => vec![lock],
-        None => locks.all.iter().filter(|lock| family_of(lock) == text).collect(),
-    };
+    let mut named: Vec<&Description> =
+        locks.all().filter(|lock| names_of(lock).contains(&text)).collect();
+    if named.is_empty() {
+        named.extend(locks.all().filter(|lock| family_of(lock) == text));
+    }
     if named.is_empty() {
         let names = locks.all.iter().flat_map(|lock| [lock.name.to_owned(), family_of(lock)]);
         let known: BTreeSet<String> = names.chain([WHERE_POSSIBLE.to_owned()]).collect();
         let known = known.iter().map(String::as_str);
-        return Err(FormError::new(name.span(), names::unknown("protocol", text, known)));
+        return Err(FormError::new(name.span(), unknown_lock(text, known)));
     }
-    let meets = |lock: &&Description| {
-        listed.is_empty() || listed.iter().any(|name| name.as_ref() == lock.name)
-    };
-    if !named.iter().any(meets) {
+    if !named.iter().any(|lock| is_listed(lock, listed)) {
         let wrong = FormError::new(name.span(), format!("this scenario is not for `{text}`"));
         return Err(wrong.help("`protocols` lists the only locks that it is for"));
     }

@@ -44,7 +44,7 @@ impl Scenario {
     /// such setting, another one leaves it without a meaning, or what is said of fewer locks goes before what a
     /// single node says. None, if the scenario is not for it.
     pub fn settings_lacked_by(&self, lock: &Description) -> BTreeSet<&str> {
-        if !self.lists(lock.name) {
+        if !self.lists_lock(lock) {
             return BTreeSet::new();
         }
         let of_nodes = self.locks_of_nodes().map(|(_, settings)| settings);
@@ -117,7 +117,7 @@ impl Scenario {
     fn server_warnings(&self, file: &Path, locks: &[&Description]) -> Vec<String> {
         let Some(asked) = self.servers else { return Vec::new() };
         let mut by_number: BTreeMap<Option<usize>, Vec<&str>> = BTreeMap::new();
-        for lock in locks.iter().filter(|lock| self.lists(lock.name)) {
+        for lock in locks.iter().filter(|lock| self.lists_lock(lock)) {
             by_number.entry(self.servers_for(lock)).or_default().push(lock.name);
         }
         by_number.remove(&Some(asked));

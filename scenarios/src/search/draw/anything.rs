@@ -10,7 +10,7 @@
 //! thousand others.
 
 use super::faults::FaultDraw;
-use super::{Draw, TRIES, millis, name, text};
+use super::{Draw, TRIES, drawable_settings, millis, name, text};
 use crate::any_lock::AnyLock;
 use crate::any_lock::applicability::why_inapplicable;
 use crate::registry::RegisteredLock;
@@ -95,7 +95,7 @@ impl Draw {
         Self { chance }.odd_load(percent, &mut scenario);
         let chance = Chance::new(number, &("nodes", lock.name));
         Self { chance }.odd_nodes(percent / 2, lock, &mut scenario);
-        for setting in &lock.settings {
+        for setting in drawable_settings(lock) {
             if !self.chance.percent(percent) || (lock.servers_key == setting.key) {
                 continue;
             }
@@ -178,7 +178,7 @@ impl Draw {
         self.odd(percent, &mut own.works_on, |draw| Some(draw.time(Duration::ZERO, LONG)));
         self.odd(percent, &mut own.sections, |draw| Some(draw.number(1, 1_000) as u32));
         let mut of_server = ServerSettings::default();
-        let settings = lock.settings.iter().filter(|setting| setting.key != lock.servers_key);
+        let settings = drawable_settings(lock).filter(|setting| setting.key != lock.servers_key);
         for setting in settings.filter(|_| self.chance.percent(percent / 4)).collect::<Vec<_>>() {
             let value = self.value(&setting.values);
             let drawn = if self.chance.percent(50) { Side::Client } else { Side::Server };

@@ -1,0 +1,35 @@
+//! What a result under a product's name must disclose.
+
+use locklab_protocols::profiles::{Product, TIMEOUTS};
+use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::scenario::{Scenario, SettingsTable};
+use locklab_scenarios::story::span;
+
+/// Returns the notes for a lock in a scenario, or in any scenario: what the simulation of a product
+/// omits or assumes, and whether it runs with a lease other than its default.
+pub(crate) fn notes(lock: &RegisteredLock, scenario: Option<&Scenario>) -> Vec<String> {
+    let Some(product) = lock.product() else { return Vec::new() };
+    let settings =
+        scenario.map(|scenario| scenario.lock.of(lock.description())).unwrap_or_default();
+    let caveats = product.caveats(&settings).into_iter().map(str::to_owned);
+    let notes = caveats.chain(lease_note(lock, product, &settings));
+    notes.map(|note| format!("note: {}: {note}", lock.name())).collect()
+}
+
+fn lease_note(
+    lock: &RegisteredLock,
+    product: &Product,
+    settings: &SettingsTable,
+) -> Option<String> {
+    if settings.contains_key("lease") || settings.get(TIMEOUTS).is_some_and(|set| set == "product")
+    {
+        return None;
+    }
+    let common = lock.default_lease()?;
+    let own = product.default_lease().filter(|own| *own != common)?;
+    Some(format!(
+        "The lease is {} unless the scenario or `--lease` sets it. The product's default is {}.",
+        span(common),
+        span(own)
+    ))
+}

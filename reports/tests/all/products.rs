@@ -1,0 +1,82 @@
+//! Product profiles on the command line.
+
+use crate::program::{locklab_in, stderr, stdout};
+
+/// Runs a command in a directory with `file.toml`. Returns its exit code and its output as one line.
+fn run_with(file: &str, line: &str) -> (i32, String) {
+    let directory = tempfile::tempdir().expect("a directory");
+    std::fs::write(directory.path().join("file.toml"), file).expect("it is writable");
+    let output = locklab_in(directory.path(), &line.split(' ').collect::<Vec<_>>());
+    let text = stdout(&output) + &stderr(&output);
+    (output.status.code().expect("it exits"), text.split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+#[track_caller]
+fn assert_prints(line: &str, code: i32, phrases: &[&str]) -> String {
+    let (found, text) = run_with("", line);
+    assert_eq!(found, code, "{text}");
+    for phrase in phrases {
+        assert!(text.contains(phrase), "no `{phrase}` in: {text}");
+    }
+    text
+}
+
+#[test]
+fn about_shows_the_profile() {
+    let phrases = [
+        "Library: Redisson 4",
+        "lease = \"30s\" (`Config.java`",
+        "Fencing token: None.",
+        "Known bugs",
+        "Known differences",
+        "redisson-on-elasticache",
+    ];
+    assert_prints("about Redisson", 0, &phrases);
+    assert_prints("about etcd", 0, &["all of 3.4; fixed in 3.5.0", "Mutant E1", "Never when"]);
+    assert_prints("about chubby", 2, &["not modelled; the closest profile is `consul`"]);
+    assert_prints("list products", 0, &["redis-py", "also: elasticache"]);
+}
+
+#[test]
+fn results_disclose_what_a_profile_omits() {
+    let gap = "Only Quartz's row lock is simulated";
+    assert_prints("run calm quartz --quiet", 0, &[gap]);
+    assert_prints("compare --protocol quartz --scenario calm --seeds 1 --quiet", 0, &[gap]);
+    assert_prints("choose --harm waste --have quartz --seeds 1", 0, &[gap]);
+    assert_prints("run calm redisson --quiet", 0, &["The product's default is 30 s"]);
+}
+
+#[test]
+fn an_expectation_for_a_product_is_checked() {
+    let file = "name = 'billing'\nfencing = 'none'\nheal_at = '90s'\nprotocols = ['redisson']\n\
+                [lock]\nlease = '30s'\n\
+                [[fault]]\nwhen = { event = 'checked', nth = 2 }\n\
+                pause = { target = 'holder', for = '40s' }\n\
+                [expect.redisson]\nno-lost-update = 'held'";
+    for line in ["run file.toml rlock --seeds 2", "compare --scenario file.toml --seeds 2"] {
+        let (code, text) = run_with(file, line);
+        assert_eq!(code, 1, "{text}");
+        assert!(text.contains("redisson") && !text.contains("ttl-watchdog-silent"), "{text}");
+    }
+}
+
+#[test]
+fn a_fence_does_not_make_a_lock_without_a_token_advisable() {
+    let line = "choose --harm damage --fence --have redis-py --seeds 2";
+    let phrases = ["None of these locks will do", "no token to check with redis-py"];
+    assert_prints(line, 0, &phrases);
+}
+
+#[test]
+fn advice_uses_and_states_the_default_timeouts() {
+    let line = "choose --harm damage --have redisson-on-aof,redis-py-on-aof --seeds 2";
+    let phrases =
+        ["1. redisson-on-aof", "depends on its 30 s lease", "--lease 30s", "lease 10 s (assumed)"];
+    assert!(!assert_prints(line, 0, &phrases).contains("2. redis-py"));
+}
+
+#[test]
+fn a_deployment_is_not_advised_because_rollouts_overlap() {
+    let phrases = ["None of these locks will do", "a new version is rolled out", "lease 340 s"];
+    assert_prints("choose --harm damage --have deployment --seeds 2", 0, &phrases);
+}
