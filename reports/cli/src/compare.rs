@@ -1,6 +1,7 @@
 //! `locklab compare`: every lock in every scenario on the same seeds.
 
 use super::error::CliError;
+use super::named::library::{self, LibraryOptions};
 use super::output::{self, Output};
 use super::output_files::OutputFiles;
 use super::own_numbers::OwnNumberOptions;
@@ -24,12 +25,14 @@ pub(super) struct Compare {
     /// A lock; may be given several times [default: all]
     #[arg(long = "protocol", value_name = "PROTOCOL")]
     protocols: Vec<String>,
+    #[command(flatten)]
+    library: LibraryOptions,
     /// A scenario of the catalogue or the path of a scenario file; may be given several times
-    /// [default: the whole catalogue]
+    /// [default: the whole catalogue; with --adapter, nine standard scenarios]
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
     /// Number of seeds that each pair is run with [default: 20; of the whole catalogue 5, and 20 where
-    /// a verdict is in doubt by then]
+    /// a verdict is in doubt by then; 5 with --adapter]
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
     seeds: Option<u64>,
     /// The first of these seeds
@@ -63,15 +66,18 @@ pub(super) struct Compare {
 
 impl Compare {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
-        let registry = named::protocols(&self.protocols)?
+        let registry = self
+            .library
+            .select(&self.protocols)?
             .with_budget(self.budget)
             .within(self.run_budget.budget());
         let (scenarios, mut calls) = named::scenarios(&self.scenarios, &registry)?;
         let scenarios = scenarios.into_iter().map(|one| self.require.apply(one)).collect();
         let scenarios = self.numbers.put_into(scenarios, &registry, &mut calls)?;
         self.run_budget.add_to(&mut calls);
+        let has_library = library::any_in(&registry);
         let chosen = named::those_that_meet(
-            (registry, !self.protocols.is_empty()),
+            (registry, has_library || !self.protocols.is_empty()),
             (scenarios, !self.scenarios.is_empty()),
         )?;
         let (registry, scenarios) = (&chosen.registry, &chosen.scenarios[..]);
@@ -80,12 +86,12 @@ impl Compare {
         }
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let outputs = self.outputs.open()?;
-        let seeds = self.share();
+        let whole = self.whole(has_library);
+        let seeds = self.share(whole);
         let found = play(registry, scenarios, seeds, self.quiet)?;
         let ran = ReportContext { registry, scenarios, seeds, calls: &calls };
         let mut report = Report::of(&found, &ran);
-        report.shard =
-            self.shard.map(|Shard { number, of }| ReportShard { number, of, whole: self.whole() });
+        report.shard = self.shard.map(|Shard { number, of }| ReportShard { number, of, whole });
         let (wants_files, told) = outputs.wants();
         if json.is_some() || told {
             report = report.with_failures(&ran);
@@ -126,9 +132,10 @@ impl Compare {
     }
 
     /// The seeds of the whole.
-    fn whole(&self) -> Seeds {
+    fn whole(&self, has_library: bool) -> Seeds {
         match self.seeds {
             Some(count) => Seeds::all(self.first_seed, count),
+            None if has_library => Seeds::all(self.first_seed, library::DEFAULT_SEEDS),
             // A part cannot know what is in doubt in the others.
             None if self.scenarios.is_empty() && self.shard.is_none() => {
                 Seeds::while_in_doubt(self.first_seed)
@@ -138,8 +145,7 @@ impl Compare {
     }
 
     /// The seeds that are run here.
-    fn share(&self) -> Seeds {
-        let whole = self.whole();
+    fn share(&self, whole: Seeds) -> Seeds {
         let Some(shard) = self.shard else { return whole };
         let (first, count) = shard.share(whole.first, whole.count);
         Seeds::all(first, count)

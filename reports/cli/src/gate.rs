@@ -4,6 +4,7 @@ mod paths;
 
 use super::error::CliError;
 use super::join::Join;
+use super::named::library::LibraryOptions;
 use super::output::{self, Output};
 use super::play::play;
 use super::require::Require;
@@ -43,6 +44,8 @@ pub(super) struct Gate {
     #[command(flatten)]
     join: Join,
     #[command(flatten)]
+    library: LibraryOptions,
+    #[command(flatten)]
     require: Require,
     /// Write the gate's verdict to FILE as JUnit XML, with one failure for each regression
     #[arg(long, value_name = "FILE", conflicts_with = "update")]
@@ -68,6 +71,12 @@ impl Gate {
         let updated = self.update.then(|| Output::anew(&self.baseline)).transpose()?;
         let junit = self.junit.as_deref().map(Output::at).transpose()?;
         let markdown = self.markdown.as_deref().map(Output::at).transpose()?;
+        if self.library.is_given() && (baseline.is_none() || self.report.is_some()) {
+            return Err(CliError::asked(
+                "`--adapter` only locates an adapter of an existing baseline, and has no effect with `--report`\n  \
+                 help: create the baseline with `compare --adapter ... --json FILE` and `gate --report FILE --update`",
+            ));
+        }
         let Some(report) = self.results(baseline.as_ref())? else { return Ok(Exit::Stopped) };
         let comparable = baseline.as_ref().filter(|old| !self.update || old.seeds == report.seeds);
         if baseline.is_some() && comparable.is_none() {
@@ -173,7 +182,7 @@ impl Gate {
         &self,
         baseline: &Baseline,
     ) -> Result<(Registry, Vec<Scenario>, ReplayCommands), CliError> {
-        let locks = program::locks();
+        let locks = self.library.add_to(program::locks().clone(), &baseline.protocols)?;
         let mut calls = ReplayCommands::default();
         let exists = |name: &&String| {
             locks.entry(name).inspect_err(|why| note(self.quiet, &format!("{name}: {why}"))).is_ok()

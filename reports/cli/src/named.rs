@@ -1,5 +1,6 @@
 //! Names on the command line, and what they mean.
 
+pub(super) mod library;
 pub(super) mod product_notes;
 
 use super::error::CliError;
@@ -43,6 +44,9 @@ pub(super) fn scenarios(
     registry: &Registry,
 ) -> Result<(Vec<Scenario>, ReplayCommands), CliError> {
     let mut calls = ReplayCommands::default();
+    if names.is_empty() && library::any_in(registry) {
+        return scenarios(&library::STANDARD_SCENARIOS.map(str::to_owned), registry);
+    }
     if names.is_empty() {
         let dangers = [false, true].into_iter().flat_map(usual_dangers);
         let all = catalogue::all().into_iter().chain(dangers.map(|danger| danger.scenario));
@@ -215,6 +219,10 @@ fn find_scenario(
         return budgeted(found, registry);
     }
     if let Some(found) = find_danger(name) {
+        return budgeted(found, registry);
+    }
+    #[cfg(unix)]
+    if let Some(found) = library::scenario(name, registry) {
         return budgeted(found, registry);
     }
     let path = Path::new(name);

@@ -6,6 +6,7 @@ mod results;
 
 use super::adapter::{lease, option};
 use super::error::CliError;
+use super::named::library::STANDARD_SCENARIOS;
 use super::output::{self, Output};
 use super::output_files::OutputFiles;
 use super::require::Require;
@@ -25,19 +26,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-
-/// The scenarios of a real lock, unless somebody asks for others: what happens to locks in use.
-const USUAL: [&str; 9] = [
-    "calm",
-    "gc-pause-past-lease",
-    "holder-crash",
-    "server-restart",
-    "cut-both-ways",
-    "clock-jump-forward",
-    "connection-reset",
-    "pause-and-reset",
-    "operator-flush",
-];
 
 /// Those on servers that are not the usual ones of an adapter.
 const ELSEWHERE: [&str; 3] = ["calm", "leader-gone", "leader-gone-unreplicated"];
@@ -214,7 +202,14 @@ impl Real {
         let mut all = Vec::new();
         for (position, name) in names.into_iter().enumerate() {
             let recipe = host::recipe(name).map_err(CliError::asked)?;
-            let usual: &[&str] = if position == 0 { &USUAL } else { &ELSEWHERE };
+            for scenario in asked {
+                let mut faults = scenario.faults.iter();
+                if let Some(why) = faults.find_map(|fault| host::unsupported_fault(fault, &recipe))
+                {
+                    return Err(CliError::Asked(format!("scenario `{}`: {why}", scenario.name)));
+                }
+            }
+            let usual: &[&str] = if position == 0 { &STANDARD_SCENARIOS } else { &ELSEWHERE };
             let is_known_to = |name: &&str| match *name {
                 "leader-gone" => recipe.fails_over(),
                 "leader-gone-unreplicated" => recipe.fails_over() && recipe.has_links(),

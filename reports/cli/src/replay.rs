@@ -2,6 +2,7 @@
 
 use super::error::CliError;
 use super::named;
+use super::named::library::LibraryOptions;
 use super::output;
 use super::run_budget::BudgetOptions;
 use super::stop::end_on_ctrl_c;
@@ -10,7 +11,6 @@ use locklab_formats::exit::Exit;
 use locklab_formats::visible::visible;
 use locklab_protocols::spec::Verdict;
 use locklab_scenarios::artifact::{self, Artifact};
-use locklab_scenarios::program;
 use locklab_scenarios::recorded_run::RecordedRun;
 use std::path::PathBuf;
 
@@ -26,6 +26,8 @@ pub(super) struct Replay {
     folder: PathBuf,
     #[command(flatten)]
     run_budget: BudgetOptions,
+    #[command(flatten)]
+    library: LibraryOptions,
     /// Print only the verdict
     #[arg(long, short)]
     quiet: bool,
@@ -33,8 +35,8 @@ pub(super) struct Replay {
 
 impl Replay {
     pub(super) fn run(&self) -> Result<Exit, CliError> {
-        let shelf = program::locks();
         end_on_ctrl_c()?;
+        let shelf = self.library.for_artifact(&self.folder)?;
         let known = shelf.known().within(self.run_budget.budget());
         let artifact = Artifact::load(&self.folder, &known).map_err(CliError::asked)?;
         let finding = &artifact.finding;

@@ -1,6 +1,7 @@
 //! `locklab run`: one lock in one scenario, with its story.
 
 use super::error::CliError;
+use super::named::library::LibraryOptions;
 use super::output::{self, Output};
 use super::own_numbers::OwnNumberOptions;
 use super::play::play;
@@ -20,7 +21,6 @@ use locklab_formats::visible::one_line;
 use locklab_protocols::contract::{Fencing, Guarantee};
 use locklab_protocols::time::Time;
 use locklab_scenarios::any_lock::AnyLock;
-use locklab_scenarios::program;
 use locklab_scenarios::recorded_run::{RecordedRun, RepeatableRun};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
@@ -40,11 +40,13 @@ pub(super) struct Run {
     /// A scenario of the catalogue, or the path of a scenario file
     scenario: String,
     /// The lock
-    #[arg(value_name = "LOCK", required_unless_present = "protocol", conflicts_with = "protocol")]
+    #[arg(value_name = "LOCK", required_unless_present_any = ["protocol", "adapter"], conflicts_with_all = ["protocol", "adapter"])]
     lock: Option<String>,
     /// The same as the argument LOCK
-    #[arg(long, value_name = "LOCK")]
+    #[arg(long, value_name = "LOCK", conflicts_with = "adapter")]
     protocol: Option<String>,
+    #[command(flatten)]
+    library: LibraryOptions,
     /// The seed
     #[arg(long, value_name = "K", default_value_t = 1, conflicts_with = "seeds")]
     seed: u64,
@@ -117,6 +119,8 @@ impl Files {
 /// The lock and the scenario of a run.
 struct Pair<'a> {
     registry: &'a Registry,
+    /// The name of the lock as the user gave it, which may be an alias.
+    name: &'a str,
     lock: &'a dyn AnyLock,
     scenario: &'a Scenario,
     calls: &'a ReplayCommands,
@@ -133,14 +137,10 @@ impl Pair<'_> {
 }
 
 impl Run {
-    /// Returns the name of the lock, however it was given.
-    fn protocol(&self) -> &str {
-        self.lock.as_deref().or(self.protocol.as_deref()).unwrap_or_default()
-    }
-
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let mut calls = ReplayCommands::default();
-        let registry = program::locks().only(&[self.protocol()]).map_err(CliError::asked)?;
+        let named = self.lock.as_deref().or(self.protocol.as_deref());
+        let registry = self.library.select_one(named)?;
         let registry = registry.with_budget(self.budget).within(self.run_budget.budget());
         let scenario = named::scenario(&self.scenario, &registry, &mut calls)?;
         let scenario = self
@@ -148,7 +148,8 @@ impl Run {
             .put_into(vec![self.require.apply(scenario)], &registry, &mut calls)?
             .remove(0);
         self.run_budget.add_to(&mut calls);
-        let lock = registry.build(self.protocol(), &scenario).map_err(CliError::asked)?;
+        let name = named.unwrap_or(registry.entries()[0].name());
+        let lock = registry.build(name, &scenario).map_err(CliError::asked)?;
         named::meets(&scenario, lock.as_ref())?;
         let within = self.within()?;
         let json = self.json.as_deref().map(Output::at).transpose()?;
@@ -156,7 +157,7 @@ impl Run {
         let html = self.html.as_deref().map(Output::at).transpose()?;
         let files = Files { trace, html, json };
         let (registry, lock, scenario, calls) = (&registry, lock.as_ref(), &scenario, &calls);
-        let pair = Pair { registry, lock, scenario, calls, within };
+        let pair = Pair { registry, name, lock, scenario, calls, within };
         match self.seeds {
             None => self.once(&pair, &files, terminal),
             Some(seeds) => self.several(&pair, seeds, &files, terminal),
@@ -185,8 +186,8 @@ impl Run {
         }
         let story = self.story(&run, pair, files.html.is_some());
         if let Some(html) = files.html.as_ref().filter(|_| !is_stopped()) {
-            let replay = calls.replay(&scenario.name, self.protocol(), self.seed);
-            let names = (self.protocol(), scenario.name.as_str());
+            let replay = calls.replay(&scenario.name, pair.name, self.seed);
+            let names = (pair.name, scenario.name.as_str());
             let told = ReportFailure::of(&run, &story, names, replay);
             let which = format!("seed {}", self.seed);
             let other = self.with_other_fence(pair, names);
@@ -245,7 +246,7 @@ impl Run {
             play(registry, std::slice::from_ref(scenario), Seeds::all(1, count), self.quiet)?;
         let report = pair.report(&found, Seeds::all(1, count));
         files.write_json(&report);
-        let title = format!("{} in {}, seeds 1 to {count}", self.protocol(), scenario.name);
+        let title = format!("{} in {}, seeds 1 to {count}", pair.name, scenario.name);
         let mut page = heading(terminal, &title);
         if let Some(partial) = report.partial {
             page += &format!("{}\n\n", terminal.wrap(&progress(partial, &report), 0));
@@ -263,7 +264,7 @@ impl Run {
                 let run = RepeatableRun::new(|record| lock.run(scenario, seed, record));
                 output::print("\n");
                 self.tell(&run, &self.story(&run, pair, false), pair, terminal);
-                let replay = calls.replay(&scenario.name, self.protocol(), seed);
+                let replay = calls.replay(&scenario.name, pair.name, seed);
                 output::print(&format!("{replay}\n"));
             }
             None if self.guarantee.as_deref().is_some_and(|asked| !held(asked))
@@ -314,8 +315,7 @@ impl Run {
             return;
         }
         let scenario = pair.scenario;
-        let title =
-            format!("{} in {}, seed {}", self.protocol(), scenario.name, run.outcome().seed);
+        let title = format!("{} in {}, seed {}", pair.name, scenario.name, run.outcome().seed);
         let mut page = format!("{}\n", terminal.paint(TextStyle::Bold, &title));
         for about in [&scenario.about, &scenario.source] {
             if !about.trim().is_empty() {

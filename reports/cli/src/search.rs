@@ -3,10 +3,11 @@
 mod page;
 
 use super::error::CliError;
+use super::named::library::{self, LibraryOptions};
+use super::note;
 use super::output::{self, Output};
 use super::run_budget::BudgetOptions;
 use super::stop::{runs_are_made, stop_runs_on_ctrl_c};
-use super::{named, note};
 use clap::{Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::exit::Exit;
@@ -20,7 +21,7 @@ use locklab_scenarios::scenario::KnownLocks;
 use locklab_scenarios::search::{
     self, BrokenPromise, Corpus, CorpusPlan, SearchFindings, SearchTask, chance_still_there,
 };
-use locklab_scenarios::shrink::{self, ChanceSource, USUAL_RUNS, shrink};
+use locklab_scenarios::shrink::{self, ChanceSource, shrink};
 use locklab_scenarios::sim::Recording;
 use std::ffi::OsStr;
 use std::ops::ControlFlow;
@@ -38,6 +39,8 @@ pub(super) struct Search {
     /// Lock to test (repeatable) [default: all]
     #[arg(long = "protocol", value_name = "PROTOCOL")]
     protocols: Vec<String>,
+    #[command(flatten)]
+    library: LibraryOptions,
     /// How long to search, such as `60s` or `1h` [default: 60s]
     #[arg(long, value_name = "TIME", value_parser = locklab_scenarios::sim::text::parse_duration, conflicts_with = "runs")]
     time: Option<Duration>,
@@ -109,7 +112,9 @@ struct Gone {
 
 impl Search {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
-        let registry = named::protocols(&self.protocols)?
+        let registry = self
+            .library
+            .select(&self.protocols)?
             .with_budget(self.budget)
             .within(self.run_budget.budget());
         let json = self.json.as_deref().map(Output::at).transpose()?;
@@ -289,7 +294,8 @@ impl Search {
                     false => ControlFlow::Continue(()),
                 }
             };
-            let shrunk = shrink(entry, scenario, &source, guarantee, USUAL_RUNS, &mut on_progress)
+            let max_runs = library::shrink_runs(entry.name());
+            let shrunk = shrink(entry, scenario, &source, guarantee, max_runs, &mut on_progress)
                 .map_err(CliError::asked)?;
             bar.finish_and_clear();
             (shrunk.scenario, shrunk.schedule, shrunk.outcome)

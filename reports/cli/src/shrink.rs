@@ -2,6 +2,7 @@
 
 use super::error::CliError;
 use super::named;
+use super::named::library::{self, LibraryOptions};
 use super::on_ctrl_c;
 use super::output;
 use super::run_budget::BudgetOptions;
@@ -10,8 +11,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::{is_watched, many};
 use locklab_scenarios::artifact::{self, Artifact};
-use locklab_scenarios::program;
-use locklab_scenarios::shrink::{self, ChanceSource, USUAL_RUNS, shrink};
+use locklab_scenarios::shrink::{self, ChanceSource, shrink};
 use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -23,11 +23,13 @@ pub(super) struct Shrink {
     /// Directory of the recorded failure; its files are overwritten
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// Approximate maximum number of runs
-    #[arg(long, value_name = "N", default_value_t = USUAL_RUNS)]
-    runs: u64,
+    /// Approximate maximum number of runs [default: 4000; 150 for an adapter]
+    #[arg(long, value_name = "N")]
+    runs: Option<u64>,
     #[command(flatten)]
     run_budget: BudgetOptions,
+    #[command(flatten)]
+    library: LibraryOptions,
     /// Do not print progress
     #[arg(long, short)]
     quiet: bool,
@@ -36,7 +38,7 @@ pub(super) struct Shrink {
 impl Shrink {
     pub(super) fn run(&self) -> Result<Exit, CliError> {
         output::folder_at(&self.folder)?;
-        let shelf = program::locks();
+        let shelf = self.library.for_artifact(&self.folder)?;
         let known = shelf.known().within(self.run_budget.budget());
         let artifact = Artifact::load(&self.folder, &known).map_err(CliError::asked)?;
         let stop = Arc::new(AtomicBool::new(false));
@@ -44,7 +46,8 @@ impl Shrink {
         let entry = shelf.entry(&artifact.finding.protocol).map_err(CliError::asked)?;
         let file = self.folder.join("scenario.toml");
         named::warn_of_lacked_settings((&file, &artifact.scenario), [entry]);
-        let bar = ProgressBar::with_draw_target(Some(self.runs), ProgressDrawTarget::hidden());
+        let max_runs = self.runs.unwrap_or_else(|| library::shrink_runs(entry.name()));
+        let bar = ProgressBar::with_draw_target(Some(max_runs), ProgressDrawTarget::hidden());
         if !self.quiet && is_watched() {
             bar.set_draw_target(ProgressDrawTarget::stderr());
             let template = "{bar:30} {pos} of at most {len} runs  {msg}";
@@ -62,7 +65,7 @@ impl Shrink {
         let source = ChanceSource::Schedule(artifact.schedule.clone());
         let guarantee = artifact.finding.guarantee;
         let scenario = artifact.scenario.clone().effective_for(entry.description());
-        let shrunk = shrink(entry, &scenario, &source, guarantee, self.runs, &mut on_progress)
+        let shrunk = shrink(entry, &scenario, &source, guarantee, max_runs, &mut on_progress)
             .map_err(CliError::asked)?;
         bar.finish_and_clear();
         let outcome = &shrunk.outcome;

@@ -1,0 +1,178 @@
+//! `--adapter` and `--server`: real lock libraries in virtual time, wherever a built-in lock can be
+//! used.
+
+#[cfg(unix)]
+mod open;
+#[cfg(unix)]
+mod used;
+
+use crate::error::CliError;
+use crate::{named, output};
+use clap::Args;
+use locklab_formats::terminal::many;
+use locklab_formats::visible::visible;
+use locklab_scenarios::artifact::Programs;
+use locklab_scenarios::program;
+use locklab_scenarios::registry::Registry;
+use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::shrink::USUAL_RUNS;
+use std::path::Path;
+
+/// The default number of seeds in a comparison with a library. Each run takes seconds.
+pub(crate) const DEFAULT_SEEDS: u64 = 5;
+
+/// The default number of runs for shrinking a failure of a library.
+const SHRINK_RUNS: u64 = 150;
+
+/// The number of changed files that a replay lists.
+const MAX_LISTED_FILES: usize = 5;
+
+/// The scenarios that a library runs by default: faults that are common in production.
+pub(crate) const STANDARD_SCENARIOS: [&str; 9] = [
+    "calm",
+    "gc-pause-past-lease",
+    "holder-crash",
+    "server-restart",
+    "cut-both-ways",
+    "clock-jump-forward",
+    "connection-reset",
+    "pause-and-reset",
+    "operator-flush",
+];
+
+/// Selects real lock libraries.
+#[derive(Args, Debug)]
+pub(crate) struct LibraryOptions {
+    /// Run a real lock library on real servers, in virtual time: a shipped adapter (`real --list`)
+    /// or the path of one
+    #[arg(long, value_name = "NAME_OR_PATH")]
+    adapter: Vec<String>,
+    /// The servers for --adapter: a shipped recipe or the path of one [default: the adapter's first]
+    #[arg(long, value_name = "RECIPE", requires = "adapter")]
+    server: Option<String>,
+}
+
+/// Returns true for `ADAPTER@RECIPE`, the name of a library in reports.
+pub(crate) fn is_library(name: &str) -> bool {
+    name.contains('@') && program::locks().entry(name).is_err()
+}
+
+/// Returns true if any of these locks is a library.
+pub(crate) fn any_in(registry: &Registry) -> bool {
+    registry.names().into_iter().any(is_library)
+}
+
+/// The default number of runs for shrinking a failure of this lock.
+pub(crate) fn shrink_runs(lock: &str) -> u64 {
+    if is_library(lock) { SHRINK_RUNS } else { USUAL_RUNS }
+}
+
+/// A scenario that is shipped for libraries, such as `connection-reset`.
+#[cfg(unix)]
+pub(super) fn scenario(name: &str, registry: &Registry) -> Option<Scenario> {
+    any_in(registry).then(|| locklab_scenarios::real::scenario(name).ok())?
+}
+
+impl LibraryOptions {
+    pub(crate) fn is_given(&self) -> bool {
+        !self.adapter.is_empty()
+    }
+
+    /// The named locks and the libraries of `--adapter`. Without either, all built-in locks.
+    pub(crate) fn select(&self, names: &[String]) -> Result<Registry, CliError> {
+        let (libraries, locks): (Vec<String>, Vec<String>) =
+            names.iter().cloned().partition(|name| is_library(name));
+        let only_libraries = locks.is_empty() && !(libraries.is_empty() && self.adapter.is_empty());
+        let registry = if only_libraries { Registry::empty() } else { named::protocols(&locks)? };
+        self.add_to(registry, &libraries)
+    }
+
+    /// The one lock of a command: the named one, or the library of `--adapter`.
+    pub(crate) fn select_one(&self, name: Option<&str>) -> Result<Registry, CliError> {
+        if self.adapter.len() > 1 {
+            return Err(CliError::asked("`--adapter` is given twice; `compare` runs several"));
+        }
+        match name {
+            Some(name) if !is_library(name) => {
+                program::locks().only(&[name]).map_err(CliError::asked)
+            }
+            _ => self.add_to(Registry::empty(), name.map(str::to_owned).as_slice()),
+        }
+    }
+
+    /// Adds the libraries of `--adapter`, and the shipped ones among `names`.
+    pub(crate) fn add_to(
+        &self,
+        mut registry: Registry,
+        names: &[String],
+    ) -> Result<Registry, CliError> {
+        for adapter in &self.adapter {
+            registry = open::by_arguments(registry, adapter, self.server.as_deref())?;
+        }
+        for name in names.iter().filter(|name| is_library(name)) {
+            if registry.entry(name).is_err() {
+                registry = open::by_name(registry, name)?;
+            }
+        }
+        Ok(registry)
+    }
+
+    /// The locks of this program, and the library of the artifact in this directory if it has one.
+    /// Warns if the library's programs are not the recorded ones.
+    pub(crate) fn for_artifact(&self, directory: &Path) -> Result<Registry, CliError> {
+        let registry = program::locks().clone();
+        let Some(recorded) = Programs::load(directory).map_err(CliError::asked)? else {
+            return match self.adapter.is_empty() {
+                true => Ok(registry),
+                false => Err(CliError::asked("`--adapter` needs the artifact of a library")),
+            };
+        };
+        let registry = match self.adapter.as_slice() {
+            [] => open::recorded(registry, &recorded)?,
+            _ => self.add_to(registry, &[])?,
+        };
+        let libraries = registry.entries().iter().filter(|entry| is_library(entry.name()));
+        for current in libraries.filter_map(|entry| entry.build(&Scenario::default()).programs()) {
+            warn_of_changes(&recorded, &current);
+        }
+        Ok(registry)
+    }
+}
+
+fn warn_of_changes(recorded: &Programs, current: &Programs) {
+    let changed = recorded.differences(current);
+    if changed.is_empty() {
+        return;
+    }
+    let listed = changed.iter().take(MAX_LISTED_FILES);
+    let listed: String = listed.map(|path| format!("\n  {}", visible(path))).collect();
+    output::tell(&format!(
+        "warning: the programs differ from the recorded ones in {} (recorded: {}, now: {}), so the \
+         run may differ too{listed}",
+        many(changed.len(), "file"),
+        visible(&recorded.library),
+        visible(&current.library),
+    ));
+}
+
+/// Adapters need Unix processes.
+#[cfg(not(unix))]
+mod open {
+    use super::{CliError, Programs, Registry};
+
+    pub(super) fn by_arguments(
+        _: Registry,
+        _: &str,
+        _: Option<&str>,
+    ) -> Result<Registry, CliError> {
+        Err(CliError::asked("adapters run in virtual time only on Linux x86-64; use WSL 2 or a VM"))
+    }
+
+    pub(super) fn by_name(registry: Registry, name: &str) -> Result<Registry, CliError> {
+        by_arguments(registry, name, None)
+    }
+
+    pub(super) fn recorded(registry: Registry, programs: &Programs) -> Result<Registry, CliError> {
+        by_arguments(registry, &programs.adapter, None)
+    }
+}

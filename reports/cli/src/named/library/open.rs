@@ -1,0 +1,92 @@
+//! Finds a library by its arguments, its name or an artifact, and adds it to a registry.
+//!
+//! Adapters and recipes contain commands. Files such as baselines and artifacts are untrusted, so
+//! they can select only shipped ones, or paths that the user has [used](super::used) before.
+
+use super::used;
+use crate::error::CliError;
+use crate::output;
+use locklab_formats::ReplayCommands;
+use locklab_formats::visible::visible;
+use locklab_scenarios::artifact::Programs;
+use locklab_scenarios::program;
+use locklab_scenarios::real::{self, Site, VirtualLibrary};
+use locklab_scenarios::registry::Registry;
+
+/// Adds the library that `--adapter` and `--server` select.
+pub(super) fn by_arguments(
+    registry: Registry,
+    adapter_argument: &str,
+    server_argument: Option<&str>,
+) -> Result<Registry, CliError> {
+    let adapter = real::adapter(adapter_argument).map_err(CliError::asked)?;
+    let server = server_argument.or(adapter.about.servers.first().map(String::as_str));
+    let recipe = real::recipe(server.unwrap_or_default()).map_err(CliError::asked)?;
+    let name = VirtualLibrary::name_of(&adapter, &recipe);
+    if name.contains(['/', '\0']) {
+        return Err(CliError::asked(format!(
+            "`{}` is used in file names: remove `/` from the `name` of the adapter or recipe",
+            visible(&name)
+        )));
+    }
+    if registry.entry(&name).is_ok() {
+        return Err(CliError::asked(format!(
+            "two adapters are named `{}`: give each its own `name` in adapter.toml",
+            visible(&adapter.about.name)
+        )));
+    }
+    let arguments = arguments(adapter_argument, server_argument);
+    VirtualLibrary::check_platform().map_err(|why| {
+        let real = format!("{} real{}", program::call(), arguments.trim_start_matches("--adapter"));
+        CliError::asked(format!("{why}\n  help: `{real}` runs the adapter in wall-clock time"))
+    })?;
+    let executable = std::env::current_exe()
+        .map_err(|error| CliError::asked(format!("cannot find this program: {error}")))?;
+    let site = Site::new(&executable).map_err(CliError::asked)?;
+    let warn = |problem: &str| output::tell(&format!("warning: {problem}"));
+    let library = VirtualLibrary::open(site, (adapter, recipe), warn).map_err(CliError::asked)?;
+    let (adapter, server) = library.sources();
+    // `--protocol NAME` selects a shipped library, also in a report that is merged elsewhere.
+    if !is_shipped(&adapter, &server) {
+        used::record(&adapter, &server);
+        program::set_lock_arguments(&name, arguments);
+    }
+    Ok(library.add_to(registry))
+}
+
+/// Adds the shipped library with the name `ADAPTER@RECIPE`.
+pub(super) fn by_name(registry: Registry, name: &str) -> Result<Registry, CliError> {
+    match name.split_once('@') {
+        Some((adapter, server)) if is_shipped(adapter, server) => {
+            by_arguments(registry, adapter, Some(server))
+        }
+        _ => Err(CliError::asked(format!(
+            "`{}` is not a shipped adapter on a shipped server recipe\n  help: select your own \
+             with `--adapter PATH` and `--server RECIPE`; `{} real --list` lists the shipped ones",
+            visible(name),
+            program::call()
+        ))),
+    }
+}
+
+/// Adds the library of an artifact.
+pub(super) fn recorded(registry: Registry, programs: &Programs) -> Result<Registry, CliError> {
+    let Programs { adapter, server, .. } = programs;
+    if is_shipped(adapter, server) || used::contains(adapter, server) {
+        return by_arguments(registry, adapter, Some(server));
+    }
+    Err(CliError::asked(format!(
+        "the artifact names an adapter or recipe that you have not run on this machine\n  help: if \
+         you trust it, add `{}`",
+        arguments(adapter, Some(server))
+    )))
+}
+
+fn is_shipped(adapter: &str, server: &str) -> bool {
+    real::adapters().iter().any(|it| it.about.name == adapter) && real::recipe_text(server).is_ok()
+}
+
+fn arguments(adapter: &str, server: Option<&str>) -> String {
+    let server = server.map(|server| format!(" --server {}", ReplayCommands::quote(server)));
+    format!("--adapter {}{}", ReplayCommands::quote(adapter), server.unwrap_or_default())
+}

@@ -1,0 +1,189 @@
+//! `--adapter` from the command line, with the lock of `examples/small-lock.rs`.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_locklab");
+
+/// A short scenario in which the holder pauses for longer than its lease.
+const PAUSE: &str = r#"
+name = "pause"
+fencing = "none"
+heal_at = "4s"
+settle = "3s"
+progress_within = "2s"
+[lock]
+lease = "1s"
+[[fault]]
+when = { event = "checked" }
+pause = { target = "subject", for = "2500ms" }
+"#;
+
+/// A directory with an adapter in `small/`, its server recipe, and `pause.toml`.
+struct Project(tempfile::TempDir);
+
+impl Project {
+    /// `script` is a shell command that runs the adapter, with the small lock's program as `$0`.
+    /// The adapter promises mutual exclusion during pauses of any length, which is wrong.
+    fn new(script: &str) -> Self {
+        let project = Self(tempfile::tempdir().unwrap());
+        let program = Path::new(PROGRAM).with_file_name("examples").join("small-lock");
+        assert!(program.exists(), "build {} first", program.display());
+        for directory in ["small", "tmp"] {
+            fs::create_dir(project.path(directory)).unwrap();
+        }
+        let adapter = format!(
+            r#"name = "small"
+            command = ["sh", "-c", {script:?}, {program:?}]
+            servers = [{:?}]
+            [[promise]]
+            guarantee = "mutual-exclusion"
+            assumes = {{ hold-at-most = "60% of the lease", delay-at-most = "10% of the lease" }}"#,
+            project.path("servers.toml")
+        );
+        let servers = format!(
+            r#"name = "one"
+            [[process]]
+            name = "small"
+            version = ["true"]
+            start = [{program:?}, "server", "{{port}}"]
+            ready = {{ ask = "owner x\n", hears = "-" }}"#
+        );
+        project.write("small/adapter.toml", &adapter);
+        project.write("servers.toml", &servers);
+        project.write("pause.toml", PAUSE);
+        project
+    }
+
+    fn plain() -> Self {
+        Self::new("exec $0 adapter")
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        fs::write(self.path(name), text).unwrap();
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap()
+    }
+
+    /// Runs Locklab in a subdirectory, checks its exit code and that it cleans up, and returns its
+    /// output with single spaces.
+    fn run_in(&self, directory: &str, arguments: &str, code: i32) -> String {
+        let mut command = Command::new(PROGRAM);
+        command.args(arguments.split(' ')).current_dir(self.path(directory)).stdin(Stdio::null());
+        command.env("TMPDIR", self.path("tmp")).env("XDG_CACHE_HOME", self.path("cache"));
+        let output = command.output().unwrap();
+        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        assert_eq!(output.status.code(), Some(code), "{arguments}:\n{text}");
+        assert_eq!(fs::read_dir(self.path("tmp")).unwrap().count(), 0, "files were left behind");
+        text.split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
+    fn run(&self, arguments: &str, code: i32) -> String {
+        self.run_in(".", arguments, code)
+    }
+}
+
+#[track_caller]
+fn assert_contains(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "{part:?} is not in: {text}");
+    }
+}
+
+#[test]
+fn the_story_shows_the_lost_update_with_requests_and_stderr() {
+    let project =
+        Project::new(r#"while read -r it; do echo busy >&2; echo "$it"; done | $0 adapter"#);
+    let story = project.run("run pause.toml --adapter small", 1);
+    assert_contains(&story, &["take L1 c1-1 1000", "stderr: busy", "overwrote version"]);
+}
+
+#[test]
+fn a_seed_gives_the_same_trace_from_any_directory() {
+    let project = Project::plain();
+    project.run("run pause.toml --adapter small --seed 7 --trace one", 1);
+    project.run_in("small", "run ../pause.toml --adapter . --seed 7 --trace ../two", 1);
+    project.run("run pause.toml --adapter small --seed 8 --trace other", 1);
+    assert!(project.read("one") == project.read("two"));
+    assert!(project.read("one") != project.read("other"));
+}
+
+#[test]
+fn a_failure_that_does_not_repeat_is_reported_with_the_first_different_call() {
+    // After `init`, the adapter depends on a file that outlives the run.
+    let project =
+        Project::new(r#"read -r it; echo x >> runs; cat runs >&2; (echo "$it"; cat) | $0 adapter"#);
+    let output = project.run("run pause.toml --adapter small --quiet", 1);
+    assert_contains(&output, &["the run is not deterministic: ", "(not reproducible"]);
+}
+
+#[test]
+fn a_run_without_a_grant_is_not_a_pass() {
+    let project = Project::new("exec $0 adapter --mistake says-nothing");
+    project.write("calm.toml", "name = \"quiet\"\nheal_at = \"1s\"\n");
+    let output = project.run("run calm.toml --adapter small", 3);
+    assert_contains(&output, &["no lock was granted"]);
+}
+
+#[test]
+fn an_adapter_that_exits_or_floods_is_named() {
+    for (mistake, message) in [("exits", "exited unexpectedly"), ("floods", "as c1")] {
+        let project = Project::new(&format!("exec $0 adapter --mistake {mistake}"));
+        let code = if mistake == "exits" { 3 } else { 2 };
+        let output = project.run("run pause.toml --adapter small", code);
+        assert_contains(&output, &["adapter `small`", message]);
+    }
+}
+
+#[test]
+fn both_modes_reject_an_unsupported_fault_by_name() {
+    let project = Project::plain();
+    let fault = "[[fault]]\nwhen = \"1s\"\ndisk-stall = { target = \"servers\", for = \"1s\" }";
+    project.write("stall.toml", &format!("name = \"stall\"\n{fault}"));
+    for arguments in ["run stall.toml --adapter small", "real small --scenario stall.toml"] {
+        assert_contains(&project.run(arguments, 2), &["`disk-stall` cannot be injected"]);
+    }
+}
+
+#[test]
+fn shards_merge_into_the_whole_and_the_gate_repeats_it() {
+    let project = Project::plain();
+    let compare = "compare --adapter small --scenario pause.toml --seeds 2 --json";
+    project.run(&format!("{compare} whole.json"), 1);
+    project.run(&format!("{compare} 1.json --shard 1/2"), 0);
+    project.run(&format!("{compare} 2.json --shard 2/2"), 0);
+    project.run("merge 1.json 2.json -o merged.json", 1);
+    assert!(project.read("merged.json") == project.read("whole.json"));
+    assert_contains(&project.read("whole.json"), &["run pause.toml --adapter small --seed 1"]);
+    project.run("gate --baseline baseline.json --json whole.json --update", 0);
+    assert_contains(&project.run("gate --baseline baseline.json", 2), &["--adapter PATH"]);
+    project.run("gate --baseline baseline.json --adapter small", 0);
+}
+
+#[test]
+fn a_finding_shrinks_and_replays_exactly() {
+    let project = Project::plain();
+    project.run("search --adapter small --first-seed 1 --runs 8 --no-shrink", 1);
+    let finding = "findings/small@one-mutual-exclusion";
+    project.run(&format!("shrink {finding} --runs 12"), 0);
+    assert!(project.read(&format!("{finding}/scenario.toml")).matches("[[fault]]").count() <= 3);
+    let replay = project.run_in("small", &format!("replay ../{finding}"), 1);
+    assert!(!replay.contains("differ"), "{replay}");
+
+    project.write("servers.toml", &(project.read("servers.toml") + "\n# edited"));
+    let replay = project.run(&format!("replay {finding} --quiet"), 1);
+    assert_contains(&replay, &["the programs differ", "servers.toml"]);
+
+    // An artifact from someone else must not choose the program that runs.
+    fs::remove_dir_all(project.path("cache")).unwrap();
+    assert_contains(&project.run(&format!("replay {finding}"), 2), &["if you trust it"]);
+}
