@@ -6,6 +6,7 @@
 //! break there is a fault of the lock or of this laboratory.
 
 use locklab_protocols::text::UsageError;
+use locklab_protocols::text::percent::Percent;
 mod pace;
 mod reach;
 #[cfg(test)]
@@ -252,8 +253,10 @@ fn share(
     let network = &scenario.network;
     let links = network.links.iter().map(|link| (link.loss_percent, link.duplicate_percent));
     let all = links.chain([(network.loss_percent, network.duplicate_percent)]);
-    match all.map(of).max() {
-        Some(percent) if percent > most => Err(format!("{percent} % of the messages {what}")),
+    match all.map(of).map(Percent::from_field).max() {
+        Some(percent) if percent > Percent::whole(most) => {
+            Err(format!("{percent} % of the messages {what}"))
+        }
         _ => Ok(()),
     }
 }

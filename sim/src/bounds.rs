@@ -1,6 +1,7 @@
 //! Valid ranges of the numbers in a scenario file, shared by validation and documentation.
 
 use locklab_core::text::UsageError;
+use locklab_core::text::percent::Percent;
 
 /// A number in a scenario file, and its bounds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,6 +29,12 @@ impl NumberBounds {
     /// Returns a sentence with the key, the value and the bounds, if the value is beyond them.
     pub fn check(&self, number: impl Into<u64>) -> Result<(), UsageError> {
         let (number, Self { least, most, .. }) = (number.into(), self);
+        if let Some(field) = u32::try_from(number).ok().filter(|_| self.allows_fractions()) {
+            let percent = Percent::from_field(field);
+            // Rounding up admits the fractions between 0 and a minimum of 1.
+            let is_within = (*least..=*most).contains(&percent.ceil().into());
+            return if is_within { Ok(()) } else { Err(self.refusal(&percent.to_string()).into()) };
+        }
         if (*least..=*most).contains(&number) {
             return Ok(());
         }
@@ -37,7 +44,17 @@ impl NumberBounds {
     /// Returns the sentence that refuses a number.
     pub fn refusal(&self, number: &str) -> String {
         let (key, Self { least, most, .. }) = (self.key(), self);
-        format!("`{key}` is {number}, but must be an integer from {least} to {most}")
+        let allowed = match (self.allows_fractions(), least) {
+            (true, 0) => "a percentage from 0 to".to_owned(),
+            (true, _) => "a percentage above 0 and at most".to_owned(),
+            (false, _) => format!("an integer from {least} to"),
+        };
+        format!("`{key}` is {number}, but must be {allowed} {most}")
+    }
+
+    /// Returns true if the number is a [percentage field](Percent::from_field).
+    fn allows_fractions(&self) -> bool {
+        self.key().ends_with("percent")
     }
 }
 

@@ -7,6 +7,7 @@
 //! implemented here so that a dependency update cannot change a run.
 
 use locklab_core::stable_hash::StableHasher;
+use locklab_core::text::percent::Percent;
 use locklab_core::time::nanos;
 use rand_xoshiro::Xoshiro256PlusPlus;
 use rand_xoshiro::rand_core::{Rng, SeedableRng};
@@ -68,10 +69,16 @@ impl Chance {
         Duration::from_nanos(self.between(least, most))
     }
 
-    /// True in so many of a hundred cases.
+    /// Returns true with the probability in a [percentage field](Percent::from_field).
     #[inline]
     pub fn percent(&mut self, percent: u32) -> bool {
-        percent > 0 && self.below(100) < u64::from(percent)
+        let exact = Percent::from_field(percent);
+        match percent {
+            0 => false,
+            // Recorded seeds depend on this draw for whole percentages.
+            _ if exact.is_whole() => self.below(100) < u64::from(exact.ceil()),
+            _ => self.below(Percent::ALL.ppm()) < exact.ppm(),
+        }
     }
 
     /// A number in (0, 1], in steps of 2^-53.
@@ -111,5 +118,8 @@ mod tests {
         let mut chance = Chance::new(7, &"test");
         assert!((0..1000).all(|_| !chance.percent(0)));
         assert!((0..1000).all(|_| chance.percent(100)));
+        let half = Percent::from_ppm(5_000).to_field();
+        let hits = (0..100_000).filter(|_| chance.percent(half)).count();
+        assert!((400..600).contains(&hits), "{hits}");
     }
 }

@@ -6,6 +6,7 @@
 
 use crate::text::SignedDuration;
 use locklab_core::contract::{Clock, Reading};
+use locklab_core::text::percent::Percent;
 use locklab_core::time::{Time, nanos};
 use serde::{Deserialize, Serialize};
 
@@ -20,13 +21,22 @@ struct Line {
     rate_percent: u32,
 }
 
+fn ppm(rate_percent: u32) -> u128 {
+    Percent::from_field(rate_percent).ppm().into()
+}
+
+/// The nanoseconds that a clock with this rate counts while `passed` true nanoseconds pass.
+fn counted(passed: u64, rate_percent: u32) -> u128 {
+    u128::from(passed) * ppm(rate_percent) / ppm(100)
+}
+
 impl Line {
     fn read(self, now: Time) -> u64 {
         let passed = now.0.saturating_sub(self.since.0);
         if self.rate_percent == 100 {
             return self.shown.saturating_add(passed);
         }
-        let counted = u128::from(passed) * u128::from(self.rate_percent) / 100;
+        let counted = counted(passed, self.rate_percent);
         self.shown.saturating_add(u64::try_from(counted).unwrap_or(u64::MAX))
     }
 
@@ -38,7 +48,7 @@ impl Line {
             (0, _) => 0,
             (_, 0) => return None,
             (missing, rate) => {
-                let passed = (u128::from(missing) * 100).div_ceil(u128::from(rate));
+                let passed = (u128::from(missing) * ppm(100)).div_ceil(ppm(rate));
                 u64::try_from(passed).ok()?
             }
         };
@@ -114,7 +124,7 @@ impl Clocks {
     /// The wall clock goes on, set forward by the time that it missed.
     pub fn thaw(&mut self, now: Time) {
         self.frozen = false;
-        let missed = u128::from(now.0 - self.wall.since.0) * u128::from(self.rate_percent) / 100;
+        let missed = counted(now.0 - self.wall.since.0, self.rate_percent);
         let shown = self.wall.shown.saturating_add(u64::try_from(missed).unwrap_or(u64::MAX));
         let rate = self.rate_percent;
         self.wall.bend(now, shown, rate);
@@ -143,6 +153,15 @@ mod tests {
         let deadline = Reading(clocks.read(Clock::Monotonic, at(10)).0 + 11 * SECOND);
         assert_eq!(clocks.due(Clock::Monotonic, deadline), Some(at(20)));
         assert_eq!(clocks.read(Clock::Monotonic, at(20)), deadline);
+    }
+
+    #[test]
+    fn a_rate_may_have_a_fraction() {
+        let mut clocks = Clocks::default();
+        clocks.set_rate(at(0), Percent::from_ppm(1_000_100).to_field());
+        let reading = Reading(10_001 * SECOND);
+        assert_eq!(clocks.read(Clock::Monotonic, at(10_000)), reading);
+        assert_eq!(clocks.due(Clock::Monotonic, reading), Some(at(10_000)));
     }
 
     #[test]

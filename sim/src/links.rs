@@ -103,7 +103,9 @@ impl Links {
     /// Says whether messages get lost or doubled on some link without any fault.
     pub fn disturbed(&self) -> bool {
         let qualities = self.special.iter().map(|(.., quality)| quality).chain([&self.usual]);
-        qualities.into_iter().any(|quality| quality.loss_percent + quality.duplicate_percent > 0)
+        qualities
+            .into_iter()
+            .any(|quality| quality.loss_percent > 0 || quality.duplicate_percent > 0)
     }
 
     /// The behaviour of a link by itself.

@@ -1,4 +1,6 @@
 //! The network model: message delay and loss.
+//!
+//! Percentage fields encode fractions. Read them with [`percent::Percent::from_field`].
 
 mod delay;
 mod topology;
@@ -7,6 +9,7 @@ pub use delay::Delay;
 pub use topology::{KnownTopology, RoundTrips, Topology};
 
 use crate::target::Targets;
+use locklab_core::text::percent;
 use serde::{Deserialize, Serialize};
 
 /// The behaviour of the links when no fault is on them.
@@ -18,11 +21,11 @@ pub struct Network {
     /// The places of the nodes, and how long messages take between them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub topology: Option<Topology>,
-    /// The number of messages of a hundred that are lost.
-    #[serde(skip_serializing_if = "is_zero")]
+    /// The percentage of messages that are lost, such as 2, 0.5 or "2%".
+    #[serde(skip_serializing_if = "is_zero", with = "percent")]
     pub loss_percent: u32,
-    /// The number of messages of a hundred that arrive twice.
-    #[serde(skip_serializing_if = "is_zero")]
+    /// The percentage of messages that are duplicated, such as 2, 0.5 or "2%".
+    #[serde(skip_serializing_if = "is_zero", with = "percent")]
     pub duplicate_percent: u32,
     /// Links that are different; the last one that fits counts.
     #[serde(rename = "link", skip_serializing_if = "Vec::is_empty")]
@@ -41,11 +44,11 @@ pub struct Link {
     pub to: Targets,
     /// The time that a message takes.
     pub delay: Delay,
-    /// The number of messages of a hundred that are lost.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    /// The percentage of messages that are lost, such as 2, 0.5 or "2%".
+    #[serde(default, skip_serializing_if = "is_zero", with = "percent")]
     pub loss_percent: u32,
-    /// The number of messages of a hundred that arrive twice.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    /// The percentage of messages that are duplicated, such as 2, 0.5 or "2%".
+    #[serde(default, skip_serializing_if = "is_zero", with = "percent")]
     pub duplicate_percent: u32,
 }
 

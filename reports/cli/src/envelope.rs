@@ -16,6 +16,7 @@ use locklab_formats::exit::Exit;
 use locklab_formats::html;
 use locklab_formats::terminal::{Terminal, is_watched};
 use locklab_protocols::contract::Guarantee;
+use locklab_protocols::text::percent;
 use locklab_scenarios::envelope::{
     Measure, ProbeVerdict, PromiseExtent, ScalableFault, ToleranceSearch, border, promised,
 };
@@ -50,7 +51,7 @@ pub(super) struct Envelope {
     over: Vec<String>,
     /// Below which share of the time, in percent, a lock does not count as available: of the time
     /// in which a client waits, that in which it is granted within the bound
-    #[arg(long, value_name = "PERCENT", default_value_t = 90, value_parser = value_parser!(u32).range(1..=100))]
+    #[arg(long, value_name = "PERCENT", default_value_t = 90, value_parser = availability)]
     availability: u32,
     /// Number of seeds that each amount is run with
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u64).range(1..=100_000))]
@@ -81,6 +82,13 @@ fn guarantees() -> PossibleValuesParser {
 
 fn faults() -> PossibleValuesParser {
     PossibleValuesParser::new(ScalableFault::ALL.into_iter().map(ScalableFault::name))
+}
+
+fn availability(text: &str) -> Result<u32, String> {
+    match percent::parse_whole(text)? {
+        percent @ 1..=100 => Ok(percent),
+        _ => Err("the availability must be from 1 to 100 percent".to_owned()),
+    }
 }
 
 impl Envelope {

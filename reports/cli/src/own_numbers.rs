@@ -2,9 +2,10 @@
 
 use super::error::CliError;
 use super::{named, output};
-use clap::{Args, value_parser};
+use clap::Args;
 use locklab_formats::ReplayCommands;
 use locklab_formats::advice::find_danger;
+use locklab_protocols::text::percent::Percent;
 use locklab_scenarios::envelope::ScalableFault;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::{OwnNumbers, Scenario};
@@ -29,8 +30,8 @@ pub(super) struct SystemOptions {
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     rtt: Option<Duration>,
     /// By how many percent clocks of servers are fast, and those of clients slow
-    #[arg(long, value_name = "PERCENT", value_parser = value_parser!(u32).range(1..=99))]
-    clock_rate: Option<u32>,
+    #[arg(long, value_name = "PERCENT", value_parser = clock_rate)]
+    clock_rate: Option<Percent>,
 }
 
 /// The numbers of a system, of its lock, and how long its processes stand still.
@@ -47,10 +48,19 @@ pub(super) struct OwnNumberOptions {
     pause: Option<Duration>,
 }
 
+fn clock_rate(text: &str) -> Result<Percent, String> {
+    let rate: Percent = text.parse()?;
+    if rate.ppm() == 0 || rate >= Percent::ALL {
+        return Err("the error of a clock rate must be above 0 and below 100 percent".to_owned());
+    }
+    Ok(rate)
+}
+
 impl SystemOptions {
     /// The numbers that they say, with this lease.
     pub(super) fn with_lease(&self, lease: Option<Duration>) -> OwnNumbers {
         let Self { hold, rtt, clock_rate } = *self;
+        let clock_rate = clock_rate.map(Percent::to_field);
         OwnNumbers { lease, hold, round_trip: rtt, pause: None, clock_rate }
     }
 }
@@ -197,7 +207,9 @@ pub(super) fn yours(numbers: &OwnNumbers, over: ScalableFault) -> Option<u64> {
         ScalableFault::Distance => numbers.round_trip.map(millis),
         ScalableFault::ClockRate
         | ScalableFault::ClientClockRate
-        | ScalableFault::CutOffClockRate => numbers.clock_rate.map(u64::from),
+        | ScalableFault::CutOffClockRate => {
+            numbers.clock_rate.map(|rate| Percent::from_field(rate).ceil().into())
+        }
         ScalableFault::ClockJump
         | ScalableFault::ClientClockJump
         | ScalableFault::Delay
@@ -216,12 +228,14 @@ pub(super) fn options(numbers: &OwnNumbers) -> String {
         let text = humantime::format_duration(time).to_string().replace(' ', "");
         Some(format!(" --{name} {text}"))
     });
+    let clock_rate = clock_rate.map(Percent::from_field);
     times.chain(clock_rate.map(|percent| format!(" --clock-rate {percent}"))).collect()
 }
 
 /// The numbers as people say them.
 pub(super) fn in_words(numbers: &OwnNumbers) -> String {
     let OwnNumbers { lease, hold, round_trip, pause, clock_rate } = *numbers;
+    let clock_rate = clock_rate.map(Percent::from_field);
     let time =
         |text: &str, time: Option<Duration>| time.map(|time| format!("{text} {}", span(time)));
     let all = [

@@ -10,6 +10,7 @@ use super::{longest_section, slowest};
 use crate::scenario::Scenario;
 use locklab_protocols::application::Arrivals;
 use locklab_protocols::contract::Pace;
+use locklab_protocols::text::percent::Percent;
 use std::time::Duration;
 
 /// The number of turns for each client that nearly all waits are over in, where chance picks the next
@@ -113,11 +114,11 @@ fn change(pace: Pace, scenario: &Scenario) -> Result<Duration, String> {
     Ok(data.saturating_add(lock).saturating_add(sync.saturating_mul(syncs)))
 }
 
-/// The share of messages that are lost on the worst link, in percent.
+/// The percentage of messages that are lost on the worst link, rounded up.
 fn lost(scenario: &Scenario) -> Result<u32, String> {
     let network = &scenario.network;
-    let losses = network.links.iter().map(|link| link.loss_percent);
-    match losses.fold(network.loss_percent, u32::max) {
+    let losses = network.links.iter().map(|link| link.loss_percent).chain([network.loss_percent]);
+    match losses.map(|lost| Percent::from_field(lost).ceil()).fold(0, u32::max) {
         lost if lost < 100 => Ok(lost),
         _ => Err("all messages are lost".to_owned()),
     }

@@ -123,6 +123,8 @@ fn the_usual_loss_of_messages() {
     kept(most, "network = { loss_percent = 5 }");
     let why = "no link usually loses over 5 % of its messages: 6 % of the messages are lost";
     broken(most, "network = { loss_percent = 6 }", why);
+    kept(most, "network = { loss_percent = 4.5 }");
+    broken(most, "network = { loss_percent = 5.5 }", &why.replace("6 %", "5.5 %"));
 }
 
 #[test]

@@ -124,9 +124,9 @@ pub(super) struct WorkloadForm {
     locks_at_once: Spanned<u32>,
     order: OrderForm,
     depth: Spanned<u32>,
-    #[serde(skip_serializing_if = "is_none")]
+    #[serde(skip_serializing_if = "is_none", deserialize_with = "super::placed::whole_percent")]
     reads: Spanned<u32>,
-    #[serde(skip_serializing_if = "is_none")]
+    #[serde(skip_serializing_if = "is_none", deserialize_with = "super::placed::whole_percent")]
     upgrades: Spanned<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     purpose: Option<Purpose>,

@@ -15,7 +15,7 @@
 use super::bounds::{READS, SECTIONS};
 use super::error::FormError;
 use super::lock::{self, KnownLocks, LockForm, LockSettings};
-use super::placed::{Lasts, within};
+use super::placed::{Lasts, some_percent, within};
 use super::{Scenario, span};
 use locklab_protocols::application::Workload;
 use locklab_protocols::contract::{Side, Span};
@@ -107,7 +107,7 @@ pub(super) struct ClientForm {
     retry: Option<SpanForm>,
     #[serde(skip_serializing_if = "Option::is_none")]
     works_on: Option<Lasts>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some_percent", default)]
     reads: Option<Spanned<u32>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     sections: Option<Spanned<u32>>,

@@ -7,6 +7,7 @@
 use super::{KnownLocks, Scenario, at};
 use locklab_protocols::contract::Span;
 use locklab_protocols::id::ClientId;
+use locklab_protocols::text::percent::Percent;
 use locklab_sim::fault::{ClockRate, FaultDuration, FaultSpec, StrikeTime, Target};
 use locklab_sim::network::Delay;
 use std::time::Duration;
@@ -32,6 +33,7 @@ pub struct OwnNumbers {
     /// The duration of every pause of a process.
     pub pause: Option<Duration>,
     /// By how many percent clocks of servers are fast and those of clients slow.
+    /// Read it with [`Percent::from_field`].
     pub clock_rate: Option<u32>,
 }
 
@@ -104,13 +106,15 @@ impl OwnNumbers {
         }
         if let Some(percent) = self.clock_rate {
             scenario.faults.retain(|fault| !matches!(fault.kind, FaultSpec::ClockRate(_)));
-            let rate = |target: Target, percent| {
+            let (all, error) = (Percent::ALL.ppm(), Percent::from_field(percent).ppm());
+            let rate = |target: Target, ppm| {
+                let percent = Percent::from_ppm(ppm).to_field();
                 let lasting = FaultDuration::UntilHeal;
                 FaultSpec::ClockRate(ClockRate { target: target.into(), percent, lasting })
             };
             scenario = scenario
-                .fault(at(Duration::ZERO), rate(Target::Servers, 100 + percent))
-                .fault(at(Duration::ZERO), rate(Target::Clients, 100 - percent));
+                .fault(at(Duration::ZERO), rate(Target::Servers, all + error))
+                .fault(at(Duration::ZERO), rate(Target::Clients, all.saturating_sub(error)));
         }
         scenario
     }

@@ -1,9 +1,10 @@
 //! Values that keep their source spans for error messages.
 
 use super::error::FormError;
+use locklab_protocols::text::percent;
 use locklab_sim::bounds::NumberBounds;
 use locklab_sim::text::duration;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use toml::Spanned;
@@ -15,6 +16,23 @@ pub(super) type Named<T> = BTreeMap<Spanned<String>, Spanned<T>>;
 #[derive(Clone, Copy, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(super) struct Lasts(#[serde(with = "duration")] pub(super) Duration);
+
+/// Deserializes a whole percentage, with or without a percent sign.
+pub(super) fn whole_percent<'de, D: Deserializer<'de>>(from: D) -> Result<Spanned<u32>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(transparent)]
+    struct Whole(#[serde(deserialize_with = "percent::deserialize_whole")] u32);
+
+    let whole = Spanned::<Whole>::deserialize(from)?;
+    Ok(Spanned::new(whole.span(), whole.into_inner().0))
+}
+
+/// [`whole_percent`] for an optional key.
+pub(super) fn some_percent<'de, D: Deserializer<'de>>(
+    from: D,
+) -> Result<Option<Spanned<u32>>, D::Error> {
+    whole_percent(from).map(Some)
+}
 
 /// A value without a place.
 pub(super) fn placed<T>(value: T) -> Spanned<T> {

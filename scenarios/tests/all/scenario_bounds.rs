@@ -41,10 +41,13 @@ fn numbers_beyond_their_bounds_are_refused() {
             let text = with_number(path, beyond);
             let before = text.split(&format!("{key} = {beyond}")).next().unwrap_or_default();
             let line = 2 + before.matches('\n').count();
-            let expected = format!(
-                "some.toml:{line}: `{key}` is {beyond}, but must be an integer from {least} to \
-                 {most}"
-            );
+            let allowed = match (key.ends_with("percent"), least) {
+                (true, 0) => "a percentage from 0 to".to_owned(),
+                (true, _) => "a percentage above 0 and at most".to_owned(),
+                (false, _) => format!("an integer from {least} to"),
+            };
+            let expected =
+                format!("some.toml:{line}: `{key}` is {beyond}, but must be {allowed} {most}");
             assert_eq!(complaint(&text), expected);
         }
         if least > 0 {
@@ -165,5 +168,17 @@ fn durations_beyond_their_bounds_are_refused() {
         if least != "0s" {
             assert!(complaint(&with("0s")).starts_with("some.toml:"), "{path}");
         }
+    }
+}
+
+#[test]
+fn fractional_percentages_are_bounded_and_survive_a_round_trip() {
+    for bounds in numbers().filter(|bounds| bounds.key().ends_with("percent")) {
+        let text = format!("name = \"some\"\n{}", with_number(bounds.path, "\"0.25%\""));
+        let written = Scenario::from_toml("some.toml", &text).expect(bounds.path).to_toml();
+        assert!(written.contains(&format!("{} = 0.25", bounds.key())), "{written}");
+        assert_eq!(Scenario::from_toml("some.toml", &written).expect("valid").to_toml(), written);
+        let beyond = format!("{}.5", bounds.most);
+        assert!(complaint(&with_number(bounds.path, &beyond)).contains(&format!("is {beyond},")));
     }
 }

@@ -510,7 +510,7 @@ fn a_fault_says_when_and_whom() {
         ),
         (
             "[network]\nloss_percent = 101",
-            "some.toml:3: `loss_percent` is 101, but takes a whole number from 0 to 100",
+            "some.toml:3: `loss_percent` is 101, but must be a percentage from 0 to 100",
         ),
     ];
     for (rest, expected) in complaints {

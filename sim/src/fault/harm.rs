@@ -5,6 +5,7 @@ use super::kinds::{Cut, FaultSpec};
 use super::lasting::FaultDuration;
 use crate::fault::LinkFault;
 use locklab_core::contract::OperatorAct;
+use locklab_core::text::percent::Percent;
 use std::time::Duration;
 
 /// The assumptions of promises about the world that a fault breaks; none by default.
@@ -18,7 +19,7 @@ pub struct BrokenAssumptions {
     pub disks_lie: bool,
     /// The wall clocks that it strikes are set by so much, or fall behind by it; zero if they are not.
     pub clocks_jump_by: Duration,
-    /// The rates of clocks are wrong by so many percent.
+    /// The error of clock rates in percent, rounded up.
     pub rate_error_percent: u32,
     /// A message can take longer by so much.
     pub delays_by: Duration,
@@ -68,7 +69,8 @@ impl NodeFault {
             // By as much as it lasts, which the fault knows.
             Self::ClockFrozen => none,
             Self::ClockRate(percent) => {
-                BrokenAssumptions { rate_error_percent: percent.abs_diff(100), ..none }
+                let error = Percent::from_field(percent).abs_diff(Percent::ALL);
+                BrokenAssumptions { rate_error_percent: error.ceil(), ..none }
             }
             Self::DiskLies => BrokenAssumptions { disks_lie: true, ..none },
             Self::Operated(act) => BrokenAssumptions { operator: Some(act), ..none },

@@ -3,6 +3,7 @@
 use crate::bounds::SIGMA;
 use crate::chance::Chance;
 use crate::text::{duration, parse_duration};
+use locklab_core::text::percent::{self, Percent};
 use locklab_core::time::nanos;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
@@ -67,7 +68,7 @@ impl Delay {
             Self::Constant(_) | Self::Uniform(..) => self.most(),
             Self::Exponential { mean, most } => scaled(mean, libm::log(1000.0)).min(most),
             Self::LogNormal { median, sigma_percent, most } => {
-                let sigma = f64::from(sigma_percent) / 100.0;
+                let sigma = as_fraction(sigma_percent);
                 scaled(median, libm::exp(3.09 * sigma)).min(most)
             }
         }
@@ -106,9 +107,14 @@ struct ExponentialForm {
 struct LogNormalForm {
     #[serde(with = "duration")]
     median: Duration,
+    #[serde(with = "percent")]
     sigma_percent: u32,
     #[serde(with = "duration", alias = "max")]
     most: Duration,
+}
+
+fn as_fraction(percent: u32) -> f64 {
+    Percent::from_field(percent).ppm() as f64 / Percent::ALL.ppm() as f64
 }
 
 impl Serialize for Delay {
@@ -197,7 +203,7 @@ impl Delay {
                 // Box and Muller 1958.
                 let radius = libm::sqrt(-2.0 * libm::log(chance.unit()));
                 let normal = radius * libm::cos(2.0 * std::f64::consts::PI * chance.unit());
-                let sigma = f64::from(sigma_percent) / 100.0;
+                let sigma = as_fraction(sigma_percent);
                 scaled(median, libm::exp(sigma * normal)).min(most)
             }
         }

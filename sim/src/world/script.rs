@@ -12,6 +12,7 @@ use crate::outcome::Fate;
 use crate::schedule::Schedule;
 use locklab_core::contract::Span;
 use locklab_core::id::NodeId;
+use locklab_core::text::percent::Percent;
 use locklab_core::time::nanos;
 use std::time::Duration;
 
@@ -205,13 +206,13 @@ impl World {
                     true
                 }
                 LinkFault::Loss { percent } => {
-                    if decides && percent >= 100 {
+                    if decides && is_certain(percent) {
                         arrives.clear();
                     }
                     arrives.is_empty()
                 }
                 LinkFault::Duplicate { percent } => {
-                    if decides && percent >= 100 && arrives.len() == 1 {
+                    if decides && is_certain(percent) && arrives.len() == 1 {
                         arrives.push(quality.delay.plain());
                     }
                     arrives.len() > 1
@@ -241,12 +242,16 @@ impl World {
     }
 }
 
+fn is_certain(percent: u32) -> bool {
+    Percent::from_field(percent) >= Percent::ALL
+}
+
 /// The fate of a message on a link when nobody decides.
 fn plain(quality: LinkQuality) -> Vec<Duration> {
     let delay = quality.delay.plain();
     match quality {
-        LinkQuality { loss_percent: 100.., .. } => Vec::new(),
-        LinkQuality { duplicate_percent: 100.., .. } => vec![delay, delay],
+        _ if is_certain(quality.loss_percent) => Vec::new(),
+        _ if is_certain(quality.duplicate_percent) => vec![delay, delay],
         _ => vec![delay],
     }
 }

@@ -10,6 +10,7 @@
 //! said in shares of the lease, for a run has a lease of its own. With `servers`, it is promised only on those.
 
 use locklab_protocols::contract::{Assumption, Fencing, Guarantee, Pace, Promise};
+use locklab_protocols::text::percent::{self, Percent};
 use locklab_sim::names::unknown;
 use locklab_sim::text::parse_duration;
 use serde::Deserialize;
@@ -53,8 +54,8 @@ enum Amount {
     Number(u32),
     /// A duration.
     Time(Duration),
-    /// So many percent of the lease.
-    OfLease(u32),
+    /// A percentage of the lease.
+    OfLease(Percent),
 }
 
 /// A kind of assumption: its name, and how it is made.
@@ -146,6 +147,10 @@ fn assumption(name: &str, value: &Value) -> Result<WrittenAssumption, String> {
     let amount = match (&kind.make, value) {
         (Make::Plain(_), Value::Boolean(true)) => Amount::None,
         (Make::Plain(_), _) => return Err(wrong("`true`, or left out")),
+        (Make::Number(_), _) if name.ends_with("percent") => {
+            let percent = percent::deserialize_whole(value.clone());
+            Amount::Number(percent.map_err(|error| format!("`{name}`: {}", error.message()))?)
+        }
         (Make::Number(_), Value::Integer(number)) => {
             Amount::Number(u32::try_from(*number).map_err(|_| wrong("a number from 0"))?)
         }
@@ -191,7 +196,11 @@ impl WrittenPromise {
                 (Make::Plain(assumption), _) => *assumption,
                 (Make::Number(make), Amount::Number(number)) => make(number),
                 (Make::Time(make), Amount::Time(time)) => make(time),
-                (Make::Time(make), Amount::OfLease(percent)) => make(lease * percent / 100),
+                (Make::Time(make), Amount::OfLease(percent)) => {
+                    let nanos = lease.as_nanos() * u128::from(percent.ppm())
+                        / u128::from(Percent::ALL.ppm());
+                    make(Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX)))
+                }
                 (Make::Number(_) | Make::Time(_), _) => {
                     unreachable!("an amount was checked when it was read")
                 }
@@ -224,6 +233,20 @@ mod tests {
             Assumption::ServersStayUp,
         ];
         assert_eq!(promise, Promise::of(Guarantee::MutualExclusion, expected));
+    }
+
+    #[test]
+    fn percentages_may_have_a_sign_and_shares_a_fraction() {
+        let promise = read(
+            "guarantee = \"progress\"\n\
+             assumes = { clock-rate-within-percent = \"5%\", delay-at-most = \"2.5% of the lease\" }",
+        );
+        let expected = [
+            Assumption::ClockRateWithinPercent(5),
+            Assumption::DelayAtMost(Duration::from_millis(50)),
+        ];
+        let promise = promise.expect("a promise").with_lease(Duration::from_secs(2));
+        assert_eq!(promise, Promise::of(Guarantee::Progress, expected));
     }
 
     #[test]

@@ -9,6 +9,7 @@ use crate::scenario::error::FormError;
 use crate::scenario::products::names_of;
 use locklab_protocols::contract::Side;
 use locklab_protocols::family::Description;
+use locklab_protocols::text::percent;
 use locklab_sim::names;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -104,7 +105,8 @@ fn read(
     for (key, entry) in form {
         let place = entry.span();
         match entry.into_inner() {
-            LockFormValue::Setting(value) => {
+            LockFormValue::Setting(mut value) => {
+                normalize_percent(key.as_ref(), &mut value);
                 known(&key, &readers, locks)?;
                 // One of several locks may do without; a setting that is for nobody is a mistake. So
                 // it is whichever of them the file is read for: a run of a comparison can be played
@@ -120,7 +122,10 @@ fn read(
                 places.insert((String::new(), key.as_ref().clone()), key.span());
                 settings.all.insert(key.into_inner(), value);
             }
-            LockFormValue::Of(table) => {
+            LockFormValue::Of(mut table) => {
+                for (setting, value) in &mut table {
+                    normalize_percent(setting.as_ref(), value.get_mut());
+                }
                 let is_optional = key.as_ref() == WHERE_POSSIBLE;
                 let named = if is_optional { Vec::new() } else { named(&key, listed, locks)? };
                 for (setting, value) in &table {
@@ -140,6 +145,15 @@ fn read(
         }
     }
     Ok((settings, places))
+}
+
+/// Turns `"20%"` and `20.0` into `20`. Anything else is left for the setting's own check.
+fn normalize_percent(key: &str, value: &mut Value) {
+    if key.ends_with("_percent")
+        && let Ok(whole) = percent::deserialize_whole(&*value)
+    {
+        *value = whole.into();
+    }
 }
 
 /// The places of settings, by the table in which they stand (nothing for `[lock]`) and their keys.

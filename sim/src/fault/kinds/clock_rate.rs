@@ -4,6 +4,7 @@ use crate::bounds::CLOCK_RATE;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
 use locklab_core::text::UsageError;
+use locklab_core::text::percent::{self, Percent};
 use serde::{Deserialize, Serialize};
 
 /// Clocks run fast or slow. The error that has gathered stays after the heal.
@@ -13,6 +14,7 @@ pub struct ClockRate {
     /// The nodes that it strikes.
     pub target: Targets,
     /// Seconds that the clocks count in 100 true seconds; 110 is 10 % fast.
+    #[serde(with = "percent")]
     pub percent: u32,
     /// Its duration.
     #[serde(rename = "for", default)]
@@ -41,7 +43,8 @@ impl FaultKind for ClockRate {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("clocks of {} run at {} % speed{time}", self.target, self.percent)
+        let percent = Percent::from_field(self.percent);
+        format!("clocks of {} run at {percent} % speed{time}", self.target)
     }
 
     fn check(&self) -> Result<(), UsageError> {

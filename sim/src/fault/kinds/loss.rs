@@ -5,6 +5,7 @@ use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
 use locklab_core::text::UsageError;
+use locklab_core::text::percent::{self, Percent};
 use serde::{Deserialize, Serialize};
 
 /// Messages are lost.
@@ -18,6 +19,7 @@ pub struct Loss {
     #[serde(default)]
     pub to: Targets,
     /// So many of a hundred messages are struck.
+    #[serde(with = "percent")]
     pub percent: u32,
     /// Its duration.
     #[serde(rename = "for", default)]
@@ -48,6 +50,7 @@ impl FaultKind for Loss {
 
     fn words(&self, time: &str) -> String {
         let Self { from, to, percent, .. } = self;
+        let percent = Percent::from_field(*percent);
         format!("{percent} % of messages from {from} to {to} lost{time}")
     }
 

@@ -6,6 +6,7 @@ use crate::fault::kind::{FaultGroup, FaultKind};
 use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
 use crate::text::duration;
 use locklab_core::text::UsageError;
+use locklab_core::text::percent::{self, Percent};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -20,6 +21,7 @@ pub struct Reorder {
     #[serde(default)]
     pub to: Targets,
     /// So many of a hundred messages are held back.
+    #[serde(with = "percent")]
     pub percent: u32,
     /// At most for so long.
     #[serde(with = "duration")]
@@ -53,6 +55,7 @@ impl FaultKind for Reorder {
 
     fn words(&self, time: &str) -> String {
         let (Self { from, to, percent, .. }, by) = (self, humantime::format_duration(self.by));
+        let percent = Percent::from_field(*percent);
         format!("{percent} % of messages from {from} to {to} reordered by up to {by}{time}")
     }
 
