@@ -89,7 +89,12 @@ impl RecordedHistory {
             names.push(format!("and {} more", ignored.len() - SHOWN));
         }
         let ignored = (!names.is_empty()).then(|| format!("ignored fields: {}", names.join(", ")));
-        self.source.notes.iter().cloned().chain(ignored).collect()
+        let lookalikes = [
+            lookalikes("locks", self.source.locks.values()),
+            lookalikes("clients", self.source.clients.values()),
+        ];
+        let notes = self.source.notes.iter().cloned();
+        notes.chain(ignored).chain(lookalikes.into_iter().flatten()).collect()
     }
 
     /// Returns the history for a timeline. Its clients and locks are those that
@@ -154,6 +159,17 @@ impl RecordedHistory {
         let fields = fields.into_iter().filter_map(|(key, it)| Some(format!("\"{key}\":{}", it?)));
         format!("{{{}}}\n", fields.collect::<Vec<_>>().join(","))
     }
+}
+
+/// Warns of two names that differ only in letter case or surrounding punctuation. Lock services
+/// treat them as different, but in an edited file they may be meant as one.
+fn lookalikes<'a>(kind: &str, mut names: impl Iterator<Item = &'a String>) -> Option<String> {
+    let mut seen = BTreeMap::new();
+    names.find_map(|name| {
+        let plain = name.trim_matches(|sign: char| !sign.is_alphanumeric()).to_lowercase();
+        let other = seen.insert(plain, name)?;
+        Some(format!("`{other}` and `{name}` were treated as different {kind}"))
+    })
 }
 
 pub(crate) fn rank_of(time: u64) -> usize {

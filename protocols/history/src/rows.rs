@@ -105,10 +105,9 @@ impl Row<'_> {
 
     fn number<T: std::str::FromStr>(&self, field: Field) -> Result<Option<T>, String> {
         let parse = |cell: &str| {
-            // Data frames write a column with gaps as floats.
-            let zeros = |(_, fraction): &(&str, &str)| matches!(*fraction, "0" | "00");
-            let whole = cell.split_once('.').filter(zeros).map_or(cell, |(whole, _)| whole);
-            whole.parse().map_err(|_| invalid(field, cell, "a whole number from 0"))
+            without_zero_fraction(cell)
+                .parse()
+                .map_err(|_| invalid(field, cell, "a whole number from 0"))
         };
         self.optional(field).map(parse).transpose()
     }
@@ -148,6 +147,12 @@ impl Row<'_> {
     }
 }
 
+/// Data frames write whole numbers as floats: `4.0`.
+fn without_zero_fraction(cell: &str) -> &str {
+    let whole = cell.strip_suffix(".0").or_else(|| cell.strip_suffix(".00"));
+    whole.filter(|whole| whole.parse::<u64>().is_ok()).unwrap_or(cell)
+}
+
 fn mode(word: &str) -> Option<Mode> {
     Some(match &*normalized(word) {
         "null" => Mode::Null,
@@ -166,6 +171,7 @@ fn invalid(field: Field, cell: &str, expected: &str) -> String {
 
 /// Returns the index of a name, in order of first appearance.
 fn intern(indices: &mut BTreeMap<String, usize>, name: &str) -> usize {
+    let name = without_zero_fraction(name);
     indices.get(name).copied().unwrap_or_else(|| {
         indices.insert(name.to_owned(), indices.len());
         indices.len() - 1
@@ -196,12 +202,12 @@ impl Rows {
         times: &mut TimeReader,
     ) -> Result<(), String> {
         let row = Row { columns, cells };
+        let action = row.action()?;
         let client = ClientId::at(intern(&mut self.clients, row.required(Field::Client)?));
         let lock = LockId::at(intern(&mut self.locks, row.get(Field::Lock).unwrap_or_default()));
         if self.locks.len() > 1 && self.locks.contains_key("") {
             return Err("some operations name a lock and others do not; name it in all".to_owned());
         }
-        let action = row.action()?;
         let mut event = |field: Field, cell: &str| match times.parse(cell) {
             Ok(time) => Ok(SourceEvent { line, time, timed: true }),
             Err(problem) => Err(format!("`{}` is `{cell}`: {problem}", field.name())),

@@ -2,21 +2,25 @@
 
 use super::error::CliError;
 use super::output::{self, Output};
-use super::read_text;
+use super::read_file;
 use clap::{Args, ValueEnum};
 use locklab_formats::exit::Exit;
 use locklab_formats::html;
 use locklab_formats::report::ReportFailure;
 use locklab_formats::tables::painted;
 use locklab_formats::terminal::{Terminal, TextStyle, many};
-use locklab_formats::visible::visible;
+use locklab_formats::visible::{visible, visible_path};
 use locklab_history::{Format, HistoryReport, ReadOptions, RecordedHistory, SourceError, TimeUnit};
 use locklab_protocols::spec::Verdict;
 use locklab_protocols::spec::linearizable::{Budget, LockSemantics};
 use locklab_scenarios::history::judged;
+use locklab_scenarios::input::decode_leniently;
 use locklab_scenarios::program;
 use locklab_scenarios::story::{self, ALL_TIME};
 use std::path::PathBuf;
+
+/// Histories of a million operations exceed the limit for other files.
+const MAX_HISTORY_BYTES: u64 = 1 << 30;
 
 /// The longest line that an error message quotes, in bytes.
 const MAX_QUOTED_LINE: usize = 300;
@@ -114,7 +118,7 @@ impl Judge {
     }
 
     fn read(&self) -> Result<RecordedHistory, CliError> {
-        let text = read_text(&self.file)?;
+        let bytes = read_file(&self.file, MAX_HISTORY_BYTES)?;
         let format = self.format.map(|format| match format {
             FormatArg::Json => Format::Json,
             FormatArg::Csv => Format::Csv,
@@ -128,10 +132,13 @@ impl Judge {
             TimeUnitArg::Ns => TimeUnit::Nanos,
         });
         let invalid = |why: &str| {
-            let (name, call) = (self.file.to_string_lossy(), program::call());
-            let (name, help) = (visible(&name), format!("`{call} judge --help` shows the formats"));
+            let name = visible_path(&self.file);
+            let help = format!("`{} judge --help` shows the formats", program::call());
             CliError::File(format!("`{name}` is not a history: {why}\n  help: {help}"))
         };
+        let text = decode_leniently(bytes).ok_or_else(|| {
+            invalid("it is not text in UTF-8 or UTF-16; export it as CSV or JSON")
+        })?;
         match RecordedHistory::read(&text, ReadOptions { format, time_unit }) {
             Err(error) => Err(invalid(&with_line(&error, &text))),
             Ok(history) if history.counts().0 == 0 => {
@@ -163,6 +170,7 @@ impl Judge {
         if let Some(diagram) = &mut failure.diagram {
             texts.extend(&mut diagram.lanes);
             texts.extend(diagram.beliefs.iter_mut().map(|bar| &mut bar.lock));
+            texts.extend(diagram.tokens.iter_mut().map(|label| &mut label.owner));
             texts.extend(diagram.endings.iter_mut().map(|ending| &mut ending.lock));
         }
         for text in texts {

@@ -50,7 +50,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use error::CliError;
 use locklab_formats::terminal::{Terminal, TextStyle};
 use locklab_formats::visible::{visible, visible_path};
-use locklab_scenarios::input::read_input;
+use locklab_scenarios::input::{MAX_INPUT_BYTES, read_at_most};
 use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
 use std::ffi::OsString;
@@ -152,7 +152,7 @@ enum Command {
     #[cfg(unix)]
     #[command(after_help = examples::ADAPTER)]
     Adapter(adapter::AdapterCommand),
-    /// Judge a history that was recorded elsewhere
+    /// Check a recorded history: CSV, JSON, Jepsen or Porcupine
     #[command(after_help = examples::JUDGE)]
     Judge(judge::Judge),
     /// Run one server of a lock service on this machine, to see how it works
@@ -316,6 +316,12 @@ fn done(arguments: Arguments) -> Result<Exit, CliError> {
 
 /// The text of a file.
 fn read_text(path: &Path) -> Result<String, CliError> {
+    String::from_utf8(read_file(path, MAX_INPUT_BYTES)?)
+        .map_err(|_| CliError::File(format!("`{}`: it is no text", visible_path(path))))
+}
+
+/// The content of an input file, with UTF-16 converted to UTF-8.
+fn read_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, CliError> {
     output::reads(path)?;
     let name = visible_path(path);
     if is_pipe(path) {
@@ -323,9 +329,8 @@ fn read_text(path: &Path) -> Result<String, CliError> {
             "`{name}` is a pipe: this begins as soon as somebody has written it"
         ));
     }
-    let bytes = read_input(path)
-        .map_err(|error| CliError::File(format!("cannot read `{name}`: {error}")))?;
-    String::from_utf8(bytes).map_err(|_| CliError::File(format!("`{name}`: it is no text")))
+    read_at_most(path, max_bytes)
+        .map_err(|error| CliError::File(format!("cannot read `{name}`: {error}")))
 }
 
 #[cfg(unix)]

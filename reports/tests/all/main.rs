@@ -6,6 +6,7 @@ mod action;
 mod cli;
 mod fuzz;
 mod gate;
+mod inputs;
 mod joined;
 mod lacked_settings;
 mod mutants;

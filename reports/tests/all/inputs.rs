@@ -1,0 +1,97 @@
+//! Files and values as users write them, through the binary.
+
+use crate::program::{locklab_in, stderr, stdout};
+use std::process::Output;
+
+const TWO_HOLDERS: &str = "client;lock;action;called;returned;outcome\r
+zoë;billing;acquire;10;20;ok\r
+pod-b;billing;acquire;30;40;ok\r
+";
+
+/// Runs a command line in a directory with one file.
+fn run_with(name: &str, content: impl AsRef<[u8]>, line: &str) -> (Output, tempfile::TempDir) {
+    let directory = tempfile::tempdir().expect("a directory");
+    std::fs::write(directory.path().join(name), content).expect("written");
+    (locklab_in(directory.path(), &line.split(' ').collect::<Vec<_>>()), directory)
+}
+
+fn unicode_encodings(text: &str) -> [Vec<u8>; 2] {
+    let marked = format!("\u{feff}{text}");
+    [marked.encode_utf16().flat_map(u16::to_le_bytes).collect(), marked.into_bytes()]
+}
+
+#[test]
+fn judge_reads_a_spreadsheet_export_in_any_encoding() {
+    let judge = |content: &[u8]| run_with("log.txt", content, "judge log.txt --time-unit s").0;
+    let clean = judge(TWO_HOLDERS.as_bytes());
+    assert_eq!(clean.status.code(), Some(1), "{}", stderr(&clean));
+    for part in ["zoë", "billing", "owner-aware-mutex", "spanning 30.000 s"] {
+        assert!(stdout(&clean).contains(part), "{part} in {}", stdout(&clean));
+    }
+    let windows_1252 = TWO_HOLDERS.chars().map(|letter| letter as u8).collect();
+    for content in unicode_encodings(TWO_HOLDERS).into_iter().chain([windows_1252]) {
+        assert_eq!(stdout(&judge(&content)), stdout(&clean));
+    }
+}
+
+#[test]
+fn judge_exit_codes() {
+    for (text, code) in [
+        (TWO_HOLDERS.replacen("billing", "orders", 1), 0),
+        (TWO_HOLDERS.replace(";ok", ";unknown"), 3),
+        (TWO_HOLDERS.replace("30;40", "40;30"), 2),
+        (String::new(), 2),
+    ] {
+        let (output, _) = run_with("log.csv", &text, "judge log.csv");
+        assert_eq!(output.status.code(), Some(code), "{text}: {}", stderr(&output));
+    }
+}
+
+#[test]
+fn judge_writes_the_names_of_the_history_as_text() {
+    let text = TWO_HOLDERS.replace("pod-b", "<b>\u{1b}[2J");
+    let (output, directory) = run_with("log.csv", text, "judge log.csv --html page.html");
+    let page = std::fs::read_to_string(directory.path().join("page.html")).expect("a page");
+    assert!(page.contains("&lt;b&gt;\\u{1b}[2J") && !page.contains("\"c1\""));
+    assert!(!page.contains('\u{1b}') && !stdout(&output).contains("\u{1b}[2J"));
+}
+
+/// Returns the trace of a short run of a scenario.
+fn trace(scenario: impl AsRef<[u8]>, options: &str) -> String {
+    let line = format!("run own.toml --protocol ttl --quiet --trace trace.jsonl{options}");
+    let (output, directory) = run_with("own.toml", scenario, &line);
+    let trace = std::fs::read_to_string(directory.path().join("trace.jsonl"));
+    trace.unwrap_or_else(|_| panic!("{}", stderr(&output)))
+}
+
+fn lossy(percent: &str) -> String {
+    format!("name = \"own\"\nheal_at = \"5s\"\n[network]\nloss_percent = {percent}\n")
+}
+
+#[test]
+fn scenarios_take_any_encoding_and_percentage_notation() {
+    let half = trace(lossy("0.5"), "");
+    assert!(half != trace(lossy("0"), "") && half != trace(lossy("1"), ""));
+    for content in unicode_encodings(&lossy("\"0.5 %\"")) {
+        assert!(trace(content, "") == half);
+    }
+    assert!(trace(lossy("\"1%\""), "") == trace(lossy("1"), ""));
+    let drift = |value: &str| trace(format!("{}[lock]\ndrift_percent = {value}", lossy("0")), "");
+    assert!(drift("\"30%\"") == drift("30"));
+}
+
+#[test]
+fn clock_rate_takes_fractions_and_a_percent_sign() {
+    let rate = |value: &str| trace(lossy("0"), &format!(" --clock-rate {value}"));
+    assert!(rate("30%") == rate("30"));
+    assert!(rate("0.5%") != rate("1"));
+}
+
+#[test]
+fn ambiguous_values_are_rejected() {
+    for (option, cause) in [("--lease 1M", "ambiguous"), ("--clock-rate 100%", "below 100")] {
+        let (output, _) = run_with("unused", "", &format!("run calm --protocol ttl {option}"));
+        assert_eq!(output.status.code(), Some(2));
+        assert!(stderr(&output).contains(cause), "{}", stderr(&output));
+    }
+}
