@@ -1,5 +1,7 @@
 //! `locklab adapter`: what helps to write an adapter for one's own lock.
 
+mod requirements;
+
 use super::error::CliError;
 use super::output;
 use super::stop::end_on_ctrl_c;
@@ -27,6 +29,8 @@ enum AdapterAction {
     Check(CheckAdapter),
     /// Copy a built-in adapter into a new directory as a starting point
     New(NewAdapter),
+    /// Print the commands that install servers and client libraries on this system
+    Requirements(requirements::Requirements),
     /// Print a built-in server definition as a starting point
     Servers {
         /// Name of the server definition
@@ -87,6 +91,7 @@ impl AdapterCommand {
         match &self.command {
             AdapterAction::Check(check) => check.run(terminal),
             AdapterAction::New(new) => new.run(),
+            AdapterAction::Requirements(requirements) => requirements.run(),
             AdapterAction::Servers { recipe } => {
                 output::print(host::recipe_text(recipe).map_err(CliError::asked)?);
                 Ok(Exit::Fine)

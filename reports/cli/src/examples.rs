@@ -178,6 +178,8 @@ pub(super) const ADAPTER: &str = "\
 Examples:
   locklab adapter new my-lock --from redis-py
       a folder with an adapter in Python, to be changed
+  locklab adapter requirements my-lock
+      print the commands that install its servers and client library
   locklab adapter check my-lock
       does it do what an adapter has to?
   locklab adapter check --server postgres -- ./my-adapter --verbose
@@ -193,22 +195,23 @@ answers, one JSON object a line: get ready, take a lock, check it, give it back.
 
 pub(super) const JUDGE: &str = "\
 Examples:
+  locklab judge locks.csv --html locks.html
+      check a log and draw its timeline
   locklab judge history.edn --as fenced-mutex
-      a history of Jepsen
-  locklab judge history.jsonl --html history.html
-      one operation in each line, with a page that tells it
+      check a Jepsen history against a given lock model
   locklab judge operations.json --prefix shortest.jsonl
-      operations of Porcupine, and the shortest part that breaks it
+      check Porcupine operations and save the shortest failing prefix
 
-A line of each format:
-  {\"client\":1,\"lock\":1,\"action\":\"acquire\",\"called\":3,\"returned\":9,\"outcome\":\"ok\",\"token\":4}
-      actions: acquire, release, lease-ended; outcomes: ok, fail, unknown; times in nanoseconds
-  {\"client\":2,\"lock\":1,\"action\":\"acquire\",\"mode\":\"protected-read\",\"called\":4,\"returned\":8,\"outcome\":\"ok\"}
-      a reader's; other modes: null, concurrent-read, concurrent-write, protected-write, exclusive
+Formats:
+  client,lock,action,called,returned,outcome,token
+  pod-a,billing,acquire,2026-01-05T10:00:00.120Z,2026-01-05T10:00:00.150Z,ok,4
+      CSV or TSV. Actions: acquire, release, lease-ended. Outcomes: ok, fail, unknown
+  {\"client\":2,\"lock\":1,\"action\":\"acquire\",\"mode\":\"read\",\"called\":4,\"returned\":8,\"outcome\":\"ok\"}
+      JSON, with the same fields; `token` and `mode` are optional
   {:process 0, :type :invoke, :f :acquire, :value nil, :time 10}
-      Jepsen; :read-lock for a reader's
+      Jepsen; a reader uses :read-lock
   {\"ClientId\":0,\"Input\":{\"op\":\"lock\",\"key\":\"a\"},\"Call\":3,\"Output\":{\"ok\":true},\"Return\":9}
-      Porcupine; `rlock` for a reader's";
+      Porcupine; a reader uses `rlock`";
 
 pub(super) const SERVE: &str = "\
 Examples:
