@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Packs the program for people without Rust: the command, its pages for `man`, its completions and the license.
+# Packages the stripped program with its man page, shell completions and license.
 #
 #     reports/ci/package.sh [TARGET]      writes target/packages/locklab-VERSION-TARGET.tar.gz and its checksum
 #
-# PROFILE says how it is built: `dist`, optimised as a whole, if left out.
+# PROFILE selects the cargo profile (default: dist).
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 target=${1:-$(rustc -vV | sed -n 's/^host: //p')}
 profile=${PROFILE:-dist}
 cargo build --locked --profile "$profile" ${1:+--target "$1"} --bin locklab
-case $profile in dev) folder=debug ;; *) folder=$profile ;; esac
-program=target/${1:+$1/}$folder/locklab
+case $profile in dev) directory=debug ;; *) directory=$profile ;; esac
+program=target/${1:+$1/}$directory/locklab
 
 version=$("$program" --version)
 name=locklab-${version#locklab }-$target
@@ -18,6 +18,7 @@ packed=target/packages/$name
 rm -rf "$packed"
 mkdir -p "$packed/completions" "$packed/man"
 cp "$program" LICENSE CHANGELOG.md "$packed/"
+strip "$packed/locklab"
 for shell in bash zsh fish; do "$program" completions "$shell" > "$packed/completions/locklab.$shell"; done
 "$program" man > "$packed/man/locklab.1"
 tar --create --gzip --file "$packed.tar.gz" --directory target/packages "$name"

@@ -1,5 +1,6 @@
-# GitHub Actions: when a version is tagged, its programs and notes, and a site with the book and a report of all locks. Copy it to
-# .github/workflows/, and let GitHub Pages be made by Actions.
+# GitHub Actions: for a version tag, builds the packages, creates a release, and publishes the manual.
+# Copy it to .github/workflows/ and set the source of GitHub Pages to Actions. The github-pages
+# environment accepts only the default branch at first: allow tags `v*` in Settings > Environments.
 name: release
 on:
   push:
@@ -18,15 +19,26 @@ jobs:
       - uses: actions/checkout@v4
       - run: rustup update stable && rustup target add ${{ matrix.target }}
       - run: reports/ci/package.sh ${{ matrix.target }}
+      - run: pipx install 'maturin>=1.9,<2'
+      - run: reports/ci/package-kit.sh python --target ${{ matrix.target }} --strip
       - uses: actions/upload-artifact@v4
-        with: { name: "${{ matrix.target }}", path: target/packages/* }
+        with: { name: "package-${{ matrix.target }}", path: target/packages/* }
+  kits:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-java@v4
+        with: { distribution: temurin, java-version: "17" }
+      - run: for kit in node java go; do reports/ci/package-kit.sh "$kit"; done
+      - uses: actions/upload-artifact@v4
+        with: { name: package-kits, path: target/packages/* }
   release:
-    needs: program
+    needs: [program, kits]
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4
-        with: { path: packages, merge-multiple: true }
+        with: { pattern: package-*, path: packages, merge-multiple: true }
       - env: { GH_TOKEN: "${{ github.token }}" }
         run: |
           reports/ci/notes.sh "${GITHUB_REF_NAME#v}" > notes.md

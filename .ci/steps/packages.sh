@@ -1,0 +1,87 @@
+#!/usr/bin/env bash
+# Lints, tests and packages the adapter kits, and checks that the wheel works without Rust.
+#
+# PROFILE names the cargo profile whose build goes into the wheel (default: dev).
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+root=$PWD
+kits=$root/scenarios/kits
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+export OUT=$scratch/packages PROFILE=${PROFILE:-dev}
+export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_COMPILE=0 PYTHONDONTWRITEBYTECODE=1
+export npm_config_update_notifier=false npm_config_audit=false npm_config_fund=false
+
+command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-server -- redis
+
+check_python() {
+    python3 -m venv "$scratch/tools"
+    PATH=$scratch/tools/bin:$PATH
+    pip install --quiet 'maturin~=1.17' 'mypy~=2.5.0' 'ruff~=0.17.8' pytest
+    (cd "$kits/python" && ruff check --no-cache && ruff format --no-cache --check)
+    (cd "$kits/python" && mypy --cache-dir "$scratch/mypy")
+    reports/ci/package-kit.sh python
+
+    # From here on: an empty directory, a fresh environment, and a path with only Redis on it.
+    mkdir "$scratch/user" "$scratch/path"
+    ln -s "$(command -v redis-server)" "$scratch/path/"
+    cd "$scratch/user"
+    python3 -m venv "$scratch/venv"
+    without_rust() { PATH=$scratch/path "$scratch/venv/bin/python" -m "$@"; }
+    without_rust pip install --quiet "$OUT"/locklab-*.whl pytest redis
+    cp -R "$kits/python/tests" "$kits/python/example" .
+    without_rust pytest --quiet tests example --locklab-scenario calm
+
+    # Without NX, an acquire overwrites the holder's key.
+    sed -i 's/nx=True, //' example/adapter.py
+    if without_rust pytest example -k calm > seeded.log; then
+        echo "pytest did not find the seeded bug" >&2
+        return 1
+    fi
+    grep --quiet 'mutual-exclusion' seeded.log && grep --max-count 1 ' s  c[0-9] .* L1' seeded.log && return
+    cat seeded.log
+    echo "the failure message has no story" >&2
+    return 1
+}
+
+# The other examples are built against the packaged kits.
+check_node() {
+    reports/ci/package-kit.sh node
+    cp -R "$kits/node/example" "$scratch/node"
+    cd "$scratch/node"
+    npm install --silent "$OUT"/locklab-adapter-*.tgz
+    npm run --silent lint
+    node --eval 'require("locklab-adapter")'
+}
+
+check_java() {
+    # The compiler runs with -Xlint:all -Werror.
+    reports/ci/package-kit.sh java install
+    mvn --batch-mode --quiet --file "$kits/java/example/pom.xml" test-compile
+}
+
+check_go() {
+    (cd "$kits/go" && gofmt -d . | { ! grep .; } && go vet && go test)
+    reports/ci/package-kit.sh go
+    mkdir "$scratch/go"
+    tar --extract --file "$OUT"/locklab-adapter-go-*.tar.gz --directory "$scratch/go"
+    cp -R "$kits/go/example" "$scratch/go/"
+    (cd "$scratch/go/example" && go vet)
+}
+
+# Much of the time is spent waiting for downloads and leases, so the checks run concurrently.
+declare -A pids
+for check in python:python3 node:npm java:mvn go:go; do
+    if command -v "${check#*:}" > /dev/null; then
+        "check_${check%:*}" > "$scratch/${check%:*}.log" 2>&1 &
+        pids[${check%:*}]=$!
+    else
+        echo "== no ${check#*:} here: the ${check%:*} kit was NOT checked"
+    fi
+done
+status=0
+for kit in "${!pids[@]}"; do
+    if wait "${pids[$kit]}"; then echo "== $kit kit: ok"; else echo "== $kit kit: FAILED" && status=1; fi
+    cat "$scratch/$kit.log"
+done
+exit "$status"

@@ -1,0 +1,93 @@
+// Package adapter connects a Go lock library to Locklab.
+//
+// Implement [Adapter] and pass it to [Run] in main. Locklab starts one such program per client.
+package adapter
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"time"
+)
+
+// An Adapter is one lock client. Its methods are called one at a time.
+//
+// Any error other than [ErrBusy] and [ErrRejected] reports an unknown outcome: the request may or
+// may not have taken effect.
+type Adapter interface {
+	// Init connects to the servers and describes the library.
+	Init(settings Settings) (About, error)
+	// Acquire takes the lock, waiting up to wait for another holder.
+	Acquire(lock string, wait time.Duration) (Grant, error)
+	// Check reports whether the lock is still held, as a careful user would check before a write.
+	Check(lock string) (held bool, err error)
+	// Release frees the lock and reports whether it was held until now.
+	Release(lock string) (wasHeld bool, err error)
+}
+
+// Resource is implemented by adapters that guard their own resource instead of Locklab's storage.
+// A version is the number of writes so far.
+type Resource interface {
+	// Read returns the current version.
+	Read(lock string) (version uint64, err error)
+	// Write durably replaces the resource and returns its new version. It must not compare
+	// basedOn with the current version: preventing lost updates is the job of the lock.
+	Write(lock string, basedOn uint64) (version uint64, err error)
+}
+
+var (
+	// ErrBusy is returned by Acquire when it had no effect and never will.
+	ErrBusy = errors.New("the lock is held by another client")
+	// ErrRejected is returned by Write when the resource rejected the write.
+	ErrRejected = errors.New("the resource rejected the write")
+)
+
+// Settings configure one client.
+type Settings struct {
+	Client      int            // The client's number, from 1.
+	Incarnation int            // 1, plus one for each crash of this client.
+	Locks       []string       // The locks that will be requested.
+	Lease       time.Duration  // The lease duration to configure.
+	Endpoints   []string       // Server addresses, as host:port.
+	Options     map[string]any // Options from adapter.toml and the command line.
+}
+
+// About describes the library under test.
+type About struct {
+	Name      string
+	Version   string
+	Leases    bool // The lock of a crashed client expires.
+	Tokens    bool // Grants carry fencing tokens.
+	Renews    bool // The library renews leases in the background.
+	Reentrant bool // A holder may acquire its lock again.
+}
+
+// A Grant is the result of a successful Acquire.
+type Grant struct {
+	// Token is the fencing token. It is reported only if About.Tokens is set.
+	Token uint64
+	// ValidUntil is when the holder must stop relying on the grant. Leave it zero if the library
+	// does not say.
+	ValidUntil time.Time
+}
+
+// The protocol owns the process's original standard output.
+var host = &output{writer: os.Stdout}
+
+// Run serves Locklab's requests and exits the process when standard input ends. It points
+// os.Stdout at standard error, so that a library's output cannot corrupt the protocol.
+func Run(adapter Adapter) {
+	os.Stdout = os.Stderr
+	if err := serve(adapter, os.Stdin, host); err != nil {
+		fmt.Fprintln(os.Stderr, "locklab adapter:", err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+// Lost reports that the library noticed the loss of a lock. Any goroutine may call it.
+func Lost(lock string) { host.notify("lost", lock) }
+
+// Suspect reports that the library cannot tell whether a lock is still held. Any goroutine may
+// call it.
+func Suspect(lock string) { host.notify("suspect", lock) }

@@ -1,0 +1,3 @@
+module locklab/adapter
+
+go 1.21

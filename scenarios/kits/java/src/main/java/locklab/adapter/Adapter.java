@@ -1,0 +1,28 @@
+package locklab.adapter;
+
+import java.time.Duration;
+import java.util.Optional;
+
+/**
+ * One lock client. Pass it to {@link Locklab#run} in {@code main}.
+ *
+ * <p>All methods are called on one thread, so locks that belong to a thread work as usual. An
+ * exception reports an unknown outcome: the request may or may not have taken effect.
+ */
+public interface Adapter {
+  /** Connects to the servers and describes the library. */
+  About init(Settings settings) throws Exception;
+
+  /**
+   * Acquires the lock, waiting up to {@code wait} for another holder.
+   *
+   * @return the grant, or empty if the acquire had no effect and never will
+   */
+  Optional<Grant> acquire(String lock, Duration wait) throws Exception;
+
+  /** Returns whether the lock is still held, as a careful user would check before a write. */
+  boolean check(String lock) throws Exception;
+
+  /** Releases the lock and returns whether it was held until now. */
+  boolean release(String lock) throws Exception;
+}

@@ -1,0 +1,92 @@
+package locklab.adapter;
+
+import com.google.gson.annotations.SerializedName;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.OptionalLong;
+
+/** A request of the line protocol. Fields that its {@code op} does not use are null or zero. */
+record Request(
+    long id,
+    String op,
+    String lock,
+    @SerializedName("wait_ms") long waitMs,
+    @SerializedName("based_on") long basedOn,
+    int client,
+    int life,
+    List<String> locks,
+    @SerializedName("lease_ms") long leaseMs,
+    List<String> endpoints,
+    Map<String, Object> options) {
+
+  /** Keeps a response well below Locklab's limit on line length. */
+  private static final int MAX_REASON = 300;
+
+  /** Calls the adapter and returns the response. */
+  Map<String, Object> applyTo(Adapter adapter) {
+    Map<String, Object> response = new HashMap<>(Map.of("id", id));
+    try {
+      response.putAll(call(adapter));
+    } catch (Exception error) {
+      String why = error.toString();
+      response.putAll(unknownOutcome());
+      response.put("why", why.substring(0, Math.min(why.length(), MAX_REASON)));
+    }
+    return response;
+  }
+
+  private Map<String, Object> call(Adapter adapter) throws Exception {
+    return switch (op) {
+      case "init" -> init(adapter);
+      case "acquire" ->
+          adapter
+              .acquire(lock, Duration.ofMillis(waitMs))
+              .map(Request::granted)
+              .orElse(Map.of("result", "refused", "definite", true));
+      case "check" -> Map.of("result", adapter.check(lock) ? "held" : "lost");
+      case "release" ->
+          Map.of("result", "released", "outcome", adapter.release(lock) ? "done" : "failed");
+      case "read" -> Map.of("result", "value", "version", ((Resource) adapter).read(lock));
+      case "write" -> written(((Resource) adapter).write(lock, basedOn));
+      default -> throw new UnsupportedOperationException("unsupported request " + op);
+    };
+  }
+
+  private Map<String, Object> unknownOutcome() {
+    return switch (op) {
+      case "acquire" -> Map.of("result", "refused", "definite", false);
+      case "release" -> Map.of("result", "released", "outcome", "unknown");
+      case "check", "read", "write" -> Map.of("result", "unknown");
+      default -> Map.of("result", "failed");
+    };
+  }
+
+  private Map<String, Object> init(Adapter adapter) throws Exception {
+    Duration lease = Duration.ofMillis(leaseMs);
+    About about = adapter.init(new Settings(client, life, locks, lease, endpoints, options));
+    Map<String, Object> ready = new HashMap<>(Map.of("result", "ready"));
+    ready.put("name", about.name());
+    ready.put("version", about.version());
+    ready.put("resource", adapter instanceof Resource);
+    for (About.Feature feature : About.Feature.values()) {
+      ready.put(feature.name().toLowerCase(Locale.ROOT), about.features().contains(feature));
+    }
+    return ready;
+  }
+
+  private static Map<String, Object> granted(Grant grant) {
+    Map<String, Object> granted = new HashMap<>(Map.of("result", "granted"));
+    grant.token().ifPresent(token -> granted.put("token", token));
+    grant.validity().ifPresent(valid -> granted.put("valid_ms", Math.max(0, valid.toMillis())));
+    return granted;
+  }
+
+  private static Map<String, Object> written(OptionalLong version) {
+    return version.isPresent()
+        ? Map.of("result", "written", "version", version.getAsLong())
+        : Map.of("result", "rejected");
+  }
+}

@@ -1,0 +1,1 @@
+../../adapters/locklab_adapter.py

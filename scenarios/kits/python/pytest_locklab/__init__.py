@@ -1,0 +1,1 @@
+"""A pytest plugin that runs Locklab adapters as tests."""
