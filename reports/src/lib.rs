@@ -1,9 +1,9 @@
-//! Locklab, a laboratory for distributed locks: bring yours, and see which guarantees hold under
-//! faults, which break, and how.
+//! Locklab tests distributed locks under injected faults and reports which guarantees are violated,
+//! and how.
 //!
-//! A lock is a [`Protocol`](contract::Protocol): a server and a client as state machines, without
-//! clocks, sockets or threads of their own. [`contract`] holds a complete one of some forty lines.
-//! Then everything here falls upon it:
+//! A lock is a [`Protocol`](contract::Protocol): server and client state machines with no direct
+//! access to clocks, sockets or threads. [`contract`] has a complete example in about forty lines.
+//! Once you have one, you can run the test suite against it:
 //!
 //! ```
 //! use locklab::locks::ttl::Ttl;
@@ -21,25 +21,29 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! # What there is
+//! # Where to look
 //!
-//! | for | see |
+//! | Task | See |
 //! | --- | --- |
-//! | writing a lock | [`contract`], [`prelude`], [`family`] |
-//! | what a lock may guarantee | [`spec`] |
-//! | one run, from a test | [`run()`], [`plans()`] |
-//! | scenarios, searches, comparisons | [`scenarios`], [`catalogue`] |
-//! | named tests of scenario files | [`fault_tests!`] |
-//! | the simulator, and each fault | [`sim`] |
-//! | every interleaving of a small system | [`model`], [`models`] |
-//! | all commands, for your locks | [`main_with`] |
-//! | the locks that come with Locklab | [`mod@locks`] |
+//! | Write a lock | [`contract`], [`prelude`], [`family`] |
+//! | Look up a guarantee | [`spec`] |
+//! | Simulate one run in a test | [`run()`], [`plans()`] |
+//! | Run scenarios, searches and comparisons | [`scenarios`], [`catalogue`] |
+//! | Turn scenario files into named tests | [`fault_tests!`] |
+//! | Use the simulator and its faults | [`sim`] |
+//! | Model-check a small system | [`model`], [`models`] |
+//! | Build the command line for your own locks | [`main_with`] |
+//! | Use the built-in locks | [`mod@locks`] |
 //!
 //! # Features
 //!
-//! All are on by default. Without any there are the contract, the specification, the simulator and the
-//! scenarios. `shelf`: the locks that come with Locklab. `models`: the model checker. `live`: runs of
-//! real processes. `cli`: the command line and the pages that it writes, with `models` and `live`.
+//! All features are enabled by default. The contract, specification, simulator and scenarios are
+//! always available.
+//!
+//! - `shelf`: the built-in locks.
+//! - `models`: the model checker.
+//! - `live`: runs with real processes.
+//! - `cli`: the command line and its reports; enables `models` and `live`.
 
 pub use locklab_protocols::{
     application, contract, family, id, locks, model, prelude, spec, storage, system, text, time,

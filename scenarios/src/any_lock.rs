@@ -1,7 +1,7 @@
-//! A lock under test: a lock with its settings, ready to be run in scenarios.
+//! A type-erased lock with its settings, ready to run in scenarios.
 //!
-//! Every [`Protocol`] is one, so a lock of your own joins the suite by being written. This trait
-//! leaves out the node types of a protocol, so that locks of different kinds fit in one list.
+//! The trait is implemented for every [`Protocol`], so custom locks need no extra code. It hides
+//! the node types so that different locks fit in one list.
 
 pub(crate) mod applicability;
 mod rechecked;
@@ -117,10 +117,10 @@ impl Scenario {
         let names = lock.product().map_or_else(|| vec![lock.name()], Product::names);
         if !names.into_iter().any(|name| self.lists(name)) {
             let names: Vec<&str> = self.protocols.iter().map(String::as_str).collect();
-            return Some(format!("it is only for {}", names.join(", ")));
+            return Some(format!("it applies only to {}", names.join(", ")));
         }
         if self.server.keys().any(|server| server.index() >= lock.servers()) {
-            return Some("it sets up a server that the lock does not have".to_owned());
+            return Some("it configures a server that the lock does not have".to_owned());
         }
         let fault = || self.faults.iter().find_map(|fault| lock.unsupported_fault(fault));
         if let Some(reason) = lock.unsupported_setting(self).or_else(fault) {
@@ -128,15 +128,14 @@ impl Scenario {
         }
         let semantics = lock.semantics();
         if self.workload.depth > 1 && !semantics.reentrant {
-            return Some("it takes a lock again that it holds: only for reentrant ones".to_owned());
+            return Some("it requires a reentrant lock".to_owned());
         }
         if self.workload.upgrades > 0 && !semantics.converts {
-            let text =
-                "its readers go on to write: only for locks that convert while they are in use";
+            let text = "it requires a lock that can upgrade from read to write mode";
             return Some(text.to_owned());
         }
         if self.workload.asks_owner && !semantics.confirms {
-            let text = "it asks the servers who has the lock: only for those whose clients can";
+            let text = "it requires a lock whose clients can query the current owner";
             return Some(text.to_owned());
         }
         applicability::inapplicable_fault(self, lock)

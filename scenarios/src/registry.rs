@@ -1,4 +1,4 @@
-//! The registry: the locks that there are, and how each is built for a scenario.
+//! The registry of available locks, and how each is built for a scenario.
 
 use crate::any_lock::{AnyLock, RecheckedLock, SimulatedLock};
 use crate::scenario::{KnownLocks, LockSettings, RunBudget, Scenario};
@@ -90,7 +90,7 @@ fn set_up(lock: &Description, scenario: &Scenario) -> Erased {
     let build = lock.build.expect("a family builds its locks");
     let with = |settings: &LockSettings, servers| {
         build(lock, &settings.of(lock), servers).unwrap_or_else(|(key, why)| {
-            panic!("a scenario is checked before it is run: `{key}` of {} {why}", lock.name)
+            panic!("scenarios are validated before they run: `{key}` of {} {why}", lock.name)
         })
     };
     let product = Product::of(lock).filter(|product| !product.is_builtin());
@@ -161,7 +161,7 @@ impl Registry {
     /// Adds this lock, the same in every scenario. It takes the place of one of the same name.
     #[must_use]
     pub fn with<P: Protocol>(self, protocol: P) -> Self {
-        let description = Description::of_one(&protocol, "a lock of your own");
+        let description = Description::of_one(&protocol, "a custom lock");
         self.with_setup(description, move |_| protocol.clone())
     }
 
@@ -244,8 +244,8 @@ impl Registry {
     /// far as the registry knows.
     pub fn erased(&self, name: &str, scenario: &Scenario) -> Result<Erased, UsageError> {
         let erased = self.entry(name)?.erased.as_ref();
-        let erased =
-            erased.ok_or_else(|| format!("`{name}` cannot be run live: it is not on the shelf"))?;
+        let erased = erased
+            .ok_or_else(|| format!("`{name}` cannot run live because it is not a built-in lock"))?;
         Ok(erased(scenario))
     }
 

@@ -1,13 +1,13 @@
-//! The deterministic simulator: one seed, one run, for ever.
+//! The deterministic simulator. Every run can be reproduced from its seed.
 //!
-//! A [`Plan`] says everything about a run but the protocol and the seed: who works how hard, how
-//! the network, the clocks and the disks behave, and which [faults](fault) strike when. [`run`]
-//! plays it: the world is one event queue in one task, which pops the next event, moves the clock to
-//! it, and steps the node in place. What happens becomes one stream of
-//! observations, from which come the verdicts, the measures, the trace and the hash.
+//! A [`Plan`] specifies everything about a run except the protocol and the seed: the workload, the
+//! behaviour of the network, clocks and disks, and the [faults](fault) to inject. [`run`] executes
+//! it with a single event queue: it pops the next event, advances the clock and steps the affected
+//! node. Verdicts, metrics, the trace and the trace hash are all computed from the resulting stream
+//! of observations.
 //!
-//! What chance decides in a run can be [written down](write_down) as a [`Schedule`] and
-//! [played](play) again without the seed.
+//! A run's random decisions can be [recorded](write_down) as a [`Schedule`] and [replayed](play)
+//! without the seed.
 //!
 //! ```
 //! use locklab_protocols::locks::ttl::Ttl;

@@ -1,8 +1,8 @@
-//! The numbers that are counted in a run.
+//! Metrics collected during a run.
 //!
-//! A run may go on for ever, so nothing here grows with it: of the durations the first few thousand
-//! are kept to the nanosecond, and if there are more, all of them are only counted by their rounded
-//! lengths; of the seconds of a run the first hour has one by one, and the rest together.
+//! Memory use is bounded for runs of any length. The first few thousand durations are stored
+//! exactly; beyond that, all durations are counted in a histogram. Per-second values cover the
+//! first hour, and the remainder is aggregated.
 
 pub use crate::resolution::{rounded, second_of};
 

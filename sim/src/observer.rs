@@ -1,5 +1,5 @@
-//! The one stream of what happens, and everything that it feeds: monitors, goals, measures, the
-//! roles that faults aim at, the trace, and the hash.
+//! Distributes a run's observations to the monitors, goals, metrics, fault targeting, trace and
+//! trace hash.
 
 use crate::aborts::SectionState;
 use crate::budget::memory_of;

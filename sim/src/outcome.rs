@@ -15,24 +15,23 @@ use std::time::Duration;
 pub struct RunOutcome {
     /// The seed.
     pub seed: u64,
-    /// The hash of everything that happened, in order.
+    /// The trace hash, which covers every event in order.
     pub hash: u64,
     /// The number of steps that the nodes took.
     pub steps: u64,
-    /// The moment at which the run ended.
+    /// The time at which the run ended.
     pub end: Time,
-    /// The verdicts of the monitors. If a fault of the plan never bit, what would have been held is
-    /// not exercised.
+    /// The monitors' verdicts. If a planned fault had no effect, `Held` becomes `NotExercised`.
     pub verdicts: BTreeMap<Guarantee, Verdict>,
     /// The goals that were reached.
     pub goals: BTreeSet<Goal>,
-    /// The numbers that were counted.
+    /// The run's metrics.
     pub measures: Measures,
-    /// The effects of the faults of the plan, in its order.
+    /// The effect of each planned fault, in plan order.
     pub bites: Vec<Bites>,
-    /// The things that the run came by.
+    /// The run's coverage.
     pub coverage: Coverage,
-    /// The events of the run, if a trace was asked for; empty otherwise.
+    /// The events of the run if a trace was requested, and empty otherwise.
     pub trace: Vec<TraceEntry>,
 }
 
@@ -41,28 +40,27 @@ pub struct RunOutcome {
 pub struct Bites {
     /// The name of its kind.
     pub kind: &'static str,
-    /// The moment at which it struck first, if it did.
+    /// When it was first injected, if ever.
     pub struck: Option<Time>,
-    /// The moment at which it ended last; `None` if it never struck, or lasts for ever.
+    /// When it last ended; `None` if it was never injected or is permanent.
     pub ended: Option<Time>,
-    /// The time for which it lasted, if the heal ended it sooner than it was to end.
+    /// Its actual duration, if it was healed early.
     pub cut_short: Option<TruncatedFault>,
-    /// The number of times that it was felt: a message dropped, a step withheld, a clock read or a
-    /// timer fired wrong.
+    /// How often it took effect, such as a dropped message, a deferred step, or a skewed clock
+    /// reading or timer.
     pub count: u64,
-    /// The number of times that it was felt while some client believed that it holds a lock; 0 of a
-    /// live run, which counts beside the stream of events.
+    /// How often it took effect while a client believed it held a lock. Always 0 in a live run.
     pub while_held: u64,
-    /// The number of times that it was felt while some client waited for a lock; 0 of a live run.
+    /// How often it took effect while a client was waiting for a lock. Always 0 in a live run.
     pub while_awaited: u64,
 }
 
-/// The end of a fault by the heal, before its own time was over.
+/// A fault that was healed before its full duration.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct TruncatedFault {
-    /// The time for which it lasted.
+    /// Its actual duration.
     pub after: Duration,
-    /// The time for which it was to last.
+    /// Its planned duration.
     pub whole: Duration,
 }
 
@@ -76,35 +74,33 @@ impl fmt::Display for TruncatedFault {
 }
 
 impl Bites {
-    /// Returns true if the nodes that it struck reported its beginning and its end themselves.
+    /// Returns true if its start and end appear as events of the affected nodes.
     pub fn is_reported_by_nodes(&self) -> bool {
         FaultSpec::named(self.kind).is_some_and(|kind| kind.reported_by_nodes)
     }
 }
 
-/// The things that a run came by, as far as one run can be told from another by them.
+/// The coverage features of a run.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Coverage {
-    /// The situations in which each kind of fault struck.
+    /// The situations in which each kind of fault was injected.
     pub struck: BTreeSet<(&'static str, Situation)>,
-    /// The events that followed right on each other, three at a time, of those that faults can wait
-    /// for.
+    /// The sequences of three consecutive trigger events that occurred.
     pub sequences: BTreeSet<[Trigger; 3]>,
 }
 
-/// The situation in a run, by what can be seen of every lock.
+/// A lock-independent summary of the state of a run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Situation {
     /// True if some client believes that it holds a lock.
     pub held: bool,
     /// True if some client waits for a lock.
     pub awaited: bool,
-    /// The last event that happened, of those that faults can wait for.
+    /// The most recent trigger event.
     pub last: Option<Trigger>,
 }
 
-/// The reason that nothing of a run counts as held: the first fault of its plan that was never
-/// felt.
+/// Describes the first planned fault that had no effect, if any. Such a run does not count as held.
 pub fn never_felt(bites: &[Bites]) -> Option<String> {
     let position = bites.iter().position(|bites| bites.count == 0)?;
     let Bites { kind, struck, .. } = &bites[position];
@@ -118,7 +114,7 @@ pub fn never_felt(bites: &[Bites]) -> Option<String> {
 /// One line of a trace.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TraceEntry {
-    /// The moment at which it happened.
+    /// When it happened.
     pub at: Time,
     /// The event.
     pub what: TraceEvent,
@@ -127,7 +123,7 @@ pub struct TraceEntry {
 /// An event of a trace.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TraceEvent {
-    /// A node, or the world about a node, reports something.
+    /// A node or the host reports an event.
     Seen(Observation),
     /// A message leaves a node.
     Sent {
@@ -135,41 +131,41 @@ pub enum TraceEvent {
         from: NodeId,
         /// The node to which it goes.
         to: NodeId,
-        /// The message, as the program prints it.
+        /// The message's debug representation.
         message: String,
-        /// The fate of the message.
+        /// What the network does with the message.
         fate: Fate,
     },
-    /// A message is handed to a node.
+    /// A message is delivered to a node.
     Delivered {
         /// The node that sends it.
         from: NodeId,
         /// The node to which it goes.
         to: NodeId,
-        /// The message, as the program prints it.
+        /// The message's debug representation.
         message: String,
-        /// The moment at which it was sent.
+        /// When it was sent.
         sent: Time,
     },
     /// A timer fires at a node.
     Fired {
         /// The node.
         node: NodeId,
-        /// The timer, as the program prints it.
+        /// The timer's debug representation.
         timer: String,
     },
-    /// Other servers than before lead now: a leader was elected, promoted or deposed, or died.
+    /// The set of leaders changed because one was elected, promoted, deposed or crashed.
     Lead {
-        /// Those that lead, by their own belief.
+        /// The servers that believe they are leaders.
         leaders: Vec<ServerId>,
     },
-    /// A fault of the plan strikes.
+    /// A planned fault is injected.
     FaultBegins {
         /// Its position in the plan.
         fault: usize,
-        /// The nodes that it strikes.
+        /// The affected nodes.
         nodes: Vec<NodeId>,
-        /// The effect of the fault, in plain words.
+        /// A description of the fault.
         what: String,
     },
     /// A fault of the plan ends.
@@ -179,12 +175,12 @@ pub enum TraceEvent {
     },
 }
 
-/// The fate of a message that was sent.
+/// What the network does with a sent message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Fate {
-    /// It will arrive then, unless its link is cut before.
+    /// It arrives at this time, unless its link is cut first.
     Arrives(Time),
-    /// It is lost by chance.
+    /// It is lost at random.
     Lost,
     /// Its link is cut.
     Cut,

@@ -1,4 +1,4 @@
-//! A plan: everything about a run but the protocol and the seed.
+//! Plans: everything about a run except the protocol and the seed.
 
 use crate::after_pause::AfterPause;
 use crate::fault::Fault;
@@ -9,43 +9,42 @@ use locklab_core::id::NodeId;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Everything about a run but the protocol and the seed.
+/// Everything about a run except the protocol and the seed.
 ///
-/// A run has two phases: until `heal_at` the faults do what they do; then all of them end, and
-/// for `settle` the system has time to recover. Whoever still waits `progress_bound` after the
-/// heal breaks `progress`, so `settle` is longer than that.
+/// A run has two phases. Faults are injected until `heal_at`. All faults then end, and the system
+/// has `settle` to recover. A client that is still waiting `progress_bound` after the heal violates
+/// `progress`, so `settle` must be longer than that.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Plan {
     /// The number of clients.
     pub clients: usize,
-    /// The work of their applications.
+    /// The workload of their applications.
     pub workload: Arc<Workload>,
-    /// The operations that the storage checks.
+    /// The operations that the storage fences.
     pub fencing: Fencing,
     /// The behaviour of the network without faults.
     pub network: Network,
     /// The time that a sync takes.
     pub sync_time: Duration,
-    /// The time that a sync of the storage takes; `None` if it is as slow as the servers.
+    /// The duration of a sync on the storage; `None` to use `sync_time`.
     pub storage_sync_time: Option<Duration>,
-    /// The time that a message takes a server, which does nothing else meanwhile.
+    /// The time for a server to process one message. Messages are processed serially.
     pub service_time: Delay,
-    /// True if a server works on while its disk syncs, and one sync serves all that waited for it.
+    /// Whether servers batch disk syncs and keep working during them.
     pub group_commit: bool,
-    /// The order in which a node takes what came while it stood still.
+    /// The order in which a resumed node handles queued messages and timers.
     pub after_pause: AfterPause,
-    /// The faults that strike.
+    /// The faults to inject.
     pub faults: Vec<Fault>,
-    /// The time at which all faults end.
+    /// The time at which all faults are healed.
     pub heal_at: Duration,
-    /// The time for which the run goes on after the heal.
+    /// How long the run continues after faults are healed.
     pub settle: Duration,
-    /// The time after the heal within which a waiting client must be granted.
+    /// The progress bound: how soon after the heal a waiting client must be granted the lock.
     pub progress_bound: Duration,
-    /// The number of events after which a run ends, however much time is left. What has not broken
-    /// by then is unknown.
+    /// The event limit. A run stops at the limit, and guarantees not yet violated are unknown.
     pub most_events: u64,
-    /// The memory in MiB, as it is counted, after which a run ends in the same way.
+    /// The limit on estimated memory use, in MiB.
     pub most_memory: u64,
 }
 

@@ -15,28 +15,27 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
-/// The things that a run writes down beside its outcome.
+/// What a run records in addition to its outcome.
 pub enum Recording<'a> {
-    /// Nothing: fast, and memory does not grow with the length of the run.
+    /// Nothing. This is the fastest option and uses constant memory.
     Nothing,
-    /// A trace of everything that happens. It takes about half a kilobyte for each event.
+    /// The full trace, at about half a kilobyte per event.
     Everything,
-    /// Everything that happens is told to this listener, in order, while the run goes on, and is
-    /// not kept: memory does not grow either. As soon as it has heard enough, nothing more is
-    /// recorded.
+    /// Streams each event to this listener, in order, using constant memory. The listener can stop
+    /// the recording.
     Told(&'a mut dyn FnMut(TraceEntry) -> ControlFlow<()>),
 }
 
-/// Plays the run of this protocol, plan and seed. The same three give the same outcome, for ever.
+/// Simulates one run. The same protocol, plan and seed always give the same outcome.
 ///
 /// # Panics
 ///
-/// If a node panics: that is a bug in the protocol, and the message says where.
+/// Panics if a node panics, which indicates a bug in the protocol.
 pub fn run<P: Protocol>(protocol: &P, plan: &Plan, seed: u64, record: Recording<'_>) -> RunOutcome {
     Simulator::new(protocol.clone()).run(plan, seed, record)
 }
 
-/// As [`run`], and also writes down what chance decided.
+/// Like [`run`], but also records the run's random decisions.
 ///
 /// # Panics
 ///
@@ -50,8 +49,8 @@ pub fn write_down<P: Protocol>(
     Simulator::new(protocol.clone()).write_down(plan, seed, record)
 }
 
-/// Plays a run without a seed: the schedule decides, and where it says nothing, what is plain.
-/// The seed of the outcome is 0.
+/// Replays a schedule without a seed, using defaults for any missing decisions. The outcome's seed
+/// is 0.
 ///
 /// # Panics
 ///
@@ -65,12 +64,12 @@ pub fn play<P: Protocol>(
     Simulator::new(protocol.clone()).play(plan, schedule, record)
 }
 
-/// The simulator with one lock, for callers that do not name its type.
+/// A simulator for one lock, with the lock's type erased.
 #[derive(Clone)]
 pub struct Simulator(Arc<dyn SystemBuilder>);
 
 impl Simulator {
-    /// Takes a lock as it is. Its nodes are compiled into the caller's crate.
+    /// Creates a simulator for a lock, compiling its nodes in the caller's crate.
     pub fn new<P: Protocol>(protocol: P) -> Self {
         Self(Arc::new(protocol))
     }

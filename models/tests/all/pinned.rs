@@ -278,7 +278,7 @@ fn two_phase_commit_blocks_when_its_coordinator_dies() {
     let story = blocked.story.as_ref().expect("a shortest way there");
     // The application asks, the coordinator opens the attempt, both prepare, and it dies.
     assert_eq!(story.len(), 5, "{story:?}");
-    assert_eq!(story.last().map(|step| step.kind.to_string()).as_deref(), Some("s1 dies"));
+    assert_eq!(story.last().map(|step| step.kind.to_string()).as_deref(), Some("s1 crashes"));
     let sent = story.iter().flat_map(|step| &step.sent);
     assert!(!sent.into_iter().any(|(_, message)| message.contains("Decide")), "{story:?}");
     assert_eq!(report.unique, 100_004);

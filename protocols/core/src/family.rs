@@ -16,80 +16,77 @@ use crate::model::{BorderVisitor, ErasedBorder, ModelConfig, ModelSize, TimedBor
 use serde_json::{Map, Value};
 use std::time::Duration;
 
-/// The locks of one folder.
+/// The locks defined in one directory.
 pub trait Family: Sized + 'static {
-    /// The type of all of them.
+    /// The protocol type that they share.
     type Protocol: Portable + Configurable;
 
-    /// Returns the locks, with their usual settings, in the order of reports.
+    /// Returns the locks with their default settings, in report order.
     fn locks() -> Vec<ListedLock<Self::Protocol>>;
 
-    /// Names that people type for locks of this family, each with the lock: products and libraries that behave so.
+    /// Returns aliases for the family's locks: the names of products and libraries that each one
+    /// models.
     fn also_called() -> &'static [(&'static str, &'static str)] {
         &[]
     }
 
-    /// Returns the products that this lock of the family runs on, by the names that people type: any one will do.
-    /// None for a lock that is no product's.
+    /// Returns the products on which this lock can run. Empty if it is not tied to a product.
     fn runs_on(_: &Self::Protocol) -> &'static [&'static str] {
         &[]
     }
 
-    /// The settings of the type that this lock of the family has no use for: it does not have them.
+    /// Returns the settings of the protocol type that do not apply to this lock.
     fn unused(_: &Self::Protocol) -> Vec<&'static str> {
         Vec::new()
     }
 
-    /// Flags that leave other settings without a meaning, each with these.
+    /// Flags that disable other settings, each with the settings that it disables.
     fn voids() -> &'static [(&'static str, &'static [&'static str])] {
         &[]
     }
 
-    /// The setting that says how many servers there are, where that is to be chosen. If a lock has
-    /// a value of its own for it, that goes before the number of servers for all locks.
+    /// Returns the key of the setting for the number of servers, if it is configurable. A
+    /// lock-specific value overrides the scenario's `servers`.
     fn servers_key() -> &'static str {
         "servers"
     }
 
-    /// The lock on so many servers; `None` where the number of servers is not to be chosen.
+    /// Returns the lock with the given number of servers; `None` if the number is fixed.
     fn on_servers(_: &Self::Protocol, _servers: usize) -> Option<Result<Self::Protocol, String>> {
         None
     }
 
-    /// Completes a lock whose settings are all set: computes what follows from them, and checks
-    /// that they go together.
+    /// Computes derived values and validates the settings after all of them have been applied.
     ///
     /// # Errors
     ///
-    /// Returns the key of a setting that does not go with the others, and the reason, for a
-    /// sentence that begins with the key.
+    /// Returns the key of an invalid setting and the reason, worded to follow the key in a
+    /// sentence.
     fn settled(protocol: Self::Protocol) -> Result<Self::Protocol, (String, String)> {
         Ok(protocol)
     }
 
-    /// Returns the configurations of the locks that a model checker searches exhaustively, in this
-    /// size.
+    /// Returns the model checker configurations of the given size.
     fn models(_: ModelSize) -> Vec<ModelConfig<Self::Protocol>> {
         Vec::new()
     }
 
-    /// Shows the visitor the border that a timed search draws of one of the locks. Without a lease
-    /// that decides there is none, and no timed search is compiled for the family.
+    /// Passes the family's timed search configuration to the visitor. Families whose safety does
+    /// not depend on a lease have none, and no timed search is compiled for them.
     fn border(_: &mut impl BorderVisitor) {}
 
-    /// Returns the settings that a search draws, besides the lease.
+    /// Returns the settings that a search randomizes, in addition to the lease.
     fn draws() -> Vec<Draw> {
         Vec::new()
     }
 
-    /// Returns the numbers of servers that a search draws from; none where the number cannot be
-    /// chosen.
+    /// Returns the server counts that a search chooses from; empty if the number is fixed.
     fn drawn_servers() -> &'static [usize] {
         &[]
     }
 
-    /// Returns the number of turns that a search gives each of the locks in the time of one turn of
-    /// the slowest: the quicker its runs, the more.
+    /// Returns the search weight of these locks, relative to the slowest lock. Faster locks get
+    /// more runs.
     fn turns() -> usize {
         4
     }
@@ -100,37 +97,37 @@ pub trait Family: Sized + 'static {
 pub struct ListedLock<P> {
     /// A description in one line.
     pub about: &'static str,
-    /// The lock with its usual settings; its name is that of the protocol.
+    /// The lock with its default settings. Its name is the protocol's name.
     pub usual: P,
 }
 
-/// A setting that a search draws, each time it draws a plan for the lock.
+/// A setting that a search randomizes for each generated plan.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Draw {
     /// The key of the setting.
     pub key: &'static str,
-    /// The share of plans in which it is set at all, in percent.
+    /// The percentage of plans in which it is set.
     pub percent: u32,
-    /// The values that it is drawn from.
+    /// The values to choose from.
     pub from: DrawnValues,
 }
 
-/// The values that a setting is drawn from.
+/// The values that a search chooses from for a setting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DrawnValues {
     /// One of these, written as in a scenario file.
     OneOf(&'static [&'static str]),
-    /// A duration: this share of the lease, and up to so much more.
+    /// A duration: a percentage of the lease, plus a random amount.
     OfLease {
         /// The share, in percent.
         percent: u32,
-        /// The most that may be added.
+        /// The maximum random amount.
         more: Duration,
     },
 }
 
 impl DrawnValues {
-    /// The usual times that a client may wait before it gives up.
+    /// Typical client timeouts.
     pub const PATIENCE: Self = Self::OneOf(&["300ms", "1s", "4s", "10s"]);
 }
 
@@ -139,41 +136,40 @@ impl DrawnValues {
 pub struct Description {
     /// The name on the command line and in reports.
     pub name: &'static str,
-    /// The family's name: that of its folder, with dashes.
+    /// The family's name: its directory name, with dashes.
     pub family: String,
     /// A description in one line.
     pub about: &'static str,
-    /// Products and libraries that behave like it, by the names that people type.
+    /// Names of the products and libraries that it models.
     pub also_called: Vec<&'static str>,
-    /// The products that it runs on: any one will do. None if it is no product's.
+    /// The products on which it can run; empty if it is not tied to a product.
     pub runs_on: &'static [&'static str],
     /// The settings that a scenario may set.
     pub settings: Vec<Setting>,
-    /// True if the number of servers can be chosen.
+    /// Whether the number of servers is configurable.
     pub chooses_servers: bool,
-    /// The setting that says it, too.
+    /// The key of the setting for the number of servers.
     pub servers_key: &'static str,
-    /// Flags that leave other settings without a meaning, each with these.
+    /// Flags that disable other settings, each with the settings that it disables.
     pub voids: &'static [(&'static str, &'static [&'static str])],
-    /// The settings that a search draws.
+    /// The settings that a search randomizes.
     pub draws: Vec<Draw>,
-    /// The numbers of servers that a search draws from.
+    /// The server counts that a search chooses from.
     pub drawn_servers: &'static [usize],
-    /// The number of turns that a search gives it; see [`Family::turns`].
+    /// Its search weight; see [`Family::turns`].
     pub turns: usize,
     /// Builds the lock, if it has a family; see [`build`].
     pub build: Option<BuildLock>,
-    /// Returns the fields of a lock of the family, as settings are written; none of any other lock.
+    /// Returns the serialized fields of a lock of this family; empty for any other lock.
     pub fields: fn(&Erased) -> Map<String, Value>,
-    /// Returns the configurations for a model checker of all locks of the family; see
-    /// [`Family::models`].
+    /// Returns the family's model checker configurations; see [`Family::models`].
     pub models: fn(ModelSize) -> Vec<ModelConfig<Erased>>,
-    /// Returns the borders of locks of the family; see [`Family::border`].
+    /// Returns the family's timed search configurations; see [`Family::border`].
     pub borders: fn() -> Vec<Box<dyn ErasedBorder>>,
 }
 
-/// Builds the lock of a description with these settings, on so many servers if that is chosen. An
-/// error is the key of a setting and the reason.
+/// Builds a described lock with the given settings and optional number of servers. An error
+/// contains the key of a setting and the reason.
 pub type BuildLock =
     fn(&Description, &Map<String, Value>, Option<usize>) -> Result<Erased, (String, String)>;
 
@@ -183,11 +179,11 @@ impl Description {
         self.settings.iter().any(|setting| setting.key == key)
     }
 
-    /// Checks that the lock can be built with these settings, on so many servers if that is chosen.
+    /// Checks that the lock can be built with these settings and optional number of servers.
     ///
     /// # Errors
     ///
-    /// Returns the key of a wrong setting, and the reason.
+    /// Returns the key of an invalid setting, and the reason.
     pub fn check(
         &self,
         values: &Map<String, Value>,
@@ -196,7 +192,8 @@ impl Description {
         self.build.map_or(Ok(()), |build| build(self, values, servers).map(drop))
     }
 
-    /// Returns the settings in which a lock differs from the usual one, as far as a scenario can set them so.
+    /// Returns the settings in which a lock differs from the default, limited to those that a
+    /// scenario can set.
     pub fn unusual_settings(&self, lock: &Erased) -> Map<String, Value> {
         let usual = self.build.and_then(|build| build(self, &Map::new(), None).ok());
         let usual = usual.as_ref().map(self.fields).unwrap_or_default();
@@ -209,7 +206,7 @@ impl Description {
         fields
     }
 
-    /// Describes a lock that is not on the shelf: a family by itself, and without settings.
+    /// Describes a custom lock as a family of one, without settings.
     pub fn of_one<P: Protocol>(protocol: &P, about: &'static str) -> Self {
         let name = protocol.name();
         Self {
@@ -233,7 +230,7 @@ impl Description {
     }
 }
 
-/// Returns the descriptions of a family's locks; `folder` is the name of its folder.
+/// Returns the descriptions of a family's locks; `folder` is the name of its directory.
 pub fn describe<F: Family>(folder: &str) -> Vec<Description> {
     let described = |lock: ListedLock<F::Protocol>| {
         let unused = F::unused(&lock.usual);
@@ -287,7 +284,7 @@ fn borders<F: Family>() -> Vec<Box<dyn ErasedBorder>> {
     all.0
 }
 
-/// Returns what the families of these locks give, each family once, in the order of the locks.
+/// Collects a value from each family of these locks, once per family, in lock order.
 pub fn of_families<T>(locks: &[Description], give: impl Fn(&Description) -> Vec<T>) -> Vec<T> {
     let mut families: Vec<&str> = Vec::new();
     let mut all = Vec::new();
@@ -300,12 +297,12 @@ pub fn of_families<T>(locks: &[Description], give: impl Fn(&Description) -> Vec<
     all
 }
 
-/// A lock of a family with these settings, on so many servers if a number is given and it can be
-/// chosen, unless the settings say another.
+/// Builds a lock of a family with these settings. The number of servers applies if it is
+/// configurable and the settings do not override it.
 ///
 /// # Errors
 ///
-/// Returns the key of a wrong setting (`servers` for the number of servers), and the reason.
+/// Returns the key of an invalid setting (`servers` for the number of servers), and the reason.
 pub fn build<F: Family>(
     usual: &F::Protocol,
     values: &Map<String, Value>,
@@ -314,7 +311,8 @@ pub fn build<F: Family>(
     build_with::<F>(usual, &settings(usual), values, servers)
 }
 
-/// As [`build`], for a caller that knows the settings: to read them off the type takes longer than a short run.
+/// Like [`build`], but takes the setting definitions, because deriving them from the type takes
+/// longer than a short run.
 fn build_with<F: Family>(
     usual: &F::Protocol,
     known: &[Setting],

@@ -95,7 +95,7 @@ pub mod optional_duration {
 /// Returns a sentence that says what is wrong with the text and how to write it.
 pub fn parse_duration(text: &str) -> Result<Duration, UsageError> {
     if text.trim_start().starts_with('-') {
-        return Err(format!("the duration `{text}` is negative; write one such as `15s`").into());
+        return Err(format!("the duration `{text}` is negative; use a value such as `15s`").into());
     }
     if let Some(problem) = ambiguity(text) {
         return Err(format!("the duration `{text}` is ambiguous: {problem}").into());
@@ -103,13 +103,13 @@ pub fn parse_duration(text: &str) -> Result<Duration, UsageError> {
     let parsed = humantime::parse_duration(text.trim());
     let duration = parsed.map_err(|error| {
         format!(
-            "`{text}` is not a duration ({error}); write one such as `250ms`, `15s` or `1m 30s`"
+            "`{text}` is not a duration ({error}); use a value such as `250ms`, `15s` or `1m 30s`"
         )
     })?;
     // A run counts nanoseconds in 64 bits; a hundred years leave room to add.
     if duration > Duration::from_secs(100 * 365 * 24 * 3600) {
         return Err(
-            format!("the duration `{text}` is longer than 36500days, a hundred years").into()
+            format!("the duration `{text}` exceeds the maximum of 36500days (100 years)").into()
         );
     }
     Ok(duration)

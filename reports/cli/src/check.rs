@@ -26,36 +26,38 @@ use std::time::Duration;
 #[derive(Args, Debug)]
 #[command(group = ArgGroup::new("walking").args(["walk", "walks"]).multiple(true))]
 pub(super) struct Check {
-    /// The locks [default: all that have a model]
+    /// Locks to check [default: all that have a model]
     #[arg(value_name = "PROTOCOL")]
     protocols: Vec<String>,
-    /// The same as an argument PROTOCOL; may be given several times
+    /// Same as the PROTOCOL argument (repeatable)
     #[arg(long, value_name = "PROTOCOL")]
     protocol: Vec<String>,
     #[command(flatten)]
     size: SizeArguments,
-    /// Give up a configuration after so many million states; what is left is unknown then
+    /// Stop checking a configuration after N million states; undecided guarantees are reported as
+    /// unknown
     #[arg(long, value_name = "N", default_value_t = 60, value_parser = value_parser!(u16).range(1..))]
     million_states: u16,
-    /// Draw the border between what a lease excludes and what it does not: clocks, pauses, margins
+    /// Use the timed model to find which combinations of clock drift, pause and margin a lease
+    /// tolerates
     #[arg(long, conflicts_with_all = ["walk", "walks", "clients", "out"])]
     timed: bool,
-    /// Walk at random beyond the bounds, for so long in each configuration, e.g. 30s
+    /// Run random walks beyond the bounds for this long per configuration, such as 30s
     #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with = "out")]
     walk: Option<Duration>,
-    /// Make N walks in each configuration, with no time limit
+    /// Run N random walks per configuration, with no time limit
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..), conflicts_with = "out")]
     walks: Option<u64>,
-    /// Draw the walks from this seed
+    /// Seed for the random walks
     #[arg(long, value_name = "K", default_value_t = 1, requires = "walking")]
     seed: u64,
-    /// Write what breaks into this folder, for `locklab replay`
+    /// Save counterexamples to this directory for `locklab replay`
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// Write the report for programs to this file
+    /// Write a JSON report to FILE
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// No progress and no notes, and no stories
+    /// Do not print progress, notes or counterexamples
     #[arg(long, short)]
     quiet: bool,
 }
@@ -63,7 +65,7 @@ pub(super) struct Check {
 /// The size of the system.
 #[derive(Args, Clone, Copy, Debug)]
 pub(super) struct SizeArguments {
-    /// Number of servers, for locks that may have several [default: 3]
+    /// Number of servers, for locks with a configurable cluster size [default: 3]
     #[arg(long, value_name = "N", value_parser = value_parser!(u8).range(1..=5))]
     servers: Option<u8>,
     /// Number of clients [default: 2]
@@ -78,8 +80,8 @@ impl SizeArguments {
         let nodes = usize::from(servers) + usize::from(clients) + 1;
         if nodes > MOST_NODES {
             return Err(CliError::Asked(format!(
-                "{servers} servers, {clients} clients and the storage are {nodes} nodes; a model has \
-                 room for {MOST_NODES}: ask for fewer servers or clients"
+                "{servers} servers, {clients} clients and the storage make {nodes} nodes, but a \
+                 model supports at most {MOST_NODES}; use fewer servers or clients"
             )));
         }
         Ok(ModelSize {
@@ -103,7 +105,7 @@ pub(super) fn chosen(
     let (typed, names) = (names, meant.map_err(CliError::asked)?);
     if let Some(name) = names.iter().find(|name| !modelled.contains(name)) {
         let there = modelled.join(", ");
-        return Err(CliError::Asked(format!("`{name}` has no model; there are: {there}")));
+        return Err(CliError::Asked(format!("`{name}` has no model; locks with a model: {there}")));
     }
     let sized = models(size);
     if let Some(name) = names.iter().find(|name| !sized.contains(name)) {
@@ -180,7 +182,10 @@ impl Check {
         }
         let missing = checks.len() - report.checks.len();
         if stop.load(Ordering::Relaxed) {
-            note(false, &format!("stopped: {missing} checks are missing; no report is written"));
+            note(
+                false,
+                &format!("interrupted with {missing} checks remaining; no report was written"),
+            );
             return Ok(Exit::Stopped);
         }
         if let Some(json) = json {
@@ -251,7 +256,7 @@ impl Watch {
         if full {
             note(
                 false,
-                "stopped: three quarters of the free memory are used; bound the servers' states",
+                "stopped after using 75 % of the available memory; bound the servers' state",
             );
         }
         found
@@ -261,7 +266,7 @@ impl Watch {
         let SearchProgress { generated, unique, depth, queue } = progress;
         let seconds = self.bar.elapsed().as_secs().max(1);
         let rate = generated as u64 / seconds;
-        let queue = queue.map_or_else(String::new, |queue| format!(", {queue} in the queue"));
+        let queue = queue.map_or_else(String::new, |queue| format!(", {queue} queued"));
         let memory = memory().map_or_else(String::new, |mib| format!(", {mib} MiB"));
         let counted = self.counted;
         format!("{unique} {counted} of {generated}, {rate}/s, depth {depth}{queue}{memory}")

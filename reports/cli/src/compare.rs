@@ -19,10 +19,10 @@ use locklab_formats::tables::{comparison, in_short};
 use locklab_formats::terminal::Terminal;
 use std::path::PathBuf;
 
-/// Lets locks meet scenarios on the same seeds.
+/// Runs locks against the same scenarios and seeds.
 #[derive(Args, Debug)]
 pub(super) struct Compare {
-    /// A lock; may be given several times [default: all]
+    /// Lock to test (repeatable) [default: all]
     #[arg(long = "protocol", value_name = "PROTOCOL")]
     protocols: Vec<String>,
     #[command(flatten)]
@@ -35,29 +35,29 @@ pub(super) struct Compare {
     /// a verdict is in doubt by then; 5 with --adapter]
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
     seeds: Option<u64>,
-    /// The first of these seeds
+    /// First seed
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u64).range(..=1 << 62))]
     first_seed: u64,
-    /// Run shard I of N, such as `3/8`: a share of the seeds. `locklab merge` combines the shards
-    /// into the same report as a single run. A shard is not judged
+    /// Run only shard I of N of the seeds, such as `3/8`. Results are not checked against
+    /// expectations until `locklab merge` combines the shards into a full report
     #[arg(long, value_name = "I/N", requires = "json")]
     shard: Option<Shard>,
     #[command(flatten)]
     require: Require,
-    /// Write the report for programs to this file
+    /// Write a JSON report to FILE
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     #[command(flatten)]
     outputs: OutputFiles,
-    /// The format of the output
+    /// Output format
     #[arg(long, value_enum, default_value = "table")]
     format: Format,
-    /// If the check of a history is inconclusive, retry it with TIMES the usual number of steps
+    /// Retry an inconclusive linearizability check with TIMES the default step limit
     #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
     budget: u32,
     #[command(flatten)]
     run_budget: BudgetOptions,
-    /// No progress and no notes
+    /// Do not print progress or notes
     #[arg(long, short)]
     quiet: bool,
     #[command(flatten)]
@@ -105,20 +105,25 @@ impl Compare {
         }
         if let Some(partial) = report.partial {
             let missing = partial.of_runs - partial.runs;
-            note(false, &format!("stopped: {missing} runs are missing, and every report says so"));
+            note(
+                false,
+                &format!(
+                    "interrupted with {missing} runs remaining; the reports are marked as partial"
+                ),
+            );
         }
         if let Some(shard) = self.shard {
             if report.partial.is_some() {
                 return Ok(Exit::Stopped);
             }
             let Seeds { first, count, .. } = seeds;
-            output::print(&format!("part {shard}: {count} seeds from {first}\n"));
+            output::print(&format!("shard {shard}: {count} seeds starting at {first}\n"));
             return Ok(Exit::Fine);
         }
         let is_blind = |standing| standing == CellAssessment::Blind;
         if seeds.count < Seeds::USUAL && report.sampled().any(|cell| is_blind(cell.standing)) {
-            let text = "with so few seeds a rare break may not be found; the catalogue knows what \
-                        the usual 20 seeds find";
+            let text = "this few seeds may miss rare violations; the built-in scenarios' expectations \
+                 assume the default of 20";
             note(self.quiet, text);
         }
         let text = match self.format {

@@ -1,4 +1,4 @@
-//! Errors that keep the command from doing its work: one clear message each.
+//! Command line errors.
 
 use locklab_formats::visible::visible_path;
 use locklab_scenarios::scenario::ScenarioError;
@@ -29,17 +29,19 @@ impl CliError {
         let made_by = match what {
             "a report" => "compare --json FILE",
             "a baseline" => "gate --baseline FILE --report REPORT --update",
-            "a check of the model" => "check --json FILE",
-            "the summary of a search" => "search --json FILE",
-            "a state to go on from" => "envelope --state FILE",
-            "a report of locks under load" => "load --json FILE",
+            "a model-checking report" => "check --json FILE",
+            "a search summary" => "search --json FILE",
+            "an envelope state file" => "envelope --state FILE",
+            "a load report" => "load --json FILE",
             _ => "",
         };
         let name = visible_path(path);
         Self::File(match made_by {
             "" => format!("`{name}` is not {what}: {why}"),
             command => {
-                format!("`{name}` is not {what}: {why}\n  help: `locklab {command}` writes one")
+                format!(
+                    "`{name}` is not {what}: {why}\n  help: create one with `locklab {command}`"
+                )
             }
         })
     }
@@ -59,9 +61,9 @@ fn without_types(message: &str) -> String {
     let size = kind.strip_prefix("a tuple of size ");
     let kind = match kind.split(' ').next().unwrap_or_default() {
         "struct" | "map" => "an object".to_owned(),
-        "usize" | "u8" | "u16" | "u32" | "u64" => "a whole number from 0".to_owned(),
-        "i32" | "i64" => "a whole number".to_owned(),
-        "enum" => "a word".to_owned(),
+        "usize" | "u8" | "u16" | "u32" | "u64" => "a non-negative integer".to_owned(),
+        "i32" | "i64" => "an integer".to_owned(),
+        "enum" => "a string".to_owned(),
         _ => size.map_or(kind.to_owned(), |size| format!("a list of {size}")),
     };
     format!("{before}expected {kind}{rest}")

@@ -1,4 +1,4 @@
-//! `locklab list`: what there is.
+//! `locklab list`: lists locks, scenarios, guarantees, faults, goals and settings.
 
 use super::error::CliError;
 use super::output;
@@ -16,39 +16,39 @@ use locklab_scenarios::sim::bounds::NumberBounds;
 use locklab_scenarios::sim::fault::FaultSpec;
 use serde::Serialize;
 
-/// Lists what there is.
+/// Lists locks, scenarios and other built-in items.
 #[derive(Args, Debug)]
 pub(super) struct List {
-    /// The list to print
+    /// What to list
     what: ListKind,
-    /// Of settings: the lock whose settings to list, instead of those of all
+    /// With `settings`, list only the settings of this lock
     lock: Option<String>,
-    /// As JSON
+    /// Print JSON
     #[arg(long)]
     json: bool,
 }
 
 #[derive(Clone, Copy, ValueEnum, Debug)]
 enum ListKind {
-    /// The locks on the shelf
+    /// Available locks
     #[value(aliases = ["protocol", "locks", "lock"])]
     Protocols,
     /// The products that have a profile
     #[value(aliases = ["product", "profiles"])]
     Products,
-    /// The scenarios of the catalogue
+    /// Built-in scenarios
     #[value(alias = "scenario")]
     Scenarios,
-    /// The guarantees that a lock may give
+    /// Guarantees that Locklab checks
     #[value(alias = "guarantee")]
     Guarantees,
-    /// The faults that a scenario may have
+    /// Faults that a scenario can inject
     #[value(alias = "fault")]
     Faults,
-    /// The events that must happen sometimes for a run to count
+    /// Coverage goals: events that a scenario can require in at least one run
     #[value(alias = "goal")]
     Goals,
-    /// The settings of scenarios and of locks, with meaning, values and default
+    /// Scenario and lock settings, with valid values and defaults
     #[value(alias = "setting")]
     Settings,
 }
@@ -65,7 +65,8 @@ impl List {
             (ListKind::Settings, lock) => settings(lock.as_deref())?,
             (what, None) => what.listed(),
             (_, Some(lock)) => {
-                let wrong = format!("`{lock}`: only settings are listed for one lock");
+                let wrong =
+                    format!("unexpected argument `{lock}`: only `list settings` accepts a lock");
                 return Err(CliError::Asked(wrong));
             }
         };
@@ -162,14 +163,14 @@ fn settings(lock: Option<&str>) -> Result<Vec<Listed>, CliError> {
 /// A number that stands outside of `[lock]`.
 fn number(bounds: NumberBounds) -> Listed {
     let NumberBounds { path, about, least, most } = bounds;
-    let about = format!("{about} Takes a whole number from {least} to {most}.");
+    let about = format!("{about} Values: an integer from {least} to {most}.");
     Listed { name: path.to_owned(), about }
 }
 
 /// A duration that stands outside of `[lock]`.
 fn duration(bounds: DurationBounds) -> Listed {
     let DurationBounds { path, about, least, most } = bounds;
-    let about = format!("{about} Takes a duration from {least} to {most}.");
+    let about = format!("{about} Values: a duration from {least} to {most}.");
     Listed { name: path.to_owned(), about }
 }
 
@@ -191,10 +192,14 @@ fn of_key(key: &str, locks: &[&Description]) -> Vec<Listed> {
             None => groups.push((setting, vec![lock.name], vec![setting.default.clone()])),
         }
     }
-    let common = if COMMON.contains(&key) { ", and `[lock]` may set it for all" } else { "" };
+    let common = if COMMON.contains(&key) { "; `[lock]` sets it for all locks" } else { "" };
     let listed = groups.into_iter().map(|(setting, names, mut defaults)| {
         defaults.dedup();
-        described(setting, &defaults.join(", "), &format!(" Of {}{common}.", names.join(", ")))
+        described(
+            setting,
+            &defaults.join(", "),
+            &format!(" Applies to {}{common}.", names.join(", ")),
+        )
     });
     listed.collect()
 }
@@ -203,6 +208,6 @@ fn described(setting: &Setting, default: &str, rest: &str) -> Listed {
     let Setting { key, about, values, .. } = setting;
     Listed {
         name: key.clone(),
-        about: format!("{about} Takes {values}; default: {default}.{rest}"),
+        about: format!("{about} Values: {values}; default: {default}.{rest}"),
     }
 }

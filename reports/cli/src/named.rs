@@ -1,4 +1,4 @@
-//! Names on the command line, and what they mean.
+//! Resolves the lock and scenario names given on the command line.
 
 pub(super) mod library;
 pub(super) mod product_notes;
@@ -84,7 +84,7 @@ pub(super) fn warn_of_lacked_settings<'a>(
 pub(super) fn meets(scenario: &Scenario, lock: &dyn AnyLock) -> Result<(), CliError> {
     let Some(why) = scenario.why_not_for(lock) else { return Ok(()) };
     let (scenario, protocol) = (&scenario.name, lock.name());
-    Err(CliError::Asked(format!("scenario `{scenario}` is not for `{protocol}`: {why}")))
+    Err(CliError::Asked(format!("scenario `{scenario}` does not apply to `{protocol}`: {why}")))
 }
 
 /// Locks and scenarios of which each meets somebody, or was asked for by name.
@@ -121,7 +121,7 @@ pub(super) fn those_that_meet(
             why.map(|why| format!("\n  {}: {why}", scenario.name))
         });
         let why: String = why.take(SHOWN).collect();
-        let message = format!("none of these scenarios is for any of these protocols{why}");
+        let message = format!("none of these scenarios applies to any of these locks{why}");
         return Err(CliError::Asked(message));
     }
     let locks = if locks_are_named { registry.names() } else { busy };
@@ -133,12 +133,13 @@ pub(super) fn those_that_meet(
     let left_out = match idle {
         (0, 0) => None,
         (0, count) => Some(format!(
-            "left out: {} of the catalogue, for none of these locks",
+            "skipped: {} of the catalogue, not applicable to these locks",
             many(count, "scenario")
         )),
-        (count, _) => {
-            Some(format!("left out: {} that none of these scenarios is for", many(count, "lock")))
-        }
+        (count, _) => Some(format!(
+            "skipped: {} to which none of these scenarios applies",
+            many(count, "lock")
+        )),
     };
     Ok(Chosen { registry: locks, scenarios, left_out })
 }

@@ -1,4 +1,4 @@
-//! `locklab real`: other people's locks on real servers.
+//! `locklab real`: tests third-party lock libraries.
 
 mod against_model;
 mod list;
@@ -30,65 +30,68 @@ use std::time::Duration;
 /// Those on servers that are not the usual ones of an adapter.
 const ELSEWHERE: [&str; 3] = ["calm", "leader-gone", "leader-gone-unreplicated"];
 
-/// Runs somebody's lock library on real servers, under real faults.
+/// Tests a lock library on real servers under injected faults.
 #[derive(Args, Debug)]
 pub(super) struct Real {
-    /// The adapter: one that comes with Locklab (`--list`), or the path of its folder or program
+    /// Name of a built-in adapter (see `--list`), or the path to an adapter directory or executable
     #[arg(required_unless_present_any = ["all", "list", "against_model"])]
     adapter: Option<String>,
-    /// The servers: a recipe that comes with Locklab, or the path of one [default: as the adapter says]
+    /// Name of a built-in server definition, or the path to one [default: the adapter's first
+    /// server]
     #[arg(long, value_name = "RECIPE")]
     server: Option<String>,
-    /// A scenario of the catalogue or the path of a scenario file; may be given several times
-    /// [default: those that are common in production]
+    /// Built-in scenario name or path to a scenario file (repeatable) [default: faults that are
+    /// common in production]
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
-    /// The time until all faults end, instead of what the scenario says at this pace
+    /// Time at which faults are healed, overriding the scaled scenario
     #[arg(long = "for", value_name = "TIME", value_parser = parse_duration)]
     lasts: Option<Duration>,
-    /// The lease; everything else in a scenario keeps its proportion to it
+    /// Lease duration; all other durations in the scenario are scaled in proportion
     #[arg(long, value_name = "TIME", value_parser = lease)]
     lease: Option<Duration>,
-    /// Number of runs in each scenario: no two are alike, and what counts is in how many something breaks
+    /// Number of runs per scenario. Runs on real servers are not deterministic, so results are
+    /// reported as counts
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u64).range(1..=100_000))]
     repeat: u64,
-    /// An option for the adapter, such as `cautious=true`; may be given several times
+    /// Pass an option to the adapter, such as `cautious=true` (repeatable)
     #[arg(long = "option", value_name = "KEY=VALUE", value_parser = option)]
     options: Vec<(String, Value)>,
     #[command(flatten)]
     require: Require,
-    /// Every adapter that is installed, on each of its servers
+    /// Test every installed adapter on each of its servers
     #[arg(long, conflicts_with_all = ["adapter", "server"])]
     all: bool,
-    /// List adapters and servers, and what is installed of them
+    /// List adapters and servers, and show which are installed
     #[arg(long, conflicts_with_all = ["adapter", "server", "all"])]
     list: bool,
-    /// Compare the simulator's model of these servers with the real ones, in random runs
+    /// Compare the simulator's model of this server with the real server, using random runs
     #[arg(long, value_name = "SERVERS", value_parser = against_model::products(), conflicts_with_all = ["adapter", "server", "all", "list"])]
     against_model: Option<ServerProduct>,
-    /// Number of drawn runs of --against-model
+    /// Number of random runs for --against-model
     #[arg(long, value_name = "N", default_value_t = 1000, requires = "against_model")]
     runs: u64,
-    /// The number of the first of them
+    /// Index of the first random run
     #[arg(long, value_name = "K", default_value_t = 1, requires = "against_model")]
     first_run: u64,
-    /// Number of runs that go on at the same time
+    /// Number of parallel runs
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = value_parser!(u16).range(1..=64))]
     jobs: u16,
-    /// Write the report for programs to this file
+    /// Write a JSON report to FILE
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     #[command(flatten)]
     outputs: OutputFiles,
-    /// No notes, and no story: verdicts only
+    /// Print only the verdicts
     #[arg(long, short)]
     quiet: bool,
 }
 
 impl Real {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
-        let program = std::env::current_exe()
-            .map_err(|error| CliError::Asked(format!("cannot find this program: {error}")))?;
+        let program = std::env::current_exe().map_err(|error| {
+            CliError::Asked(format!("cannot locate the current executable: {error}"))
+        })?;
         let site = Site::new(&program).map_err(CliError::asked)?;
         if self.list {
             output::print(&list::listed(&site, terminal));
@@ -108,7 +111,9 @@ impl Real {
         let (tasks, left_out) = self.tasks(&site)?;
         left_out.iter().for_each(|one| note(self.quiet, one));
         if tasks.is_empty() {
-            return Err(CliError::Asked("nothing is installed that could be run".to_owned()));
+            return Err(CliError::Asked(
+                "no adapter is installed together with its servers".to_owned(),
+            ));
         }
         on_ctrl_c(&options.stop)?;
         let total = tasks.len();
@@ -123,7 +128,7 @@ impl Real {
         let runs = run_all(&site, &tasks, usize::from(self.jobs), &options, &told);
         let missing = total - runs.len();
         if missing > 0 {
-            note(false, &format!("stopped: {missing} of {total} runs were not made"));
+            note(false, &format!("interrupted with {missing} of {total} runs remaining"));
         }
         let results = results::Results::of(&runs, &tasks, self);
         if let Some(json) = json {
@@ -149,14 +154,14 @@ impl Real {
         };
         for adapter in adapters {
             if let Some(why) = site.why_not(&adapter) {
-                left_out.push(format!("left out: {} ({why})", adapter.about.name));
+                left_out.push(format!("skipped: {} ({why})", adapter.about.name));
                 continue;
             }
             let adapter = Arc::new(adapter);
             for (recipe, scenarios) in self.servers(&adapter, &asked)? {
                 if let Some(why) = recipe.why_not() {
                     left_out.push(format!(
-                        "left out: {} on {} ({why})",
+                        "skipped: {} on {} ({why})",
                         adapter.about.name, recipe.name
                     ));
                     continue;
@@ -247,7 +252,8 @@ impl Real {
             let why =
                 format!("{}: `{key}` has no effect on a real lock", place(key, &["", "lock"]));
             if is_file {
-                let help = "leave it out: `--server` chooses the servers, and `--option` sets up an adapter";
+                let help = "remove it; use `--server` to select the servers and `--option` to configure \
+                     the adapter";
                 return Err(CliError::Asked(format!("{why}\nhelp: {help}")));
             }
             output::tell(&format!("warning: {why}"));

@@ -1,4 +1,4 @@
-//! `locklab replay`: plays a failure again and says whether it still breaks.
+//! `locklab replay`: checks whether a recorded failure still reproduces.
 
 use super::error::CliError;
 use super::named;

@@ -1,4 +1,4 @@
-//! `locklab search`: looks for promises that do not hold, in scenarios that nobody wrote.
+//! `locklab search`: searches random scenarios for violations of promised guarantees.
 
 mod page;
 

@@ -1,4 +1,4 @@
-//! `locklab completions` and `locklab man`: what a shell and `man` need to know of the command.
+//! `locklab completions` and `locklab man`: generate shell completions and man pages.
 
 use super::command;
 use super::error::CliError;
@@ -10,17 +10,17 @@ use locklab_formats::exit::Exit;
 use locklab_scenarios::catalogue;
 use locklab_scenarios::program;
 
-/// Prints completions for a shell.
+/// Prints a shell completion script.
 #[derive(Args, Debug)]
 pub(super) struct Completions {
-    /// The shell
+    /// Shell to generate completions for
     shell: Shell,
 }
 
-/// Prints a page for `man`.
+/// Prints a man page.
 #[derive(Args, Debug)]
 pub(super) struct ManPage {
-    /// The page of this command; without one, of `locklab` itself
+    /// Command to document [default: `locklab` itself]
     command: Option<String>,
 }
 
@@ -67,7 +67,7 @@ impl ManPage {
             Some(name) => {
                 let found = all.find_subcommand(name).cloned();
                 let found = found.ok_or_else(|| {
-                    CliError::Asked(format!("there is no command `{name}`; see `help`"))
+                    CliError::Asked(format!("unknown command `{name}`; see `help`"))
                 })?;
                 let title: &'static str = format!("{}-{name}", program::name()).leak();
                 found.name(title)
@@ -76,7 +76,7 @@ impl ManPage {
         let mut text = Vec::new();
         let page = clap_mangen::Man::new(command);
         page.render(&mut text)
-            .map_err(|error| CliError::Asked(format!("cannot make the page: {error}")))?;
+            .map_err(|error| CliError::Asked(format!("cannot generate the man page: {error}")))?;
         output::print(&String::from_utf8_lossy(&text));
         Ok(Exit::Fine)
     }

@@ -1,4 +1,4 @@
-//! `locklab shrink`: makes a failure small.
+//! `locklab shrink`: minimizes a recorded failure.
 
 use super::error::CliError;
 use super::named;

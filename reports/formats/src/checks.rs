@@ -313,7 +313,7 @@ mod tests {
         assert_eq!(check.exit(), Exit::Fine);
         assert_eq!(
             check.says(&check.guarantees[0]),
-            "holds within bounds, which exclude lease expiries or client retries"
+            "holds within bounds, which exclude lease expiries and client retries"
         );
     }
 

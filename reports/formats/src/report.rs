@@ -1,17 +1,15 @@
-//! The record of a comparison: `locklab/report/2`.
+//! The comparison report, `locklab/report/2`.
 //!
-//! One record, many formats: the table of a terminal, the HTML page, the JUnit file and the text for
-//! a pull request are all made from a [`Report`], now or later from its file. These types are the
-//! format, and nothing else is; the values inside the program may change without it. A JSON Schema
-//! of it ([`schema`]) is checked in as `reports/schema/report-2.json`.
+//! Terminal tables, HTML, JUnit and Markdown are all generated from a [`Report`], either directly
+//! or from a saved file. These types define the format, independently of the program's internal
+//! types. Its JSON Schema ([`schema`]) is committed as `reports/schema/report-2.json`.
 //!
-//! Times are nanoseconds unless their names say otherwise, shares are thousandths or millionths,
-//! and everything is a whole number. Times are simulated, and nothing depends on the machine, the
-//! clock or the number of threads: equal inputs give equal bytes. Only where real processes ran
-//! ([`CellSource::Live`]) times are those of the machine, and no two runs are alike. A report holds
-//! what its numbers are made of, run by run, so that what was run apart can be
-//! [put together](crate::merge) again. What the model checker found may [join](Report::join)
-//! it; that is told apart from runs everywhere.
+//! All values are integers. Times are in nanoseconds unless the field name says otherwise, and
+//! ratios are in thousandths or millionths. Simulated results do not depend on the machine, the
+//! clock or the number of threads, so equal inputs give identical bytes. Results from real
+//! processes ([`CellSource::Live`]) use real time and are not reproducible. A report keeps per-run
+//! data so that shards can be [merged](crate::merge). Model-checking results can be
+//! [added](Report::join) and are always kept separate from runs.
 
 mod about;
 mod cell;
@@ -190,24 +188,23 @@ impl Report {
 
     /// Checks that each pair of a lock and a scenario stands in it once, with its measures.
     fn pairs_are_sound(&self) -> Result<(), ReportError> {
-        let wrong = |what: &str, why: &str| {
-            Err(ReportError(format!("it contradicts itself: {what} {why}")))
-        };
+        let wrong =
+            |what: &str, why: &str| Err(ReportError(format!("inconsistent data: {what} {why}")));
         let mut pairs = BTreeSet::new();
         for row in &self.measures {
             if !pairs.insert((&row.protocol, &row.scenario)) {
                 let pair = format!("{} in {}", row.protocol, row.scenario);
-                return wrong(&pair, "has its measures twice");
+                return wrong(&pair, "has duplicate metrics");
             }
         }
         let mut cells = BTreeSet::new();
         for cell in self.sampled() {
             let pair = (&cell.protocol, &cell.scenario);
             if !pairs.contains(&pair) {
-                return wrong(&cell.name(), "was judged, and its runs were not measured");
+                return wrong(&cell.name(), "has verdicts but no metrics");
             }
             if !cells.insert((pair, &cell.guarantee)) {
-                return wrong(&cell.name(), "was judged twice");
+                return wrong(&cell.name(), "has duplicate verdicts");
             }
         }
         Ok(())
@@ -231,8 +228,8 @@ impl Report {
         match is_right {
             true => Ok(()),
             false => {
-                let what = "it does not say rightly how many of its runs were made";
-                Err(ReportError(format!("it contradicts itself: {what}")))
+                let what = "its count of completed runs is wrong";
+                Err(ReportError(format!("inconsistent data: {what}")))
             }
         }
     }
@@ -247,7 +244,7 @@ impl Report {
             let ReportFailure { protocol, scenario, seed, .. } = failure;
             let what = format!("{protocol} in {scenario}, seed {seed}");
             Err(ReportError(format!(
-                "it contradicts itself: the diagram of {what} shows what is not there"
+                "inconsistent data: the timeline of {what} refers to missing entries"
             )))
         })
     }
@@ -304,27 +301,23 @@ impl Report {
             schema: Option<String>,
         }
         let broken = |error: serde_json::Error| {
-            let why = if error.is_eof() {
-                "it is cut short"
-            } else {
-                "it is not in the format of Locklab"
-            };
+            let why = if error.is_eof() { "the file is truncated" } else { "unrecognized format" };
             ReportError(format!("{why}: {error}"))
         };
         let label: Label = serde_json::from_str(text).map_err(broken)?;
         let report: Self = match label.schema.as_deref() {
             Some(SCHEMA) => serde_json::from_str(text).map_err(broken)?,
             Some("locklab/report/1") => {
-                let why = "its schema is `locklab/report/1`, of an older Locklab; run the \
-                           comparison again with this one";
+                let why = "its schema is `locklab/report/1`, from an older Locklab; run the comparison \
+                     again with this version";
                 return Err(ReportError(why.to_owned()));
             }
             Some(other) => {
-                let why = format!("its schema is `{other}`; this program reads `{SCHEMA}`");
+                let why = format!("its schema is `{other}`; this version reads `{SCHEMA}`");
                 return Err(ReportError(why));
             }
             None => {
-                let why = format!("it has no schema; a report begins with `{SCHEMA}`");
+                let why = format!("missing schema; expected `{SCHEMA}`");
                 return Err(ReportError(why));
             }
         };

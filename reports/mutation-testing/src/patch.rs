@@ -330,7 +330,7 @@ caught by: calm
             "T9 does not apply to `f.rs`: the context starting at `one` was not found"
         );
         let twice = apply("one\ntwo\nthree\none\ntwo\nthree\n").unwrap_err();
-        assert!(twice.ends_with("are there 2 times"), "{twice}");
+        assert!(twice.ends_with("occurs 2 times"), "{twice}");
     }
 
     #[test]

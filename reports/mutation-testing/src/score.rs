@@ -1,4 +1,4 @@
-//! The summary of all trials, for people and for programs.
+//! The summary of all trials, as text and JSON.
 
 use super::patch::{Mutant, MutantKind};
 use super::trial::{Catch, CutOff, ModelTrial, SearchTrial, Trial};
@@ -89,7 +89,7 @@ impl MutantRow {
             MutantKind::Fault => self.id.clone(),
             MutantKind::Benign => format!("{} (benign)", self.id),
             MutantKind::Open if self.caught => format!("{} (open)", self.id),
-            MutantKind::Open => format!("{} (survives, known)", self.id),
+            MutantKind::Open => format!("{} (known survivor)", self.id),
         };
         let Trial { catalogue, search, model, cut_off } = &self.trial;
         let tried = catalogue.catch.as_ref().map_or_else(
@@ -178,7 +178,7 @@ impl CutOff {
     /// In a sentence.
     fn words(&self) -> String {
         match self {
-            Self::TimedOut => "its trial came to no end".to_owned(),
+            Self::TimedOut => "its trial timed out".to_owned(),
             Self::Aborted(why) => format!("its trial aborted: {why}"),
         }
     }
@@ -190,7 +190,7 @@ impl ModelTrial {
         match &self.catch {
             None => format!("no ({} states)", self.states),
             Some(Catch { guarantee, .. }) => {
-                format!("{guarantee}, {} moves, {} states", self.moves, self.states)
+                format!("{guarantee}, {} steps, {} states", self.moves, self.states)
             }
         }
     }
@@ -249,12 +249,10 @@ impl Score {
         for row in self.mutants.iter().filter(|row| !row.is_fine()) {
             let (id, what) = (&row.id, &row.what);
             let text = match row.kind {
-                MutantKind::Fault => format!("{id} SURVIVES: {what}"),
-                MutantKind::Benign => format!("{id} is benign and was CAUGHT: {what}"),
+                MutantKind::Fault => format!("{id} SURVIVED: {what}"),
+                MutantKind::Benign => format!("{id} is benign but was CAUGHT: {what}"),
                 MutantKind::Open => {
-                    format!(
-                        "{id} was CAUGHT, and its header, which calls it open, is out of date: {what}"
-                    )
+                    format!("{id} was CAUGHT, but its header still marks it as open: {what}")
                 }
             };
             page += &format!("\n{}\n", terminal.paint(TextStyle::Bad, &terminal.wrap(&text, 4)));
@@ -264,7 +262,7 @@ impl Score {
         }
         for control in &self.unplanted {
             for finding in control.trial.findings() {
-                let text = format!("The tree as it is does NOT pass ({}): {finding}", control.name);
+                let text = format!("The unmodified source FAILS ({}): {finding}", control.name);
                 page +=
                     &format!("\n{}\n", terminal.paint(TextStyle::Bad, &terminal.wrap(&text, 4)));
             }
@@ -275,7 +273,7 @@ impl Score {
             .rev()
             .find_map(|row| row.replay().filter(|_| row.kind != MutantKind::Benign));
         if let Some(command) = shown {
-            let text = format!("Any catch can be told, for example:\n  {command}");
+            let text = format!("To reproduce a catch, run for example:\n  {command}");
             page += &format!("\n{}\n", terminal.paint(TextStyle::Dim, &text));
         }
         page + &format!("\n{}\n", self.summary())
@@ -303,16 +301,16 @@ impl Score {
         let known = faults.iter().filter(|row| row.kind == MutantKind::Open && !row.caught).count();
         let survive = match known {
             0 => String::new(),
-            known => format!("; {known} survive and are known to"),
+            known => format!("; known survivors: {known}"),
         };
         let missing = match self.missing {
             0 => String::new(),
-            missing => format!("\nStopped: {missing} trials are missing."),
+            missing => format!("\nInterrupted with {missing} trials remaining."),
         };
         format!(
-            "{caught} of {} faults caught (catalogue {catalogue}, search {search}, model checker \
-             {model}{cut_off}){survive}; {quiet} of {} benign ones left alone.\n\
-             The tree as it is passes {sound} of {} trials of the same length.{missing}",
+            "{caught} of {} mutants caught (catalogue {catalogue}, search {search}, model checker \
+             {model}{cut_off}){survive}; {quiet} of {} benign changes passed.\nThe unmodified \
+             source passes {sound} of {} trials of the same length.{missing}",
             faults.len(),
             benign.len(),
             self.unplanted.len()
@@ -365,7 +363,8 @@ pub(super) mod tests {
         let good = Score::of(vec![hangs.clone(), aborts], Vec::new(), 0);
         assert_eq!(good.exit(), Exit::Fine);
         let page = good.page(&Terminal::plain(160));
-        for text in ["2 of 2 faults caught (catalogue 0, ", "model checker 0, time-out 1, abort 1)"]
+        for text in
+            ["2 of 2 mutants caught (catalogue 0, ", "model checker 0, time-out 1, abort 1)"]
         {
             assert!(page.contains(text), "{text} is not in\n{page}");
         }
@@ -375,7 +374,7 @@ pub(super) mod tests {
         let bad = Score { unplanted: vec![control], ..good };
         assert_eq!(bad.exit(), Exit::Broken);
         let page = bad.page(&Terminal::plain(160));
-        assert!(page.contains("does NOT pass (ttl): its trial came to no end"), "{page}");
+        assert!(page.contains("FAILS (ttl): its trial timed out"), "{page}");
     }
 
     #[test]
@@ -420,14 +419,14 @@ pub(super) mod tests {
             "progress in calm, run 4",
             "progress, 7 / >50 runs (2 of 3)",
             "no (3 × 50 runs)",
-            "T2 SURVIVES: It goes wrong.",
-            "B1 is benign and was CAUGHT",
+            "T2 SURVIVED: It goes wrong.",
+            "B1 is benign but was CAUGHT",
             "LOCKLAB_PLANTED=T1 locklab-1 run calm --protocol ttl --seed 3",
-            "T4 was CAUGHT, and its header, which calls it open, is out of date: It goes wrong.",
-            "T3 (survives, known)",
-            "2 of 4 faults caught (catalogue 2, search 2, model checker 0)",
-            "; 1 survive and are known to; 0 of 1 benign ones",
-            "Stopped: 1 trials are missing.",
+            "T4 was CAUGHT, but its header still marks it as open: It goes wrong.",
+            "T3 (known survivor)",
+            "2 of 4 mutants caught (catalogue 2, search 2, model checker 0)",
+            "; known survivors: 1; 0 of 1 benign ones",
+            "Interrupted with 1 trials remaining.",
         ] {
             assert!(page.contains(text), "{text} is not in\n{page}");
         }

@@ -45,13 +45,13 @@ fn a_check_joins_a_report_and_every_face_shows_it() {
     let alone = stdout(&locklab_in(folder, &["report", "report.json"]));
     assert!(said.starts_with(alone.split("\n6 runs: ").next().expect("a summary")), "{said}");
     for part in [
-        "What the model checker says\n",
-        "  grant-exclusion   exhausted\n",
-        "  mutual-exclusion  broken after 11 moves: c2 was granted L1 while c1 still believed",
+        "Model checking\n",
+        "  grant-exclusion   holds within bounds\n",
+        "  mutual-exclusion  broken after 11 steps: c2 was granted L1 while c1 still believed",
         "  bounds: 1 acquires a client, ",
         "      cargo run --release -- check ttl-naive\n",
         "\n6 runs: 1 protocol, 2 scenarios, seeds 1 to 3.\n",
-        "\nThe model checker: 1 configuration, 44794 states; all is as expected.\n",
+        "\nModel checking: 1 configuration, 44794 states; all results are as expected.\n",
     ] {
         assert!(said.contains(part), "no `{part}` in:\n{said}");
     }
@@ -69,19 +69,19 @@ fn a_check_joins_a_report_and_every_face_shows_it() {
     let replay = report.modelled().find_map(|cell| cell.replay.clone()).expect("a command");
     let words: Vec<&str> = replay.split(' ').skip(4).collect();
     let again = stdout(&locklab_in(folder, &words));
-    assert!(again.contains("44794 states") && again.contains("broken after 11 moves"), "{again}");
+    assert!(again.contains("44794 states") && again.contains("broken after 11 steps"), "{again}");
     // Later, from its file, it is the same.
     let later = locklab_in(folder, &["report", "joined.json"]);
     assert_eq!((stdout(&later), later.status.code()), (said.clone(), Some(0)));
     let json = stdout(&locklab_in(folder, &["report", "joined.json", "--format", "json"]));
     assert_eq!(json, read(folder, "joined.json"));
-    assert!(read(folder, "p.html").contains("<summary>How it breaks, 11 moves</summary>"));
+    assert!(read(folder, "p.html").contains("<summary>Counterexample, 11 steps</summary>"));
     assert!(read(folder, "j.xml").contains("classname=\"ttl-naive.model: 1 server, 2 clients, "));
-    assert!(read(folder, "c.md").contains("\n### What the model checker says\n"));
+    assert!(read(folder, "c.md").contains("\n### Model checking\n"));
     // And to join it again changes nothing.
     let twice = locklab_in(folder, &["report", "joined.json", "--check", "check.json"]);
     assert_eq!((stdout(&twice), twice.status.code()), (said, Some(0)));
-    let note = "`check.json`: 1 of its checks had joined the report before\n";
+    let note = "`check.json`: 1 of its checks are already in the report\n";
     assert_eq!(stderr(&twice), note);
 }
 
@@ -96,19 +96,16 @@ fn what_is_not_as_it_should_be_decides_how_the_command_ends() {
         assert_eq!(output.status.code(), Some(code), "{changes:?}: {text}{}", stderr(&output));
         assert!(text.contains(said), "no `{said}` in:\n{text}");
         assert!(text.contains("no unexpected results"), "the runs are as they were");
-        assert!(
-            text.contains("1 configuration, 44794 states; 1 is NOT as it should be."),
-            "{text}"
-        );
+        assert!(text.contains("1 configuration, 44794 states; 1 result is UNEXPECTED."), "{text}");
     };
     let blind = [("\"expected\": \"exhausted\"", "\"expected\": \"broken\"")];
-    ends(&blind, 1, "it should BREAK: the search has gone blind");
+    ends(&blind, 1, "expected a VIOLATION, but the search found none");
     let regression = [("\"expected\": \"broken\"", "\"expected\": \"exhausted\"")];
-    ends(&regression, 1, "broken after 11 moves; it should HOLD");
+    ends(&regression, 1, "broken after 11 steps; expected it to HOLD");
     let stopped = [("\"verdict\": \"exhausted\"", "\"verdict\": \"unknown\"")];
-    ends(&stopped, 3, "unknown: the search stopped before its end");
+    ends(&stopped, 3, "unknown: the search did not finish");
     let idle = [("\"missed\": []", "\"missed\": [\"granted\"]")];
-    ends(&idle, 3, "goal granted: NOT reached, so that nothing is proved");
+    ends(&idle, 3, "goal granted: NOT reached, so the check proves nothing");
 }
 
 #[test]
@@ -122,8 +119,8 @@ fn a_lock_that_the_report_does_not_have_is_left_out_with_a_note() {
     assert_eq!(output.status.code(), Some(0));
     assert_eq!(
         stderr(&output),
-        "`other.json`: left out, for the report does not have it: storage\n`other.json` says \
-         nothing of the locks of this report\n"
+        "`other.json`: skipped locks that are not in the report: storage\n`other.json` has no \
+         results for the locks in this report\n"
     );
     assert_eq!(read(folder, "joined.json"), read(folder, "report.json"));
 }
@@ -144,13 +141,16 @@ fn what_is_no_check_gets_one_clear_message_and_nothing_is_written() {
     let text = read(folder, "check.json");
     std::fs::write(folder.join("cut.json"), &text[..text.len() / 2]).expect("written");
     std::fs::write(folder.join("noise.json"), [0xff, 0xfe, 0]).expect("written");
-    refused(&with("cut.json"), "`cut.json` is not a check of the model: it is cut short: ");
+    refused(
+        &with("cut.json"),
+        "`cut.json` is not a model-checking report: the file is truncated: ",
+    );
     refused(&with("noise.json"), "`noise.json`: it is no text\n");
     refused(&with("none.json"), "cannot read `none.json`: ");
     refused(
         &with("report.json"),
-        "`report.json` is not a check of the model: its schema is `locklab/report/2`; this program \
-         reads `locklab/check/1`, as `check --json` writes it\n",
+        "`report.json` is not a model-checking report: its schema is `locklab/report/2`; this \
+         version reads `locklab/check/1`, as written by `check --json`\n",
     );
     refused(
         &["report", "check.json"],
@@ -159,28 +159,28 @@ fn what_is_no_check_gets_one_clear_message_and_nothing_is_written() {
     change(folder, ("check.json", "odd.json"), &[("\"states\": 44794", "\"states\": 0")]);
     refused(
         &with("odd.json"),
-        "`odd.json` is not a check of the model: it contradicts itself on ttl-naive, 1 server, 2 \
-         clients, a storage that looks at no tokens: 0 different states of 111988 that were made\n",
+        "`odd.json` is not a model-checking report: inconsistent data for ttl-naive, 1 server, 2 \
+         clients, a storage that looks at no tokens: 0 distinct states, but 111988 generated\n",
     );
     locklab_in(folder, &[&JOIN[..], &["--json", "joined.json"]].concat());
     change(folder, ("check.json", "new.json"), &[("\"states\": 44794", "\"states\": 44793")]);
     refused(
         &["report", "joined.json", "--check", "new.json"],
-        "`new.json` cannot join the report: the report has the check of ttl-naive with 1 server, 2 \
-         clients, a storage that looks at no tokens already, and it says something else",
+        "cannot add `new.json` to the report: the report already contains a different result for \
+         the check of ttl-naive with 1 server, 2 clients, a storage that looks at no tokens",
     );
     change(folder, ("joined.json", "odd.json"), &[("\"runs\":44794", "\"runs\":44795")]);
     refused(
         &["report", "odd.json"],
-        "`odd.json` is not a report: it contradicts itself: it does not say what the check says of \
-         grant-exclusion of ttl-naive in model: 1 server, 2 clients, ",
+        "`odd.json` is not a report: inconsistent data: the verdict for grant-exclusion of \
+         ttl-naive in model: 1 server, 2 clients, ",
     );
     let part = ["compare", "--protocol", "ttl-naive", "--scenario", "calm", "--seeds", "2"];
     let shard = ["--shard", "1/1", "--json", "part.json", "--quiet"];
     locklab_in(folder, &[&part[..], &shard].concat());
     refused(
         &["report", "part.json", "--check", "check.json"],
-        "`check.json` cannot join the report: the report is part 1/1 of one; `merge` makes",
+        "cannot add `check.json` to the report: the report is shard 1/1; run `merge` first",
     );
 }
 

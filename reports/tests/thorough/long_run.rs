@@ -34,10 +34,10 @@ fn a_long_run_is_told_in_little_memory() {
     let output = command.output().expect("a shell runs");
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
     let told = stdout(&output);
-    assert!(told.contains("mutual-exclusion breaks"), "{told}");
+    assert!(told.contains("mutual-exclusion violated"), "{told}");
     assert!(told.lines().count() < 100, "{told}");
     let page = fs::read_to_string(folder.path().join("long.html")).expect("it was written");
-    assert!(page.contains("mutual-exclusion breaks") && page.len() < 1_000_000);
+    assert!(page.contains("mutual-exclusion violated") && page.len() < 1_000_000);
 }
 
 /// The simulated times in seconds at which the first and the last event of a trace happened.
@@ -59,7 +59,7 @@ fn a_part_of_a_run_is_told() {
     };
     let output = run(&["--from", "290s", "--to", "5m 20s", "--trace", "part.jsonl"]);
     let told = stdout(&output);
-    assert!(told.contains("mutual-exclusion breaks") && !told.contains("all faults are healed"));
+    assert!(told.contains("mutual-exclusion violated") && !told.contains("all faults are healed"));
     let (first, last) = first_and_last(&folder.path().join("part.jsonl"));
     assert!((290.0..291.0).contains(&first) && (319.0..=320.0).contains(&last), "{first} {last}");
     let output = run(&["--from", "10s", "--to", "5s"]);

@@ -91,7 +91,7 @@ fn parts_that_do_not_fit_are_refused_with_the_reason() {
     );
     let text = read(folder, two);
     std::fs::write(folder.join("cut.json"), &text[..text.len() * 2 / 3]).expect("written");
-    refused(&[one, "cut.json", three], "`cut.json` is not a report: it is cut short: ");
+    refused(&[one, "cut.json", three], "`cut.json` is not a report: the file is truncated: ");
     std::fs::write(folder.join("foreign.json"), "{\"schema\": \"somebody/else/4\"}")
         .expect("written");
     refused(&[one, "foreign.json", three], "its schema is `somebody/else/4`");
@@ -123,7 +123,7 @@ fn parts_that_do_not_fit_are_refused_with_the_reason() {
     let grants = rows.split("\"grants\":").nth(1).and_then(|rest| rest.split(',').next());
     let grants = grants.expect("somebody was granted something");
     change(&format!("\"grants\":{grants},"), "\"grants\":1,", "forged.json");
-    refused(&[one, "forged.json", three], "it contradicts itself");
+    refused(&[one, "forged.json", three], "inconsistent data");
 }
 
 #[test]
@@ -178,8 +178,8 @@ fn a_search_in_parts_is_the_whole_search() {
     refused(&["part-1.json", "other.json"], "it is a shard of a different search");
     let text = read(folder, "part-2.json");
     std::fs::write(folder.join("cut.json"), &text[..text.len() / 2]).expect("written");
-    refused(&["part-1.json", "cut.json"], "it is cut short");
-    refused(&["cut.json", "part-1.json"], "`cut.json` is not the summary of a search: it is cut");
+    refused(&["part-1.json", "cut.json"], "the file is truncated");
+    refused(&["cut.json", "part-1.json"], "`cut.json` is not a search summary: it is cut");
 }
 
 #[test]

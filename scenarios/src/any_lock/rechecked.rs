@@ -1,4 +1,4 @@
-//! A lock whose histories are checked with more steps, where the usual number could not decide.
+//! Wraps a lock to retry inconclusive linearizability checks with a higher step limit.
 
 use super::AnyLock;
 use crate::artifact::Programs;

@@ -1,4 +1,4 @@
-//! Checks that make a well-formed file a scenario: everything that its types cannot say.
+//! Semantic validation of a parsed scenario file.
 
 use super::bounds::{CLIENTS, MOST_EVENTS, MOST_MEMORY, SERVERS};
 use super::budget::RunBudget;
@@ -125,7 +125,7 @@ fn name(name: &Spanned<String>) -> Result<(), FormError> {
     let text = name.as_ref();
     let allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     if text.is_empty() || !text.chars().all(allowed) {
-        let wrong = FormError::new(name.span(), format!("`{text}` is no name for a scenario"));
+        let wrong = FormError::new(name.span(), format!("`{text}` is not a valid scenario name"));
         return Err(wrong.help("use lower-case letters, digits and dashes: `gc-pause-past-lease`"));
     }
     Ok(())
@@ -133,14 +133,14 @@ fn name(name: &Spanned<String>) -> Result<(), FormError> {
 
 fn counts(form: &Form) -> Result<(), FormError> {
     if *form.clients.as_ref() == 0 {
-        let wrong = FormError::new(form.clients.span(), "`clients` is 0, so nobody wants a lock");
+        let wrong = FormError::new(form.clients.span(), "`clients` must not be 0");
         return Err(wrong.help("a scenario needs at least one client"));
     }
     if let Some(servers) = &form.servers
         && *servers.as_ref() == 0
     {
-        let wrong = FormError::new(servers.span(), "`servers` is 0, so nobody keeps a lock");
-        return Err(wrong.help("leave the key out to let every protocol run as many as it likes"));
+        let wrong = FormError::new(servers.span(), "`servers` must not be 0");
+        return Err(wrong.help("omit the key to use each lock's default number of servers"));
     }
     within(&CLIENTS, &form.clients)?;
     form.servers.as_ref().map_or(Ok(()), |servers| within(&SERVERS, servers))?;
@@ -158,9 +158,10 @@ fn has_room(form: &Form) -> Result<(), FormError> {
         return Ok(());
     }
     let text = format!(
-        "`clients` is {clients}, which takes {needed} MiB of memory or more, but a run may use {most}"
+        "`clients` is {clients}, which needs at least {needed} MiB of memory, but the limit is \
+         {most}"
     );
-    let help = "raise `most_memory` in the file or `--most-memory` on the command line";
+    let help = "raise `max_memory` in the file or `--max-memory` on the command line";
     Err(FormError::new(form.clients.span(), text).help(help))
 }
 
@@ -170,13 +171,16 @@ fn phases(
     within: &Spanned<Lasts>,
 ) -> Result<(), FormError> {
     if heal_at.as_ref().0.is_zero() {
-        let wrong = FormError::new(heal_at.span(), "`heal_at` is zero, so no fault can strike");
-        return Err(wrong.help("a run has two phases: faults strike until `heal_at`, then none"));
+        let wrong =
+            FormError::new(heal_at.span(), "`heal_at` is zero, so no fault can be injected");
+        return Err(wrong.help(
+            "a run has two phases: faults are injected until `heal_at`, then the system recovers",
+        ));
     }
     let (bound, lasts) = (within.as_ref().0, settle.as_ref().0);
     if bound >= lasts {
         let text = format!(
-            "`progress_within` is {}, but a run lasts only {} after the heal",
+            "`progress_within` is {}, but the run ends {} after faults are healed",
             humantime::format_duration(bound),
             humantime::format_duration(lasts),
         );
@@ -198,7 +202,8 @@ fn network(network: &Spanned<Network>) -> Result<(), FormError> {
     }
     let ends = links.iter().flat_map(|link| link.from.0.iter().chain(&link.to.0));
     if let Some(target) = ends.into_iter().find(|target| target.is_role()) {
-        let text = format!("`{target}` changes while a run goes on, so it makes no link");
+        let text =
+            format!("`{target}` cannot be a link endpoint because it changes during the run");
         let help = "name nodes by number or group: `client 1`, `servers`, `storage`";
         return Err(FormError::new(network.span(), text).help(help));
     }
@@ -215,24 +220,25 @@ fn strikes_and_heals(fault: &Spanned<Fault>, heal_at: Duration) -> Result<(), Fo
     let (kind, heal) = (kind.name(), humantime::format_duration(heal_at));
     if begins >= heal_at {
         let begins = humantime::format_duration(begins);
-        let text = format!("the {kind} would begin at {begins}, but all faults end at {heal}");
-        return Err(
-            FormError::new(fault.span(), text).help("let it begin sooner, or raise `heal_at`")
-        );
+        let text =
+            format!("the {kind} would start at {begins}, but all faults are healed at {heal}");
+        return Err(FormError::new(fault.span(), text).help("start it earlier, or raise `heal_at`"));
     }
     if let Some(every) = when.every()
         && (heal_at - begins).as_nanos() / every.as_nanos() > MOST_STRIKES
     {
-        let text = format!("the {kind} would come more than {MOST_STRIKES} times before {heal}");
-        let help = "let it come less often: raise `every`, or lower `heal_at`";
+        let text =
+            format!("the {kind} would be injected more than {MOST_STRIKES} times before {heal}");
+        let help = "raise `every`, or lower `heal_at`";
         return Err(FormError::new(fault.span(), text).help(help));
     }
     if let FaultDuration::For(lasting) = fault.as_ref().kind.lasting()
         && begins + lasting > heal_at
     {
         let ends = humantime::format_duration(begins + lasting);
-        let text = format!("the {kind} would last until {ends}, but all faults end at {heal}");
-        let help = "let it end sooner, raise `heal_at`, or leave `for` out to end it at the heal";
+        let text =
+            format!("the {kind} would last until {ends}, but all faults are healed at {heal}");
+        let help = "shorten it, raise `heal_at`, or omit `for` so that it lasts until `heal_at`";
         return Err(FormError::new(fault.span(), text).help(help));
     }
     Ok(())
@@ -245,15 +251,16 @@ fn names_nodes(fault: &Spanned<Fault>, clients: usize) -> Result<(), FormError> 
     if let Some((_, at)) = when.event() {
         named.extend(&at.0);
     } else if named.contains(&&Target::Subject) {
-        let text = "`subject` is where an event happened, and this fault waits for none";
-        let help = "let it wait for an event: when = { event = \"granted\" }";
+        let text =
+            "`subject` refers to the node of a trigger event, but this fault has no trigger event";
+        let help = "add a trigger: when = { event = \"granted\" }";
         return Err(FormError::new(fault.span(), text).help(help));
     }
     for target in named {
         if let Target::Client(client) = target
             && client.index() >= clients
         {
-            let text = format!("there is no `{target}`: the scenario has {clients} clients");
+            let text = format!("`{target}` does not exist: the scenario has {clients} clients");
             return Err(FormError::new(fault.span(), text).help("clients are numbered from 1"));
         }
     }

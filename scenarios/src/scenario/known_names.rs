@@ -1,4 +1,4 @@
-//! The names that a file may use: of protocols, guarantees, verdicts and goals.
+//! The valid names of locks, guarantees, verdicts and goals in a file.
 
 use super::ExpectedVerdict;
 use super::error::FormError;
@@ -44,6 +44,6 @@ pub(super) fn goal(
     if wanted {
         return Ok(goal);
     }
-    let text = format!("the goal `{goal}` is asked for with `true`; leave the key out otherwise");
+    let text = format!("the goal `{goal}` can only be `true`; omit the key to disable it");
     Err(FormError::new(place, text))
 }

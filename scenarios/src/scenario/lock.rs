@@ -1,12 +1,11 @@
-//! `[lock]` and `[lock.NAME]`: the settings of locks in a scenario.
+//! `[lock]` and `[lock.NAME]`: lock settings in a scenario.
 //!
-//! `[lock]` is for every lock that meets the scenario, `[lock.ttl-family]` for the locks of the
-//! family `ttl`, `[lock.ttl]` for the lock of that name alone. What is said of fewer locks goes
-//! before. A key means what the lock's own type says of it (see
-//! [`Setting`](locklab_protocols::family::Setting)); a key that a lock does not have is an error,
-//! except for the few that are common to nearly all of them ([`COMMON`]), where they are set for
-//! several locks. [`Scenario::settings_lacked_by`] names these. What `[lock.where-possible]` says is for each
-//! lock that can be set so, whichever these are.
+//! `[lock]` applies to every lock, `[lock.ttl-family]` to the `ttl` family, and `[lock.ttl]` to the
+//! lock of that name. The most specific table wins. Each key is defined by the lock's type (see
+//! [`Setting`](locklab_protocols::family::Setting)). A key that a lock does not have is an error,
+//! except for a few [`COMMON`] keys when they are set for several locks;
+//! [`Scenario::settings_lacked_by`] reports those. `[lock.where-possible]` applies to every lock
+//! that accepts the setting.
 
 mod check;
 mod lacked;

@@ -1,20 +1,18 @@
-//! Draws a scenario for a lock: how busy it is, how its world behaves, and what goes wrong.
+//! Generates a random scenario for a lock: its workload, environment and faults.
 //!
-//! Everything is in the value that comes out; writing it as TOML and reading it gives the same
-//! run. Most draws have an *aim*: a promise of the lock whose assumptions the whole scenario keeps,
-//! for a break outside of them says nothing new. A fault that would leave the assumptions is drawn
-//! again, so that what is left is as bad as the promise allows. Some scenarios begin at the [border] of
-//! it. One draw in eight aims at nothing.
-//! And one in five knows nothing of promises at all ([`draw_anything`]), for whoever draws with an
-//! eye on what a lock can bear never learns of an assumption that the lock forgot to state.
+//! The result is self-contained, so a TOML round trip gives the same run. Most scenarios *target*
+//! one of the lock's promises and satisfy its assumptions, because a violation outside them is
+//! expected. A fault that would violate the assumptions is regenerated. Some scenarios start at the
+//! [limit](border) of the assumptions. One in eight has no target. One in five ignores promises
+//! entirely ([`draw_anything`]), which can reveal assumptions that a lock fails to state.
 //!
-//! Each draw switches whole kinds of faults off (swarm testing, Groce et al., ISSTA 2012), for a
-//! frequent kind hides what a rare one does, and has an intensity from gentle to brutal.
+//! Each scenario disables some kinds of faults, because frequent faults can mask rare ones (swarm
+//! testing; Groce et al., ISSTA 2012), and has a random fault intensity.
 //!
-//! The draws come from one stream of [`Chance`] and not from proptest's own strategies: the
-//! number of a draw is then all that a report needs, at any thread count, and what is found is
-//! made small by a shrinker that knows scenarios (see [`shrink`](mod@crate::shrink)) and stops at
-//! a valid one each time. [`plans`] is the same as a proptest strategy.
+//! Generation uses one [`Chance`] stream instead of proptest strategies, so a scenario is
+//! identified by its number at any thread count. Failures are minimized by a [scenario-aware
+//! shrinker](mod@crate::shrink) that produces only valid scenarios. [`plans`] exposes the generator
+//! as a proptest strategy.
 
 mod anything;
 mod border;

@@ -27,7 +27,7 @@ fn a_setting_that_a_lock_does_not_have_is_an_error() {
         ),
         (
             "servers = 65\nprotocols = [\"redlock\"]",
-            "some.toml:2: `servers` of `redlock` is not from 1 to 64",
+            "some.toml:2: `servers` of `redlock` must be between 1 and 64",
         ),
         (
             "protocols = [\"redlock\"]\n[lock.ttl]\nlease = \"1s\"",

@@ -42,7 +42,7 @@ fn the_pause_of_a_holder_becomes_two_clients_one_server_and_one_fault() {
     let small = Artifact::new(ttl, shrunk.scenario, shrunk.schedule, guarantee, &shrunk.outcome);
     let story = story(&small.recorded(ttl));
     assert!(story.lines().count() <= 20, "{story}");
-    assert!(story.contains("mutual-exclusion breaks"), "{story}");
+    assert!(story.contains("mutual-exclusion violated"), "{story}");
     if std::env::var_os("LOCKLAB_REWRITE").is_some() {
         small.save(Path::new(FOLDER), ttl).expect("the folder can be written");
     }

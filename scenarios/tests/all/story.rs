@@ -174,23 +174,23 @@ fn pause_past_lease(fenced: bool) -> RunOutcome {
 fn a_pause_past_the_lease_with_a_fence() {
     insta::assert_snapshot!(told(&pause_past_lease(true), StoryDetail::Brief), @r"
               ...      2 uneventful critical sections by c1 and c2 until 0.603 s
-     1.000 s  c1       asks for L1
+     1.000 s  c1       requests L1
      1.002 s  c1       is granted L1 with token 3 (lease 10 s)
      1.003 s  storage  serves c1's read of L1: version 2
-     1.100 s  c1       checks that it still holds L1, is about to write
+     1.100 s  c1       checks that it still holds L1 before writing
      1.100 s  c1       pauses while holding L1, after its check and before its write
-     1.300 s  c2       asks for L1, which c1 has
+     1.300 s  c2       requests L1, owned by c1
     11.001 s  s1       expires c1's lease on L1; c1 is still paused
-    11.051 s  c2       is granted L1 with token 4 (lease 10 s, waited 9.8 s) while c1 still believes that it holds it (c1 has stood still since 1.100 s)
+    11.051 s  c2       is granted L1 with token 4 (lease 10 s, waited 9.8 s) while c1 still believes it holds the lock (c1 paused since 1.100 s)
               ^^^      mutual-exclusion violated: c2 was granted L1 while c1 held it
     11.052 s  storage  serves c2's read of L1: version 2
-    11.150 s  c2       checks that it still holds L1, is about to write
+    11.150 s  c2       checks that it still holds L1 before writing
     11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
-    11.153 s  c2       gives L1 back
+    11.153 s  c2       releases L1
               ...      2 critical sections with similar events by c2 until 13.103 s
-    16.100 s  c1       resumes after 15 s and still believes it holds L1 with token 3; its lease ended 5.1 s ago
+    16.100 s  c1       resumes after 15 s and still believes it holds L1 with token 3; its lease expired 5.1 s ago
     16.101 s  storage  rejects c1's write on L1 (stale token 3, highest seen 6)
-    16.102 s  c1       gives L1 back
+    16.102 s  c1       releases L1
               ...      1 uneventful critical section by c1 until 17.103 s
     ");
 }
@@ -199,27 +199,27 @@ fn a_pause_past_the_lease_with_a_fence() {
 fn a_pause_past_the_lease_without_a_fence() {
     insta::assert_snapshot!(told(&pause_past_lease(false), StoryDetail::Brief), @r"
               ...      2 uneventful critical sections by c1 and c2 until 0.603 s
-     1.000 s  c1       asks for L1
+     1.000 s  c1       requests L1
      1.002 s  c1       is granted L1 with token 3 (lease 10 s)
      1.003 s  storage  serves c1's read of L1: version 2
-     1.100 s  c1       checks that it still holds L1, is about to write
+     1.100 s  c1       checks that it still holds L1 before writing
      1.100 s  c1       pauses while holding L1, after its check and before its write
-     1.300 s  c2       asks for L1, which c1 has
+     1.300 s  c2       requests L1, owned by c1
     11.001 s  s1       expires c1's lease on L1; c1 is still paused
-    11.051 s  c2       is granted L1 with token 4 (lease 10 s, waited 9.8 s) while c1 still believes that it holds it (c1 has stood still since 1.100 s)
+    11.051 s  c2       is granted L1 with token 4 (lease 10 s, waited 9.8 s) while c1 still believes it holds the lock (c1 paused since 1.100 s)
               ^^^      mutual-exclusion violated: c2 was granted L1 while c1 held it
     11.052 s  storage  serves c2's read of L1: version 2
-    11.150 s  c2       checks that it still holds L1, is about to write
+    11.150 s  c2       checks that it still holds L1 before writing
     11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
-    11.153 s  c2       gives L1 back
+    11.153 s  c2       releases L1
               ...      1 critical section with similar events by c2 until 12.103 s
-    13.000 s  c2       asks for L1
-    13.002 s  c2       is granted L1 with token 6 (lease 10 s) while c1 still believes that it holds it (c1 has stood still since 1.100 s)
+    13.000 s  c2       requests L1
+    13.002 s  c2       is granted L1 with token 6 (lease 10 s) while c1 still believes it holds the lock (c1 paused since 1.100 s)
     13.003 s  storage  serves c2's read of L1: version 4
-    13.100 s  c2       checks that it still holds L1, is about to write
+    13.100 s  c2       checks that it still holds L1 before writing
     13.101 s  storage  accepts c2's write to L1 with token 6 as version 5
-    13.103 s  c2       gives L1 back
-    16.100 s  c1       resumes after 15 s and still believes it holds L1 with token 3; its lease ended 5.1 s ago
+    13.103 s  c2       releases L1
+    16.100 s  c1       resumes after 15 s and still believes it holds L1 with token 3; its lease expired 5.1 s ago
     16.101 s  storage  accepts c1's write to L1 with token 3 as version 6; c2's write at 13.101 s is lost; the token is stale (highest seen 6)
               ^^^      no-lost-update violated: c1 overwrote version 5 and had read 2
     ");
@@ -257,19 +257,19 @@ fn a_write_that_comes_late() {
     run.writes(61_100, 1, 1, 0);
     let lost = (Guarantee::NoLostUpdate, 61_100, "c1 overwrote version 1 and had read 0");
     insta::assert_snapshot!(told(&run.outcome("delay", &[lost]), StoryDetail::Brief), @r"
-     1.000 s  c1       asks for L1
+     1.000 s  c1       requests L1
      1.002 s  c1       is granted L1 with token 1 (lease 10 s)
      1.003 s  storage  serves c1's read of L1: version 0
      1.050 s           fault injected: c1 to storage takes 60s longer (c1 and storage)
-     1.100 s  c1       checks that it still holds L1, is about to write
+     1.100 s  c1       checks that it still holds L1 before writing
     11.001 s  s1       expires c1's lease on L1; c1 still believes it holds L1
     11.010 s  c1       learns that it has lost L1
-    11.100 s  c2       asks for L1
-    11.102 s  c2       is granted L1 with token 2 (lease 10 s); the first since c1 lost it
+    11.100 s  c2       requests L1
+    11.102 s  c2       is granted L1 with token 2 (lease 10 s); first grant since c1 lost the lock
     11.103 s  storage  serves c2's read of L1: version 0
-    11.200 s  c2       checks that it still holds L1, is about to write
+    11.200 s  c2       checks that it still holds L1 before writing
     11.201 s  storage  accepts c2's write to L1 with token 2 as version 1
-    11.203 s  c2       gives L1 back
+    11.203 s  c2       releases L1
     30.000 s           fault ended: c1 to storage takes 60s longer (took effect 3 times)
     30.000 s           all faults are healed
     61.100 s  storage  receives a message from c1 after a delay of 60 s: Write
@@ -297,14 +297,14 @@ fn a_failover_that_forgets() {
     let exclusion = (Guarantee::MutualExclusion, 3101, "c2 was granted L1 while c1 held it");
     let order = (Guarantee::TokenOrder, 3101, "token 34 was granted twice");
     insta::assert_snapshot!(told(&run.outcome("crash", &[exclusion, order]), StoryDetail::Brief), @r"
-    1.000 s  c1       asks for L1
+    1.000 s  c1       requests L1
     1.002 s  c1       is granted L1 with token 34 (lease 10 s)
     2.000 s  s1       crashes
     2.000 s  s1       loses the grant of L1 to c1; c1 still believes it holds the lock
-    2.500 s  c2       asks for L1
+    2.500 s  c2       requests L1
     2.500 s  c2       message to s1 is dropped by a cut link: Ask L1
     3.000 s  s1       restarts after 1 s
-    3.101 s  c2       is granted L1 with token 34 (lease 10 s) while c1 still believes that it holds it (c1 was granted it at 1.002 s); c1 was granted token 34 before
+    3.101 s  c2       is granted L1 with token 34 (lease 10 s) while c1 still believes it holds the lock (c1 acquired it at 1.002 s); token 34 was already granted to c1
              ^^^      mutual-exclusion violated: c2 was granted L1 while c1 held it
              ^^^      token-order violated: token 34 was granted twice
     3.500 s  c1       crashes while holding L1
@@ -415,7 +415,7 @@ fn a_release_that_is_stuck_or_slow_is_told() {
             run.released(4100, number);
         }
     }
-    let told = saying(&run.outcome("cut", &[]), "back");
+    let told = saying(&run.outcome("cut", &[]), "release");
     assert_eq!(
         told,
         [
@@ -436,11 +436,11 @@ fn messages_that_are_not_told_one_by_one_are_counted() {
     }
     run.see(3500, client(1), LockEvent::Refused { lock: LOCK, definite: false });
     insta::assert_snapshot!(told(&run.outcome("cut", &[]), StoryDetail::Brief), @r"
-    1.000 s  c1       asks for L1
+    1.000 s  c1       requests L1
     1.000 s  c1       message to s1 is dropped by a cut link: Ask L1
     1.500 s  c1       message to s1 is dropped by a cut link: Ask L1
              ...      and 3 more messages from or to c1 until 3.000 s
-    3.500 s  c1       gives up asking for L1, and cannot tell whether it got it
+    3.500 s  c1       gives up its request for L1; the outcome is unknown
     ");
 }
 

@@ -1,4 +1,4 @@
-//! All kinds of faults, each in a file of its own.
+//! All kinds of faults, one per file.
 
 use super::Fault;
 use super::does::FaultAction;
@@ -248,13 +248,15 @@ impl TryFrom<Form> for Fault {
             (Some(kind), None) => kind,
             (None, _) => {
                 return Err(format!(
-                    "a fault needs a kind: one of {}",
+                    "missing fault kind; expected one of {}",
                     FaultSpec::NAMES.join(", ")
                 ));
             }
             (Some(one), Some(other)) => {
                 let (one, other) = (one.name(), other.name());
-                return Err(format!("one fault has one kind, not `{other}` and `{one}`"));
+                return Err(format!(
+                    "a fault has exactly one kind, but both `{other}` and `{one}` are set"
+                ));
             }
         };
         check_lasting(&kind)?;
@@ -282,7 +284,7 @@ fn check_lasting(kind: &FaultSpec) -> Result<(), String> {
     }
     let those: Vec<&str> = FaultSpec::ALL.iter().filter(may).map(|info| info.name).collect();
     let those = those.join(" or a ");
-    Err(format!("a {name} that lasts for `ever` never heals; only a {those} may"))
+    Err(format!("a {name} cannot have `for = \"ever\"`; only a {those} can be permanent"))
 }
 
 /// A fault that comes again is over by then.
@@ -291,7 +293,7 @@ fn check_recurring(when: &StrikeTime, kind: &FaultSpec) -> Result<(), String> {
         (None, _) => Ok(()),
         (Some(every), FaultDuration::For(time)) if time < every => Ok(()),
         (Some(every), _) => Err(format!(
-            "a {} that comes again every {every:?} must be over by then: give it a shorter `for`",
+            "a {} that repeats every {every:?} must end before it repeats: set a shorter `for`",
             kind.name()
         )),
     }
@@ -341,7 +343,8 @@ mod tests {
             toml::from_str::<Fault>("when = \"1s\"\npause = { target = \"all\", for = \"ever\" }");
         let error = refused.expect_err("it never heals").to_string();
         assert!(error.contains(
-            "a pause that lasts for `ever` never heals; only a crash or a cut or a partition may"
+            "a pause cannot have `for = \"ever\"`; only a crash or a cut or a partition can be \
+             permanent"
         ));
         let crash = "when = \"1s\"\ncrash = { target = \"all\", for = \"ever\" }";
         assert_eq!(
@@ -362,8 +365,8 @@ mod tests {
         let written = toml::to_string(&again).expect("it has a form");
         assert_eq!(toml::from_str::<Fault>(&written).as_ref(), Ok(&again));
         let refused = |when: &str, lasts: &str| fault(when, lasts).expect_err("it is wrong");
-        assert!(refused(when, ", for = \"5s\"").contains("must be over by then"));
-        assert!(refused(when, "").contains("must be over by then"));
+        assert!(refused(when, ", for = \"5s\"").contains("must end before it repeats"));
+        assert!(refused(when, "").contains("must end before it repeats"));
         let event = r#"{ event = "granted", every = "5s" }"#;
         assert!(refused(event, ", for = \"2s\"").contains("belongs to a `time`"));
         let often = r#"{ time = "1s", every = "1ms" }"#;

@@ -25,9 +25,9 @@ impl FaultDuration {
     /// The end of a sentence about a fault that lasts so long.
     pub(super) fn words(self) -> String {
         match self {
-            Self::UntilHeal => " until all faults end".to_owned(),
+            Self::UntilHeal => " until faults are healed".to_owned(),
             Self::For(duration) => format!(" for {}", humantime::format_duration(duration)),
-            Self::ForEver => " for ever".to_owned(),
+            Self::ForEver => " permanently".to_owned(),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A message leaves a node, and the network decides what becomes of it.
+//! Sends a message and decides how the network delivers it.
 
 use super::script::Fates;
 use super::{Next, World};

@@ -1,4 +1,4 @@
-//! The state machine of an application: one critical section after the other.
+//! The application's state machine, which runs critical sections in sequence.
 
 mod backlog;
 #[cfg(test)]

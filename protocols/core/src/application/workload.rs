@@ -9,10 +9,10 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The work of every application of a run.
+/// The workload of the applications in a run.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Workload {
-    /// The number of locks, with the ids from 1 up.
+    /// The number of locks, with ids starting at 1.
     pub locks: u32,
     /// The distribution by which an application picks a lock.
     pub choice: LockDistribution,
@@ -20,48 +20,47 @@ pub struct Workload {
     pub locks_at_once: u32,
     /// The order in which an application takes several locks.
     pub order: LockOrder,
-    /// The number of times that each lock is taken (above 1 only if the protocol is reentrant).
+    /// How many times each lock is acquired. Values above 1 require a reentrant protocol.
     pub depth: u32,
-    /// The share of sections, in percent, that only read: they ask for the lock in a reader's mode if
-    /// it has one, and write nothing.
+    /// The percentage of critical sections that are read-only. They use the lock's read mode if it
+    /// has one.
     pub reads: u32,
-    /// The share of these, in percent, that write after all: once they have read they ask for the lock that they have
-    /// as writers do, if it can be [converted](crate::contract::Semantics::converts).
+    /// The percentage of read-only critical sections that then upgrade to write mode, if the lock
+    /// supports [conversion](crate::contract::Semantics::converts).
     pub upgrades: u32,
     /// The purpose of the work, if one is known.
     pub purpose: Option<Purpose>,
-    /// The process by which sections arrive.
+    /// How critical sections arrive.
     pub arrivals: Arrivals,
-    /// The wait between two critical sections, and before the first, if [`arrivals`](Self::arrivals) leaves that to
-    /// the client.
+    /// Think time before each critical section, with closed-loop [`arrivals`](Self::arrivals).
     pub think: Span,
     /// The duration of the work between reading and writing.
     pub hold: Span,
-    /// The wait after a refusal before the application asks again.
+    /// The delay before retrying a denied request.
     pub retry: Span,
-    /// The time without an answer after which a request to the storage is repeated.
+    /// The timeout after which a storage request is retried.
     pub storage_timeout: Duration,
-    /// The time for which an application that was told in the midst of its work that its lock is lost works on, and writes
-    /// if it is done by then; zero if it stops at once.
+    /// How long an application keeps working after it is notified that it lost the lock. It still
+    /// writes if it finishes within this time. With zero, it stops immediately.
     pub works_on: Duration,
-    /// True if an application asks the servers whether its locks are still its own before it writes. Only for locks
-    /// whose clients can ask that.
+    /// Whether an application verifies its ownership with the servers before writing. The lock must
+    /// support this.
     pub asks_owner: bool,
-    /// True if an application that was refused a lock asks for another one next time, as with `SKIP LOCKED`, if it holds
-    /// none. Otherwise it asks for the same.
+    /// Whether an application that holds no lock tries a different one after a denial, as with
+    /// `SKIP LOCKED`. Otherwise it retries the same lock.
     pub skips_locked: bool,
     /// The number of critical sections of each application; `None` for no limit.
     pub sections: Option<u32>,
-    /// True if the locks have been in use for years before the run: the servers begin with
-    /// [aged disks](crate::contract::Protocol::aged_disk).
+    /// Whether the servers start with [aged disks](crate::contract::Protocol::aged_disk), as if
+    /// they had run for years.
     pub aged: bool,
-    /// The work of single clients, where it differs from that of all others.
+    /// Per-client overrides of this workload.
     pub own: BTreeMap<ClientId, Arc<Self>>,
 }
 
 impl Workload {
-    /// Returns what a broken guarantee means for whoever depends on the work, in words that go on with "in 3 of
-    /// 20 runs": nothing, if the work has no purpose that is known.
+    /// Returns the impact of violating each guarantee, worded to precede "in 3 of 20 runs". Empty
+    /// if the work has no known purpose.
     pub fn harms(&self) -> &'static [(Guarantee, &'static str)] {
         match (self.purpose, self.arrivals) {
             (Some(purpose), _) => purpose.harms(),
@@ -73,7 +72,7 @@ impl Workload {
         }
     }
 
-    /// Returns true if some of the work is to be done once: it is scheduled, or a payment.
+    /// Returns true if the work includes one-time actions: scheduled jobs or payments.
     pub fn has_jobs(&self) -> bool {
         self.purpose == Some(Purpose::Payment) || matches!(self.arrivals, Arrivals::Scheduled(_))
     }
@@ -143,12 +142,12 @@ pub enum LockDistribution {
 /// The order in which an application takes several locks.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub enum LockOrder {
-    /// Smaller ids first, the same for all applications: no circle of waiters can form.
+    /// Ascending ids in all applications, which prevents deadlock.
     #[default]
     Global,
-    /// The order in which the application picked them: two applications can wait for each other.
+    /// The order in which the application picked them, which can deadlock.
     Own,
-    /// All at once, as one set, where the protocol takes sets; else smaller ids first.
+    /// All at once if the protocol supports lock sets, and ascending ids otherwise.
     Set,
 }
 

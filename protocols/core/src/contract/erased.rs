@@ -1,11 +1,10 @@
-//! A protocol whose types are known at run time only, so that code that need not be fast is
-//! compiled once, and not once for every lock.
+//! Type-erased protocols, so that code outside the hot path is compiled once instead of once per
+//! lock.
 //!
-//! [`Erased`] is a [`Protocol`] like any other: a host that is written for protocols runs it, and
-//! a run of it is the run of the typed protocol, step by step and hash by hash. It is slower:
-//! messages and timers are allocated, nodes are called through a table. To be sent or kept, values
-//! are encoded ([`Value::encode`]); the protocol decodes them ([`Erased::message`],
-//! [`Erased::timer`], [`Erased::disk`]).
+//! [`Erased`] implements [`Protocol`], so any host can run it, and it produces the same steps and
+//! trace hash as the typed protocol. It is slower because messages and timers are allocated and
+//! nodes use dynamic dispatch. Values are [encoded](Value::encode) for transmission or storage, and
+//! decoded by the protocol ([`Erased::message`], [`Erased::timer`], [`Erased::disk`]).
 
 mod node;
 mod value;

@@ -1,7 +1,7 @@
-//! Events: the one stream that feeds monitors, traces, measures and stories.
+//! The event stream from which monitors, traces, metrics and stories are computed.
 //!
-//! Nodes report events with [`Effects::notify`](super::Effects::notify); the host adds those that
-//! no node can know (a pause, a crash, the owners of a lock by the account of all servers).
+//! Nodes report events with [`Effects::notify`](super::Effects::notify). The host adds events that
+//! no single node can observe, such as pauses, crashes and changes of server-side ownership.
 
 #[cfg(test)]
 mod tests;
@@ -11,84 +11,85 @@ use super::session_event::SessionEvent;
 use crate::id::{Incarnation, LockId, NodeId, Owner, ServerId, Token, Version};
 use std::time::Duration;
 
-/// Something that an observer sees at one node at one moment.
+/// An event observed at one node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Event {
     /// A client reports to its application.
     Lock(LockEvent),
-    /// A server changes its account of a lock.
+    /// A server changes its record of a lock.
     Lease(LeaseEvent),
-    /// A server comes to a point on the way to a decision.
+    /// A server reaches a stage of a distributed decision.
     Milestone(Milestone),
     /// All waits at this server, reported when they change.
     Queue(Vec<QueueEntry>),
-    /// All locks that this server can neither give nor free, reported when they change.
+    /// All locks that are in doubt at this server, reported when they change.
     Doubts(Vec<Doubt>),
     /// The storage applies or rejects an operation.
     Storage(StorageEvent),
-    /// An application works.
+    /// An application takes a step.
     Work(WorkEvent),
-    /// Something happens to a node that it cannot know itself.
+    /// The host does something to a node, such as pausing it.
     Host(HostEvent),
-    /// The owners of a lock by the account of all live servers together, reported when they change.
+    /// The owners of a lock according to all running servers, reported when they change.
     Owners {
         /// The lock.
         lock: LockId,
-        /// Its owners, sorted; more than one is a broken `grant-exclusion`.
+        /// Its owners, sorted. Conflicting owners violate `grant-exclusion`.
         owners: Vec<Owner>,
     },
-    /// The servers ended a lease: their account dropped an owner in a step that reported
-    /// [`LeaseEvent::Expired`] for that owner.
+    /// A lease expired: the servers dropped an owner in a step that reported
+    /// [`LeaseEvent::Expired`] for it.
     LeaseEnded {
         /// The lock.
         lock: LockId,
         /// The owner whose lease it was.
         owner: Owner,
     },
-    /// The modes in which the owners have a lock by the same account, reported before its owners when
-    /// they change, and only of a lock that is [shared](super::Sharing::Modes) so.
+    /// The owners' modes according to the servers, reported just before a change of owners. Only
+    /// for locks with [modes](super::Sharing::Modes).
     Modes {
         /// The lock.
         lock: LockId,
         /// Its owners with their modes, sorted.
         owners: Vec<(Owner, Mode)>,
     },
-    /// A slot, which is a part of the locks, moves from one server to another.
+    /// A shard of the locks moves from one server to another.
     Slot(SlotEvent),
-    /// A server reports on a lease that is not that of one lock.
+    /// A server reports on a session lease, which is not tied to one lock.
     Session(SessionEvent),
 }
 
 /// A client's report to its application about a lock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum LockEvent {
-    /// The lock is yours.
+    /// The lock was acquired.
     Granted {
         /// The lock.
         lock: LockId,
         /// Its fencing token, where the protocol has one.
         token: Option<Token>,
     },
-    /// The lock is not yours.
+    /// The lock was not acquired.
     Refused {
         /// The lock.
         lock: LockId,
-        /// True if the acquire certainly took no effect; if false, it may still take effect later.
+        /// Whether the acquire definitely had no effect. If false, it may still take effect later.
         definite: bool,
     },
-    /// The lock is no longer yours, though you did not release it.
+    /// The lock was lost without being released.
     Lost {
         /// The lock.
         lock: LockId,
     },
-    /// The release that you asked for is over.
+    /// A release has completed.
     Released {
         /// The lock.
         lock: LockId,
-        /// The effect that the release had.
+        /// The outcome of the release.
         outcome: Completion,
     },
-    /// The lock was yours when the servers were asked, see [`Node::ask_owner`](super::Node::ask_owner).
+    /// The servers confirmed that the client still held the lock; see
+    /// [`Node::ask_owner`](super::Node::ask_owner).
     Confirmed {
         /// The lock.
         lock: LockId,
@@ -100,51 +101,51 @@ pub enum LockEvent {
 pub enum Completion {
     /// It took effect.
     Done,
-    /// It certainly took no effect (a release of a lock that had another owner by then).
+    /// It definitely had no effect, such as the release of a lock that had another owner.
     Failed,
-    /// It may have taken effect, may do so later, or never.
+    /// It may have taken effect, or may still do so.
     Unknown,
 }
 
-/// A change of one server's own account of a lock. A server reports every such change.
+/// A change to one server's record of a lock. A server must report every such change.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum LeaseEvent {
-    /// The server gives the lock to an owner.
+    /// The server grants the lock to an owner.
     Granted {
         /// The lock.
         lock: LockId,
         /// The new owner.
         owner: Owner,
-        /// The length of the lease; `None` for a lock without end.
+        /// The lease duration; `None` if the grant never expires.
         lease: Option<Duration>,
     },
-    /// The server prolongs a lease: the full length counts from now.
+    /// The server renews a lease for its full duration, starting now.
     Renewed {
         /// The lock.
         lock: LockId,
         /// The owner.
         owner: Owner,
-        /// The length of the lease; `None` for a lock without end.
+        /// The lease duration; `None` if the grant never expires.
         lease: Option<Duration>,
     },
-    /// The server frees the lock because an owner asked it to.
+    /// The server frees the lock in response to a release.
     Released {
         /// The lock.
         lock: LockId,
-        /// The owner until now.
+        /// The previous owner.
         owner: Owner,
-        /// The owner that asked; it is another one where the server does not compare the two.
+        /// The sender of the release. It can differ from the owner if the server does not check.
         by: Owner,
     },
-    /// The server frees the lock because the lease ran out by its clock.
+    /// The server frees the lock because the lease expired on its clock.
     Expired {
         /// The lock.
         lock: LockId,
-        /// The owner until now.
+        /// The previous owner.
         owner: Owner,
     },
-    /// The server's account of the lock counts from now on, or counts no more, because its role
-    /// changed: a copy was promoted, or gave way to another server's account.
+    /// The server's record of the lock becomes or stops being authoritative because its role
+    /// changed, for example when a replica is promoted or a primary steps down.
     Replaced {
         /// The lock.
         lock: LockId,
@@ -164,39 +165,39 @@ impl LeaseEvent {
     }
 }
 
-/// A point on the way to a decision, for protocols whose servers decide together.
+/// A stage of a distributed decision, such as a two-phase commit.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Milestone {
-    /// The server begins to gather votes.
+    /// The server starts collecting votes.
     Began,
-    /// The server has written down what it is about to vote for.
+    /// The server has persisted what it is about to vote for.
     Prepared,
-    /// The vote of the server is on its way.
+    /// The server has sent its vote.
     Voted,
-    /// The decision is made and durable, and no other node has been told.
+    /// The decision is durable, and no other node has been notified yet.
     Decided,
-    /// The server does not know how something was decided, and asks.
+    /// The server does not know the outcome of a decision and queries it.
     InDoubt,
 }
 
-/// A server's report about a slot that moves, by the number of the slot.
+/// A server's report about a shard that is moving.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum SlotEvent {
-    /// The server gives it to another, and answers nobody about its locks any more.
+    /// The server transfers the shard and stops serving its locks.
     Given {
-        /// The slot.
+        /// The shard number.
         slot: u32,
-        /// The other server.
+        /// The receiving server.
         to: ServerId,
     },
-    /// The server has taken it over, with the lines of its locks.
+    /// The server has taken over the shard, including the wait queues of its locks.
     Taken {
-        /// The slot.
+        /// The shard number.
         slot: u32,
     },
 }
 
-/// One attempt of an owner to get locks.
+/// One attempt by an owner to acquire locks.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct LockAttempt {
     /// The owner.
@@ -205,18 +206,18 @@ pub struct LockAttempt {
     pub attempt: u64,
 }
 
-/// A wait at a server: one party waits for a lock that another one has there.
+/// An edge in a server's wait-for graph.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct QueueEntry {
-    /// The party that waits.
+    /// The waiting attempt.
     pub waiter: LockAttempt,
     /// The lock that it waits for.
     pub lock: LockId,
-    /// The party that has the lock, and keeps it until it has all locks that it wants.
+    /// The attempt that holds the lock, and keeps it until it has acquired all its locks.
     pub holder: LockAttempt,
 }
 
-/// A lock that a server keeps for an owner until it is told what was decided.
+/// A lock that a server reserves for an owner until it learns the outcome of a decision.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Doubt {
     /// The lock.
@@ -227,16 +228,16 @@ pub struct Doubt {
     pub decides: ServerId,
 }
 
-/// An operation on the guarded data, as the storage dealt with it.
+/// The result of an operation on the protected data.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum StorageEvent {
-    /// A read was answered.
+    /// A read was served.
     Read {
         /// The resource's lock.
         lock: LockId,
         /// The reader.
         owner: Owner,
-        /// The token that the storage checked; `None` where it checks none.
+        /// The token that the storage checked; `None` if reads are not fenced.
         token: Option<Token>,
         /// The version that was read.
         version: Version,
@@ -247,14 +248,14 @@ pub enum StorageEvent {
         lock: LockId,
         /// The writer.
         owner: Owner,
-        /// The token that came with it; `None` for a grant without a token.
+        /// The write's token; `None` for a grant without a token.
         token: Option<Token>,
         /// The version that the writer had read.
         based_on: Version,
-        /// The version that it made.
+        /// The version that the write created.
         version: Version,
     },
-    /// An operation was refused: its token is older than one seen before.
+    /// An operation was rejected because its token is stale.
     Rejected {
         /// The resource's lock.
         lock: LockId,
@@ -262,22 +263,22 @@ pub enum StorageEvent {
         owner: Owner,
         /// Its token.
         token: Token,
-        /// The newest token that the storage has seen.
+        /// The highest token that the storage has seen.
         newest: Token,
         /// True for a write, false for a read.
         write: bool,
     },
 }
 
-/// Something that an application does.
+/// An action of an application.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum WorkEvent {
-    /// The application asks for a lock.
+    /// The application requests a lock.
     Acquires {
         /// The lock.
         lock: LockId,
     },
-    /// The application gives a lock back; from now on it does not rely on it.
+    /// The application releases a lock and stops relying on it.
     Releases {
         /// The lock.
         lock: LockId,
@@ -287,45 +288,44 @@ pub enum WorkEvent {
         /// The lock.
         lock: LockId,
     },
-    /// The application learned from the storage that its write is done.
+    /// The application received the storage's acknowledgement of its write.
     Acknowledged {
         /// The resource's lock.
         lock: LockId,
-        /// The version that the write made.
+        /// The version that the write created.
         version: Version,
     },
-    /// The application says in which mode it asks for a lock from now on. Of a lock that it never says
-    /// this of, it asks exclusively.
+    /// The application selects the mode for its subsequent requests for a lock. The default is
+    /// exclusive.
     Chooses {
         /// The lock.
         lock: LockId,
         /// The mode.
         mode: Mode,
     },
-    /// A section of an open workload has arrived at the application.
+    /// A critical section of an open-loop workload has arrived.
     Arrived {
-        /// The time since it arrived, by the client's clock: a process that stood still notices late.
+        /// Time since the arrival, on the client's clock. A paused process notices arrivals late.
         late: Duration,
     },
-    /// The application begins the section that arrived first of those that wait.
+    /// The application starts the oldest queued critical section.
     Begins,
-    /// A scheduled job is due by the client's wall clock.
+    /// A scheduled job is due on the client's wall clock.
     Due {
-        /// The lock that the job is run under.
+        /// The lock that guards the job.
         lock: LockId,
-        /// The number of the job, the same at all clients: the moment at which it is due, counted in intervals of
-        /// the schedule.
+        /// The job's due time, in periods of the schedule. It is the same on all clients.
         number: u64,
     },
-    /// The application does a job, work that is to be done once.
+    /// The application runs a job that must run only once.
     Runs {
-        /// The lock that the job is run under.
+        /// The lock that guards the job.
         lock: LockId,
-        /// The number of the job: of a scheduled one as in [`Due`](Self::Due), of a payment the version of the data
-        /// that it builds on.
+        /// Identifies the job: as in [`Due`](Self::Due) for a scheduled job, or the version of the
+        /// data for a payment.
         number: u64,
     },
-    /// The application does without the lock that it asked for: it leaves the job to whoever has it.
+    /// The application abandons its request and leaves the job to the current holder.
     Skips {
         /// The lock.
         lock: LockId,
@@ -342,29 +342,29 @@ pub enum WorkEvent {
     },
 }
 
-/// Something that happens to a node from outside.
+/// Something that the host does to a node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum HostEvent {
     /// The node starts or restarts.
     Started(Incarnation),
-    /// The node dies; what is in its memory is gone.
+    /// The node crashes and loses its memory.
     Crashed,
-    /// The node stands still, while time and its mailbox go on.
+    /// The node is paused. Time advances and its messages queue up.
     Paused,
-    /// The node goes on after a pause.
+    /// The node resumes after a pause.
     Resumed,
-    /// A fault (of the node, its clock, its disk or one of its links) begins to touch the node.
+    /// A fault starts to affect the node, its clock, its disk or one of its links.
     Afflicted,
-    /// Such a fault ends; there is one of these for each [`Afflicted`](Self::Afflicted).
+    /// Such a fault ends. There is one for each [`Afflicted`](Self::Afflicted).
     Relieved,
-    /// All faults of the run are over from here on. Seen once, at the storage.
+    /// All faults of the run are healed. Reported once, at the storage.
     Healed,
 }
 
-/// An event and the node at which it was seen.
+/// An event and the node at which it occurred.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Observation {
-    /// The node at which it was seen.
+    /// The node at which it occurred.
     pub node: NodeId,
     /// The event itself.
     pub event: Event,
@@ -392,7 +392,7 @@ event_from!(
 );
 
 impl Event {
-    /// Returns the trigger by which a fault plan waits for this event; `None` if no plan can.
+    /// Returns the fault trigger that matches this event, if any.
     pub fn trigger(&self) -> Option<Trigger> {
         Some(match self {
             Self::Lock(LockEvent::Granted { .. }) => Trigger::Granted,
@@ -417,56 +417,57 @@ impl Event {
     }
 }
 
-/// A moment that a fault plan can wait for.
+/// An event that can trigger a fault.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, serde::Serialize, serde::Deserialize,
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Trigger {
-    /// An application asks for a lock.
+    /// An application requests a lock.
     Acquires,
-    /// A client tells its application that the lock is its own.
+    /// A client reports a grant to its application.
     Granted,
-    /// A client tells its application that it did not get the lock.
+    /// A client reports a denial to its application.
     Refused,
-    /// A client tells its application that the lock is gone.
+    /// A client reports a lost lock to its application.
     Lost,
-    /// A client tells its application that a release is over.
+    /// A client reports a completed release to its application.
     Released,
-    /// A server gives a lock to an owner.
+    /// A server grants a lock to an owner.
     LeaseGranted,
-    /// A server prolongs a lease.
+    /// A server renews a lease.
     Renewed,
-    /// A server ends a lease that ran out.
+    /// A server expires a lease.
     Expired,
-    /// A server begins to gather votes.
+    /// The server starts collecting votes.
     Began,
-    /// A server has written down what it is about to vote for.
+    /// The server has persisted what it is about to vote for.
     Prepared,
     /// A server has voted.
     Voted,
-    /// A server has made a decision durable and has not told any other node yet.
+    /// The decision is durable, and no other node has been notified yet.
     Decided,
-    /// A server does not know how something was decided, and asks.
+    /// The server does not know the outcome of a decision and queries it.
     InDoubt,
-    /// The storage answers a read.
+    /// The storage serves a read.
     Read,
     /// An application checked that it holds its lock and is about to write.
     Checked,
     /// The storage applies a write.
     Written,
-    /// The storage refuses an operation with an old token.
+    /// The storage rejects an operation with a stale token.
     Rejected,
-    /// A server begins to lead, by its own belief.
+    /// A server starts to consider itself the leader.
     Leads,
-    /// The servers open a session for a client, which is where it counts as seen.
+    /// The servers open a session. The event is attributed to the session's client.
     SessionOpened,
-    /// The servers end a session of a client, which is where it counts as seen, though the client may not know it yet.
+    /// The servers end a session. The event is attributed to the session's client, which may not
+    /// know yet.
     SessionEnded,
 }
 
 impl Trigger {
-    /// Returns true if it is seen at a server: something about a lease, a milestone, or a new leader.
+    /// Returns true if the event occurs at a server: a lease event, a milestone or a new leader.
     pub fn is_told_by_servers(self) -> bool {
         match self {
             Self::Leads
@@ -492,15 +493,15 @@ impl Trigger {
         }
     }
 
-    /// Returns true if no node reports it: a host sees it by the states of the servers.
+    /// Returns true if the host derives the event from server state because no node reports it.
     pub fn is_seen_in_states(self) -> bool {
         Self::SEEN_IN_STATES.contains(&self)
     }
 
-    /// Every trigger that is an event which some node reports.
+    /// The triggers that nodes report.
     pub const REPORTED: &'static [Self] = Self::ALL.split_at(17).0;
 
-    /// Every other one, which a host sees by itself.
+    /// The triggers that the host derives from server state.
     pub const SEEN_IN_STATES: &'static [Self] = Self::ALL.split_at(17).1;
 
     /// Every trigger.

@@ -1,6 +1,6 @@
 //! Facts that a protocol records about its servers, to check against their later states.
 
-/// The subject of a fact: its kind (`"leader of term"`), and two numbers that say which one.
+/// Identifies a fact: its kind (such as `"leader of term"`) and two numbers.
 pub type FactKey = (&'static str, u64, u64);
 
 /// The numbers of one kind, in the order of their subjects.
@@ -78,7 +78,7 @@ impl Numbers {
     }
 }
 
-/// Facts that were true once and must stay so.
+/// Recorded facts that later states must not contradict.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Facts {
     facts: Numbers,
@@ -86,15 +86,15 @@ pub struct Facts {
 }
 
 impl Facts {
-    /// States a fact. If another value was stated for the same subject before, nothing changes and
-    /// that value is returned: the two contradict each other.
+    /// Records a fact. If a different value was recorded for the same key, keeps and returns that
+    /// value, which indicates a contradiction.
     pub fn state(&mut self, (kind, first, second): FactKey, value: u64) -> Option<u64> {
         let of_kind = self.facts.of_mut(kind);
         let known = *of_kind.or_insert((first, second), value);
         (known != value).then_some(known)
     }
 
-    /// Returns the value that was stated for a subject.
+    /// Returns the value recorded for a key.
     pub fn get(&self, (kind, first, second): FactKey) -> Option<u64> {
         let facts = self.facts.of(kind)?;
         facts.place((first, second)).ok().map(|place| facts.0[place].1)
@@ -108,24 +108,24 @@ impl Facts {
         range.map(|((_, second), value)| (*second, *value))
     }
 
-    /// Forgets a fact, which is about something that is over.
+    /// Removes a fact that is no longer needed.
     pub fn forget(&mut self, (kind, first, second): FactKey) {
         self.facts.reduce(kind, |facts| facts.remove((first, second)));
     }
 
-    /// Forgets the facts of a kind whose first number is below `first`, which will not be stated
+    /// Removes the facts of a kind whose first number is below `first`. They must not be recorded
     /// again.
     pub fn forget_below(&mut self, kind: &'static str, first: u64) {
         self.facts.reduce(kind, |facts| drop(facts.0.drain(..facts.below(first))));
     }
 
-    /// Returns a number that may change, 0 at first: it says how far a check has come, so that each
-    /// step looks only at what is new.
+    /// Returns a mutable cursor, initially 0. A check can use it to examine only what is new since
+    /// the previous step.
     pub fn mark(&mut self, (kind, first, second): FactKey) -> &mut u64 {
         self.marks.of_mut(kind).or_insert((first, second), 0)
     }
 
-    /// Forgets a number of [`mark`](Self::mark).
+    /// Removes a cursor created by [`mark`](Self::mark).
     pub fn unmark(&mut self, (kind, first, second): FactKey) {
         self.marks.reduce(kind, |marks| marks.remove((first, second)));
     }

@@ -2,17 +2,17 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The operations that carry a token which the storage checks.
+/// Which operations the storage fences.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Fencing {
-    /// None: the storage accepts every operation.
+    /// No fencing: the storage accepts every operation.
     None,
-    /// Writes carry it; reads are always answered.
+    /// Writes are fenced; reads are always served.
     Writes,
-    /// Reads and writes carry it; a read registers its token.
+    /// Reads and writes are fenced; a read also raises the highest token seen.
     #[default]
     ReadsAndWrites,
 }

@@ -8,34 +8,33 @@ use serde::{Deserialize, Serialize};
 macro_rules! with_guarantees {
     ($then:ident) => {
         $then! {
-            /// The servers' view: by their own account no two clients own a lock at once.
+            /// The servers never record two conflicting clients as simultaneous owners of a lock.
             GrantExclusion: grant_exclusion,
-            /// The holders' view: at no instant of true time do two live clients both believe that
-            /// they hold the same lock.
+            /// Two running clients that conflict never believe at the same instant that they hold
+            /// the same lock.
             MutualExclusion: mutual_exclusion,
-            /// Every grant's token is unique, and larger than that of every grant that had returned
+            /// Every grant's token is unique, and larger than that of every grant that returned
             /// before its acquire began.
             TokenOrder: token_order,
-            /// The storage never applies an operation with a token smaller than one that it has
-            /// applied, nor one token from two owners.
+            /// The storage never applies an operation with a smaller token than one already
+            /// applied, or the same token from two owners.
             FencedWrites: fenced_writes,
-            /// The storage refuses no operation of the client that owns the lock.
+            /// The storage never rejects an operation from the current owner of the lock.
             OwnerServed: owner_served,
-            /// Every acknowledged read-modify-write is in the final value; none overwrites another
-            /// unseen.
+            /// Every acknowledged read-modify-write is reflected in the final value.
             NoLostUpdate: no_lost_update,
-            /// A lease that its owner renews in time is not taken away.
+            /// A lease that is renewed in time is not revoked.
             LeaseKept: lease_kept,
-            /// Once faults end, every waiting live client is granted within a stated bound, and a
-            /// dead owner's lock comes free.
+            /// Liveness: after faults are healed, every waiting client is granted the lock within a
+            /// bound, and a crashed owner's lock is freed.
             Progress: progress,
-            /// Clients that take several locks never wait in a circle.
+            /// Clients that acquire several locks never wait for each other in a cycle.
             DeadlockFree: deadlock_free,
-            /// The protocol's own invariants: what its servers must agree on.
+            /// Protocol-specific invariants that the servers must agree on.
             Agreement: agreement,
-            /// The history of lock operations fits a sequential lock.
+            /// The history of lock operations is linearizable with respect to a sequential lock.
             Linearizable: linearizable_monitor,
-            /// Work that is to be done once, a scheduled job or a payment, is not done twice.
+            /// A one-time action, such as a scheduled job or a payment, never runs twice.
             NoDoubleRun: no_double_run,
         }
     };
@@ -44,7 +43,7 @@ pub(crate) use with_guarantees;
 
 macro_rules! guarantees {
     ($($(#[$doc:meta])* $guarantee:ident: $file:ident),* $(,)?) => {
-        /// Something that a lock may guarantee.
+        /// A property that a lock may guarantee.
         #[derive(
             Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize,
         )]

@@ -8,23 +8,25 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
-/// The access to a resource that a lock gives its owner, and that it leaves to others meanwhile.
+/// A lock mode: the access that the owner gets, and the access that other clients may have at the
+/// same time.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Mode {
-    /// Nothing (NL): it stands for interest in the lock, and is in nobody's way.
+    /// Null (NL): registers interest in the lock and is compatible with every mode.
     Null,
-    /// To read, while others read and write (CR).
+    /// Concurrent read (CR): read while others read and write.
     ConcurrentRead,
-    /// To write, while others read and write (CW).
+    /// Concurrent write (CW): write while others read and write.
     ConcurrentWrite,
-    /// To read, while nobody writes (PR): the mode of the readers of a read-write lock.
+    /// Protected read (PR): read while no client writes. This is the read mode of a read-write
+    /// lock.
     ProtectedRead,
-    /// To write, while nobody else does (PW).
+    /// Protected write (PW): write while no other client writes.
     ProtectedWrite,
-    /// To read and write alone (EX): the only mode of a plain lock.
+    /// Exclusive (EX): the only mode of a plain lock.
     #[default]
     Exclusive,
 }
@@ -40,7 +42,7 @@ impl Mode {
         Self::Exclusive,
     ];
 
-    /// The mode of the readers of a read-write lock.
+    /// The read mode of a read-write lock.
     pub const READ: Self = Self::ProtectedRead;
 
     /// Returns the modes in which sections that only read ask for a lock that has all of them, or those of
@@ -53,7 +55,7 @@ impl Mode {
         }
     }
 
-    /// Returns true if two owners may have a lock in these modes at once.
+    /// Returns true if the two modes are compatible.
     pub fn goes_with(self, other: Self) -> bool {
         let (less, more) = (self.min(other), self.max(other));
         match less {
@@ -83,21 +85,22 @@ impl fmt::Display for Mode {
     }
 }
 
-/// The owners that may have a lock at once.
+/// How many owners may hold a lock at once.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum Sharing {
     /// One owner: a plain lock.
     #[default]
     Alone,
-    /// All whose [modes go together](Mode::goes_with): a read-write lock, or a lock manager's.
+    /// Any number with [compatible modes](Mode::goes_with), as in a read-write lock or a lock
+    /// manager.
     Modes,
     /// As many as there are permits: a semaphore.
     Permits(u32),
 }
 
 impl Sharing {
-    /// Returns true if a lock may be given to somebody in this mode while others have it in these: one
-    /// entry for each, and for each permit of a semaphore.
+    /// Returns true if the lock can be granted in this mode while it is held in the given modes
+    /// (one entry per holder, or per permit of a semaphore).
     pub fn admits(self, mode: Mode, others: impl IntoIterator<Item = Mode>) -> bool {
         let mut others = others.into_iter();
         match self {

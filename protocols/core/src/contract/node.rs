@@ -9,53 +9,56 @@ use std::hash::{Hash, Hasher};
 
 /// A node of a protocol.
 ///
-/// Its state is exact: ordered collections, no floating point, every field in the derived `Hash`,
-/// for the model checker takes two states with equal hashes for one.
+/// Its state must be deterministic and fully hashed: use ordered collections, avoid floating point,
+/// and include every field in the derived `Hash`. The model checker treats states with equal hashes
+/// as identical.
 pub trait Node: Clone + Eq + Hash + Debug + Send + Sync + 'static {
     /// The messages between the nodes of this protocol.
     type Message: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static;
-    /// The timers of this node: a closed enum. A node has one timer of each value.
+    /// The node's timers, usually an enum. At most one timer per value is armed.
     type Timer: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static;
-    /// The state that this node keeps over a crash; `()` for a node that keeps nothing.
+    /// The state that survives a crash; `()` for a node without persistent state.
     type Disk: Disk;
 
-    /// Takes one input and leaves the effects that follow from it, in order.
+    /// Handles one input and appends the resulting effects, in order.
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>);
 
-    /// Asks the servers whether a lock that this client believes to hold is still its own, for an application that is
-    /// about to act. The answer is a [`Confirmed`](super::LockEvent::Confirmed) or a [`Lost`](super::LockEvent::Lost). Only
-    /// a client whose lock [says so](super::Semantics::confirms) is asked.
+    /// Queries the servers to verify that this client still owns a lock, before the application
+    /// acts. The client must report [`Confirmed`](super::LockEvent::Confirmed) or
+    /// [`Lost`](super::LockEvent::Lost). Called only if the lock [supports
+    /// it](super::Semantics::confirms).
     fn ask_owner(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         let _ = (lock, fx);
     }
 
-    /// Returns the messages by which the operating system closes the connections of this process when it
-    /// dies and its machine runs on. There are none for a node that has no connections, as most here.
+    /// Returns the messages that represent the operating system closing this process's connections
+    /// when the process crashes but its machine stays up. Empty for a node without connections.
     fn closed_connections(&self) -> Vec<(NodeId, Self::Message)> {
         Vec::new()
     }
 
-    /// Returns the messages by which an operator does this to what the servers keep for this client. They pass the
-    /// client by: it finds out as its protocol has it. There are none where no operator can do it.
+    /// Returns the messages that an operator would send to the servers to perform this action on
+    /// this client's state. They bypass the client, which finds out through its protocol. Empty if
+    /// the action is not supported.
     fn operated(&self, act: OperatorAct) -> Vec<(NodeId, Self::Message)> {
         let _ = act;
         Vec::new()
     }
 }
 
-/// Something that an operator does with the tools of the servers to what they keep for a client, whose process
-/// lives on.
+/// An administrative action on a running client's server-side state.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum OperatorAct {
-    /// Ends its session, as `etcdctl lease revoke` does.
+    /// Terminates its session, as `etcdctl lease revoke` does.
     EndSession,
     /// Deletes the locks that it holds, as `kubectl delete lease` does.
     DeleteLocks,
 }
 
-/// The state that a node keeps on disk: the fold of the changes that it wrote.
+/// A node's persistent state, built by applying its writes in order.
 ///
-/// So a write costs as much as it changes, and to lose unsynced writes is to lose a suffix.
+/// A write costs only as much as it changes, and losing unsynced writes drops a suffix of the
+/// sequence.
 pub trait Disk: Clone + Eq + Hash + Debug + Default + Send + Sync + 'static {
     /// One write.
     type Change: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static;
@@ -64,7 +67,7 @@ pub trait Disk: Clone + Eq + Hash + Debug + Default + Send + Sync + 'static {
     fn apply(&mut self, change: Self::Change);
 }
 
-/// The disk of a node that keeps nothing.
+/// The disk of a node without persistent state.
 impl Disk for () {
     type Change = Never;
 
@@ -73,8 +76,7 @@ impl Disk for () {
     }
 }
 
-/// A value that never exists: the timers of a node without timers, the changes of a node without
-/// a disk.
+/// An uninhabited type, for nodes without timers or disk writes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Never {}
 
@@ -84,7 +86,7 @@ pub type DiskChange<N> = <<N as Node>::Disk as Disk>::Change;
 /// The inputs of a node.
 pub type InputOf<N> = Input<<N as Node>::Message, <N as Node>::Timer>;
 
-/// Something that happens to a node, and the only thing that it learns from.
+/// An input to a node. Inputs are a node's only source of information.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Input<M, T> {
     /// The node starts or restarts; always its first input.
@@ -96,38 +98,39 @@ pub enum Input<M, T> {
         /// The content, in the protocol's own type.
         body: M,
     },
-    /// A timer fires: in time, late, or without having been armed.
+    /// A timer fires. It may be late, or may no longer be armed.
     Fired(T),
-    /// The application commands something; only clients receive this.
+    /// A command from the application; only clients receive this.
     Command(Command),
-    /// The answer to [`Effects::read_clock`].
+    /// The result of [`Effects::read_clock`].
     Clock(Clock, Reading),
-    /// The answer to [`Effects::draw`]: a number below the one that was asked for.
+    /// The result of [`Effects::draw`]: a number below the requested bound.
     Drawn(u32),
 }
 
-/// A command of an application to its client.
+/// A command from an application to its client.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Command {
-    /// Takes all of these locks, or none. The answer is a [`Granted`](super::LockEvent::Granted)
-    /// for each of them in one step, or a [`Refused`](super::LockEvent::Refused) for each of them.
+    /// Acquires all of these locks or none. In a single step, the client must report either
+    /// [`Granted`](super::LockEvent::Granted) or [`Refused`](super::LockEvent::Refused) for all of
+    /// them.
     ///
-    /// More than one lock is asked for only where [`Protocol::takes_sets`](super::Protocol).
+    /// The set has more than one lock only if [`Protocol::takes_sets`](super::Protocol) is true.
     Acquire {
         /// The locks.
         locks: LockSet,
     },
-    /// Gives this lock back. The application no longer relies on it.
+    /// Releases this lock. The application no longer relies on it.
     Release {
         /// The lock.
         lock: LockId,
     },
 }
 
-/// A set of locks, in their global order, and the mode in which they are wanted.
+/// A set of locks in their global order, with the requested mode.
 ///
-/// Protocols send such sets and keep them on disk. So where nobody asks for a mode, their hash, their
-/// encoding and their text are those of the locks alone.
+/// Protocols send and persist these sets. For the default (exclusive) mode, the hash, encoding and
+/// text are those of the locks alone.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "Vec<LockId>", into = "Vec<LockId>")]
 pub struct LockSet(Vec<LockId>, Mode);
@@ -176,24 +179,24 @@ impl From<Vec<LockId>> for LockSet {
 }
 
 impl LockSet {
-    /// Returns the same locks, wanted in this mode. Only a lock that is
-    /// [shared](super::Sharing::Modes) is asked for in another mode than the exclusive one.
+    /// Returns the same locks with this mode. Only locks with [modes](super::Sharing::Modes) are
+    /// requested in a non-exclusive mode.
     #[must_use]
     pub fn in_mode(self, mode: Mode) -> Self {
         Self(self.0, mode)
     }
 
-    /// Returns the mode in which they are wanted.
+    /// Returns the requested mode.
     pub fn mode(&self) -> Mode {
         self.1
     }
 
-    /// Returns the only lock of a set of one.
+    /// Returns the only lock in the set.
     ///
     /// # Panics
     ///
-    /// If there are more: the host asked for a set where [`Protocol::takes_sets`](super::Protocol)
-    /// is false.
+    /// Panics if the set has several locks, which happens only if
+    /// [`Protocol::takes_sets`](super::Protocol) is true.
     pub fn only(&self) -> LockId {
         assert_eq!(self.0.len(), 1, "this protocol takes one lock at a time");
         self.0[0]
@@ -226,13 +229,14 @@ impl FromIterator<LockId> for LockSet {
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Clock {
-    /// Counts on at a nearly true rate, never jumps, and means nothing to other nodes.
+    /// Never jumps and advances at nearly the real rate. Its readings are meaningless on other
+    /// nodes.
     Monotonic,
-    /// Tells the time of day; it may be set.
+    /// The time of day, which can jump.
     Wall,
 }
 
-/// The reading of a clock, in nanoseconds of its own count.
+/// A clock reading, in nanoseconds.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]

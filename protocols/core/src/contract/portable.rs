@@ -5,11 +5,11 @@ use super::protocol::Protocol;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// A protocol whose messages, timers and disks can be serialized: messages go over sockets, disks
-/// into files, and the inputs of each node into a journal.
+/// A protocol whose messages, timers and disks are serializable, so that it can run as real
+/// processes.
 ///
-/// There is nothing to implement: a protocol is portable as soon as these types derive serde's
-/// `Serialize` and `Deserialize`.
+/// This trait is implemented automatically when those types derive serde's `Serialize` and
+/// `Deserialize`.
 pub trait Portable:
     Protocol<
         Message: Serializable,

@@ -1,20 +1,19 @@
-//! The promises of a protocol, and their assumptions.
+//! Promises: the guarantees that a protocol claims, with their assumptions.
 //!
-//! A promise is a guarantee with the assumptions that it needs, in a form that a program can hold
-//! against a fault plan: inside them a break is the protocol's fault (or ours), outside them it is
-//! the finding that the plan was made for.
+//! Assumptions are data, so they can be checked against a scenario. If the scenario satisfies them,
+//! a violation is a bug in the protocol or in Locklab. Otherwise it shows a limit of the protocol.
 
 use super::fencing::Fencing;
 use super::guarantee::Guarantee;
 use std::fmt;
 use std::time::Duration;
 
-/// A guarantee, and what must be true of the world for it to hold.
+/// A guarantee, and the assumptions under which it holds.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Promise {
     /// The guarantee.
     pub guarantee: Guarantee,
-    /// Under all of these assumptions; none means always.
+    /// All of these must be satisfied. If empty, the guarantee is unconditional.
     pub assumes: Vec<Assumption>,
 }
 
@@ -43,7 +42,8 @@ impl Promise {
         self
     }
 
-    /// Promises progress at a pace under all of `assumes`, where there is time for it.
+    /// Promises progress under all of `assumes`, provided that the progress bound allows for
+    /// `pace`.
     pub fn progress(pace: Pace, assumes: &[&[Assumption]]) -> Self {
         let mut assumes = assumes.concat();
         assumes.push(Assumption::TimeFor(pace));
@@ -51,94 +51,95 @@ impl Promise {
     }
 }
 
-/// Something that must be true of the world for a promise to bind.
+/// A condition on the environment that a promise depends on.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Assumption {
-    /// No client stands still (pause, slowness) for longer than this.
+    /// No client is paused or slowed for longer than this.
     ClientPauseAtMost(Duration),
-    /// No server stands still (pause, slowness, disk stall) for longer than this.
+    /// No server is paused, slowed or blocked on its disk for longer than this.
     ServerPauseAtMost(Duration),
-    /// No sync takes longer than this, but for faults that end.
+    /// No sync takes longer than this, apart from temporary faults.
     SyncAtMost(Duration),
-    /// No message is on its way for longer than this.
+    /// No message is in flight for longer than this.
     DelayAtMost(Duration),
-    /// All but one message in a thousand take no longer than this, but for faults that end.
+    /// 99.9 % of messages take no longer than this, apart from temporary faults.
     UsualDelayAtMost(Duration),
-    /// The rate of every clock is true within this many percent.
+    /// Every clock's drift is within this percentage.
     ClockRateWithinPercent(u32),
-    /// The clocks that the protocol uses are set by no more than this, all jumps together; a clock that
-    /// stands still falls behind by as much.
+    /// The clocks that the protocol uses jump by at most this much in total. A frozen clock counts
+    /// as a jump of the same length.
     ClocksJumpAtMost(Duration),
-    /// No server loses anything that it wrote to its disk.
+    /// No server loses a synced write.
     DisksKeepSyncedWrites,
-    /// No server loses anything that its process wrote, synced or not (no power failure).
+    /// No server loses any write, synced or not (no power failures).
     DisksKeepUnsyncedWrites,
     /// No server crashes.
     ServersStayUp,
-    /// No more than so many servers stay down for ever.
+    /// At most this many servers stay down permanently.
     ServersGoneAtMost(u32),
     /// No client crashes.
     ClientsStayUp,
-    /// No client stays down for ever.
+    /// No client stays down permanently.
     ClientsComeBack,
-    /// No client loses anything that it wrote to its disk and synced.
+    /// No client loses a synced write.
     ClientDisksKeepSyncedWrites,
-    /// The clocks of clients are set by no more than this, all jumps together; those of servers by
-    /// whatever they like.
+    /// Client clocks jump by at most this much in total. Server clocks are unconstrained.
     ClientClocksJumpAtMost(Duration),
     /// No link is cut.
     NoPartition,
-    /// Nothing between two nodes closes a connection.
+    /// No connection is reset.
     NoReset,
     /// No message is lost.
     NoLoss,
-    /// No link loses more than this percentage of its messages, but for faults that end.
+    /// No link loses more than this percentage of its messages, apart from temporary faults.
     UsualLossAtMostPercent(u32),
     /// No message is delivered twice.
     NoDuplication,
     /// The storage loses no write that it acknowledged, and no token that it has seen.
     StorageKeepsWrites,
-    /// The storage does not stay down for ever.
+    /// The storage does not stay down permanently.
     StorageComesBack,
-    /// The storage checks tokens at least so.
+    /// The storage fences at least these operations.
     FencingAtLeast(Fencing),
     /// No client holds a lock for longer than this.
     HoldAtMost(Duration),
     /// No client holds a lock while it waits for another.
     OneLockAtATime,
-    /// No more than this percentage of sections only read: readers share some locks, and a writer waits
-    /// for all of them.
+    /// At most this percentage of critical sections are read-only. Readers share some locks, and a
+    /// writer must wait for all of them.
     ReadsAtMostPercent(u32),
     /// No more than this many clients contend, so that retrying at random is fair enough.
     ClientsAtMost(u32),
-    /// Progress is demanded within no less time than a lock needs that hands over so quickly.
+    /// The progress bound is long enough for a lock with this pace.
     TimeFor(Pace),
-    /// Servers have time for what clients ask, each at such intervals. Else the line before them only grows.
+    /// Servers can keep up when each client sends a request at this interval. Otherwise their
+    /// queues grow without bound.
     TimeForQuestions(Duration),
-    /// A message usually takes a server no longer. Else what servers say to each other is too much for them.
+    /// A server typically processes a message within this time. Otherwise server-to-server traffic
+    /// overloads it.
     ServiceTimeAtMost(Duration),
-    /// No operator ends the session of a client.
+    /// No operator terminates a client's session.
     NoSessionEnded,
     /// No operator deletes a lock that is held.
     NoLockDeleted,
 }
 
-/// How quickly a lock comes free and changes hands. With the number of clients, their sections and the
-/// network it gives the time in which every client that waits has its turn.
+/// How quickly a lock is freed and handed over. Together with the workload and the network, it
+/// determines how long it takes to serve every waiting client.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Pace {
-    /// The time after which a lock is free whose owner is gone, or does not know that it owns it.
+    /// Time until a lock is freed if its owner has crashed or does not know that it owns the lock.
     pub recovery: Duration,
-    /// The number of messages, one after the other, by which a lock comes from one client to the next.
+    /// The number of sequential messages in a handover from one client to the next.
     pub messages: u32,
-    /// The time after which a message that was lost is sent again.
+    /// The retransmission timeout.
     pub repeat: Duration,
-    /// The time for which a client asks, or stands in line, before its application must ask anew.
+    /// How long a client polls or queues before its application must retry.
     pub patience: Duration,
-    /// True if clients stand in line; otherwise chance picks the next owner among those that ask.
+    /// Whether clients queue. Otherwise the next owner is effectively random among those that poll.
     pub line: bool,
-    /// The longest wait of a client between two questions, where chance picks; `None` if a client that
-    /// leaves the line has no fair chance.
+    /// The maximum polling interval; `None` if a client that leaves the queue has no fair chance of
+    /// acquiring the lock.
     pub poll: Option<Duration>,
 }
 
@@ -150,38 +151,38 @@ impl fmt::Display for Assumption {
             Self::SyncAtMost(most) => write!(f, "no sync takes over {most:?}"),
             Self::DelayAtMost(most) => write!(f, "no message takes over {most:?}"),
             Self::UsualDelayAtMost(most) => {
-                write!(f, "no message usually takes over {most:?}")
+                write!(f, "the typical message delay is at most {most:?}")
             }
             Self::ClockRateWithinPercent(percent) => {
-                write!(f, "clock rates are true within {percent} %")
+                write!(f, "clock drift is within {percent} %")
             }
             Self::ClocksJumpAtMost(Duration::ZERO) => f.write_str("no clock jumps"),
             Self::ClocksJumpAtMost(most) => write!(f, "clocks jump by no more than {most:?}"),
             Self::DisksKeepSyncedWrites => f.write_str("no synced write is lost"),
             Self::DisksKeepUnsyncedWrites => f.write_str("no write is lost"),
             Self::ServersStayUp => f.write_str("no server crashes"),
-            Self::ServersGoneAtMost(0) => f.write_str("no server stays down for ever"),
-            Self::ServersGoneAtMost(most) => write!(f, "at most {most} servers stay down for ever"),
+            Self::ServersGoneAtMost(0) => f.write_str("no server stays down permanently"),
+            Self::ServersGoneAtMost(most) => {
+                write!(f, "at most {most} servers stay down permanently")
+            }
             Self::ClientsStayUp => f.write_str("no client crashes"),
-            Self::ClientsComeBack => f.write_str("no client stays down for ever"),
+            Self::ClientsComeBack => f.write_str("no client stays down permanently"),
             Self::ClientDisksKeepSyncedWrites => {
                 f.write_str("no client loses a write that it synced")
             }
-            Self::ClientClocksJumpAtMost(Duration::ZERO) => {
-                f.write_str("no clock of a client jumps")
-            }
+            Self::ClientClocksJumpAtMost(Duration::ZERO) => f.write_str("no client clock jumps"),
             Self::ClientClocksJumpAtMost(most) => {
-                write!(f, "clocks of clients jump by no more than {most:?}")
+                write!(f, "client clocks jump by no more than {most:?}")
             }
             Self::NoPartition => f.write_str("no link is cut"),
             Self::NoReset => f.write_str("no connection is reset"),
             Self::NoLoss => f.write_str("no message is lost"),
             Self::UsualLossAtMostPercent(most) => {
-                write!(f, "no link usually loses over {most} % of its messages")
+                write!(f, "the base loss rate of each link is at most {most} %")
             }
-            Self::NoDuplication => f.write_str("no message is doubled"),
-            Self::StorageKeepsWrites => f.write_str("the storage forgets nothing"),
-            Self::StorageComesBack => f.write_str("the storage does not stay down for ever"),
+            Self::NoDuplication => f.write_str("no message is duplicated"),
+            Self::StorageKeepsWrites => f.write_str("the storage loses no write"),
+            Self::StorageComesBack => f.write_str("the storage does not stay down permanently"),
             Self::FencingAtLeast(Fencing::None) => f.write_str("any storage"),
             Self::FencingAtLeast(Fencing::Writes) => f.write_str("the storage fences writes"),
             Self::FencingAtLeast(Fencing::ReadsAndWrites) => {
@@ -191,15 +192,19 @@ impl fmt::Display for Assumption {
             Self::OneLockAtATime => {
                 f.write_str("no client holds a lock while it waits for another")
             }
-            Self::ReadsAtMostPercent(0) => f.write_str("every section writes"),
-            Self::ReadsAtMostPercent(most) => write!(f, "at most {most} % of sections only read"),
-            Self::ClientsAtMost(most) => write!(f, "at most {most} clients contend"),
-            Self::TimeFor(pace) => write!(f, "there is time for {pace}"),
-            Self::TimeForQuestions(every) => {
-                write!(f, "servers have time for a question of each client every {every:?}")
+            Self::ReadsAtMostPercent(0) => f.write_str("every critical section writes"),
+            Self::ReadsAtMostPercent(most) => {
+                write!(f, "at most {most} % of critical sections are read-only")
             }
-            Self::ServiceTimeAtMost(most) => write!(f, "a message takes a server at most {most:?}"),
-            Self::NoSessionEnded => f.write_str("no operator ends a session"),
+            Self::ClientsAtMost(most) => write!(f, "at most {most} clients contend"),
+            Self::TimeFor(pace) => write!(f, "the progress bound allows for {pace}"),
+            Self::TimeForQuestions(every) => {
+                write!(f, "servers can handle one request per client every {every:?}")
+            }
+            Self::ServiceTimeAtMost(most) => {
+                write!(f, "a server processes a message within {most:?}")
+            }
+            Self::NoSessionEnded => f.write_str("no operator terminates a session"),
             Self::NoLockDeleted => f.write_str("no operator deletes a lock"),
         }
     }
@@ -210,12 +215,13 @@ impl fmt::Display for Pace {
         let Self { recovery, messages, repeat, patience, line, poll } = self;
         write!(
             f,
-            "recovery in {recovery:?} and turns of {messages} messages, repeated after {repeat:?}"
+            "recovery in {recovery:?} and handoffs of {messages} messages, retried after \
+             {repeat:?}"
         )?;
         match (line, poll) {
-            (false, Some(poll)) => write!(f, ", by chance every {poll:?} for {patience:?}"),
-            _ if *patience == Duration::MAX => f.write_str(", in a line that nobody leaves"),
-            _ => write!(f, ", in a line for {patience:?}"),
+            (false, Some(poll)) => write!(f, ", polling every {poll:?} for {patience:?}"),
+            _ if *patience == Duration::MAX => f.write_str(", queueing without a timeout"),
+            _ => write!(f, ", queueing for up to {patience:?}"),
         }
     }
 }

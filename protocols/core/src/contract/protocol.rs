@@ -9,21 +9,19 @@ use crate::id::{ClientId, LockId, Owner, ServerId};
 use std::fmt::{self, Debug};
 use std::hash::Hash;
 
-/// The number to which the counters of an [aged disk](Protocol::aged_disk) have come: a few short of
-/// 2³².
+/// The value of the counters on an [aged disk](Protocol::aged_disk): just below 2³².
 pub const AGED: u64 = (1 << 32) - 12;
 
-/// The number of locks whose counters an aged disk has, where each lock has its own; none of the others
-/// was ever used.
+/// The number of locks that have a counter on an aged disk, for protocols with per-lock counters.
 pub const AGED_LOCKS: usize = 16;
 
 /// A lock protocol with all its settings.
 pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
     /// The messages between servers and clients.
     type Message: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static;
-    /// A node that keeps locks.
+    /// A node that stores locks.
     type Server: Node<Message = Self::Message>;
-    /// A node that asks for locks on behalf of an application.
+    /// A node that requests locks on behalf of an application.
     type Client: Node<Message = Self::Message>;
 
     /// Returns the name that the command line and reports use.
@@ -34,14 +32,14 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
         1
     }
 
-    /// Builds a server from what is left of its disk.
+    /// Builds a server from the contents of its disk.
     fn server(&self, id: ServerId, disk: &<Self::Server as Node>::Disk) -> Self::Server;
 
-    /// Builds a client from what is left of its disk.
+    /// Builds a client from the contents of its disk.
     fn client(&self, id: ClientId, disk: &<Self::Client as Node>::Disk) -> Self::Client;
 
-    /// Builds one of so many clients. Only a lock whose clients speak to each other needs to know how
-    /// many there are; others build any [client](Self::client) alike.
+    /// Builds a client, given the total number of clients. Override this only for peer-to-peer
+    /// locks; the default calls [`client`](Self::client).
     fn peer(
         &self,
         id: ClientId,
@@ -52,39 +50,40 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
         self.client(id, disk)
     }
 
-    /// Returns the disk that a server has after years of use: nobody holds a lock, and tokens, terms
-    /// and positions count on from [`AGED`], so that a run takes them past 32 bits. For a lock that
-    /// counts nothing it is an empty one.
+    /// Returns the disk of a server that has run for years: no lock is held, and tokens, terms and
+    /// positions start at [`AGED`], so that a run takes them past 32 bits. Empty for a lock without
+    /// counters.
     fn aged_disk(&self, _: ServerId) -> <Self::Server as Node>::Disk {
         <Self::Server as Node>::Disk::default()
     }
 
-    /// Returns the owners of a lock by the account of the live servers together: with one server
-    /// those in its own table, for a quorum lock those that have a majority. In any order, each
-    /// owner once. Nobody asks a lock without servers: there, what the clients
-    /// [report](crate::contract::LeaseEvent) is the account.
+    /// Returns the owners of a lock according to the running servers, in any order and without
+    /// duplicates. For a single server these are the entries in its table; for a quorum lock, the
+    /// owners that have a majority. Not called for a lock without servers, whose clients
+    /// [report](crate::contract::LeaseEvent) ownership themselves.
     fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner>;
 
-    /// Returns the mode in which an owner has a lock, by the same account. Only a lock that is shared
-    /// by [modes](Sharing::Modes) is asked.
+    /// Returns an owner's mode according to the servers. Called only for locks with
+    /// [modes](Sharing::Modes).
     fn mode(&self, _: Servers<'_, Self>, _: LockId, _: Owner) -> Mode {
         Mode::Exclusive
     }
 
-    /// Returns true if the live servers together can name the owners of locks now. While they
-    /// cannot (there is no leader, say), the account stands as it was last given.
+    /// Returns true if the running servers can currently determine the owners. While they cannot,
+    /// for example during an election, the last known owners are used.
     fn has_account(&self, _: Servers<'_, Self>) -> bool {
         true
     }
 
-    /// Returns the promises of the protocol. A promise of several alternatives is several promises.
+    /// Returns the protocol's promises. For a guarantee that holds under alternative sets of
+    /// assumptions, return one promise per set.
     fn promises(&self) -> Vec<Promise> {
         Vec::new()
     }
 
-    /// Checks the protocol's own invariants, after every step of a server, over the states of the
-    /// live servers and over [`Facts`] that remember what was true before. It should look only at
-    /// what the step can have changed.
+    /// Checks protocol-specific invariants after every server step, using the running servers'
+    /// state and the [`Facts`] recorded earlier. For speed, examine only what the step could have
+    /// changed.
     fn agreement(
         &self,
         _: Servers<'_, Self>,
@@ -99,26 +98,26 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
         Semantics::default()
     }
 
-    /// Returns true if one `Acquire` may ask for several locks at once.
+    /// Returns true if one `Acquire` may request several locks.
     fn takes_sets(&self) -> bool {
         false
     }
 
-    /// Returns the servers that play a role now, by their own belief. By default, a single server
-    /// is the leader, and several servers have no leader.
+    /// Returns the servers that currently believe they have a role. By default, a single server is
+    /// the leader, and a group of servers has none.
     fn in_role(&self, role: Role, servers: Servers<'_, Self>) -> Vec<ServerId> {
         let Role::Leader = role;
         if self.servers() == 1 { servers.live().map(|(id, _)| id).collect() } else { Vec::new() }
     }
 
-    /// Returns the sessions that the live servers together keep for clients, each with a number that no other
-    /// session ever has. In any order. None for a lock without sessions that an operator [could end](super::OperatorAct).
+    /// Returns the client sessions on the running servers, in any order, each with a number that is
+    /// never reused. Empty for a lock without sessions that an operator [can
+    /// terminate](super::OperatorAct).
     fn sessions(&self, _: Servers<'_, Self>) -> Vec<(ClientId, u64)> {
         Vec::new()
     }
 
-    /// Returns true if a client sends this message so that a lease or a session counts anew. There is none of that
-    /// kind where nothing is renewed.
+    /// Returns true if this client message renews a lease or a session.
     fn is_renewal(&self, _: &Self::Message) -> bool {
         false
     }
@@ -130,18 +129,18 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
     }
 }
 
-/// The result of a check that servers agree on what their protocol decides.
+/// The result of checking a protocol's invariants.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum AgreementResult {
-    /// There is nothing that they would have to agree on, or not yet.
+    /// There is nothing to agree on yet.
     NothingToAgree,
     /// The servers agree.
     Kept,
-    /// The servers contradict each other, or one contradicts itself; in plain words.
+    /// An invariant is violated, with a description.
     Broken(String),
 }
 
-/// A part that a server plays, for faults that aim at it.
+/// A server role that faults can target.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Role {
     /// The server that decides: a leader, a primary, a coordinator.
@@ -151,36 +150,36 @@ pub enum Role {
 /// The sequential lock that a protocol implements.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Semantics {
-    /// True if the owner may take the lock again while holding it, and frees it with as many
-    /// releases.
+    /// Whether the owner may acquire the lock again while holding it. It must then release it as
+    /// many times.
     pub reentrant: bool,
-    /// True if grants carry tokens that grow.
+    /// Whether grants carry increasing fencing tokens.
     pub fenced: bool,
-    /// The owners that may have the lock at once.
+    /// How many owners may hold the lock at once.
     pub sharing: Sharing,
-    /// True if applications ask for the lock in all [six modes](Mode), and not only to read or to write.
+    /// Whether applications use all [six modes](Mode), rather than only read and write.
     pub all_modes: bool,
-    /// True if its owner may ask for the lock in another mode while it has it: a conversion.
+    /// Whether the owner may convert the lock to another mode while holding it.
     pub converts: bool,
-    /// True if a client renews its lease by itself for as long as it runs.
+    /// Whether a running client renews its lease automatically.
     pub renews: bool,
-    /// True if a lock is granted under a lease that is running already, as that of a session of etcd is. The grant
-    /// reports the length of a whole lease; a [`SessionEvent`](super::SessionEvent) tells how much of it is left.
+    /// Whether locks are granted under an existing lease, such as an etcd session. The grant
+    /// reports the full lease duration, and a [`SessionEvent`](super::SessionEvent) reports the
+    /// remaining time.
     pub lease_precedes_grant: bool,
-    /// True if a grant ends only when its owner gives it back, however long that takes: there is no
-    /// lease.
+    /// Whether a grant has no lease and ends only when its owner releases it.
     pub keeps_until_released: bool,
-    /// True if a lease is ended by another client that waits for the lock, and judges it by its own
-    /// clock, as with DynamoDB's lock client or a Kubernetes lease: while nobody waits, the servers go
-    /// on listing an owner that is gone. They know no lease, but report with each grant how long one is.
+    /// Whether leases are expired by a waiting client using its own clock, as with DynamoDB's lock
+    /// client or a Kubernetes lease. Without a waiter, the servers keep listing a crashed owner.
+    /// The servers do not enforce the lease but report its duration with each grant.
     pub waiters_end_leases: bool,
-    /// True if a client can ask the servers whether a lock is [still its own](super::Node::ask_owner).
+    /// Whether a client can [verify its ownership](super::Node::ask_owner) with the servers.
     pub confirms: bool,
-    /// True if a client asks until it is answered, so that it always knows what became of a request.
+    /// Whether a client retries until it gets a response, so that no outcome is ever unknown.
     pub asks_until_answered: bool,
 }
 
-/// The states of servers that are not kept as machines of their own type, for a view of them.
+/// Access to server states that are not stored as typed machines.
 pub trait ServerStates<S> {
     /// Returns the number of servers, up or down.
     fn count(&self) -> usize;
@@ -189,7 +188,7 @@ pub trait ServerStates<S> {
     fn state(&self, id: ServerId) -> Option<&S>;
 }
 
-/// The servers of a running system, as their own states show them.
+/// A read-only view of the servers of a running system.
 pub struct Servers<'a, P: Protocol> {
     view: View<'a, P::Server>,
 }

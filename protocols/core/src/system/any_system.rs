@@ -1,8 +1,9 @@
-//! A system behind a trait object: all that is compiled for each lock so that it can be simulated.
+//! A system behind a trait object: the only code that is compiled per lock for simulation.
 //!
-//! A host has no use for the types of messages and timers: it holds them for a while, and hands them back. So they stay
-//! here, and the host holds [handles](super::MessageHandle). Nothing is allocated for one, and a step is one call through a
-//! table. The simulator is compiled once, and is as fast as one that knows the types.
+//! A host only stores messages and timers and hands them back, so it does not need their types. The
+//! values stay here and the host holds [handles](super::MessageHandle). Handles need no allocation
+//! and a step is one virtual call, so the simulator is compiled once and runs as fast as a generic
+//! one.
 
 use super::handles::{ChangeHandle, MessageHandle, Slab, TimerHandle, TimerTable};
 use super::pending::{HostInput, PendingEffect, PendingEffects};

@@ -41,43 +41,44 @@ use locklab_core::text::duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The lock manager with the flags that its nodes ask with.
+/// A distributed lock manager and the flags of its requests.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
 )]
 pub struct Dlm {
-    /// True if applications ask in all six modes where some sections only read; otherwise they read in PR
-    /// and write in EX.
+    /// Whether applications use all six modes when some critical sections are read-only. Otherwise
+    /// they read in PR and write in EX.
     pub all_modes: bool,
-    /// True if a node that gives a lock up keeps it in null mode and converts from there, as GFS2 does;
-    /// otherwise it unlocks, and asks anew.
+    /// Whether a released lock is retained in null mode and converted later, as in GFS2. Otherwise
+    /// the node unlocks it and makes a new request.
     pub keep_null: bool,
-    /// True if the node that first asks for a resource becomes its master, and a directory remembers that; otherwise the
-    /// master follows from the name (`nodir`).
+    /// Whether the first node to request a resource becomes its master, as recorded in a directory.
+    /// Otherwise the master is derived from the name (`nodir`).
     pub directory: bool,
-    /// True if a conversion to more stands in line behind others, though it could be granted (`QUECVT`).
+    /// Whether an up-conversion queues behind earlier ones even if it could be granted (`QUECVT`).
     pub quecvt: bool,
-    /// True if a master resolves a conversion deadlock, by converting one of the locks to null mode
-    /// (`CONVDEADLK`); otherwise nobody looks for one.
+    /// Whether the master resolves a conversion deadlock by demoting one lock to null mode
+    /// (`CONVDEADLK`). Otherwise such deadlocks are not detected.
     pub convdeadlk: bool,
-    /// True if a request that cannot be granted at once is refused, not queued (`NOQUEUE`).
+    /// Whether a request that cannot be granted immediately is rejected instead of queued
+    /// (`NOQUEUE`).
     pub noqueue: bool,
-    /// The time for which a node waits for a lock before it refuses it to its application; zero for ever.
+    /// How long a node waits for a lock before failing the request; zero means no timeout.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
     pub timeout: Duration,
-    /// The time for which a node waits before it looks for a deadlock (`DEADLOCK_WAIT` of VMS), at least 100ms; zero
-    /// if it never does.
+    /// How long a node waits before running deadlock detection (`DEADLOCK_WAIT` in VMS), at least
+    /// 100ms; zero disables it.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
     pub deadlock_wait: Duration,
-    /// The time after which the others go on without a node that does not answer, and after which a node stops
-    /// that most others do not answer, at least 100ms; zero if all wait until it is back.
+    /// Failure detection timeout, at least 100ms. After it, an unresponsive node is evicted, and a
+    /// node that cannot reach a majority stops. With zero, all nodes wait for it to return.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
     pub dead_after: Duration,
-    /// The time that the others give such a node to stop, before they recover its locks (Pacemaker's
-    /// `stonith-watchdog-timeout`).
+    /// How long the other nodes wait for an evicted node to stop before recovering its locks
+    /// (Pacemaker's `stonith-watchdog-timeout`).
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
     pub fence_delay: Duration,
@@ -232,7 +233,7 @@ impl Family for Locks {
     type Protocol = Dlm;
 
     fn locks() -> Vec<ListedLock<Dlm>> {
-        let about = "no server: each resource has a master among the nodes; six modes, conversions";
+        let about = "distributed lock manager: per-resource masters, six modes, conversions";
         vec![ListedLock { about, usual: Dlm::default() }]
     }
 
@@ -245,7 +246,7 @@ impl Family for Locks {
             [("dead_after", protocol.dead_after), ("deadlock_wait", protocol.deadlock_wait)]
         {
             if !span.is_zero() && span < SHORTEST {
-                let why = format!("is {span:?}, but takes zero or at least {SHORTEST:?}");
+                let why = format!("is {span:?}, but must be zero or at least {SHORTEST:?}");
                 return Err((key.to_owned(), why));
             }
         }

@@ -41,7 +41,7 @@ pub struct ILock {
     /// The number of members.
     #[schemars(range(min = 2, max = 99))]
     pub servers: usize,
-    /// The time without a heartbeat after which a member is removed, with the locks of its clients
+    /// Heartbeat timeout after which a member is removed and its clients' locks are released
     /// (`hazelcast.max.no.heartbeat.seconds`).
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
@@ -86,14 +86,14 @@ impl Family for Locks {
     type Protocol = ILock;
 
     fn locks() -> Vec<ListedLock<ILock>> {
-        let about = "Hazelcast's old ILock, a warning: each side of a split gives it away";
+        let about = "Hazelcast's legacy ILock; unsafe, since both sides of a partition grant it";
         vec![ListedLock { about, usual: ILock::default() }]
     }
 
     fn on_servers(protocol: &ILock, servers: usize) -> Option<Result<ILock, String>> {
         Some(match servers {
             2..100 => Ok(ILock { servers, ..*protocol }),
-            _ => Err("is not between 2 and 99".to_owned()),
+            _ => Err("must be between 2 and 99".to_owned()),
         })
     }
 

@@ -56,7 +56,7 @@ impl Family for Locks {
     type Protocol = Raft;
 
     fn locks() -> Vec<ListedLock<Raft>> {
-        let about = "Hazelcast's FencedLock: sessions that end by the leader's wall clock";
+        let about = "Hazelcast's FencedLock: sessions expire by the leader's wall clock";
         vec![ListedLock { about, usual: Raft::serving(&RULES) }]
     }
 

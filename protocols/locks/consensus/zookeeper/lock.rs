@@ -84,9 +84,12 @@ impl Family for Locks {
     fn locks() -> Vec<ListedLock<Raft>> {
         let lock = |rules, about| ListedLock { about, usual: Raft::serving(rules) };
         vec![
-            lock(&RULES, "ZooKeeper's recipe: ephemeral nodes in a queue"),
-            lock(&CURATOR_RULES, "Curator on ZooKeeper, whose holder stops at SUSPENDED"),
-            lock(&READ_WRITE_RULES, "Curator's read-write lock: nobody passes a writer that waits"),
+            lock(&RULES, "the ZooKeeper lock recipe: a queue of ephemeral nodes"),
+            lock(&CURATOR_RULES, "Curator on ZooKeeper; the holder stops on SUSPENDED"),
+            lock(
+                &READ_WRITE_RULES,
+                "Curator's read-write lock; readers never overtake a waiting writer",
+            ),
         ]
     }
 

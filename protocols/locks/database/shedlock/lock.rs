@@ -36,17 +36,17 @@ use serde::{Deserialize, Serialize};
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
 )]
 pub struct ShedLock {
-    /// The time after which the next instance may run the job, although this one has not said that it is done:
-    /// `lockAtMostFor`.
+    /// Time after which another instance may run the job even if this one has not finished
+    /// (`lockAtMostFor`).
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days"))]
     pub lease: Duration,
-    /// The time for which nobody else runs the job, however quickly it was done: `lockAtLeastFor`. It is there for clocks
-    /// that differ.
+    /// Minimum time that the lock is held, even if the job finishes sooner (`lockAtLeastFor`).
+    /// Protects against clock skew.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
     pub lock_at_least: Duration,
-    /// True if the clock of the database says which time it is, and not those of the applications.
+    /// Whether times come from the database's clock instead of the applications' clocks.
     pub database_time: bool,
     /// Whether a running job extends its lock every half lease, until an extension fails
     /// (`KeepAliveLockProvider`).
@@ -167,7 +167,7 @@ impl Family for Locks {
     type Protocol = ShedLock;
 
     fn locks() -> Vec<ListedLock<ShedLock>> {
-        let about = "a table that says until when a scheduled job is locked; no renewal";
+        let about = "a table of expiry times that guards scheduled jobs; no renewal";
         vec![ListedLock { about, usual: ShedLock::default() }]
     }
 

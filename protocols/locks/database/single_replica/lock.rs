@@ -52,11 +52,11 @@ pub struct SingleReplica {
     /// The kind of the workload.
     #[schemars(skip)]
     pub kind: ReplicaKind,
-    /// The time without a word from a node after which its pod is replaced elsewhere.
+    /// How long a node may be unresponsive before its pod is replaced on another node.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days"))]
     pub lease: Duration,
-    /// The interval at which a new version is rolled out; never if there is none.
+    /// Interval between rollouts of a new version; disabled if unset.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "1ms", "most" = "365days", "read_by" = "servers"))]
     pub rollout_every: Option<Duration>,

@@ -63,8 +63,8 @@ pub struct Redlock {
     /// The number of servers, at most 64.
     #[schemars(range(min = 1, max = 64))]
     pub servers: usize,
-    /// The time for which a server stays away after a restart. It helps only if it is not shorter
-    /// than the lease and the lock delay together.
+    /// How long a server stays unavailable after a restart. To be effective it must be at least the
+    /// lease plus the lock delay.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "servers"))]
     pub restart_delay: Duration,
@@ -130,7 +130,7 @@ impl Family for Locks {
     type Protocol = Redlock;
 
     fn locks() -> Vec<ListedLock<Redlock>> {
-        let about = "a majority of independent servers; no token";
+        let about = "a majority of independent servers; no fencing token";
         vec![ListedLock { about, usual: Redlock::default() }]
     }
 
@@ -139,7 +139,7 @@ impl Family for Locks {
     }
 
     fn on_servers(protocol: &Redlock, servers: usize) -> Option<Result<Redlock, String>> {
-        let wrong = "is not from 1 to 64".to_owned();
+        let wrong = "must be between 1 and 64".to_owned();
         let right = (1..=64).contains(&servers);
         Some(if right { Ok(Redlock { servers, ..*protocol }) } else { Err(wrong) })
     }

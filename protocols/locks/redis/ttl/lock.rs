@@ -46,7 +46,7 @@ use serde::{Deserialize, Serialize};
     JsonSchema,
 )]
 pub struct Ttl {
-    /// The way in which its clients use the server.
+    /// How clients use the server.
     #[schemars(skip)]
     pub policy: Policy,
     /// The settings that all policies share.
@@ -108,12 +108,15 @@ impl Family for Locks {
     fn locks() -> Vec<ListedLock<Ttl>> {
         let lock = |policy, about| ListedLock { about, usual: Ttl::with(policy) };
         vec![
-            lock(Policy::Naive, "SETNX, then EXPIRE, then DEL: the classic, and its flaws"),
-            lock(Policy::Plain, "one server, an owner value, a lease and a token"),
-            lock(Policy::Watchdog, "a lease that is renewed while its owner lives; reentrant"),
+            lock(Policy::Naive, "SETNX, then EXPIRE, then DEL; known to be flawed"),
+            lock(Policy::Plain, "one server, with an owner value, a lease and a fencing token"),
+            lock(
+                Policy::Watchdog,
+                "a reentrant lock whose lease is renewed while the holder is alive",
+            ),
             lock(
                 Policy::WatchdogSilent,
-                "a key that is renewed, whose holder is not told when it is lost",
+                "a renewed lease whose holder is not notified when it is lost",
             ),
         ]
     }

@@ -1,4 +1,4 @@
-//! The probe of each amount, in memory and in a file.
+//! Stores the probe result for each fault magnitude, in memory and in a state file.
 
 use crate::error::CliError;
 use crate::output::{self, Output};
@@ -41,15 +41,15 @@ impl ProbeStore {
         if let Some(path) = path.filter(|path| path.exists()) {
             let text = read_text(path)?;
             let known = EnvelopeState::from_json(&text, first_seed, seeds)
-                .map_err(|why| CliError::unfit("a state to go on from", path, &why))?;
+                .map_err(|why| CliError::unfit("an envelope state file", path, &why))?;
             if known.numbers != state.numbers {
                 let asked = |numbers: &str| match numbers {
-                    "" => "no numbers of your own".to_owned(),
+                    "" => "no overrides".to_owned(),
                     numbers => format!("`{}`", numbers.trim()),
                 };
                 let (was, is) = (asked(&known.numbers), asked(&state.numbers));
-                let why = format!("it was asked with {was}, and now with {is}");
-                return Err(CliError::unfit("a state to go on from", path, &why));
+                let why = format!("it was created with {was}, but this command uses {is}");
+                return Err(CliError::unfit("an envelope state file", path, &why));
             }
             match EnvelopeState::is_of_another_version(&text) {
                 true => warn_of_stale_state("another version of Locklab wrote them"),

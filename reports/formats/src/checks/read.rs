@@ -173,8 +173,8 @@ mod tests {
     #[test]
     fn what_is_no_check_is_said_to_be_none() {
         let text = sample::report([sample::check("ttl")]).to_json();
-        assert!(why(&text[..text.len() / 2]).starts_with("it is cut short: "));
-        assert!(why("").starts_with("it is cut short: "));
+        assert!(why(&text[..text.len() / 2]).starts_with("the file is truncated: "));
+        assert!(why("").starts_with("the file is truncated: "));
         assert!(why("hello").starts_with("unrecognized format: "));
         assert!(why("[]").starts_with("unrecognized format: "));
         assert_eq!(why("{}"), "missing schema; expected `locklab/check/1`");

@@ -106,7 +106,8 @@ fn a_fail_over_is_drawn() {
 #[test]
 fn the_end_of_a_lease_is_drawn() {
     let (story, _, part) = drawn("ttl", "gc-pause-past-lease");
-    let told = story.iter().find(|line| line.text.starts_with("ends c2's lease")).expect("it ends");
+    let told =
+        story.iter().find(|line| line.text.starts_with("expires c2's lease")).expect("it ends");
     let [ending] = &part.endings[..] else { panic!("one ends: {:?}", part.endings) };
     assert_eq!((ending.at, &*part.lanes[ending.lane]), (told.at.0, "s1"));
     assert_eq!(part.lanes[ending.owner], "c2");

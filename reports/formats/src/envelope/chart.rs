@@ -127,18 +127,18 @@ mod tests {
             "PARTIAL: interrupted after 10 of 13 thresholds.",
             "pause: mutual-exclusion",
             "the holder pauses between its check and its write for ...",
-            "ttl      █|███·····················  9.00 s, not 9.05 s (3/20); promised 1.99 s",
+            "ttl      █|███·····················  holds at 9.00 s, fails at 9.05 s (3/20); promised up to 1.99 s",
             "fenced   █████████████████████████|  holds throughout, up to 40.00 s; promised",
-            "liar     █████|····················  9.00 s, not 9.05 s (3/20); PROMISE VIOLATED",
+            "liar     █████|····················  holds at 9.00 s, fails at 9.05 s (3/20); PROMISE VIOLATED",
             "deaf     ··························  the fault has no effect",
             "broken   ··························  violated without the fault",
-            "idle     ··························  never put to the test",
-            "safe     █████·····················  9.00 s, not 9.05 s (3/20); held at your 4.00 s",
-            "unsafe   █████·····················  9.00 s, not 9.05 s (3/20); VIOLATED at your \
+            "idle     ··························  not exercised",
+            "safe     █████·····················  holds at 9.00 s, fails at 9.05 s (3/20); held at your 4.00 s",
+            "unsafe   █████·····················  holds at 9.00 s, fails at 9.05 s (3/20); VIOLATED at your \
              9.05 s",
             "stuck    ··························  inconclusive: makes no progress even without \
              the fault",
-            "strange  █████·····················  9.00 s, not 9.05 s (3/20); holds again at 20.00 \
+            "strange  █████·····················  holds at 9.00 s, fails at 9.05 s (3/20); holds again at 20.00 \
              s",
             "liar VIOLATES ITS PROMISE of mutual-exclusion under pause",
             "  run envelope-pause-9050",

@@ -30,11 +30,11 @@ fn a_way_is_a_story_and_goes_on_past_the_break() {
         way.as_array().expect("it breaks").iter().map(Value::to_string).collect();
     let found = answer(&explorer, &format!("/state/{}", choices.join("/"))).expect("a state");
     let told = story(&found);
-    assert_eq!(told[0], (0, "c1 asks for L1".to_owned()));
+    assert_eq!(told[0], (0, "c1 requests L1".to_owned()));
     let broken = told.iter().filter(|(mark, _)| *mark == 3);
     let broken: Vec<&String> = broken.map(|(_, text)| text).collect();
     assert_eq!(broken.len(), 1, "{told:?}");
-    assert!(broken[0].contains("mutual-exclusion breaks: c2 was granted L1 while"), "{told:?}");
+    assert!(broken[0].contains("mutual-exclusion violated: c2 was granted L1 while"), "{told:?}");
     let drawn = &found["run"]["runs"][0][1][2];
     assert!(drawn[4].as_array().is_some_and(|messages| messages.len() > 3), "{drawn}");
     assert!(drawn[6].as_array().is_some_and(|beliefs| beliefs.len() == 2), "{drawn}");

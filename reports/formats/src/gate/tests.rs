@@ -326,7 +326,7 @@ fn a_baseline_that_cannot_be_is_refused() {
     let plant = |known_: &mut Baseline| known(known_, Guarantee::MutualExclusion).seed = Some(21);
     assert_eq!(why(&plant), contradicts);
     let twice = |baseline: &mut Baseline| baseline.pairs.push(baseline.pairs[0].clone());
-    assert_eq!(why(&twice), "it has ttl in calm twice");
+    assert_eq!(why(&twice), "it contains ttl in calm twice");
     let unlisted = |baseline: &mut Baseline| baseline.protocols.clear();
     assert_eq!(why(&unlisted), "it has ttl in calm, and not both of them in its lists");
     let text = baseline().to_json();

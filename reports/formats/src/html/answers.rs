@@ -1,5 +1,5 @@
-//! The first thing on the page: may I use this lock? Three questions with their answers, and the table that they rest on.
-//! Both are drawn from the runs of the report.
+//! The first section of a report: three questions about which lock to use, answered from the
+//! report's runs, and the supporting table.
 
 use super::{address, pair_link, prose};
 use crate::advice::{
@@ -22,7 +22,7 @@ pub(super) fn section(report: &Report) -> Option<Markup> {
     };
     Some(html! {
         section id="answers" {
-            h1 { "Which lock may I use?" }
+            h1 { "Which lock should I use?" }
             div class="questions" {
                 @for AnsweredQuestion { question, answer, is_yes, reasons } in answers.questions() {
                     article class=(if is_yes { "yes" } else { "no" }) {
@@ -32,23 +32,23 @@ pub(super) fn section(report: &Report) -> Option<Markup> {
                 }
             }
             p class="small dim" {
-                "Choose a field to see how it came to that. "
-                b { "two owners" } ": two worked at once, and nothing was lost. "
-                b { "not served" } ": somebody still waited a minute and a half after it was over. "
-                b { "\u{2013}" } ": it did not strike this lock as it is set up here. "
+                "Select a cell to see the runs behind it. "
+                b { "two owners" } ": two clients worked at once, but no update was lost. "
+                b { "not served" } ": a client was still waiting 90 s after the fault ended. "
+                b { "\u{2013}" } ": the fault does not apply to this lock as configured. "
             }
-            div class="scroll" tabindex="0" role="region" aria-label="Locks and dangers" {
+            div class="scroll" tabindex="0" role="region" aria-label="Locks and faults" {
                 (table(&answers.dangers, &shown))
             }
             p class="small dim" {
                 (timeouts_used(shown.iter().map(|lock| &*lock.name), &answers.dangers))
                 (prose(" For products with their own defaults, run `choose`. "))
-                b { "wait" } ": for a turn among three clients that work for 1 to 2 s each."
+                b { "wait" } ": acquire latency with three clients that each hold the lock for 1 to 2 s."
             }
             @if !more.is_empty() {
                 details {
-                    summary { "The same of " (many(more.len(), "algorithm")) " that no product runs as they are" }
-                    div class="scroll" tabindex="0" role="region" aria-label="Algorithms and dangers" {
+                    summary { "Results for " (many(more.len(), "algorithm")) " with no matching product" }
+                    div class="scroll" tabindex="0" role="region" aria-label="Algorithms and faults" {
                         (table(&answers.dangers, &more))
                     }
                 }
@@ -68,16 +68,16 @@ fn table(dangers: &[Danger], locks: &[&AnsweredLock]) -> Markup {
                     td rowspan="3" class="product" {}
                     td rowspan="3" {}
                     th scope="colgroup" colspan=(shown.len()) class="half" {
-                        "The lock alone"
+                        "Without fencing"
                     }
                     th scope="colgroup" colspan=(shown.len()) class="half" {
-                        "With a fence: the storage refuses old tokens"
+                        "With fencing: the storage rejects stale tokens"
                     }
-                    th scope="colgroup" colspan="3" rowspan="2" class="half" { "A grant costs" }
+                    th scope="colgroup" colspan="3" rowspan="2" class="half" { "Cost per grant" }
                 }
                 tr {
                     @for _ in 0..2 {
-                        th scope="colgroup" colspan=(of_tier(Tier::Everyday)) class="half tier" { "every day" }
+                        th scope="colgroup" colspan=(of_tier(Tier::Everyday)) class="half tier" { "common" }
                         th scope="colgroup" colspan=(of_tier(Tier::Rare)) class="tier" { "rare" }
                     }
                 }
@@ -99,7 +99,7 @@ fn table(dangers: &[Danger], locks: &[&AnsweredLock]) -> Markup {
                         @if lock.has_tokens {
                             (half(lock, &lock.fenced, &shown, dangers))
                         } @else {
-                            td colspan=(shown.len()) class="half none" { "gives no token that is sure to grow" }
+                            td colspan=(shown.len()) class="half none" { "no monotonic fencing tokens" }
                         }
                         (costs(lock))
                     }

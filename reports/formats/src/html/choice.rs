@@ -1,4 +1,4 @@
-//! The page of `choose`: the locks that fit, and what that rests on.
+//! The page of `choose`: the recommended locks and the evidence for them.
 
 use super::answers::said;
 use super::{command, prose};
@@ -14,18 +14,18 @@ pub fn choice(
     (needs, seeds): (Needs, u64),
     (numbers, options): (&str, &str),
 ) -> String {
-    let title = "Which lock may I use?";
+    let title = "Which lock should I use?";
     let advice = Advice::of(ranked, dangers, needs);
     let harm = match needs.nothing_lost {
-        true => "Nothing that is written may be lost",
-        false => "Work that is done twice is only a waste",
+        true => "No update may be lost",
+        false => "Duplicate work is acceptable",
     };
     let names = || ranked.iter().map(|lock| lock.name.as_str());
     let body = html! {
         main id="content" {
             h1 { (title) }
             p {
-                (harm) ", and a process may stand still for " (span(needs.pause)) "."
+                (harm) ", and a process may pause for " (span(needs.pause)) "."
                 @if !numbers.is_empty() { " With " (numbers) "." }
             }
             @if let Some(none) = &advice.none { p class="banner bad" { (none) } }
@@ -42,14 +42,14 @@ pub fn choice(
             @for hint in advice.unfinished.as_deref().into_iter().chain(advice.hint) {
                 p class="banner notable" { (prose(hint)) }
             }
-            h2 { "What it rests on" }
+            h2 { "Evidence" }
             p { (prose(&made_with(needs, seeds))) }
             p class="small dim" {
-                b { "two owners" } ": two did the work at once. "
+                b { "two owners" } ": two clients worked at once. "
                 b { "not served" } ": a client was still waiting long after the fault had ended. "
-                b { "\u{2013}" } ": it did not strike this lock as it is set up here."
+                b { "\u{2013}" } ": the fault does not apply to this lock as configured."
             }
-            div class="scroll" tabindex="0" role="region" aria-label="Locks and dangers" {
+            div class="scroll" tabindex="0" role="region" aria-label="Locks and faults" {
                 (table(ranked, dangers, seeds))
             }
             p { (timeouts_used(names(), dangers)) }

@@ -20,7 +20,7 @@ async function ask(address_) {
 
 /** A step that can be taken: `full` says it as the program prints it. */
 const option = ([text, full, breaks], number) => html("li", null, html("button", { type: "button", "data-choice": number,
-  class: breaks.length ? "bad" : null, title: full }, text, breaks.map((name) => html("b", null, ` \u2715 breaks ${name}`))));
+  class: breaks.length ? "bad" : null, title: full }, text, breaks.map((name) => html("b", null, ` \u2715 violates ${name}`))));
 
 function show({ run, steps, given, nodes, next }) {
   const [, [, story, drawn]] = run.runs[0];

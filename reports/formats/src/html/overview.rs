@@ -15,15 +15,15 @@ pub(super) fn body(report: &Report) -> Markup {
     html! {
         header class="bar" {
             div {
-                nav aria-label="Parts of this page" {
+                nav aria-label="Sections" {
                     strong { "Locklab" }
                     a href="#verdicts" { "Verdicts" }
-                    a href="#matrix" { "What holds" }
-                    a href="#where" { "What breaks where" }
-                    a href="#costs" { "What it costs" }
+                    a href="#matrix" { "Guarantees" }
+                    a href="#where" { "Violations by scenario" }
+                    a href="#costs" { "Costs" }
                     a href="#failures" { "Failures" }
-                    @if !report.checks.is_empty() { a href="#models" { "The model checker" } }
-                    a href="#reading" { "How to read" }
+                    @if !report.checks.is_empty() { a href="#models" { "Model checking" } }
+                    a href="#reading" { "Reading guide" }
                 }
             }
         }
@@ -43,11 +43,11 @@ pub(super) fn body(report: &Report) -> Markup {
             div {
                 "Locklab " (report.version) ". "
                 @if report.is_of_processes() {
-                    "These were real processes, in real time: no two runs are alike. "
+                    "These runs used real processes in real time and are not reproducible. "
                 } @else {
-                    "Times are simulated; the same version and seeds give the same page, byte for byte. "
+                    "Times are simulated. The same version and seeds produce an identical page. "
                 }
-                "This file needs no network and no server."
+                "This file is self-contained."
             }
         }
     }
@@ -62,17 +62,17 @@ fn opening(report: &Report) -> Markup {
         CellSource::Simulation | CellSource::Live => pair_link(&cell.protocol, &cell.scenario),
     };
     html! {
-        h1 { "Which lock is safe, when, and what happens when it is not?" }
+        h1 { "Which guarantees hold under which faults?" }
         p {
-            (many(report.protocols.len(), "lock")) " met " (many(report.scenarios.len(), "scenario"))
+            (many(report.protocols.len(), "lock")) " tested in " (many(report.scenarios.len(), "scenario"))
             @if report.is_of_processes() {
-                ", for real: " (runs) " runs. "
+                ", with real processes: " (runs) " runs. "
             } @else {
-                " where these are for them, with " (report.seeds) ": " (runs) " runs. "
+                " (where applicable), with " (report.seeds) ": " (runs) " runs. "
             }
-            (broken) " of " (report.sampled().count()) " verdicts are that a guarantee broke."
+            (broken) " of " (report.sampled().count()) " verdicts are violations."
             @if !report.checks.is_empty() {
-                " Beside them stands " a href="#models" { "what the model checker says" } "."
+                " See also the " a href="#models" { "model-checking results" } "."
             }
         }
         @for line in not_run(report) {
@@ -90,15 +90,15 @@ fn opening(report: &Report) -> Markup {
                     }
                 } @else if report.asks_nothing() {
                     p class="banner" {
-                        "Nothing is promised here, so the command does not fail, whatever breaks."
+                        "No guarantee is promised here, so violations do not fail the command."
                     }
                 } @else {
-                    p class="banner good" { "\u{2713} All is as promised and expected." }
+                    p class="banner good" { "\u{2713} All results are as expected." }
                 }
             }
         } @else {
             div class="banner bad" role="alert" {
-                "\u{2715} " (wrong.len()) " verdicts are not as they should be:"
+                "\u{2715} " (wrong.len()) " verdicts are unexpected:"
                 ul {
                     @for cell in wrong.iter().take(30) {
                         li {
@@ -126,13 +126,13 @@ fn sign(tone: Rating) -> (&'static str, &'static str) {
 fn verdicts(report: &Report) -> Markup {
     html! {
         section id="verdicts" {
-            h2 { "What to make of each lock" }
+            h2 { "Summary of each lock" }
             p class="dim" {
-                "For " b { "efficiency" } " it is enough that work is seldom done twice; for "
-                b { "correctness" } " two holders must never meet, or the data must survive it. \
-                 Drawn from the runs of this report"
-                @if !report.checks.is_empty() { ", from its checks" }
-                ", and from nothing else."
+                "A lock used for " b { "efficiency" } " only needs to make duplicate work rare. A lock used for "
+                b { "correctness" } " must never have two holders, unless the data is protected against that. \
+                     These summaries are based only on this report's runs"
+                @if !report.checks.is_empty() { " and model checks" }
+                "."
             }
             div class="cards" {
                 @for protocol in &report.protocols {
@@ -186,7 +186,7 @@ fn glance(cells: &[&ReportCell]) -> GuaranteeSummary {
     let (class, word, count) = if alarms > 0 {
         ("alarm", "\u{2715} BROKEN", share(alarms))
     } else if broken > 0 {
-        ("broken", "! breaks", share(broken))
+        ("broken", "! broken", share(broken))
     } else if with(ReportVerdict::Unknown) > 0 {
         ("unknown", "? unknown", String::new())
     } else if held > 0 {
@@ -205,10 +205,9 @@ fn matrix(report: &Report) -> Markup {
     let none = Vec::new();
     html! {
         section id="matrix" {
-            h2 { "What holds" }
+            h2 { "Guarantees" }
             div class="tools" {
-                span class="dim" { "Each lock with each guarantee, over all scenarios. Choose a field \
-                                    for what is behind it." }
+                span class="dim" { "Each lock and guarantee, across all scenarios. Select a cell for details." }
                 (products(report))
             }
             div class="scroll tall" tabindex="0" role="region" aria-label="Locks and guarantees" {
@@ -244,14 +243,14 @@ fn matrix(report: &Report) -> Markup {
                 }
             }
             ul class="legend" {
-                li { span class="cell held" { "\u{2713} held 9" } "in every run of the 9 scenarios that put it to the test" }
+                li { span class="cell held" { "\u{2713} held 9" } "in every run of the 9 scenarios that exercised it" }
                 li {
-                    span class="cell broken" { "! breaks 2/9" }
-                    "in 2 of 9 scenarios, where it is not promised: a finding"
+                    span class="cell broken" { "! broken 2/9" }
+                    "violated in 2 of 9 scenarios, where it is not promised"
                 }
-                li { span class="cell alarm" { "\u{2715} BROKEN" } "where it is promised or known to hold" }
-                li { span class="cell none" { "\u{2013}" } "never put to the test" }
-                li { b { "*" } " promised, on assumptions that some scenario keeps" }
+                li { span class="cell alarm" { "\u{2715} BROKEN" } "violated where it is promised or expected to hold" }
+                li { span class="cell none" { "\u{2013}" } "not exercised" }
+                li { b { "*" } " promised, under assumptions that at least one scenario satisfies" }
             }
         }
     }
@@ -262,11 +261,11 @@ fn failures(report: &Report) -> Markup {
         section id="failures" {
             h2 { "Failures" }
             p class="dim" {
-                "The first run that broke something, for each lock and scenario, with its story and \
-                 a picture of it. " (report.failures.len()) " runs."
+                "The first run with a violation for each lock and scenario, with its story and \
+                 timeline. " (report.failures.len()) " runs."
             }
             @if report.failures.is_empty() {
-                p { "None of the runs is told in this report." }
+                p { "This report includes no failing runs." }
             }
             @for protocol in &report.protocols {
                 @let of_it: Vec<_> =
@@ -298,9 +297,8 @@ fn failures(report: &Report) -> Markup {
 fn reading() -> Markup {
     html! {
         section id="reading" {
-            h2 { "How to read this" }
-            p { "A lock is judged in three views at once, because they part company in practice: \
-                 what the " b { "servers" } " decided (grant exclusion, lease kept), what the "
+            h2 { "How to read this report" }
+            p { "Locklab checks a lock from three viewpoints, which can disagree: what the " b { "servers" } " decided (grant exclusion, lease kept), what the "
                  b { "holders" } " believe (mutual exclusion), and what happened to the "
                  b { "data" } " (fenced writes, no lost update)." }
             ul {
@@ -308,9 +306,10 @@ fn reading() -> Markup {
                     li { b { (guarantee.name()) } ": " (guarantee.about()) "." }
                 }
             }
-            p { "A lock promises a guarantee on assumptions. Where a scenario keeps them, a break \
-                 is a bug; where it does not, the break is the finding. A guarantee that was never \
-                 put to the test, or of which a check could not decide, never reads as held." }
+            p { "A lock promises each guarantee under stated assumptions. If a scenario satisfies \
+                 them, a violation is a bug. If it does not, a violation shows a limit of the \
+                 lock. A guarantee that was not exercised, or whose check was inconclusive, is \
+                 never reported as held." }
         }
     }
 }

@@ -101,10 +101,10 @@ fn what_was_stopped_is_marked_and_read_back() {
     assert!(report.sampled().all(|cell| !cell.is_complaint()), "missing runs are no complaint");
     let page = comparison_page(&report, &Terminal::plain(100));
     for part in [
-        "PARTIAL: interrupted after 10 of 48 runs. Of 6 pairs of a lock and a scenario 1 are",
+        "PARTIAL: interrupted after 10 of 48 runs. Of 6 pairs of lock and scenario, 1 are",
         "10 runs: 2 protocols, 1 scenario, some of the seeds 1 to 8.",
-        "nothing is wrong so far.",
-        "What held in 8 runs may break in up to 31.2 % of such runs",
+        "no unexpected results so far.",
+        "A guarantee that held in 8 runs may still be violated in up to 31.2 % of such runs",
     ] {
         assert!(page.contains(part), "`{part}` is not in {page}");
     }
@@ -127,7 +127,7 @@ fn what_was_stopped_is_marked_and_read_back() {
     );
     let mut forged = report;
     forged.partial = None;
-    assert!(why(&forged.to_json()).contains("how many of its runs were made"));
+    assert!(why(&forged.to_json()).contains("its count of completed runs is wrong"));
 }
 
 #[test]
@@ -143,13 +143,13 @@ fn who_meets_nobody_is_named_with_the_reason() {
     let [not_run] = report.not_run.as_slice() else { panic!("{:?}", report.not_run) };
     assert_eq!(
         (&*not_run.scenario, &*not_run.why),
-        ("redlock-clock-jump", "it is only for redlock")
+        ("redlock-clock-jump", "it applies only to redlock")
     );
     assert_eq!(not_run.protocols, ["ttl-naive", "ttl"]);
     assert_eq!(report.unmet(), ["redlock-clock-jump"]);
     assert_eq!(Exit::of(&report), Exit::Undecided);
     let page = comparison_page(&report, &Terminal::plain(100));
-    let line = "Not run in redlock-clock-jump: ttl-naive, ttl (it is only for redlock).";
+    let line = "Skipped in redlock-clock-jump: ttl-naive, ttl (it applies only to redlock).";
     assert!(page.contains(line), "{page}");
 }
 
@@ -233,15 +233,15 @@ fn the_schema_that_is_checked_in_is_that_of_the_types_and_of_reports() {
 #[test]
 fn what_is_no_report_is_said_to_be_none() {
     let text = compared(1, 1).1.to_json();
-    assert!(why(&text[..text.len() / 2]).starts_with("it is cut short: "));
-    assert!(why("").starts_with("it is cut short: "));
-    assert!(why("hello").starts_with("it is not in the format of Locklab: "));
-    assert!(why("[]").starts_with("it is not in the format of Locklab: "));
-    assert_eq!(why("{}"), "it has no schema; a report begins with `locklab/report/2`");
+    assert!(why(&text[..text.len() / 2]).starts_with("the file is truncated: "));
+    assert!(why("").starts_with("the file is truncated: "));
+    assert!(why("hello").starts_with("unrecognized format: "));
+    assert!(why("[]").starts_with("unrecognized format: "));
+    assert_eq!(why("{}"), "missing schema; expected `locklab/report/2`");
     assert_eq!(
         why(r#"{"schema": "locklab/report/1"}"#),
-        "its schema is `locklab/report/1`, of an older Locklab; run the comparison again with \
-         this one"
+        "its schema is `locklab/report/1`, from an older Locklab; run the comparison again with \
+         this version"
     );
     assert_eq!(
         why(r#"{"schema": "locklab/report/9"}"#),
@@ -271,11 +271,11 @@ fn what_contradicts_itself_is_refused() {
     let said = changed(|report| report.cells[0].held_runs += 1);
     assert!(said.contains("has 8 runs and 9 verdicts"), "{said}");
     let said = changed(|report| report.measures.extend_from_within(..1));
-    assert!(said.ends_with(" has its measures twice"), "{said}");
+    assert!(said.ends_with(" has duplicate metrics"), "{said}");
     let said = changed(|report| report.cells.extend_from_within(..1));
-    assert!(said.ends_with(" was judged twice"), "{said}");
+    assert!(said.ends_with(" has duplicate verdicts"), "{said}");
     let said = changed(|report| drop(report.measures.remove(0)));
-    assert!(said.ends_with(" was judged, and its runs were not measured"), "{said}");
+    assert!(said.ends_with(" has verdicts but no metrics"), "{said}");
     let said = changed(|report| report.measures[0].grants += 1);
     assert!(said.contains("its totals do not match its runs"), "{said}");
     let said = changed(|report| {

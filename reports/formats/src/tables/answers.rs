@@ -1,4 +1,4 @@
-//! Which lock may I use? The answers, and what came of each danger.
+//! The summary table: which lock to use, and the result under each fault.
 
 use crate::advice::{Answers, DangerOutcome, MetDanger, Tier, timeouts_used};
 use crate::report::Report;

@@ -1,4 +1,4 @@
-//! The whole page of a comparison at a terminal.
+//! The complete terminal output of a comparison.
 
 use super::answers::answers;
 use super::findings::wrong_cells;
@@ -28,19 +28,19 @@ pub fn comparison(report: &Report, terminal: &Terminal) -> String {
     }
     page += &answers(report, terminal);
     if !table.protocols.is_empty() {
-        page += &heading("What holds");
+        page += &heading("Guarantees");
         page += &glance(&table, terminal);
         if table.scenarios.len() > 1 {
-            page += &format!("\n{}", heading("What breaks where"));
+            page += &format!("\n{}", heading("Violations by scenario"));
             page += &detail(&table, terminal);
         }
         let time = if live { "real" } else { "simulated" };
-        page += &format!("\n{}", heading(&format!("What it costs ({time} time)")));
+        page += &format!("\n{}", heading(&format!("Costs ({time} time)")));
         page += &measures(&table, terminal, &measured(&table));
         page += &findings(&table, &report.calls(), terminal);
         let harms = harms(report);
         if !harms.is_empty() && table.scenarios.len() <= FEW {
-            page += &format!("\n{}", heading("What it did to the work"));
+            page += &format!("\n{}", heading("Impact on the application"));
             harms.lines().for_each(|line| page += &format!("{}\n", terminal.wrap(line, 4)));
         }
     }
@@ -58,7 +58,7 @@ pub fn comparison(report: &Report, terminal: &Terminal) -> String {
     }
     page += &format!("\n{}\n", summary(&table));
     if !report.checks.is_empty() {
-        page += &format!("The model checker: {}\n", checks::summary(&report.checks));
+        page += &format!("Model checking: {}\n", checks::summary(&report.checks));
     }
     page
 }
@@ -77,8 +77,8 @@ pub fn in_short(report: &Report, terminal: &Terminal) -> String {
     let wrong = wrong_cells(&table, &shown.calls(), terminal);
     let left_out = not_run(shown).into_iter().chain(cut_short(shown));
     let left_out: String = left_out.map(|line| terminal.wrap(&line, 4) + "\n").collect();
-    let more = "Each guarantee in each scenario, with costs and the commands that tell each break: `--html FILE`, \
-                `--format details`, or `--protocol LOCK`.";
+    let more = "For every guarantee and scenario, with costs and replay commands, use `--html FILE`, \
+         `--format details` or `--protocol LOCK`.";
     format!("{answers}{left_out}{}\n{wrong}\n{}\n", terminal.wrap(more, 0), summary(&table))
 }
 
@@ -107,12 +107,12 @@ pub fn progress(partial: ReportPartial, report: &Report) -> String {
     let complete = report.measures.iter().filter(|row| row.missing_runs == 0).count() as u64;
     // A real run can come to nothing, and then the others go on.
     let how = match report.is_of_processes() {
-        true => format!("{runs} of {of_runs} runs came to their end"),
-        false => format!("it was stopped after {runs} of {of_runs} runs"),
+        true => format!("{runs} of {of_runs} runs finished"),
+        false => format!("interrupted after {runs} of {of_runs} runs"),
     };
     format!(
-        "PARTIAL: {how}. Of {} of a lock and a scenario \
-         {complete} are complete, {} have some of their runs, and {} have none and are left out.",
+        "PARTIAL: {how}. Of {} of lock and scenario, {complete} are complete, {} are incomplete, \
+         and {} have no runs and are omitted.",
         many(of_pairs, "pair"),
         begun - complete,
         of_pairs.saturating_sub(begun)
@@ -125,13 +125,13 @@ pub(crate) fn not_run(report: &Report) -> Vec<String> {
     if report.not_run.len() > 2 * FEW {
         let pairs: usize = report.not_run.iter().map(|left_out| left_out.protocols.len()).sum();
         return vec![format!(
-            "{pairs} pairs of a lock and a scenario were not run, for the scenario is not for that \
-             lock; the record (`--json`) names each with the reason."
+            "{pairs} pairs of lock and scenario were skipped as not applicable; the JSON report \
+             (`--json`) lists each with its reason."
         )];
     }
     let line = |left_out: &ReportNotRun| {
         let ReportNotRun { scenario, protocols, why } = left_out;
-        format!("Not run in {scenario}: {} ({why}).", protocols.join(", "))
+        format!("Skipped in {scenario}: {} ({why}).", protocols.join(", "))
     };
     report.not_run.iter().map(line).collect()
 }
@@ -149,15 +149,15 @@ pub(crate) fn cut_short(report: &Report) -> Vec<String> {
     }
     if scenarios.len() > 2 * FEW {
         return vec![format!(
-            "In {} scenarios the heal ended faults before their time was over; the record (`--json`) says in how \
-             many runs (`cut_short`).",
+            "In {} scenarios, faults were healed before their full duration; the JSON report \
+             (`--json`) counts these runs in `cut_short`.",
             scenarios.len()
         )];
     }
     let line = |(scenario, (kind, cut, all)): (&str, (&str, u64, u64))| {
         format!(
-            "In {scenario} the heal ended a fault ({kind}) before its time was over, in {cut} of {all} runs: a later \
-             `heal_at` leaves it its time."
+            "In {scenario}, a fault ({kind}) was healed before its full duration in {cut} of \
+             {all} runs; raise `heal_at` to let it finish."
         )
     };
     scenarios.into_iter().map(line).collect()
@@ -172,12 +172,12 @@ fn summary(table: &SummaryTable<'_>) -> String {
     let complaints = report.sampled().filter(|cell| cell.is_complaint()).count();
     let violations = report.expected_violations().summary();
     let outcome = match (complaints, report.partial) {
-        (0, None) if report.asks_nothing() => "nothing is promised here".to_owned(),
+        (0, None) if report.asks_nothing() => "no guarantee is promised here".to_owned(),
         (0, None) if violations.is_some() => "no unexpected results".to_owned(),
-        (0, None) => "all is as promised and expected".to_owned(),
-        (0, Some(_)) => "nothing is wrong so far".to_owned(),
-        (1, _) => "1 is NOT as it should be".to_owned(),
-        _ => format!("{complaints} are NOT as they should be"),
+        (0, None) => "all results are as expected".to_owned(),
+        (0, Some(_)) => "no unexpected results so far".to_owned(),
+        (1, _) => "1 result is UNEXPECTED".to_owned(),
+        _ => format!("{complaints} results are UNEXPECTED"),
     };
     let seeds = match (report.is_of_processes(), report.partial) {
         (true, _) => "live".to_owned(),
@@ -185,7 +185,7 @@ fn summary(table: &SummaryTable<'_>) -> String {
         (false, Some(_)) => format!("some of the {}", report.seeds),
     };
     let mut text = format!(
-        "{}: {}, {}, {seeds}.\n{found} of {cells} cells broke; {outcome}.",
+        "{}: {}, {}, {seeds}.\n{found} of {cells} verdicts are violations; {outcome}.",
         many(runs, "run"),
         many(table.protocols.len(), "protocol"),
         many(table.scenarios.len(), "scenario")
@@ -196,7 +196,8 @@ fn summary(table: &SummaryTable<'_>) -> String {
     if let Some(fewest) = fewest_runs(&report.measures) {
         let room = percent(failure_rate_at_most(fewest), 1);
         text += &format!(
-            "\nWhat held in {} may break in up to {room} of such runs (95 % confidence).",
+            "\nA guarantee that held in {} may still be violated in up to {room} of such runs (95 \
+             % confidence).",
             many(fewest, "run")
         );
     }

@@ -91,7 +91,7 @@ fn no_summary_shows_plain_success_above_a_lost_update() {
     project.assert_passes_with_lost_updates();
     assert!(text.contains(LOST) && !text.contains("all is as promised"), "{text}");
     let page = project.read("p.html");
-    assert!(page.contains(LOST) && !page.contains("All is as promised"));
+    assert!(page.contains(LOST) && !page.contains("All results are as expected"));
 
     assert!(project.run(0, &format!("gate --baseline b.json {FILES}")).contains(LOST));
     project.assert_passes_with_lost_updates();

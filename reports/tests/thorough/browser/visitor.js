@@ -110,7 +110,7 @@
     check(shown[0].getBoundingClientRect().top < innerHeight / 2, "the picture comes first");
     const caption = (number = 0) => shown[number].querySelector(".caption").textContent;
     const curtains = () => shown.map((one) => one.querySelector(".curtain").getAttribute("d"));
-    check(/no-lost-update breaks at/.test(caption()) && curtains().every((path) => path === ""), `at first all is shown: ${caption()}`);
+    check(/no-lost-update violated at/.test(caption()) && curtains().every((path) => path === ""), `at first all is shown: ${caption()}`);
     check(document.activeElement.matches(".player"), "its keys work at once");
     press(document.activeElement, "ArrowRight");
     const first = caption();
@@ -120,10 +120,10 @@
     press(document.activeElement, "ArrowLeft");
     check(caption() === first, "and back");
     fire(document.querySelector("[data-do=broken]"), "click");
-    check(caption().includes("mutual-exclusion breaks"), `it goes to where it goes wrong: ${caption()}`);
+    check(caption().includes("mutual-exclusion violated"), `it goes to where it goes wrong: ${caption()}`);
     press(document.activeElement, "b");
-    check(caption().includes("no-lost-update breaks"), `and to where it goes worse: ${caption()}`);
-    if (pictures > 1) check(caption(1).includes("refuses"), `while the fence refuses: ${caption(1)}`);
+    check(caption().includes("no-lost-update violated"), `and to where it goes worse: ${caption()}`);
+    if (pictures > 1) check(caption(1).includes("rejects"), `while the fence refuses: ${caption(1)}`);
     const boxes = shown.map((one) => one.querySelector("svg.body"));
     if (innerWidth > 1200) check(boxes.every((box) => box.querySelector("text.row tspan")), "the words stand beside each picture");
     const numbers = [...boxes[0].querySelectorAll(".number")].map((one) => `${one.getAttribute("x")} ${one.getAttribute("y")}`);
@@ -168,9 +168,9 @@
   function failover() {
     const box = document.querySelector("svg.body");
     const led = [...box.querySelectorAll(".leader")].map((bar) => bar.parentElement.dataset.tip);
-    check(led.length > 1 && /^s1 leads/.test(led[0]) && /^s2 leads/.test(led[1]), `it shows who leads: ${led}`);
+    check(led.length > 1 && /^s1 is the leader/.test(led[0]) && /^s2 is the leader/.test(led[1]), `it shows who leads: ${led}`);
     const gap = box.querySelector("rect.leaderless").parentElement.dataset.tip;
-    check(/^No server leads for .* until s2 takes the lead$/.test(gap), `and for how long nobody does: ${gap}`);
+    check(/^No leader for .* until s2 becomes leader$/.test(gap), `and for how long nobody does: ${gap}`);
     check(box.querySelector(".message") !== null && document.querySelectorAll(".keys li").length > 8, "beside all that a run shows");
   }
 
@@ -184,13 +184,13 @@
     press(document.activeElement, "ArrowDown");
     press(document.activeElement, "ArrowRight");
     await until(() => /step 1/.test(caption()));
-    check(/c2 asks for L1/.test(caption()), `the keyboard chooses a step and takes it: ${caption()}`);
+    check(/c2 requests L1/.test(caption()), `the keyboard chooses a step and takes it: ${caption()}`);
     press(document.activeElement, "ArrowLeft");
     await until(() => /Nothing/.test(caption()));
     check(/Nothing has happened yet/.test(caption()), `and takes it back: ${caption()}`);
     fire(document.querySelector("[data-breaks=mutual-exclusion]"), "click");
     await until(() => /breaks/.test(caption()));
-    check(/mutual-exclusion breaks/.test(caption()), `it goes to a break: ${caption()}`);
+    check(/mutual-exclusion violated/.test(caption()), `it goes to a break: ${caption()}`);
     check(document.querySelectorAll("rect.belief").length === 2, "its picture shows who believes to hold");
     const steps = location.hash.split(".").length;
     fire(next()[0], "click");
@@ -198,7 +198,7 @@
     check(location.hash.split(".").length === steps + 1 && next().length > 0, `and past it: ${location.hash}`);
     fire(document.querySelector(".row-item"), "click");
     await until(() => location.hash.split(".").length === 1);
-    check(/c1 asks for L1/.test(caption()) || location.hash.length === 2, `a click on the picture goes back: ${location.hash}`);
+    check(/c1 requests L1/.test(caption()) || location.hash.length === 2, `a click on the picture goes back: ${location.hash}`);
   }
 
   async function report() {
@@ -207,7 +207,7 @@
     const cell = document.querySelector("#matrix a.cell.broken");
     cell.click();
     await wait(120);
-    check(!detail.hidden && detail.textContent.includes("runs that broke it"), "a field of the matrix opens what is behind it");
+    check(!detail.hidden && detail.textContent.includes("runs with a violation"), "a field of the matrix opens what is behind it");
     check(cell.getAttribute("aria-current") === "true", "the field that is open is marked");
     const pair = detail.querySelector("a[href^='#pair/']");
     pair.click();
@@ -217,7 +217,7 @@
     check(rows === 6, `and its runs: ${rows}`);
     detail.querySelector("a[href^='#run/']").click();
     await wait(200);
-    check(detail.querySelector(".banner").textContent.includes("Broke in this run"), "a run of it says what broke");
+    check(detail.querySelector(".banner").textContent.includes("Violated in this run"), "a run of it says what broke");
     await diagram();
     check(document.querySelectorAll("#charts svg").length >= 4, "costs are charted");
     const only = document.getElementById("only");

@@ -223,14 +223,14 @@ mod tests {
         let answer = AdapterAnswer { id: 7, result: AdapterResult::Held };
         assert_eq!(heard.lines, [AdapterLine::Answer(answer)]);
         assert_eq!((heard.offence, heard.over), (None, true));
-        assert_eq!(adapter.end(), "it ended with code 0");
+        assert_eq!(adapter.end(), "it exited with code 0");
     }
 
     #[test]
     fn its_end_is_heard_though_a_child_keeps_its_output_open() {
         // The child ends when nobody asks any more.
         let mut adapter = sh("exec 3<&0; cat <&3 & exit 7");
-        assert_eq!(adapter.end(), "it ended with code 7");
+        assert_eq!(adapter.end(), "it exited with code 7");
         assert!(adapter.hear().over);
     }
 

@@ -1,13 +1,12 @@
-//! Draws from all that a scenario can say, without regard to any promise.
+//! Generates scenarios from the whole format, without regard to any promise.
 //!
-//! Whoever draws what locks can bear keeps assumptions that no promise states, and never finds out.
-//! So here each key of the format may have any value, from tiny to absurd, and what a lock promises
-//! in the scenario is asked afterwards. Most keys keep a usual value, for a scenario in which
-//! everything is absurd is outside of every promise.
+//! A generator that stays within what locks tolerate may satisfy assumptions that no promise
+//! states. Here any key may take any value, from tiny to extreme, and the applicable promises are
+//! determined afterwards. Most keys keep a typical value, because an entirely extreme scenario is
+//! outside every promise.
 //!
-//! Left out is only what a run cannot bear: applications that do nothing for less than
-//! [`SHORT`] at a time, and so many nodes or so long a time that one run takes as long as a
-//! thousand others.
+//! Only impractically slow scenarios are excluded: application steps shorter than [`SHORT`], and
+//! node counts or durations that would make one run as slow as a thousand others.
 
 use super::faults::FaultDraw;
 use super::{Draw, TRIES, drawable_settings, millis, name, text};

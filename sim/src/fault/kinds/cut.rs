@@ -1,4 +1,4 @@
-//! Links between two groups are cut, both ways or one way, with what is in flight on them.
+//! Links between two groups are cut in one or both directions, dropping messages in flight.
 
 use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
@@ -55,7 +55,7 @@ impl ResetEnds {
 impl FaultKind for Cut {
     const NAME: &'static str = "cut";
     const ABOUT: &'static str =
-        "links between two groups are cut, with what is in flight; both ways or one way";
+        "links between two groups are cut in one or both directions, dropping messages in flight";
     const GROUP: FaultGroup = FaultGroup::Partitions;
     const MAY_LAST_FOR_EVER: bool = true;
 

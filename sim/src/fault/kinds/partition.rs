@@ -1,4 +1,4 @@
-//! The network falls into parts.
+//! Network partitions.
 
 use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
@@ -27,7 +27,7 @@ pub struct Partition {
 impl FaultKind for Partition {
     const NAME: &'static str = "partition";
     const ABOUT: &'static str =
-        "the network falls into sides, or into a bridge or a ring of majorities";
+        "the network is partitioned into groups, a bridge or a ring of majorities";
     const GROUP: FaultGroup = FaultGroup::Partitions;
     const MAY_LAST_FOR_EVER: bool = true;
 
@@ -53,15 +53,17 @@ impl FaultKind for Partition {
 
     fn words(&self, time: &str) -> String {
         match self.shape {
-            Some(PartitionShape::Halves) => format!("servers in two halves{time}"),
-            Some(PartitionShape::Bridge) => format!("servers in two halves with a bridge{time}"),
+            Some(PartitionShape::Halves) => format!("servers partitioned into halves{time}"),
+            Some(PartitionShape::Bridge) => {
+                format!("servers partitioned into halves with a bridge node{time}")
+            }
             Some(PartitionShape::MajoritiesRing) => {
-                format!("servers in a ring of majorities{time}")
+                format!("servers partitioned into a ring of majorities{time}")
             }
             None => {
                 let sides: Vec<String> =
                     self.sides.iter().map(|side| format!("[{side}]")).collect();
-                format!("network in parts {}{time}", sides.join(" | "))
+                format!("network partitioned into {}{time}", sides.join(" | "))
             }
         }
     }

@@ -39,8 +39,8 @@ fn what_has_joined_does_not_join_twice_and_nothing_takes_its_place() {
         report.join(sample::report([sample::wrong("ttl")])).expect_err("it is another").to_string();
     assert_eq!(
         why,
-        "the report has the check of ttl with 1 server, 2 clients, a storage of a test already, \
-         and it says something else; join it to the report as it was before that"
+        "the report already contains a different result for the check of ttl with 1 server, 2 \
+         clients, a storage of a test; add the new result to the original report instead"
     );
     assert_eq!(report, before, "nothing of it is taken in");
 }
@@ -51,15 +51,12 @@ fn checks_are_of_a_whole_and_no_part() {
     part.shard = Some(ReportShard { number: 1, of: 1, whole: part.seeds });
     let why =
         part.clone().join(sample::report([sample::check("ttl")])).expect_err("a part").to_string();
-    assert!(why.starts_with("the report is part 1/1 of one; `merge` makes it"), "{why}");
+    assert!(why.starts_with("the report is shard 1/1; run `merge` first"), "{why}");
     assert!(merge(vec![("a.json".to_owned(), part.clone())]).is_ok());
     let checked = joined([sample::check("ttl")]);
     let part = Report { shard: part.shard, ..checked };
     let why = merge(vec![("a.json".to_owned(), part)]).expect_err("it has checks").to_string();
-    assert_eq!(
-        why,
-        "`a.json` has checks of the model, which are of no part; they can join the whole"
-    );
+    assert_eq!(why, "`a.json` contains model-checking results; add those after merging the shards");
 }
 
 #[test]
@@ -72,19 +69,23 @@ fn a_report_that_contradicts_its_checks_is_refused() {
         Report::from_json(&other.to_json()).expect_err("it contradicts itself").to_string()
     };
     let place = "mutual-exclusion of ttl in model: 1 server, 2 clients, a storage of a test";
-    let differs = format!("it contradicts itself: it does not say what the check says of {place}");
+    let differs =
+        format!("inconsistent data: the verdict for {place} does not match its model check");
     assert_eq!(changed(&|it| it.cells[first].verdict = ReportVerdict::Held), differs);
     assert_eq!(changed(&|it| it.cells[first].runs += 1), differs);
     assert_eq!(changed(&|it| it.cells.swap(first, first + 1)), differs);
     assert_eq!(changed(&|it| it.cells[first].source = CellSource::Simulation), {
-        format!("it contradicts itself: {place} was judged, and its runs were not measured")
+        format!("inconsistent data: {place} has verdicts but no metrics")
     });
     let said = changed(&|it| it.checks.clear());
-    assert_eq!(said, format!("it contradicts itself: there is no check for {place}"));
+    assert_eq!(said, format!("inconsistent data: there is no check for {place}"));
     let said = changed(&|it| it.protocols.retain(|protocol| protocol.name != "ttl"));
-    assert!(said.contains("is of none of its protocols"), "{said}");
+    assert!(said.contains("is for a lock that is not in the report"), "{said}");
     let said = changed(&|it| it.checks[0].guarantees[0].reason = None);
-    assert!(said.contains("mutual-exclusion is not as broken as it says"), "{said}");
+    assert!(
+        said.contains("the verdict for mutual-exclusion does not match its counterexample"),
+        "{said}"
+    );
     // Another version may do the same check by another command.
     let mut other = report.clone();
     other.cells[first].replay = Some("another".to_owned());
@@ -107,17 +108,20 @@ fn the_terminal_shows_them_apart() {
     for part in [
         "What the model checker says\n",
         "ttl: 1 server, 2 clients, a storage of a test\n",
-        "  mutual-exclusion  broken after 2 moves: c2 was granted <L1> while c1 held it\n",
-        "  token-order       exhausted\n",
+        "  mutual-exclusion  broken after 2 steps: c2 was granted <L1> while c1 held it\n",
+        "  token-order       holds within bounds\n",
         "  found after 1 move: somebody waits\n",
         "  bounds: 2 acquires a client, 24 messages in flight\n",
-        "  the search was cut by: retries 3 times\n",
+        "  steps pruned by bounds: retries 3 times\n",
     ] {
         assert!(page.contains(part), "no `{part}` in:\n{page}");
     }
     let page = models(&joined([sample::wrong("ttl")]), &Terminal::plain(100));
-    assert!(page.contains("exhausted; it should BREAK: the search has gone blind\n"), "{page}");
-    assert!(page.contains("broken after 2 moves; it should HOLD: c2 was"), "{page}");
+    assert!(
+        page.contains("holds within bounds; expected a VIOLATION, but the search found none\n"),
+        "{page}"
+    );
+    assert!(page.contains("broken after 2 steps; expected it to HOLD: c2 was"), "{page}");
     assert_eq!(models(&compared(1, 1).1, &Terminal::plain(100)), "");
 }
 
@@ -136,10 +140,10 @@ fn a_comment_counts_no_state_as_a_run() {
     for part in [
         "no unexpected results",
         "2 locks, 3 scenarios, seeds 1 to 2: 12 runs.",
-        "The model checker: 1 configuration, 123456 states; all is as expected.",
+        "The model checker: 1 configuration, 123456 states; all results are as expected.",
         "| **ttl** | 1 server, 2 clients, a storage of a test | token-order | mutual-exclusion | - |",
-        "  - mutual-exclusion: broken after 2 moves: c2 was granted &lt;L1&gt; while c1 held it",
-        "123456 states within 2 acquires a client, 24 messages in flight; the search was cut by: ",
+        "  - mutual-exclusion: broken after 2 steps: c2 was granted &lt;L1&gt; while c1 held it",
+        "123456 states within 2 acquires a client, 24 messages in flight; steps pruned by bounds: ",
     ] {
         assert!(page.contains(part), "no `{part}` in:\n{page}");
     }
@@ -171,23 +175,26 @@ fn a_page_has_the_ways_to_the_breaks_and_leaves_the_matrices_to_the_runs() {
     }
     let section = part(&page, "id=\"models\"", "</section>");
     for part in [
-        "1 configuration, 123456 states; all is as expected.",
-        "<b>token-order</b>: exhausted.",
-        "<summary>How it breaks, 2 moves</summary>",
+        "1 configuration, 123456 states; all results are as expected.",
+        "<b>token-order</b>: holds within bounds.",
+        "<summary>Counterexample, 2 steps</summary>",
         "<li>c2 is granted &lt;L1&gt; too</li>",
         "Found: somebody waits.",
         "Bounds: 2 acquires a client, 24 messages in flight.",
     ] {
         assert!(section.contains(part), "no `{part}` in:\n{section}");
     }
-    assert!(page.contains("exhausted: token-order; broken: mutual-exclusion."), "the lock's card");
+    assert!(
+        page.contains("holds within bounds: token-order; broken: mutual-exclusion."),
+        "the lock's card"
+    );
     assert!(!alone.contains("id=\"models\"") && !alone.contains("href=\"#models\""));
     let page = html::report(&joined([sample::wrong("ttl")]));
-    assert!(page.contains("2 verdicts are not as they should be"));
+    assert!(page.contains("2 verdicts are unexpected"));
     assert!(page.contains("href=\"#model-1\"") && page.contains("id=\"model-1\""));
-    assert!(page.contains("Not all of this is as it should be."));
-    assert!(page.contains("Not as it should be: it should hold."));
-    assert!(page.contains("Not as it should be: it should break."));
+    assert!(page.contains("Some of these results are unexpected."));
+    assert!(page.contains("Unexpected result: expected it to hold."));
+    assert!(page.contains("Unexpected result: expected a violation."));
 }
 
 #[test]
@@ -200,7 +207,7 @@ fn a_search_that_did_not_look_reads_as_held_nowhere() {
         ..blind.landmarks[0].clone()
     };
     let report = joined([blind]);
-    let said = "not proved: the search did not come by goal granted; somebody waits";
+    let said = "not proved: the search did not reach goal granted; somebody waits";
     assert!(html::report(&report).contains(said));
     assert!(junit::junit(&report).contains(said));
     let comment = markdown::markdown(&report);
@@ -210,7 +217,7 @@ fn a_search_that_did_not_look_reads_as_held_nowhere() {
         "{comment}"
     );
     let page = models(&report, &Terminal::plain(100));
-    assert!(page.contains("goal granted: NOT reached, so that nothing is proved"), "{page}");
+    assert!(page.contains("goal granted: NOT reached, so the check proves nothing"), "{page}");
     assert!(page.contains("NOT found: somebody waits"), "{page}");
 }
 
