@@ -161,6 +161,11 @@ fn of_pair(
     for (guarantee, was) in &pair.cells {
         let found = cells.iter().position(|cell| cell.guarantee == guarantee.name());
         let is = found.map(|position| cells.remove(position));
+        if let Some(change) = is.and_then(|is| cells::of_new_witness(pair, was, is, baseline.seeds))
+        {
+            changes.push(change);
+            continue;
+        }
         let by_chance = is.filter(|is| baseline.processes && cells::is_by_chance(pair, was, is));
         match by_chance {
             Some(is) => changes.extend(cells::of_chance(pair, was, is)),

@@ -4,6 +4,8 @@ mod ci_output;
 mod paths;
 
 use crate::program::{locklab_in, stderr, stdout};
+use locklab::gate::Baseline;
+use locklab::report::ReportVerdict;
 use std::path::Path;
 
 /// A pause of so many seconds; the lease is ten.
@@ -143,4 +145,28 @@ fn a_baseline_of_an_unknown_version_is_replaced_from_a_report() {
     let output = locklab_in(folder.path(), &[&GATE[..], &with_report].concat());
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     assert_eq!(std::fs::read_to_string(&path).expect("it is there"), known);
+}
+
+/// Seeds 1 to 3 miss the violations that this scenario expects, so witness seeds confirm them.
+#[test]
+fn witness_seeds_do_not_fail_the_gate() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let run = |command: &str| {
+        let output = locklab_in(directory.path(), &Vec::from_iter(command.split(' ')));
+        assert_eq!(output.status.code(), Some(0), "{output:?}");
+        stdout(&output)
+    };
+    run("compare --protocol redlock --scenario clock-rate-minority --seeds 3 --json r.json");
+    run("gate --baseline b.json --report r.json --update");
+    assert!(run("gate --baseline b.json").contains("0 regressions, 0 other changes"));
+
+    // The baseline as a release without witness seeds wrote it.
+    let file = directory.path().join("b.json");
+    let mut baseline = Baseline::from_json(&std::fs::read_to_string(&file).expect("readable"))
+        .expect("a baseline");
+    for cell in baseline.pairs[0].cells.values_mut().filter(|cell| cell.seed > Some(3)) {
+        (cell.verdict, cell.broken, cell.seed) = (ReportVerdict::Held, 0, None);
+    }
+    std::fs::write(&file, baseline.to_json()).expect("writable");
+    assert!(run("gate --baseline b.json").contains("outside the"));
 }

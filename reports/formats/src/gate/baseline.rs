@@ -8,6 +8,7 @@ use super::{Pair, version_1};
 use crate::checks::CheckedConfiguration;
 use crate::report::{Report, ReportCell, ReportVerdict, Seeds};
 use locklab_protocols::contract::Guarantee;
+use locklab_scenarios::judge::WITNESS_SEEDS;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -115,6 +116,10 @@ pub struct BaselineModel {
     pub cells: BTreeMap<Guarantee, ReportVerdict>,
 }
 
+fn includes(seeds: Seeds, seed: u64) -> bool {
+    seed.checked_sub(seeds.first).is_some_and(|offset| offset < seeds.count)
+}
+
 fn is_zero(number: &u64) -> bool {
     *number == 0
 }
@@ -147,7 +152,7 @@ impl BaselinePair {
 }
 
 impl BaselineCell {
-    fn of(cell: &ReportCell) -> Self {
+    pub(super) fn of(cell: &ReportCell) -> Self {
         Self {
             verdict: cell.verdict,
             held: cell.held_runs,
@@ -280,7 +285,7 @@ impl Baseline {
                 return Err(format!("it has {place} twice"));
             }
             for (guarantee, cell) in &pair.cells {
-                let counted = cell.held.saturating_add(cell.broken)..=count;
+                let counted = cell.counted_runs(self.seeds)..=count;
                 if !cell.can_be(self.seeds)
                     || pair.runs.is_some_and(|runs| !counted.contains(&runs))
                 {
@@ -306,12 +311,20 @@ impl Baseline {
 }
 
 impl BaselineCell {
+    /// Returns true if its only violation is an extra run with a witness seed, outside `seeds`.
+    pub(super) fn is_witness(&self, seeds: Seeds) -> bool {
+        self.broken == 1
+            && self.seed.is_some_and(|seed| WITNESS_SEEDS.contains(&seed) && !includes(seeds, seed))
+    }
+
+    /// The number of runs with these seeds in which the guarantee held or was violated.
+    fn counted_runs(&self, seeds: Seeds) -> u64 {
+        self.held.saturating_add(if self.is_witness(seeds) { 0 } else { self.broken })
+    }
+
     fn can_be(&self, seeds: Seeds) -> bool {
-        let counts = self.held.checked_add(self.broken).is_some_and(|sum| sum <= seeds.count);
-        let seed = match self.seed {
-            Some(seed) => seed >= seeds.first && seed - seeds.first < seeds.count,
-            None => true,
-        };
+        let counts = self.counted_runs(seeds) <= seeds.count;
+        let seed = self.is_witness(seeds) || self.seed.is_none_or(|seed| includes(seeds, seed));
         let broken = self.verdict == ReportVerdict::Broken;
         let held = self.verdict != ReportVerdict::Held || self.held > 0;
         counts && seed && held && broken == (self.broken > 0) && broken == self.seed.is_some()

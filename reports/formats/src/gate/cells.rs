@@ -3,7 +3,7 @@
 use super::baseline::{BaselineCell, BaselinePair};
 use super::change::{BaselineChange, ChangeReason, REQUIRED};
 use crate::ReplayCommands;
-use crate::report::{CellAssessment, ReportCell, ReportVerdict};
+use crate::report::{CellAssessment, ReportCell, ReportVerdict, Seeds};
 use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::judge::{Interval, wilson};
 
@@ -94,6 +94,25 @@ pub(super) fn of_new_cell(is: &ReportCell) -> Option<BaselineChange> {
     };
     let change = BaselineChange::of((&is.protocol, &is.scenario), &is.guarantee, why);
     Some(change.between("not in the baseline", found(is)).replayed(is.replay.clone()))
+}
+
+/// An expected violation that the baseline's seeds still miss, and that a witness seed now shows.
+/// Earlier releases ran no witness seeds, so this is new information and not a regression.
+pub(super) fn of_new_witness(
+    pair: &BaselinePair,
+    was: &BaselineCell,
+    is: &ReportCell,
+    seeds: Seeds,
+) -> Option<BaselineChange> {
+    let is_new = was.broken == 0
+        && is.expected == Some(ReportVerdict::Broken)
+        && BaselineCell::of(is).is_witness(seeds);
+    is_new.then(|| {
+        let change = BaselineChange::of(pair.key(), &is.guarantee, ChangeReason::New);
+        change
+            .between(known(was), "broken")
+            .noted("expected, and found outside the baseline's seeds")
+    })
 }
 
 /// A guarantee that is newer than the baseline. A violation fails only if the report forbids it.
