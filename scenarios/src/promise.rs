@@ -1,9 +1,9 @@
-//! Promises held against scenarios: is what a lock assumes true there?
+//! Checks whether a scenario satisfies the assumptions of a promise.
 //!
-//! The answer errs on one side only. A role that anybody of a kind can have may be had by
-//! whoever is worst; faults that can add up do; a process that is slow may stand still for as
-//! long as it is slow. So a scenario that is *inside* the assumptions surely keeps them, and a
-//! break there is a fault of the lock or of this laboratory.
+//! The check is conservative. A role is assumed to fall on the worst node that can have it, faults
+//! that can accumulate do so, and a slow process counts as paused for as long as it is slow. A
+//! scenario that passes therefore certainly satisfies the assumptions, and a violation in it is a
+//! bug in the lock or in Locklab.
 
 use locklab_protocols::text::UsageError;
 use locklab_protocols::text::percent::Percent;
@@ -87,13 +87,13 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), String> {
         Assumption::ClientPauseAtMost(most) => {
             // Who works on after it was told does as much harm as who stands still and hears nothing.
             let late = standstill(scenario, NodeKind::Clients) + scenario.workload.works_on;
-            within(most, late, "a client may stand still for")
+            within(most, late, "a client may pause for")
         }
         Assumption::ServerPauseAtMost(most) => server_pause(most, scenario),
         Assumption::SyncAtMost(most) => within(most, scenario.sync_time, "a sync takes"),
         Assumption::DelayAtMost(most) => within(most, delay(scenario), "a message may take"),
         Assumption::UsualDelayAtMost(most) => {
-            within(most, slowest(scenario, Delay::usual), "a message may usually take")
+            within(most, slowest(scenario, Delay::usual), "a message typically takes up to")
         }
         Assumption::ClockRateWithinPercent(percent) => {
             none(scenario, |fault| fault.kind.harm().rate_error_percent > percent)
@@ -130,7 +130,7 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), String> {
             share(scenario, most, |percents| percents.0, "are lost")
         }
         Assumption::NoDuplication => {
-            share(scenario, 0, |percents| percents.1, "arrive twice")?;
+            share(scenario, 0, |percents| percents.1, "are duplicated")?;
             none(scenario, |fault| fault.kind.harm().duplicates)
         }
         Assumption::FencingAtLeast(least) => fenced(least, scenario.fencing),
@@ -138,7 +138,7 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), String> {
         Assumption::OneLockAtATime => one_at_a_time(scenario),
         Assumption::ReadsAtMostPercent(most) => match scenario.workload.reads {
             reads if reads <= most => Ok(()),
-            reads => Err(format!("{reads} % only read")),
+            reads => Err(format!("{reads} % are read-only")),
         },
         Assumption::ClientsAtMost(most) => match scenario.clients {
             clients if clients <= most as usize => Ok(()),
@@ -157,7 +157,7 @@ fn keeps(assumption: Assumption, scenario: &Scenario) -> Result<(), String> {
 /// A server that waits for its disk, or works on a message, stands still for everybody else.
 fn server_pause(most: Duration, scenario: &Scenario) -> Result<(), String> {
     let busy = scenario.sync_time.max(scenario.service_time.most());
-    within(most, standstill(scenario, NodeKind::Servers).max(busy), "a server may stand still for")
+    within(most, standstill(scenario, NodeKind::Servers).max(busy), "a server may pause for")
 }
 
 fn no_operator(scenario: &Scenario, act: OperatorAct) -> Result<(), String> {
@@ -175,7 +175,7 @@ fn within(most: Duration, found: Duration, what: &str) -> Result<(), String> {
 fn none(scenario: &Scenario, like: impl Fn(&Fault) -> bool) -> Result<(), String> {
     match scenario.faults.iter().find(|fault| like(fault)) {
         None => Ok(()),
-        Some(fault) => Err(format!("there is a fault, {}", fault.kind)),
+        Some(fault) => Err(format!("the scenario has this fault: {}", fault.kind)),
     }
 }
 
@@ -189,7 +189,7 @@ fn jumps(most: Duration, scenario: &Scenario, parts: &[NodeKind]) -> Result<(), 
         return none(scenario, |fault| !by(fault).is_zero());
     }
     let all = scenario.faults.iter().map(by).fold(Duration::ZERO, Duration::saturating_add);
-    within(most, all, "they may be set by")
+    within(most, all, "they may jump by")
 }
 
 /// The effect of a fault on the disks of this part.
@@ -295,13 +295,13 @@ fn fenced(least: Fencing, fencing: Fencing) -> Result<(), String> {
     }
     Err(match fencing {
         Fencing::None => "it does not".to_owned(),
-        Fencing::Writes | Fencing::ReadsAndWrites => "it fences writes alone".to_owned(),
+        Fencing::Writes | Fencing::ReadsAndWrites => "it fences only writes".to_owned(),
     })
 }
 
 fn hold(most: Duration, scenario: &Scenario) -> Result<(), String> {
     one_at_a_time(scenario)?;
-    within(most, longest_section(scenario), "a section may take")
+    within(most, longest_section(scenario), "a critical section may take")
 }
 
 /// The longest time that a section takes: one that writes after all waits for the others who read.

@@ -1,4 +1,4 @@
-//! `locklab adapter`: what helps to write an adapter for one's own lock.
+//! `locklab adapter`: tools for writing an adapter.
 
 mod requirements;
 

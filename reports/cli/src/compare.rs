@@ -27,12 +27,12 @@ pub(super) struct Compare {
     protocols: Vec<String>,
     #[command(flatten)]
     library: LibraryOptions,
-    /// A scenario of the catalogue or the path of a scenario file; may be given several times
-    /// [default: the whole catalogue; with --adapter, nine standard scenarios]
+    /// Built-in scenario name or path to a scenario file (repeatable) [default: all built-in
+    /// scenarios; with --adapter, nine standard scenarios]
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
-    /// Number of seeds that each pair is run with [default: 20; of the whole catalogue 5, and 20 where
-    /// a verdict is in doubt by then; 5 with --adapter]
+    /// Number of seeds per lock and scenario [default: 20; for the whole catalogue, 5, extended to
+    /// 20 where a verdict is uncertain; 5 with --adapter]
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
     seeds: Option<u64>,
     /// First seed

@@ -1,7 +1,7 @@
 //! The `locklab` command line.
 //!
-//! Results go to standard output, progress and notes to standard error. The exit code says what
-//! a script needs to know ([`Exit`]). One file for each command; what they share is beside them.
+//! Results go to standard output, and progress and notes to standard error. [`Exit`] defines the
+//! exit codes. Each command has its own module.
 
 #[cfg(unix)]
 mod about;
@@ -58,7 +58,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use stop::on_ctrl_c;
 
-/// Puts distributed locks through the faults that break them, and says which guarantees held.
+/// Test distributed locks under injected faults and report which guarantees are violated
 #[derive(Parser, Debug)]
 #[command(name = "locklab", version, max_term_width = 100, after_help = EXIT_CODES)]
 struct Arguments {
@@ -66,125 +66,124 @@ struct Arguments {
     command: Option<Command>,
 }
 
-const EXIT_CODES: &str = "\
-Exit codes:
-  0    everything as promised and expected
-  1    a guarantee broke that should have held, or a break that should be found was not
-  2    bad usage or input, or an output that cannot be written
-  3    something is unknown or was never put to the test, and nothing is worse
-  130  stopped by Ctrl-C, `kill` or the end of the terminal
-  141  the output pipe was closed early, and nothing is worse";
+const EXIT_CODES: &str = "Exit codes:
+  0    All results are as expected
+  1    A promised guarantee was violated, or an expected violation was not found
+  2    Invalid usage or input, or an output cannot be written
+  3    No failure, but a result is unknown or was not exercised
+  130  Interrupted by Ctrl-C, SIGTERM or SIGHUP
+  141  No failure, but the output pipe was closed early";
 
-const FIRST_STEPS: &str = "\
-Locklab puts distributed locks through the faults that break them, deterministically, and says
-which guarantees held, which broke, and how.
+const FIRST_STEPS: &str =
+    "Locklab tests distributed locks in a deterministic simulator. It injects faults and reports
+which guarantees are violated, and how.
 
-Try first:
-  locklab choose                                    which lock may I use?
-  locklab compare                                   every lock in every scenario
-  locklab run gc-pause-past-lease --protocol ttl    the story of one run
-  locklab about redisson                            the lock behind a name that you know
-  locklab lease --pause 12s                         how long should a lease be?
-  locklab list scenarios                            what can go wrong
+Get started:
+  locklab choose                                    find a lock for your requirements
+  locklab compare                                   run every lock in every scenario
+  locklab run gc-pause-past-lease --protocol ttl    follow one run, event by event
+  locklab about redisson                            see how a product is modelled
+  locklab lease --pause 12s                         choose a lease duration
+  locklab list scenarios                            list the fault scenarios
 
 `locklab help` lists all commands.
 ";
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Compare locks in the same scenarios, on the same seeds: what held, what broke, what it cost
+    /// Compare the guarantees and costs of locks on the same scenarios and seeds
     #[command(after_help = examples::COMPARE)]
     Compare(compare::Compare),
-    /// Find the lock that fits: a few questions, answered by simulated runs
+    /// Recommend a lock for your requirements, based on simulated runs
     #[command(after_help = examples::CHOOSE)]
     Choose(choose::Choose),
-    /// Play one scenario with one lock and tell what happened
+    /// Run one scenario with one lock and print what happened
     #[command(after_help = examples::RUN)]
     Run(run::Run),
-    /// Show a report that was written before, or make other files of it
+    /// Show a saved report or convert it to another format
     #[command(after_help = examples::REPORT)]
     Report(report::Report),
-    /// Search randomly drawn scenarios for broken promises
+    /// Search random scenarios for violations of the guarantees that a lock promises
     #[command(after_help = examples::SEARCH)]
     Search(search::Search),
     /// Replay a recorded failure
     #[command(after_help = examples::REPLAY)]
     Replay(replay::Replay),
-    /// Shrink a recorded failure to what matters
+    /// Shrink a recorded failure to a minimal example
     #[command(after_help = examples::SHRINK)]
     Shrink(shrink::Shrink),
-    /// Find how much of a fault each lock tolerates, beside what it promises
+    /// Measure how much of each fault a lock tolerates, compared with what it promises
     #[command(after_help = examples::ENVELOPE)]
     Envelope(envelope::Envelope),
-    /// Find what a longer lease buys, and what it costs
+    /// Measure pause tolerance and failover time for different lease durations
     #[command(after_help = examples::LEASE)]
     Lease(lease::Lease),
-    /// Find how many locks a second each lock serves, and how long they take, near and far
+    /// Measure throughput and acquire latency, locally and across regions
     #[command(after_help = examples::LOAD)]
     Load(load::Load),
     /// Compare results with a baseline, and fail if anything got worse
     #[command(after_help = examples::GATE)]
     Gate(gate::Gate),
-    /// Plant known mistakes in the locks, and see whether they are caught
+    /// Run mutation tests: seed known bugs into the locks and check that they are caught
     #[command(after_help = examples::MUTANTS)]
     Mutants(mutants::Mutants),
-    /// Make one trial of a mutation score
+    /// Run one mutation trial (internal)
     #[command(hide = true)]
     Trial,
-    /// Put the parts of a comparison together
+    /// Merge the shards of a comparison or search
     #[command(after_help = examples::MERGE)]
     Merge(merge::Merge),
-    /// Check every interleaving of a small system, within bounds
+    /// Model-check every interleaving of a small system, within bounds
     #[command(after_help = examples::CHECK)]
     Check(check::Check),
     /// Explore the states of a small system in a browser
     #[command(after_help = examples::EXPLORE)]
     Explore(explore::Explore),
-    /// Run a lock as processes of this machine, with real sockets, files, stops and kills
+    /// Run a built-in lock as local processes, with real sockets, files and signals
     #[cfg(unix)]
     #[command(after_help = examples::LIVE)]
     Live(Box<live::Live>),
-    /// Run somebody's lock library on real servers, in any language, under real faults
+    /// Test a lock library, written in any language, under injected faults
     #[cfg(unix)]
     #[command(after_help = examples::REAL)]
     Real(Box<real::Real>),
-    /// Write an adapter for a lock library: check it, copy one, see the protocol
+    /// Create and check adapters, which connect lock libraries to Locklab
     #[cfg(unix)]
     #[command(after_help = examples::ADAPTER)]
     Adapter(adapter::AdapterCommand),
     /// Check a recorded history: CSV, JSON, Jepsen or Porcupine
     #[command(after_help = examples::JUDGE)]
     Judge(judge::Judge),
-    /// Run one server of a lock service on this machine, to see how it works
+    /// Run one server of a built-in lock locally, for experiments
     #[cfg(unix)]
     #[command(after_help = examples::SERVE)]
     Serve(interactive::Serve),
-    /// Talk to such a lock service, line by line
+    /// Connect interactively to servers started with `serve`
     #[cfg(unix)]
     #[command(after_help = examples::CLIENT)]
     Client(interactive::Client),
-    /// Be one node of a live run
+    /// Run one node of a live run (internal)
     #[cfg(unix)]
     #[command(hide = true)]
     LiveNode,
-    /// Remove the folder of a live run when nobody needs it any more
+    /// Remove the working directory of a live run after it exits (internal)
     #[cfg(unix)]
     #[command(hide = true)]
     LiveJanitor {
-        /// The folder
+        /// Directory to remove
         folder: std::path::PathBuf,
     },
-    /// Describe a lock, the products that behave like it, and when to use it
+    /// Describe a lock, the products that it models, and when to use it
     #[cfg(unix)]
     #[command(after_help = examples::ABOUT)]
     About(about::About),
     /// List locks, scenarios, guarantees, faults, goals or settings
     #[command(after_help = examples::LIST)]
     List(list::List),
-    /// Print completions for a shell
+    /// Print a shell completion script
     #[command(after_help = examples::COMPLETIONS)]
     Completions(shell::Completions),
-    /// Print the page for `man`
+    /// Print a man page
     #[command(after_help = examples::MAN)]
     Man(shell::ManPage),
 }
@@ -193,7 +192,7 @@ fn first_steps() -> String {
     let (name, call) = (program::name(), program::call());
     let mut text = FIRST_STEPS.replace("locklab ", &format!("{name} "));
     if call.starts_with("cargo") {
-        text += &format!("Here, `{call}` stands for `{name}`.\n");
+        text += &format!("Run `{name}` as `{call}` in this checkout.\n");
     }
     text
 }
@@ -305,7 +304,7 @@ fn done(arguments: Arguments) -> Result<Exit, CliError> {
         #[cfg(unix)]
         Some(Command::LiveJanitor { folder }) => locklab_scenarios::live::janitor(&folder)
             .map(|()| Exit::Fine)
-            .map_err(|error| CliError::File(format!("cannot remove the folder: {error}"))),
+            .map_err(|error| CliError::File(format!("cannot remove the directory: {error}"))),
         #[cfg(unix)]
         Some(Command::About(about)) => about.run(&terminal),
         Some(Command::List(list)) => list.run(&terminal),
@@ -317,7 +316,7 @@ fn done(arguments: Arguments) -> Result<Exit, CliError> {
 /// The text of a file.
 fn read_text(path: &Path) -> Result<String, CliError> {
     String::from_utf8(read_file(path, MAX_INPUT_BYTES)?)
-        .map_err(|_| CliError::File(format!("`{}`: it is no text", visible_path(path))))
+        .map_err(|_| CliError::File(format!("`{}`: not a text file", visible_path(path))))
 }
 
 /// The content of an input file, with UTF-16 converted to UTF-8.
@@ -325,9 +324,7 @@ fn read_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, CliError> {
     output::reads(path)?;
     let name = visible_path(path);
     if is_pipe(path) {
-        output::tell(&format!(
-            "`{name}` is a pipe: this begins as soon as somebody has written it"
-        ));
+        output::tell(&format!("`{name}` is a pipe: waiting for a writer"));
     }
     read_at_most(path, max_bytes)
         .map_err(|error| CliError::File(format!("cannot read `{name}`: {error}")))
@@ -355,8 +352,8 @@ fn load_report(path: &Path) -> Result<locklab_formats::report::Report, CliError>
 fn load_simulated(path: &Path) -> Result<locklab_formats::report::Report, CliError> {
     let report = load_report(path)?;
     if report.is_of_processes() {
-        let why = "real processes were run, and no two runs of them are alike";
-        return Err(CliError::unfit("a report of the simulator", path, &why));
+        let why = "it was recorded with real processes, so its runs are not reproducible";
+        return Err(CliError::unfit("a simulator report", path, &why));
     }
     Ok(report)
 }

@@ -1,4 +1,4 @@
-//! Options that put somebody's own numbers in place of those of scenarios.
+//! Options that override the timing values of scenarios.
 
 use super::error::CliError;
 use super::{named, output};
@@ -14,36 +14,36 @@ use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::story::span;
 use std::time::Duration;
 
-const HEADING: &str = "Your own numbers, in place of those of the scenarios";
+const HEADING: &str = "Scenario overrides";
 
 /// The end of the name of a scenario with somebody's own numbers, which is not the one that is known.
 const SUFFIX: &str = "-own-numbers";
 
-/// The numbers of a system, its lock aside.
+/// Overrides for the workload, network and clocks.
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = HEADING)]
 pub(super) struct SystemOptions {
-    /// How long an owner works
+    /// How long a client holds the lock
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     hold: Option<Duration>,
-    /// How long a message takes there and back
+    /// Network round-trip time
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     rtt: Option<Duration>,
-    /// By how many percent clocks of servers are fast, and those of clients slow
+    /// Clock drift, in percent: server clocks run fast and client clocks slow by this much
     #[arg(long, value_name = "PERCENT", value_parser = clock_rate)]
     clock_rate: Option<Percent>,
 }
 
-/// The numbers of a system, of its lock, and how long its processes stand still.
+/// Overrides for the system, the lease and the pause duration.
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = HEADING)]
 pub(super) struct OwnNumberOptions {
-    /// The lease of the locks that have one
+    /// Lease duration, for locks that use leases
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     lease: Option<Duration>,
     #[command(flatten)]
     system: SystemOptions,
-    /// How long a process stands still, where one does
+    /// Duration of each pause fault
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pause: Option<Duration>,
 }
@@ -91,8 +91,8 @@ impl OwnNumberOptions {
             scenario.faults.iter().any(|fault| matches!(fault.kind, FaultSpec::Pause(_)))
         };
         if self.pause.is_some() && !scenarios.iter().any(pauses) {
-            let message = "`--pause` says how long a process stands still, and none does here; \
-                           in `gc-pause-past-lease` one does";
+            let message = "`--pause` sets the duration of pause faults, but no selected scenario has one; \
+                 try `gc-pause-past-lease`";
             return Err(CliError::Asked(message.to_owned()));
         }
         fits_locks(&numbers, registry)?;
@@ -157,7 +157,8 @@ pub(super) fn fits_envelopes(
 ) -> Result<(), CliError> {
     fits_locks(numbers, registry)?;
     if numbers.pause.is_some() && !overs.contains(&ScalableFault::Pause) {
-        let message = "`--pause` says how long a process stands still, and none does here; add `--over pause`";
+        let message = "`--pause` sets the duration of pause faults, but none is being measured; add `--over \
+             pause`";
         return Err(CliError::Asked(message.to_owned()));
     }
     for over in overs.iter().filter(|_| !numbers.is_empty()) {
@@ -240,10 +241,10 @@ pub(super) fn in_words(numbers: &OwnNumbers) -> String {
         |text: &str, time: Option<Duration>| time.map(|time| format!("{text} {}", span(time)));
     let all = [
         time("a lease of", lease),
-        time("work that takes", hold),
+        time("a hold time of", hold),
         time("a round trip of", round_trip),
         time("pauses of", pause),
-        clock_rate.map(|percent| format!("clocks that are {percent} % fast or slow")),
+        clock_rate.map(|percent| format!("a clock drift of {percent} %")),
     ];
     all.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }

@@ -145,7 +145,7 @@ fn what_is_no_check_gets_one_clear_message_and_nothing_is_written() {
         &with("cut.json"),
         "`cut.json` is not a model-checking report: the file is truncated: ",
     );
-    refused(&with("noise.json"), "`noise.json`: it is no text\n");
+    refused(&with("noise.json"), "`noise.json`: not a text file\n");
     refused(&with("none.json"), "cannot read `none.json`: ");
     refused(
         &with("report.json"),

@@ -1,34 +1,32 @@
-//! The one place that says which promises a scenario must put to the test.
+//! Determines which promised guarantees a scenario must exercise.
 //!
-//! A promise that nobody tries says nothing, so inside its assumptions a lock is not only expected
-//! to hold: some run must put it to the test, or the verdict is *blind*. That is demanded of every
-//! promised guarantee, unless one of the facts below shows that the scenario cannot try it on this
-//! lock. None of them is the name of a lock or of a scenario.
+//! A promised guarantee is expected not only to hold but also to be exercised by some run;
+//! otherwise the result is *blind*. This applies to every promised guarantee unless the rules below
+//! show that the scenario cannot exercise it for this lock. No rule depends on the name of a lock
+//! or scenario.
 //!
-//! | guarantee | can be tried if |
+//! | Guarantee | Can be exercised if |
 //! | --- | --- |
-//! | `grant-exclusion`, `mutual-exclusion`, `linearizable` | two clients or more |
-//! | `no-lost-update` | two clients or more |
-//! | `no-double-run` | so too, and their work is to be done once; no other workload is judged by it |
-//! | `token-order`, `fenced-writes` | so too, and the grants of the lock carry tokens |
-//! | `deadlock-free` | so too, and clients take several locks at once |
-//! | `agreement` | the lock has several servers, which must agree |
-//! | `progress` | clients do not run out of sections, so that some wait after the heal |
+//! | `grant-exclusion`, `mutual-exclusion`, `linearizable` | there are at least two clients |
+//! | `no-lost-update` | there are at least two clients |
+//! | `no-double-run` | there are at least two clients, with one-time jobs |
+//! | `token-order`, `fenced-writes` | there are at least two clients, and grants carry tokens |
+//! | `deadlock-free` | there are at least two clients, which hold several locks at once |
+//! | `agreement` | the lock has several servers that must agree |
+//! | `progress` | clients keep requesting the lock after faults are healed |
 //! | `lease-kept` | always |
 //!
-//! A leader that may stay in office for the whole run counts as a single client: the lock need not
-//! change hands.
+//! A leader that may keep the lock for the whole run counts as a single client.
 //!
-//! A run in which a fault is never felt says nothing of any guarantee. So what is promised is
-//! expected *not* to be put to the test if a fault cannot strike the lock: a step of a clock, if no
-//! promise of the lock assumes anything of clocks that jump; a partition among servers, if the lock
-//! has too few; lost renewals, if it renews nothing; what waits for a session, if it has none.
+//! A run in which a fault has no effect exercises nothing. Promises are therefore expected to be
+//! *not exercised* if a fault cannot apply to the lock: a clock jump when no promise depends on
+//! clock jumps, a server partition with too few servers, lost renewals when nothing is renewed, or
+//! a session trigger when there are no sessions.
 //!
-//! A [goal](goals) that no run reached also fails the scenario. It is required only of the locks
-//! that can reach it: a stale token is only refused to a lock whose grants carry tokens.
+//! An unreached [goal](goals) also fails the scenario. A goal applies only to locks that can reach
+//! it; for example, only a lock with tokens can have a stale token rejected.
 //!
-//! What else keeps a scenario from trying a promise must be written down as an
-//! [exception](crate::scenario::Exceptions), `not-exercised`.
+//! Any other case must be listed as a `not-exercised` [exception](crate::scenario::Exceptions).
 
 use crate::any_lock::AnyLock;
 use crate::any_lock::applicability::why_inapplicable;

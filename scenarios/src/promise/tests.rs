@@ -45,7 +45,7 @@ fn a_pause_of_a_client() {
     broken(
         two,
         &at("1s", &pause("holder", "2001ms")),
-        "no client pauses for over 2s: a client may stand still for 2s 1ms",
+        "no client pauses for over 2s: a client may pause for 2s 1ms",
     );
     for target in ["next-waiter", "client 1", "clients", "all"] {
         assert!(held_against(two, &at("1s", &pause(target, "3s"))).is_err(), "{target}");
@@ -58,12 +58,12 @@ fn a_pause_of_a_client() {
     broken(
         two,
         &at("27s", "pause = { target = \"holder\" }"),
-        "no client pauses for over 2s: a client may stand still for 3s",
+        "no client pauses for over 2s: a client may pause for 3s",
     );
     broken(
         two,
         &at("1s", "slow = { target = \"holder\", step = \"1ms\", for = \"3s\" }"),
-        "no client pauses for over 2s: a client may stand still for 3s",
+        "no client pauses for over 2s: a client may pause for 3s",
     );
 }
 
@@ -75,12 +75,12 @@ fn pauses_that_may_adjoin_add_up() {
     broken(
         two,
         &(at("1s", pause) + &at("2s", pause)),
-        "no client pauses for over 2s: a client may stand still for 2s 500ms",
+        "no client pauses for over 2s: a client may pause for 2s 500ms",
     );
     broken(
         two,
         &(at("1s", pause) + &on("granted", pause)),
-        "no client pauses for over 2s: a client may stand still for 3s",
+        "no client pauses for over 2s: a client may pause for 3s",
     );
 }
 
@@ -101,7 +101,7 @@ fn a_pause_of_a_server() {
     let one = Assumption::ServerPauseAtMost(seconds(1));
     kept(one, &at("1s", "pause = { target = \"servers\", for = \"1s\" }"));
     kept(one, &at("1s", "pause = { target = \"clients\", for = \"2s\" }"));
-    let why = "no server pauses for over 1s: a server may stand still for 2s";
+    let why = "no server pauses for over 1s: a server may pause for 2s";
     broken(one, &at("1s", "pause = { target = \"minority\", for = \"2s\" }"), why);
     broken(one, &at("1s", "disk-stall = { target = \"server 1\", for = \"2s\" }"), why);
     broken(one, "sync_time = \"2s\"", why);
@@ -112,7 +112,7 @@ fn the_usual_delay_of_a_message() {
     let most = Assumption::UsualDelayAtMost(Duration::from_millis(110));
     kept(most, &at("1s", "delay = { by = \"2s\" }"));
     kept(most, "network = { delay = \"110ms\" }");
-    let why = "no message usually takes over 110ms: a message may usually take 111ms";
+    let why = "the typical message delay is at most 110ms: a message typically takes up to 111ms";
     broken(most, "network = { delay = \"111ms\" }", why);
 }
 
@@ -121,7 +121,7 @@ fn the_usual_loss_of_messages() {
     let most = Assumption::UsualLossAtMostPercent(5);
     kept(most, &at("1s", "loss = { percent = 50 }"));
     kept(most, "network = { loss_percent = 5 }");
-    let why = "no link usually loses over 5 % of its messages: 6 % of the messages are lost";
+    let why = "the base loss rate of each link is at most 5 %: 6 % of the messages are lost";
     broken(most, "network = { loss_percent = 6 }", why);
     kept(most, "network = { loss_percent = 4.5 }");
     broken(most, "network = { loss_percent = 5.5 }", &why.replace("6 %", "5.5 %"));
@@ -163,7 +163,7 @@ fn the_rate_of_a_clock() {
     };
     kept(ten, &rate(90));
     kept(ten, &rate(110));
-    let why = "clock rates are true within 10 %: there is a fault, ";
+    let why = "clock drift is within 10 %: the scenario has this fault: ";
     for percent in [89, 111] {
         let error = held_against(ten, &rate(percent)).expect_err("too wrong");
         assert!(error.starts_with(why), "{error}");
@@ -231,7 +231,8 @@ fn a_storage_that_forgets() {
     broken(
         keeps,
         &crash("storage", "wiped"),
-        "the storage forgets nothing: there is a fault, crash of storage for 1s, disk wiped",
+        "the storage loses no write: the scenario has this fault: crash of storage for 1s, disk \
+         wiped",
     );
     let found_out = lie("storage") + &crash("storage", "unsynced-lost");
     assert!(held_against(keeps, &found_out).is_err());
@@ -248,7 +249,8 @@ fn nodes_that_stay_down_for_ever() {
     broken(
         none,
         &gone("server 1"),
-        "no server stays down for ever: there is a fault, crash of server 1 for ever, disk kept",
+        "no server stays down permanently: the scenario has this fault: crash of server 1 for \
+         ever, disk kept",
     );
     kept(one, &gone("leader"));
     assert!(held_against(one, &(gone("leader") + &gone("server 1"))).is_err());
@@ -336,7 +338,8 @@ fn processes_that_die() {
     broken(
         Assumption::ServersStayUp,
         &crash("minority"),
-        "no server crashes: there is a fault, crash of minority until all faults end, disk kept",
+        "no server crashes: the scenario has this fault: crash of minority until faults are \
+         healed, disk kept",
     );
     assert!(held_against(Assumption::ClientsStayUp, &crash("all")).is_err());
 }
@@ -375,7 +378,7 @@ fn fences() {
     broken(
         both,
         "fencing = \"writes\"",
-        "the storage fences reads and writes: it fences writes alone",
+        "the storage fences reads and writes: it fences only writes",
     );
 }
 
@@ -386,7 +389,7 @@ fn how_long_and_how_many() {
     broken(
         one,
         "[workload]\nhold = { least = \"0s\", most = \"2s\" }",
-        "no lock is held for over 1s: a section may take 2s",
+        "no lock is held for over 1s: a critical section may take 2s",
     );
     assert!(held_against(one, "[workload]\nlocks = 2\nlocks_at_once = 2").is_err());
     let three = Assumption::ClientsAtMost(3);

@@ -1,4 +1,4 @@
-//! `[client.N]` and `[server.N]`: what single nodes do, and how their locks are set, where they differ from all others.
+//! `[client.N]` and `[server.N]`: per-node overrides of the workload and lock settings.
 //!
 //! ```toml
 //! [client.2]                 # one instance is slow,
@@ -8,9 +8,10 @@
 //! lease = "3s"
 //! ```
 //!
-//! A client does what `[workload]` says but for what stands here. A setting of a lock tells the node that goes by it: with
-//! `lease` a server ends leases, and a client knows for how long to rely on one. A lock whose nodes are set differently
-//! promises nothing, for its promises are reckoned from the settings that all have.
+//! A client uses `[workload]` except for the keys set here. A lock setting affects only the node
+//! that reads it: `lease` determines when a server expires a lease, and how long a client relies on
+//! one. A lock whose nodes have different settings promises nothing, because its promises are
+//! computed from the shared settings.
 
 use super::bounds::{READS, SECTIONS};
 use super::error::FormError;
@@ -214,12 +215,12 @@ fn number(key: &Spanned<String>, kind: &str, of: Option<usize>) -> Result<u32, F
     let number = text.parse::<u32>().ok().filter(|number| *number > 0);
     let number = number.filter(|number| number.to_string() == *text);
     let Some(number) = number else {
-        let wrong = format!("`{text}` is no number of a {kind}");
+        let wrong = format!("`{text}` is not a valid {kind} number");
         return Err(FormError::new(key.span(), wrong).help(format!("write `[{kind}.1]`")));
     };
     match of {
         Some(most) if number as usize > most => {
-            let wrong = format!("there is no {kind} {number}: the scenario has {most}");
+            let wrong = format!("{kind} {number} does not exist: the scenario has {most}");
             Err(FormError::new(key.span(), wrong))
         }
         _ => Ok(number),

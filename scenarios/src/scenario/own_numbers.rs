@@ -1,8 +1,8 @@
-//! Somebody's own numbers in place of those of a scenario.
+//! Overrides for the timing values of a scenario.
 //!
-//! The scenarios of the catalogue have a lease of ten seconds, a pause of fifteen, and a network of one data centre.
-//! Other ones can be put in: the faults stay what they are, and last as long as these numbers say. What is known to
-//! come out of a scenario is not known with them, so it is expected no more; what a lock promises there is.
+//! Most built-in scenarios use a 10 s lease, a 15 s pause and a single data centre. Overrides
+//! replace these values while keeping the same faults. The scenario's explicit expectations no
+//! longer apply, but the lock's promises still do.
 
 use super::{KnownLocks, Scenario, at};
 use locklab_protocols::contract::Span;

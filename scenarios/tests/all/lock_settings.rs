@@ -31,7 +31,7 @@ fn a_setting_that_a_lock_does_not_have_is_an_error() {
         ),
         (
             "protocols = [\"redlock\"]\n[lock.ttl]\nlease = \"1s\"",
-            "some.toml:3: this scenario is not for `ttl`",
+            "some.toml:3: this scenario does not apply to `ttl`",
         ),
     ];
     for (rest, expected) in complaints {
@@ -92,7 +92,8 @@ fn a_number_of_servers_of_a_lock_goes_before_that_of_all() {
     let twice = "servers = 3\nprotocols = [\"redlock\"]\n[lock]\nservers = 7";
     assert_eq!(
         complaint_on_the_shelf(twice),
-        "some.toml:5: `servers` for all locks, and `servers` too, says how many servers there are"
+        "some.toml:5: the number of servers is set twice: by `servers` for all locks, and by \
+         `servers`"
     );
 }
 

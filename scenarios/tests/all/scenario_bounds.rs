@@ -90,7 +90,9 @@ fn every_number_of_the_format_has_bounds() {
     for text in written.iter().map(String::as_str).chain([WHOLE]) {
         whole_numbers("", &toml::from_str(text).expect("TOML"), &mut found);
     }
-    let found = as_of_all(found);
+    // The limits of a run are documented as `max_*`, but written back in their original spelling.
+    let found: BTreeSet<String> =
+        as_of_all(found).iter().map(|path| path.replace("most_", "max_")).collect();
     let has = |path: &str, found: &str| found == path || found.ends_with(&format!(".{path}"));
     let unbounded: Vec<&String> = found
         .iter()
@@ -162,7 +164,7 @@ fn durations_beyond_their_bounds_are_refused() {
         };
         let line = if table.is_empty() { 2 } else { 3 };
         let expected = format!(
-            "some.toml:{line}: the duration `36501days` is longer than {most}, a hundred years"
+            "some.toml:{line}: the duration `36501days` exceeds the maximum of {most} (100 years)"
         );
         assert_eq!(complaint(&with("36501days")), expected);
         if least != "0s" {

@@ -276,8 +276,7 @@ fn a_schedule_is_written_down_and_has_an_interval() {
     let scheduled = read(&format!("name = \"some\"\n{}", workload("10s"))).expect("it is right");
     assert_eq!(scheduled.workload.arrivals, Arrivals::Scheduled(seconds(10)));
     assert_eq!(scheduled.clone().checked(&known()).expect("it was right"), scheduled);
-    let without_end = "some.toml:3: `arrivals` are scheduled without end: the time between two of them is \
-                       zero";
+    let without_end = "some.toml:3: the period of scheduled `arrivals` must be greater than zero";
     assert_eq!(complaint(&workload("0s")), without_end);
 }
 
@@ -285,7 +284,7 @@ fn a_schedule_is_written_down_and_has_an_interval() {
 fn what_is_built_in_rust_keeps_the_same_rules() {
     let error = Scenario::new("lonely").clients(0).checked(&known()).expect_err("nobody");
     assert!(error.to_string().starts_with("scenario lonely:"), "{error}");
-    assert_eq!(error.message(), "`clients` is 0, so nobody wants a lock");
+    assert_eq!(error.message(), "`clients` must not be 0");
 }
 
 /// The complaint about a file that begins with a good name.
@@ -324,9 +323,9 @@ fn an_unknown_key_names_the_one_that_was_meant() {
 #[test]
 fn a_name_is_asked_for_and_must_be_one() {
     let missing = read("clients = 2").expect_err("no name").to_string();
-    assert_eq!(missing, "some.toml:1: the key `name` is missing");
+    assert_eq!(missing, "some.toml:1: missing key `name`");
     let bad = read("name = \"GC pause\"").expect_err("a bad name").to_string();
-    assert_eq!(bad, "some.toml:1: `GC pause` is no name for a scenario");
+    assert_eq!(bad, "some.toml:1: `GC pause` is not a valid scenario name");
 }
 
 #[test]
@@ -334,25 +333,25 @@ fn durations_are_durations() {
     let complaints = [
         (
             "heal_at = \"-3s\"",
-            "some.toml:2: the duration `-3s` is negative; write one such as `15s`",
+            "some.toml:2: the duration `-3s` is negative; use a value such as `15s`",
         ),
         (
             "[workload]\nhold = \"-3s\"",
-            "some.toml:3: the duration `-3s` is negative; write one such as `15s`",
+            "some.toml:3: the duration `-3s` is negative; use a value such as `15s`",
         ),
         (
             "settle = \"soon\"",
-            "some.toml:2: `soon` is not a duration (expected number at 0); \
-             write one such as `250ms`, `15s` or `1m 30s`",
+            "some.toml:2: `soon` is not a duration (expected number at 0); use a value such as \
+             `250ms`, `15s` or `1m 30s`",
         ),
         (
             "[workload]\nhold = { least = \"2s\", most = \"1s\" }",
-            "some.toml:3: `least` is longer than `most`",
+            "some.toml:3: `min` is greater than `max`",
         ),
         (
             "[workload]\nhold = 3",
             "some.toml:3: invalid type: integer `3`, expected a duration such as \"200ms\" \
-             or { least = \"100ms\", most = \"500ms\" }",
+             or { min = \"100ms\", max = \"500ms\" }",
         ),
     ];
     for (rest, expected) in complaints {
@@ -363,28 +362,22 @@ fn durations_are_durations() {
 #[test]
 fn there_is_somebody_and_something_to_do() {
     let complaints = [
-        ("clients = 0", "some.toml:2: `clients` is 0, so nobody wants a lock"),
-        ("servers = 0", "some.toml:2: `servers` is 0, so nobody keeps a lock"),
-        ("clients = -1", "some.toml:2: `clients` is -1, but takes a whole number from 1 to 10000"),
-        (
-            "[workload]\nlocks = 0",
-            "some.toml:3: `locks` is 0, so there is nothing to do; it counts from 1",
-        ),
-        (
-            "[workload]\nlocks_at_once = 2",
-            "some.toml:3: `locks_at_once` is 2, more than `locks`, which is 1",
-        ),
+        ("clients = 0", "some.toml:2: `clients` must not be 0"),
+        ("servers = 0", "some.toml:2: `servers` must not be 0"),
+        ("clients = -1", "some.toml:2: `clients` is -1, but must be an integer from 1 to 10000"),
+        ("[workload]\nlocks = 0", "some.toml:3: `locks` is 0, but must be at least 1"),
+        ("[workload]\nlocks_at_once = 2", "some.toml:3: `locks_at_once` (2) exceeds `locks` (1)"),
         (
             "[workload]\nstorage_timeout = \"0s\"",
-            "some.toml:3: `storage_timeout` is zero, so requests repeat without end",
+            "some.toml:3: `storage_timeout` is zero, so requests would be retried endlessly",
         ),
         (
             "[lock]\nlease = \"0s\"",
-            "some.toml:3: `lease` is \"0s\", but takes a duration from 1ms to 365days",
+            "some.toml:3: `lease` is \"0s\", but must be a duration from 1ms to 365days",
         ),
         (
             "[lock]\ndrift_percent = 100",
-            "some.toml:3: `drift_percent` is 100, but takes a whole number from 0 to 99",
+            "some.toml:3: `drift_percent` is 100, but must be an integer from 0 to 99",
         ),
     ];
     for (rest, expected) in complaints {
@@ -397,11 +390,11 @@ fn a_scenario_that_has_no_room_in_its_memory_is_refused() {
     let file = |clients: u64| format!("name = \"some\"\nmost_memory = 8\nclients = {clients}\n");
     assert!(read(&file(8 * 1024)).is_ok());
     let refused = read(&file(8 * 1024 + 1)).expect_err("too many");
-    let expected = "some.toml:3: `clients` is 8193, which takes 9 MiB of memory or more, but a run \
-                    may use 8";
+    let expected =
+        "some.toml:3: `clients` is 8193, which needs at least 9 MiB of memory, but the limit is 8";
     assert_eq!(refused.to_string(), expected);
     let help = miette::Diagnostic::help(&refused).expect("it can be helped").to_string();
-    assert_eq!(help, "raise `most_memory` in the file or `--most-memory` on the command line");
+    assert_eq!(help, "raise `max_memory` in the file or `--max-memory` on the command line");
     // Whoever runs it has the last word.
     let within = |most| {
         let budget = RunBudget { most_events: None, most_memory: Some(most) };
@@ -419,7 +412,7 @@ fn values_come_from_their_list() {
         ("fencing = \"write\"", "some.toml:2: unknown value `write`; did you mean `writes`?"),
         (
             "[lock]\nexpiry = \"sundial\"",
-            "some.toml:3: `expiry` is \"sundial\", but takes \"monotonic\" or \"wall\"",
+            "some.toml:3: `expiry` is \"sundial\", but must be \"monotonic\" or \"wall\"",
         ),
         ("[workload]\nchoice = \"zip\"", "some.toml:3: unknown value `zip`; did you mean `zipf`?"),
     ];
@@ -437,7 +430,7 @@ fn names_are_known() {
         ),
         (
             "[expect.raft]\nprogress = \"held\"",
-            "some.toml:2: unknown protocol `raft`; there are: ttl, redlock",
+            "some.toml:2: unknown protocol `raft`; expected one of: ttl, redlock",
         ),
         (
             "[expect.ttl]\nmutual-exclusoin = \"held\"",
@@ -458,12 +451,11 @@ fn names_are_known() {
         ),
         (
             "[sometimes.raft]\ncontention = true",
-            "some.toml:2: unknown protocol `raft`; there are: ttl, redlock",
+            "some.toml:2: unknown protocol `raft`; expected one of: ttl, redlock",
         ),
         (
             "[sometimes]\ncontention = false",
-            "some.toml:3: the goal `contention` is asked for with `true`; \
-             leave the key out otherwise",
+            "some.toml:3: the goal `contention` can only be `true`; omit the key to disable it",
         ),
         (
             "[sometimes]\ncontention = \"yes\"",
@@ -485,28 +477,29 @@ fn a_fault_says_when_and_whom() {
         ),
         (
             "[[fault]]\nwhen = { time = \"1s\", nth = 2 }\npause = { target = \"holder\" }",
-            "some.toml:3: `nth`, `at` and `after` belong to an `event`, not to a `time`",
+            "some.toml:3: `nth`, `at` and `after` require `event` and cannot be used with `time`",
         ),
         (
             "[[fault]]\nwhen = { waits = true }\npause = { target = \"holder\" }",
-            "some.toml:3: a fault strikes at a `time` or after an `event`: name one of them",
+            "some.toml:3: `when` needs exactly one of `time` and `event`",
         ),
         (
             "[[fault]]\nwhen = { event = \"grantd\" }\npause = { target = \"holder\" }",
             "some.toml:3: unknown event `grantd`; did you mean `granted`?",
         ),
-        ("[[fault]]\npause = { target = \"holder\" }", "some.toml:2: the key `when` is missing"),
+        ("[[fault]]\npause = { target = \"holder\" }", "some.toml:2: missing key `when`"),
         (
             "clients = 2\n[[fault]]\nwhen = \"1s\"\npause = { target = \"client 3\" }",
-            "some.toml:3: there is no `client 3`: the scenario has 2 clients",
+            "some.toml:3: `client 3` does not exist: the scenario has 2 clients",
         ),
         (
             "[[fault]]\nwhen = \"1s\"\npause = { target = \"subject\" }",
-            "some.toml:2: `subject` is where an event happened, and this fault waits for none",
+            "some.toml:2: `subject` refers to the node of a trigger event, but this fault has no \
+             trigger event",
         ),
         (
             "[[network.link]]\nfrom = \"holder\"\ndelay = \"1s\"",
-            "some.toml:2: `holder` changes while a run goes on, so it makes no link",
+            "some.toml:2: `holder` cannot be a link endpoint because it changes during the run",
         ),
         (
             "[network]\nloss_percent = 101",
@@ -523,20 +516,21 @@ fn a_fault_heals() {
     let complaints = [
         (
             "[[fault]]\nwhen = \"30s\"\npause = { target = \"holder\", for = \"1s\" }",
-            "some.toml:2: the pause would begin at 30s, but all faults end at 30s",
+            "some.toml:2: the pause would start at 30s, but all faults are healed at 30s",
         ),
         (
             "[[fault]]\nwhen = \"20s\"\npause = { target = \"holder\", for = \"15s\" }",
-            "some.toml:2: the pause would last until 35s, but all faults end at 30s",
+            "some.toml:2: the pause would last until 35s, but all faults are healed at 30s",
         ),
         (
             "[[fault]]\nwhen = \"20s\"\npause = { target = \"holder\", for = \"ever\" }",
-            "some.toml:2: a pause that lasts for `ever` never heals; only a crash or a cut or a partition may",
+            "some.toml:2: a pause cannot have `for = \"ever\"`; only a crash or a cut or a \
+             partition can be permanent",
         ),
-        ("heal_at = \"0s\"", "some.toml:2: `heal_at` is zero, so no fault can strike"),
+        ("heal_at = \"0s\"", "some.toml:2: `heal_at` is zero, so no fault can be injected"),
         (
             "settle = \"20s\"",
-            "some.toml:2: `progress_within` is 30s, but a run lasts only 20s after the heal",
+            "some.toml:2: `progress_within` is 30s, but the run ends 20s after faults are healed",
         ),
     ];
     for (rest, expected) in complaints {
@@ -574,7 +568,7 @@ fn an_error_shows_its_place() {
     let handler =
         miette::GraphicalReportHandler::new_themed(miette::GraphicalTheme::unicode_nocolor());
     handler.render_report(&mut shown, &error).expect("a string takes it");
-    let expected = "  × some.toml:2: `clients` is 0, so nobody wants a lock
+    let expected = "  × some.toml:2: `clients` must not be 0
    ╭─[some.toml:2:11]
  1 │ name = \"some\"
  2 │ clients = 0
@@ -584,4 +578,17 @@ fn an_error_shows_its_place() {
   help: a scenario needs at least one client
 ";
     assert_eq!(shown, expected);
+}
+
+#[test]
+fn min_and_max_keys_are_aliases_of_the_original_spellings() {
+    let file = "name = 'some'\nmax_events = 70\nmax_memory = 9\n\
+                service_time = { exponential = { mean = '1ms', max = '4ms' } }\n\
+                [workload]\nhold = { min = '1s', max = '2s' }\n\
+                [network]\ndelay = { uniform = { min = '1ms', max = '9ms' } }\n";
+    let read = |text: &str| Scenario::from_toml("some.toml", text).expect("it is valid");
+    let scenario = read(file);
+    assert_eq!((scenario.most_events, scenario.most_memory), (70, 9));
+    assert_eq!(scenario.workload.hold.longest, Duration::from_secs(2));
+    assert_eq!(scenario, read(&file.replace("min", "least").replace("max", "most")));
 }

@@ -41,10 +41,10 @@ fn with_a_slow_client() -> Scenario {
 #[test]
 fn what_is_wrong_with_one_node_is_said_with_its_place() {
     let complaints = [
-        ("[client.4]\nhold = \"1s\"", "some.toml:2: there is no client 4: the scenario has 3"),
-        ("[client.first]\nhold = \"1s\"", "some.toml:2: `first` is no number of a client"),
-        ("[client.01]\nhold = \"1s\"", "some.toml:2: `01` is no number of a client"),
-        ("[server.0.lock]\nlease = \"1s\"", "some.toml:2: `0` is no number of a server"),
+        ("[client.4]\nhold = \"1s\"", "some.toml:2: client 4 does not exist: the scenario has 3"),
+        ("[client.first]\nhold = \"1s\"", "some.toml:2: `first` is not a valid client number"),
+        ("[client.01]\nhold = \"1s\"", "some.toml:2: `01` is not a valid client number"),
+        ("[server.0.lock]\nlease = \"1s\"", "some.toml:2: `0` is not a valid server number"),
         ("[client.1]\nlocks = 3", "some.toml:3: unknown key `locks`"),
         ("[client.1]\nreads = 101", "some.toml:3: `reads` is 101"),
         ("[client.1.lock]\nlease = \"soon\"", "some.toml:3: `lease` `soon` is not a duration"),
@@ -59,7 +59,7 @@ fn what_is_wrong_with_one_node_is_said_with_its_place() {
         ),
         (
             "[client.1.lock.redlock]\nservers = 3",
-            "some.toml:3: `servers` is one number for all nodes; set it in `[lock]`",
+            "some.toml:3: `servers` cannot be set per node; set it in `[lock]`",
         ),
     ];
     for (rest, expected) in complaints {

@@ -22,8 +22,9 @@ pub(super) fn answers(report: &Report, terminal: &Terminal) -> String {
         let tier = if danger.tier == Tier::Rare { " (rare)" } else { "" };
         let _ = writeln!(page, "  {letter}  {}{tier}", danger.name);
     }
-    let legend = "lost: an update was lost; lost*: not with a fence, which refuses old tokens. two: two worked at once, and \
-                  nothing was lost. waits: a client was not served. abort: a job was aborted. -: not tested.";
+    let legend = "lost: an update was lost. lost*: lost only without fencing. two: two clients worked at \
+         once, but no update was lost. waits: a client was not served. abort: a job was aborted. \
+         -: not tested.";
     let legend = terminal.paint(TextStyle::Dim, &terminal.wrap(legend, 0));
     let _ = writeln!(page, "\n{legend}\n");
     let heads = shown().map(|(letter, _)| letter.to_string());

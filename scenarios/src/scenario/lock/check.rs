@@ -61,7 +61,7 @@ pub(in crate::scenario) fn check_of_node(
     let (settings, places) = read(form, listed, locks, Strictness::Strict)?;
     let counts = |key: &&(String, String)| readers.iter().any(|lock| lock.servers_key == key.1);
     if let Some(key) = places.keys().find(counts) {
-        let text = format!("`{}` is one number for all nodes; set it in `[lock]`", key.1);
+        let text = format!("`{}` cannot be set per node; set it in `[lock]`", key.1);
         return Err(FormError::new(places[key].clone(), text));
     }
     read_by(side, &readers, &places)?;
@@ -83,9 +83,11 @@ fn read_by(side: Side, readers: &[&Description], places: &Places) -> Result<(), 
         };
         if let Some(lock) = readers.iter().filter(is_meant).find(is_of_others) {
             let other = if side == Side::Client { "server" } else { "client" };
-            let text =
-                format!("only {other}s of `{}` read `{key}`: here it would do nothing", lock.name);
-            let help = format!("set it in `[{other}.N.lock]`, or for all in `[lock]`");
+            let text = format!(
+                "`{key}` would have no effect here: only {other}s of `{}` read it",
+                lock.name
+            );
+            let help = format!("set it in `[{other}.N.lock]`, or for all nodes in `[lock]`");
             return Err(FormError::new(place.clone(), text).help(help));
         }
     }
@@ -174,12 +176,12 @@ fn known(
     let settings = meant.iter().flat_map(|lock| &lock.settings);
     let keys: BTreeSet<&str> = settings.map(|setting| setting.key.as_str()).collect();
     let text = match keys.is_empty() {
-        true => format!("unknown key `{name}`; there is nothing to set here"),
+        true => format!("unknown key `{name}`; no settings are available here"),
         false => names::unknown("key", name, keys),
     };
     let help = match meant[..] {
-        [lock] => format!("`list settings {}` shows what it can be set to", lock.name),
-        _ => "`list settings` shows what locks can be set to".to_owned(),
+        [lock] => format!("`list settings {}` shows the valid settings", lock.name),
+        _ => "`list settings` shows the valid settings of each lock".to_owned(),
     };
     Err(FormError::new(key.span(), text).help(help))
 }
@@ -216,8 +218,9 @@ fn named<'l>(
         return Err(FormError::new(name.span(), unknown_lock(text, known)));
     }
     if !named.iter().any(|lock| is_listed(lock, listed)) {
-        let wrong = FormError::new(name.span(), format!("this scenario is not for `{text}`"));
-        return Err(wrong.help("`protocols` lists the only locks that it is for"));
+        let wrong =
+            FormError::new(name.span(), format!("this scenario does not apply to `{text}`"));
+        return Err(wrong.help("it applies only to the locks in `protocols`"));
     }
     Ok(named)
 }
@@ -249,8 +252,8 @@ fn one(
                 have.join(", ")
             );
             let help = format!(
-                "set it in `[lock.NAME]` of a lock that has it, or name the locks that the \
-                 scenario is for with `protocols`; `list settings {}` shows what it has",
+                "set it in `[lock.NAME]` for a lock that has it, or restrict the scenario with \
+                 `protocols`; `list settings {}` shows the valid settings",
                 lock.name
             );
             Err(FormError::new(key.span(), text).help(help))
@@ -273,8 +276,8 @@ fn number_of_servers(
         lock.name,
         choose.join(", ")
     );
-    let help = "set `servers` in `[lock.NAME]` of a lock that can choose, or name the locks that \
-                the scenario is for with `protocols`";
+    let help = "set `servers` in `[lock.NAME]` for a lock that accepts it, or restrict the scenario with \
+         `protocols`";
     Err(FormError::new(servers.span(), text).help(help))
 }
 
@@ -290,8 +293,9 @@ fn servers_twice(
         Some((lock.servers_key, places.get(&(String::new(), lock.servers_key.to_owned()))?))
     });
     let Some((key, place)) = twice else { return Ok(()) };
-    let text = format!("`{key}` for all locks, and `servers` too, says how many servers there are");
-    let help = "leave one of them out, or set the number of one lock in `[lock.NAME]`";
+    let text =
+        format!("the number of servers is set twice: by `{key}` for all locks, and by `servers`");
+    let help = "remove one of them, or set the number for a single lock in `[lock.NAME]`";
     Err(FormError::new(place.clone(), text).help(help))
 }
 

@@ -241,3 +241,14 @@ fn a_ci_sees_them_in_the_suite_of_their_lock() {
     let bad = wrong.modelled().filter(|cell| cell.standing != CellAssessment::AsExpected);
     assert_eq!(bad.count(), 2);
 }
+
+#[test]
+fn model_cells_worded_by_another_version_are_accepted() {
+    let mut report = joined([sample::check("ttl")]);
+    let first = report.sampled().count();
+    for cell in &mut report.cells[first..] {
+        "other wording".clone_into(&mut cell.reason);
+        "other wording".clone_into(&mut cell.why);
+    }
+    assert_eq!(Report::from_json(&report.to_json()).as_ref(), Ok(&report));
+}
