@@ -251,20 +251,13 @@ fn depth_first<P: Protocol>(
     })
 }
 
-/// Monitors say when something was; here everything is at once.
-pub(crate) fn without_times(reason: &str) -> String {
-    [" (granted at 0.000 s)", " (first at 0.000 s)", " at 0.000 s"]
-        .iter()
-        .fold(reason.to_owned(), |text, time| text.replace(time, ""))
-}
-
 fn broken<P: Protocol>(
     model: &LockModel<P>,
     guarantee: Guarantee,
     way: &[SystemAction],
 ) -> CheckOutcome {
     let reason = match model.verdict(way, guarantee) {
-        Verdict::Broken { reason, .. } => without_times(&reason),
+        Verdict::Broken { reason, .. } => reason,
         other => format!("{other:?}"),
     };
     CheckOutcome::Broken { reason, story: tell(model, way), route: route(model, way) }

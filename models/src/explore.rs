@@ -5,7 +5,6 @@
 //! story line, and continues past a violation to show its consequences.
 
 use crate::action::SystemAction;
-use crate::check::without_times;
 use crate::search::shortest;
 use crate::state::{MessageSlot, SystemState};
 use crate::state_space::LockModel;
@@ -140,7 +139,7 @@ impl Explorer {
         let known = self.model.broken(state);
         let new = self.model.broken(&after).iter().filter(|guarantee| !known.contains(guarantee));
         let why = |guarantee: &Guarantee| match self.model.observer(&after).verdict(*guarantee) {
-            Verdict::Broken { reason, .. } => (*guarantee, without_times(&reason)),
+            Verdict::Broken { reason, .. } => (*guarantee, reason),
             _ => (*guarantee, String::new()),
         };
         let breaks = new.map(why).collect();

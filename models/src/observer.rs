@@ -8,8 +8,7 @@ use locklab_core::system::System;
 use locklab_core::time::Time;
 use std::time::Duration;
 
-/// Everything that happens happens at this time. Monitors tell times in their reasons and count
-/// durations for guarantees that nobody watches here; states must not differ by them.
+/// The time of every event, so that states do not differ by time. Monitors omit it from reasons.
 const NOW: Time = Time::ZERO;
 
 /// The state of an observer.

@@ -7,7 +7,6 @@
 //! per second.)
 
 use crate::action::SystemAction;
-use crate::check::without_times;
 use crate::cuts::Bound;
 use crate::state_space::LockModel;
 use crate::story::{StoryStep, tell};
@@ -109,7 +108,7 @@ pub fn walk<P: Protocol>(
         walked.longest = walked.longest.max(way.len());
         if let Some(guarantee) = broken {
             let reason = match model.verdict(&way, guarantee) {
-                Verdict::Broken { reason, .. } => without_times(&reason),
+                Verdict::Broken { reason, .. } => reason,
                 other => format!("{other:?}"),
             };
             let story = tell(&model, &way);

@@ -104,7 +104,7 @@ fn the_story_shows_the_lost_update_with_requests_and_stderr() {
     let project =
         Project::new(r#"while read -r it; do echo busy >&2; echo "$it"; done | $0 adapter"#);
     let story = project.run("run pause.toml --adapter small", 1);
-    assert_contains(&story, &["take L1 c1-1 1000", "stderr: busy", "overwrote version"]);
+    assert_contains(&story, &["take L1 c1-1 1000", "stderr: busy", "overwriting version"]);
 }
 
 #[test]

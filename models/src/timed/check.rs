@@ -2,7 +2,6 @@
 
 use super::model::TimedModel;
 use super::story::{TimedStep, tell};
-use crate::check::without_times;
 use crate::cuts::Bound;
 use crate::route::{RouteStep, route};
 use crate::search::{SearchProgress, shortest_while};
@@ -74,7 +73,7 @@ pub fn check(
     let idle = if found.exhausted { model.not_exercised() } else { Vec::new() };
     let broken = found.broken.map(|(guarantee, way)| {
         let reason = match model.verdict(&way, guarantee) {
-            Verdict::Broken { reason, .. } => without_times(&reason),
+            Verdict::Broken { reason, .. } => reason,
             other => format!("{other:?}"),
         };
         Violation { guarantee, reason, story: tell(&model, &way), route: route(&model, &way) }

@@ -112,7 +112,7 @@ fn ttl_is_not_exclusive_when_its_holder_pauses() {
     );
     assert_eq!(
         reason(&report, Guarantee::MutualExclusion),
-        "c2 was granted L1 while c1 still believed that it held it"
+        "c2 was granted L1 while c1 still believed it held the lock"
     );
 }
 

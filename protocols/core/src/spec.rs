@@ -1,42 +1,49 @@
-//! The specification: the guarantees of a lock, and the monitors that watch them.
+//! The specification: the guarantees of a lock, and the monitors that check them.
 //!
-//! A lock is judged in three views at once. The *servers* keep an account of its owners
-//! ([`GrantExclusion`](crate::contract::Guarantee::GrantExclusion), [`LeaseKept`](crate::contract::Guarantee::LeaseKept)). The
-//! *holders* act on what they believe ([`MutualExclusion`](crate::contract::Guarantee::MutualExclusion)), which is
-//! what was true when they last heard from a server. And something happens to the *data*
-//! ([`FencedWrites`](crate::contract::Guarantee::FencedWrites), [`OwnerServed`](crate::contract::Guarantee::OwnerServed),
-//! [`NoLostUpdate`](crate::contract::Guarantee::NoLostUpdate)), or is done again
-//! ([`NoDoubleRun`](crate::contract::Guarantee::NoDoubleRun)). The
-//! views can disagree, and that is the finding: a holder that pauses for longer than its lease is
-//! wrong while its servers are right, and whether any data is lost then depends on a fence at the
-//! storage; a failover that forgets a lock is wrong in all three.
+//! A lock is checked from three viewpoints:
 //!
-//! The other guarantees are about the tokens that a fence needs
-//! ([`TokenOrder`](crate::contract::Guarantee::TokenOrder)), the service that clients wait for
-//! ([`Progress`](crate::contract::Guarantee::Progress), [`DeadlockFree`](crate::contract::Guarantee::DeadlockFree)), and the history
-//! of operations as a whole ([`Linearizable`](crate::contract::Guarantee::Linearizable), see [`linearizable`]).
+//! - The *servers* record who owns it
+//!   ([`GrantExclusion`](crate::contract::Guarantee::GrantExclusion),
+//!   [`LeaseKept`](crate::contract::Guarantee::LeaseKept)).
+//! - The *holders* act on the last response that they received
+//!   ([`MutualExclusion`](crate::contract::Guarantee::MutualExclusion)).
+//! - The *data* is read and written ([`FencedWrites`](crate::contract::Guarantee::FencedWrites),
+//!   [`OwnerServed`](crate::contract::Guarantee::OwnerServed),
+//!   [`NoLostUpdate`](crate::contract::Guarantee::NoLostUpdate)), and jobs are run
+//!   ([`NoDoubleRun`](crate::contract::Guarantee::NoDoubleRun)).
 //!
-//! # How a run is judged
+//! These can disagree. A holder that pauses beyond its lease is wrong while the servers are right,
+//! and whether an update is lost then depends on fencing. A failover that loses a lock is wrong
+//! from all three viewpoints.
 //!
-//! [`Monitors`] consumes the stream of [observations](crate::contract::Observation), event by
-//! event, and keeps the first break of each guarantee, with its time and a reason in plain words.
-//! The memory of the monitors grows with the number of clients and locks, not with the length of
-//! the run, and equal streams make equal monitors with equal hashes: a simulator feeds them every
-//! event, and a model checker carries them in its state.
+//! The remaining guarantees cover fencing tokens
+//! ([`TokenOrder`](crate::contract::Guarantee::TokenOrder)), liveness
+//! ([`Progress`](crate::contract::Guarantee::Progress),
+//! [`DeadlockFree`](crate::contract::Guarantee::DeadlockFree)) and the history as a whole
+//! ([`Linearizable`](crate::contract::Guarantee::Linearizable); see [`linearizable`]).
 //!
-//! # How to read a verdict
+//! # How a run is checked
 //!
-//! [`Held`](Verdict::Held) means that the run put the guarantee to the test and it did not break.
-//! A run in which one client was alone says nothing about exclusion; such a guarantee is
-//! [`NotExercised`](Verdict::NotExercised), and the reason says what did not happen.
-//! [`Unknown`](Verdict::Unknown) means that the check could not decide. Neither of the two ever
-//! counts as held. [`Broken`](Verdict::Broken) says that a guarantee broke, not whose fault it is:
-//! that depends on what the protocol [promises](crate::contract::Promise), and under which
-//! assumptions.
+//! [`Monitors`] consumes [observations](crate::contract::Observation) one at a time and records the
+//! first violation of each guarantee, with its time and reason. Its memory use grows with the
+//! number of clients and locks, not with the length of the run. Equal streams produce equal
+//! monitors with equal hashes, so the model checker can include them in its state.
+//!
+//! # Verdicts
+//!
+//! - [`Held`](Verdict::Held): the run exercised the guarantee and did not violate it.
+//! - [`NotExercised`](Verdict::NotExercised): the run could not have violated it, for example
+//!   because only one client used the lock. The reason states what was missing.
+//! - [`Unknown`](Verdict::Unknown): the check was inconclusive.
+//! - [`Broken`](Verdict::Broken): the guarantee was violated. Whether that is a bug depends on what
+//!   the protocol [promises](crate::contract::Promise) and under which assumptions.
+//!
+//! Neither `NotExercised` nor `Unknown` ever counts as held.
 
 pub mod linearizable;
 
 mod agreement;
+mod at;
 mod deadlock_free;
 mod fenced_writes;
 mod goal;

@@ -54,31 +54,32 @@ impl Default for ModelReport {
 pub struct CheckedConfiguration {
     /// The protocol.
     pub protocol: String,
-    /// Servers, clients, storage, crashes, and where the search begins if that is not the start.
+    /// The servers, clients, storage, crashes and any prelude. Identifies the configuration in
+    /// baselines.
     pub about: String,
     /// The bounds of the search.
     pub bounds: String,
-    /// The bounds that forbade a move, with how often.
+    /// The bounds that pruned steps, with counts.
     pub cuts: Vec<BoundHits>,
-    /// The number of different states that the last search has seen.
+    /// The number of distinct states in the last search.
     pub states: u64,
-    /// The number of states that it has made.
+    /// The number of states generated.
     pub generated: u64,
-    /// One for each guarantee that was watched.
+    /// One entry per monitored guarantee.
     pub guarantees: Vec<CheckedGuarantee>,
-    /// The goals that the search did not reach: with one of these, it proved nothing.
+    /// The goals that the search did not reach. If there are any, it proves nothing.
     pub missed: Vec<String>,
-    /// States that the search was to find.
+    /// States that the search was required to reach.
     pub landmarks: Vec<CheckedLandmark>,
 }
 
-/// The number of moves that a bound forbade.
+/// How many steps a bound pruned.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BoundHits {
     /// The bound.
     pub bound: String,
-    /// The number of moves that it forbade.
+    /// The number of pruned steps.
     pub moves: u64,
 }
 
@@ -86,13 +87,13 @@ pub struct BoundHits {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum CheckVerdict {
-    /// No run within the bounds breaks it, and some run puts it to the test.
+    /// It holds in every run within the bounds, and at least one run exercises it.
     Exhausted,
-    /// A run breaks it.
+    /// A run violates it.
     Broken,
-    /// The search stopped before it had seen everything.
+    /// The search did not finish.
     Unknown,
-    /// No run within the bounds puts it to the test.
+    /// No run within the bounds exercises it.
     NotExercised,
 }
 
@@ -106,24 +107,24 @@ pub struct CheckedGuarantee {
     pub verdict: CheckVerdict,
     /// The expected verdict.
     pub expected: CheckVerdict,
-    /// The events that would have put it to a harder test, if a bound had allowed any.
+    /// Events that the bounds excluded, and that would have exercised it further.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub untried: Vec<String>,
-    /// The reason of the break, or of its never being put to the test, in the words of its monitor.
+    /// The monitor's reason why it was violated or not exercised.
     pub reason: Option<String>,
-    /// The moves of a run that breaks it.
+    /// The steps of a counterexample.
     pub story: Vec<String>,
 }
 
-/// A state that the search was to find.
+/// A state that the search was required to reach.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CheckedLandmark {
-    /// In a few words.
+    /// A short description.
     pub name: String,
-    /// True if it found it.
+    /// Whether the search reached it.
     pub found: bool,
-    /// The moves of a shortest run to it, if the search knows one.
+    /// The steps of a shortest path to it, if known.
     pub story: Vec<String>,
 }
 

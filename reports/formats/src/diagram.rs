@@ -25,7 +25,7 @@ use locklab_scenarios::story::StoryLine;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A run, or a part of it, as a space-time diagram. Moments are nanoseconds of simulated time.
+/// A run, or part of one, as a space-time diagram. Times are simulated nanoseconds.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Diagram {
@@ -35,30 +35,28 @@ pub struct Diagram {
     pub to: u64,
     /// The end of the run.
     pub run_end: u64,
-    /// The lines of the story that are its rows: from this one, counted from 0, up to that one
-    /// without it.
+    /// The zero-based, half-open range of story lines that form its rows.
     pub lines: (usize, usize),
     /// The nodes, one lane each: clients, servers, the storage.
     pub lanes: Vec<String>,
-    /// The number of nodes without a lane, because nothing that is shown happens to them.
+    /// The number of nodes omitted because no displayed event involves them.
     pub lanes_left_out: usize,
     /// The messages, in the order in which they were sent.
     pub messages: Vec<Arrow>,
-    /// The number of messages of its time that are not shown.
+    /// The number of messages in this period that are not shown.
     pub messages_left_out: usize,
-    /// The clients that believed to hold a lock, and when.
+    /// The intervals in which clients believed they held a lock.
     pub beliefs: Vec<Bar>,
-    /// The owners of locks by the account of the servers, and when.
+    /// The intervals of server-side ownership.
     pub accounts: Vec<Bar>,
-    /// The things that were wrong, and their places.
+    /// The intervals in which faults were active.
     pub bands: Vec<Band>,
-    /// The tokens that were shown at grants and at the storage.
+    /// The tokens of grants and storage operations.
     pub tokens: Vec<TokenLabel>,
-    /// The servers that led others, and when; left out if there were none.
+    /// The intervals in which servers were leaders; omitted if empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leaders: Vec<LeaderBar>,
-    /// The leases and sessions that servers ended because their time was over; left out if there were
-    /// none.
+    /// The leases and sessions that expired; omitted if empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub endings: Vec<LeaseEnding>,
 }
@@ -71,33 +69,33 @@ pub struct Arrow {
     pub from: usize,
     /// The lane of its receiver.
     pub to: usize,
-    /// The moment of sending.
+    /// When it was sent.
     pub sent: u64,
-    /// The moment at which it was handed to its receiver; `null` if it never was.
+    /// When it was delivered; `null` if it never was.
     pub arrived: Option<u64>,
-    /// Its fate.
+    /// What happened to it.
     pub fate: ArrowFate,
-    /// Its subject.
+    /// A summary of its content.
     pub text: String,
 }
 
-/// The fate of a message.
+/// What happened to a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ArrowFate {
-    /// It was handed to its receiver.
+    /// It was delivered.
     Delivered,
-    /// It was handed to its receiver once more.
+    /// It was delivered as a duplicate.
     Copy,
-    /// It was lost by chance.
+    /// It was lost at random.
     Lost,
     /// Its link was cut.
     Cut,
-    /// It was on its way and never handed over: its receiver was dead, or the run ended.
+    /// It was never delivered because its receiver was down or the run ended.
     Undelivered,
 }
 
-/// A span in which a client believed that it held a lock, or owned it by the servers' account.
+/// An interval in which a client believed it held a lock, or was its server-side owner.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Bar {
@@ -105,69 +103,69 @@ pub struct Bar {
     pub lane: usize,
     /// The lock.
     pub lock: String,
-    /// From when on.
+    /// The start.
     pub from: u64,
-    /// Until when.
+    /// The end.
     pub to: u64,
-    /// With which token, where there is one.
+    /// The fencing token, if any.
     pub token: Option<u64>,
-    /// The way it ended: `released`, `lost`, `crashed`, `expired`, `forgotten` or, at the end of
-    /// the run, `open`.
+    /// How it ended: `released`, `lost`, `crashed`, `expired`, `forgotten`, or `open` at the end of
+    /// the run.
     pub end: String,
 }
 
-/// A span in which something was wrong.
+/// An interval in which a fault was active.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Band {
-    /// The nodes that it concerns.
+    /// The affected lanes.
     pub lanes: Vec<usize>,
     /// The kind of the fault: `pause` and `crash` for what happened to one node, otherwise the
     /// name of the fault.
     pub kind: String,
-    /// From when on.
+    /// The start.
     pub from: u64,
-    /// Until when.
+    /// The end.
     pub to: u64,
-    /// In words.
+    /// A description.
     pub text: String,
 }
 
-/// A token, shown.
+/// A label for a token.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TokenLabel {
     /// The lane in which it was seen.
     pub lane: usize,
-    /// The moment.
+    /// When it happened.
     pub at: u64,
     /// The token; `null` for an operation without one.
     pub token: Option<u64>,
     /// The client whose operation it was.
     pub owner: String,
-    /// The occasion on which it was shown: `granted`, `read`, `written` or `refused`.
+    /// The operation: `granted`, `read`, `written` or `refused`.
     pub what: String,
 }
 
-/// A span in which a server led the others, by its own belief.
+/// An interval in which a server believed it was the leader.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LeaderBar {
     /// The lane of the server.
     pub lane: usize,
-    /// From when on.
+    /// The start.
     pub from: u64,
-    /// Until when.
+    /// The end.
     pub to: u64,
 }
 
-/// The moment at which a server ended the lease or the session of an owner.
+/// The expiry of an owner's lease or session on a server.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LeaseEnding {
     /// The lane of the server.
     pub lane: usize,
-    /// The moment.
+    /// When it happened.
     pub at: u64,
     /// The lane of the client that was the owner.
     pub owner: usize,

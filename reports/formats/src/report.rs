@@ -50,56 +50,54 @@ pub struct Report {
     pub schema: String,
     /// The version of Locklab that made it.
     pub version: String,
-    /// With which seeds every pair of a protocol and a scenario was run.
+    /// The seeds on which each lock was run in each scenario.
     pub seeds: Seeds,
-    /// Of which whole this is a part; left out of a whole.
+    /// Which shard this is; omitted for a full report.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shard: Option<ReportShard>,
-    /// How far it came, if it was stopped before all runs were made; left out of one that was not.
+    /// The progress of an interrupted comparison; omitted if it completed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partial: Option<ReportPartial>,
     /// The protocols, in the order of reports.
     pub protocols: Vec<ReportProtocol>,
     /// The scenarios, in the order of reports.
     pub scenarios: Vec<ReportScenario>,
-    /// The protocols that did not meet a scenario, for it is not for them; left out if there are
-    /// none.
+    /// The locks that were skipped because a scenario does not apply to them; omitted if empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_run: Vec<ReportNotRun>,
     /// One for each guarantee of each protocol in each scenario.
     pub cells: Vec<ReportCell>,
     /// One for each protocol in each scenario.
     pub measures: Vec<ReportMeasures>,
-    /// One for each run that a cell names as the first that broke it.
+    /// One entry for each run that is a cell's first violation.
     pub failures: Vec<ReportFailure>,
-    /// One for each configuration in which the model checker looked, if that joined the report;
-    /// left out without.
+    /// One entry per model-checked configuration; omitted if empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<CheckedConfiguration>,
 }
 
-/// A part of a comparison that is run in parts.
+/// A shard of a comparison.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportShard {
-    /// The number of the part, counted from 1.
+    /// The shard number, starting at 1.
     pub number: u64,
-    /// Of how many.
+    /// The total number of shards.
     pub of: u64,
-    /// The seeds of the whole.
+    /// The seeds of the full comparison.
     pub whole: Seeds,
 }
 
-/// How far a comparison came that was stopped.
+/// The progress of an interrupted comparison.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportPartial {
-    /// The number of runs that were made.
+    /// The number of completed runs.
     pub runs: u64,
-    /// The number of runs that were asked for.
+    /// The number of requested runs.
     pub of_runs: u64,
-    /// The number of pairs of a protocol and a scenario that were asked for. Those of which no run
-    /// was made are left out of the report.
+    /// The number of requested lock-scenario pairs. Pairs without any completed run are omitted
+    /// from the report.
     pub of_pairs: u64,
 }
 
@@ -170,7 +168,7 @@ impl Report {
         self
     }
 
-    /// The number of runs that were made.
+    /// The number of completed runs.
     pub fn runs(&self) -> u64 {
         self.measures.iter().fold(0, |runs, row| runs.saturating_add(row.runs))
     }

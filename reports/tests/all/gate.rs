@@ -122,7 +122,7 @@ fn bad_input_gets_one_clear_message() {
     std::fs::write(&path, &known[..known.len() / 2]).expect("written");
     refused(&GATE, "`baseline.json` is not a baseline: it is cut short: ");
     std::fs::write(&path, [0xff, 0xfe, 0]).expect("written");
-    refused(&GATE, "`baseline.json`: it is no text");
+    refused(&GATE, "`baseline.json`: not a text file");
 }
 
 #[test]

@@ -30,7 +30,7 @@ fn parts(folder: &Path, seeds: &str, of: u64) -> Vec<String> {
     let part = |number: u64| {
         let (name, shard) = (format!("part-{number}-{of}.json"), format!("{number}/{of}"));
         let output = locklab_in(folder, &compare(seeds, &name, &["--shard", &shard]));
-        assert_eq!(output.status.code(), Some(0), "a part is not judged");
+        assert_eq!(output.status.code(), Some(0), "a part was not checked");
         name
     };
     (1..=of).map(part).collect()

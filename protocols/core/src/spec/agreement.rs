@@ -1,9 +1,9 @@
-//! `agreement`: the protocol's own invariants, looked at after every step of a server.
+//! `agreement`: protocol-specific invariants, checked after every server step.
 //!
-//! What must be agreed on differs from protocol to protocol (the outcome of a transaction, the
-//! leader of a term, the entry at an index), so a protocol says it itself, over the states of its
-//! live servers: [`Protocol::agreement`]. What two servers said at different times, one of them
-//! perhaps dead by now, must agree too; for that it is lent [`Facts`], which remember.
+//! What servers must agree on depends on the protocol: the outcome of a transaction, the leader of
+//! a term, the entry at an index. Each protocol checks the state of its running servers in
+//! [`Protocol::agreement`]. It can use [`Facts`] to compare with earlier states, including those of
+//! servers that have since crashed.
 
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
@@ -23,8 +23,8 @@ pub(super) struct Agreement {
 impl Watches for Agreement {
     const ABOUT: About = About {
         name: "agreement",
-        sentence: "servers never contradict each other on what the protocol decides",
-        shared: "the same",
+        sentence: "servers never disagree on a decided value",
+        shared: "unchanged",
         letter: 'A',
         heading: "agree-\nment",
     };
@@ -50,7 +50,7 @@ impl Monitor for Agreement {
     }
 
     fn verdict(&self, _: Time, _: &RunState) -> Verdict {
-        let idle = "there was nothing that its servers had to agree on";
+        let idle = "the servers had nothing to agree on";
         self.first_break.verdict_unless((!self.kept).then_some(idle))
     }
 }

@@ -1,21 +1,20 @@
-//! `deadlock-free`: clients that take several locks never wait in a circle.
+//! `deadlock-free`: clients that acquire several locks never wait for each other in a cycle.
 //!
-//! A client that holds one lock and wants another waits for the holder of the other. A holder
-//! blocks it only if the servers' account agrees: a holder whose lease is gone blocks no client. A
-//! client that is refused, keeps its locks and asks again waits just like a client in a queue;
-//! whether a lock queues or refuses makes no difference here.
+//! A client that holds one lock and requests another waits for that lock's holder. The holder
+//! blocks it only if the servers still record it as the owner, so a holder with an expired lease
+//! blocks no client. A client that is denied, keeps its locks and retries counts as waiting, just
+//! like a queued client.
 //!
-//! A holder whose mode goes with the one that a client asks for is not in its way either. Of semaphores
-//! nothing is said: whoever gives back any of the permits ends the wait.
+//! A holder whose mode is compatible with the requested mode does not block the request. Semaphores
+//! are not checked, because releasing any permit ends the wait.
 //!
-//! A set of locks that is granted piece by piece can deadlock before any client holds a lock:
-//! attempts that have one piece wait at a server for another. Only the servers see this, so they
-//! report their queues ([`Event::Queue`]), and a circle through the queues of all servers is a
-//! deadlock too.
+//! A lock set that is granted piece by piece can deadlock before any client holds a lock. Only the
+//! servers can see this, so they report their queues ([`Event::Queue`]), and a cycle through these
+//! queues also counts as a deadlock.
 //!
-//! A circle among clients can close when a client begins to wait, when a client that waits for one
-//! lock is granted another, and when the servers' account changes. The search for one starts only
-//! after some client has waited for a lock while it held another.
+//! A cycle can form when a client starts waiting, when a waiting client is granted another lock, or
+//! when server-side ownership changes. Cycle detection starts only after some client has waited for
+//! a lock while holding another.
 
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::{ClientRecord, RunState};
@@ -211,7 +210,7 @@ fn describe(path: &[(ClientId, LockId)]) -> String {
 fn describe_lines(path: &[(ServerId, QueueEntry)]) -> String {
     let links = path.iter().map(|(server, QueueEntry { waiter, lock, holder })| {
         let (waiter, holder) = (waiter.owner, holder.owner);
-        format!("{waiter} waits for {lock} at {server}, which {holder} has there")
+        format!("{waiter} waits for {lock} at {server}, where {holder} owns it")
     });
     links.collect::<Vec<_>>().join("; ")
 }
@@ -219,8 +218,9 @@ fn describe_lines(path: &[(ServerId, QueueEntry)]) -> String {
 impl Watches for DeadlockFree {
     const ABOUT: About = About {
         name: "deadlock-free",
-        sentence: "clients that take several locks never wait in a circle",
-        shared: "who may have the lock beside its holder does not wait for that one; of semaphores nothing is said",
+        sentence: "clients that acquire several locks never wait for each other in a cycle",
+        shared: "a client does not wait for a holder whose mode is compatible with its own; \
+             semaphores are not checked",
         letter: 'D',
         heading: "deadlock\n-free",
     };
@@ -264,7 +264,7 @@ impl Monitor for DeadlockFree {
 
     fn verdict(&self, _: Time, _: &RunState) -> Verdict {
         let idle = (!self.entangled && !self.chained)
-            .then_some("no client waited for a lock while it held another");
+            .then_some("no client waited for a lock while holding another");
         self.broken.verdict_unless(idle)
     }
 }

@@ -1,10 +1,10 @@
-//! `fenced-writes`: the storage never applies an operation with a token smaller than one that it
-//! has applied, nor one token from two owners.
+//! `fenced-writes`: the storage never applies an operation whose token is smaller than one that it
+//! has already applied, and never accepts the same token from two owners.
 //!
-//! This is the data's view, as far as tokens go. It judges the operations that the storage applied
-//! by their tokens, across its restarts too; a storage that checks no tokens is judged by those
-//! that came with its writes.
+//! The monitor checks the tokens of all applied operations, including across storage restarts. For
+//! unfenced storage it uses the tokens that were sent with the writes.
 
+use super::at::At;
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
@@ -43,15 +43,17 @@ impl FencedWrites {
             Ordering::Equal if !self.broken.is_set() => self.broken.set(
                 at,
                 format!(
-                    "the storage applied an operation of {owner} on {lock} with token {token}, \
-                     with which {by} had come at {since}"
+                    "the storage applied {owner}'s operation on {lock} with token {token}, which \
+                     {by} had already used{since}",
+                    since = At(since)
                 ),
             ),
             Ordering::Less if !self.broken.is_set() => self.broken.set(
                 at,
                 format!(
-                    "the storage applied an operation of {owner} on {lock} with token {token} \
-                     after one of {by} with token {known} (first at {since})"
+                    "the storage applied {owner}'s operation on {lock} with token {token} after \
+                     {by}'s with token {known}{times}",
+                    times = At(at).details(format!(" (first at {since})"))
                 ),
             ),
             _ => {}
@@ -63,7 +65,7 @@ impl Watches for FencedWrites {
     const ABOUT: About = About {
         name: "fenced-writes",
         sentence: "the storage never applies an older token after a newer one",
-        shared: "writers have tokens; a reader that has none is not judged",
+        shared: "writers must have tokens; readers without one are not checked",
         letter: 'F',
         heading: "fenced-\nwrites",
     };
@@ -95,9 +97,9 @@ impl Monitor for FencedWrites {
     fn verdict(&self, _: Time, _: &RunState) -> Verdict {
         let idle = match (self.contended, self.tokens, self.bare_writes) {
             (true, ..) => None,
-            (_, true, _) => Some("no resource had operations with tokens of two owners applied"),
+            (_, true, _) => Some("no resource was accessed with the tokens of two owners"),
             (_, _, true) => Some("its grants carry no token"),
-            _ => Some("the storage applied nothing with a token"),
+            _ => Some("the storage applied no operation with a token"),
         };
         self.broken.verdict_unless(idle)
     }
@@ -114,8 +116,8 @@ mod tests {
             History::new().at(11_000).writes(2, 1, 34, (0, 1)).at(16_000).writes(1, 1, 33, (0, 2));
         assert_eq!(
             history.break_of(FencedWrites::default()),
-            "16.000 s: the storage applied an operation of c1 on L1 with token 33 after one of \
-             c2 with token 34 (first at 11.000 s)"
+            "16.000 s: the storage applied c1's operation on L1 with token 33 after c2's with \
+             token 34 (first at 11.000 s)"
         );
     }
 
@@ -132,8 +134,8 @@ mod tests {
         let history = History::new().writes(1, 1, 34, (0, 1)).at(5).writes(2, 1, 34, (1, 2));
         assert_eq!(
             history.break_of(FencedWrites::default()),
-            "0.005 s: the storage applied an operation of c2 on L1 with token 34, with which c1 \
-             had come at 0.000 s"
+            "0.005 s: the storage applied c2's operation on L1 with token 34, which c1 had \
+             already used at 0.000 s"
         );
     }
 
@@ -158,7 +160,7 @@ mod tests {
             History::new().reads(1, 1, None).writes(1, 1, None, (0, 1)).writes(2, 1, None, (1, 2));
         assert_eq!(reason(bare), "its grants carry no token");
         let reads = History::new().reads(1, 1, None);
-        assert_eq!(reason(reads), "the storage applied nothing with a token");
+        assert_eq!(reason(reads), "the storage applied no operation with a token");
         let alone =
             History::new().writes(1, 1, 1, (0, 1)).writes(1, 1, 2, (1, 2)).writes(2, 2, 1, (0, 1));
         assert!(is_idle(&alone.judge(FencedWrites::default())));

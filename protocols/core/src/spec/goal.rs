@@ -1,4 +1,4 @@
-//! Goals: events that must happen in some runs, so that a green run has tested something.
+//! Coverage goals: events that must occur in some run for a passing result to be meaningful.
 
 #[cfg(test)]
 mod tests;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// Something that a run should reach.
+/// A coverage goal: a situation that a run should reach.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Goal {
@@ -17,25 +17,25 @@ pub enum Goal {
     Granted,
     /// Two clients want the same lock at once.
     Contention,
-    /// The servers end a lease.
+    /// The servers expire a lease.
     LeaseExpired,
-    /// The servers end a lease whose owner lives and still believes in it.
+    /// The servers expire a lease whose holder is running and still relies on it.
     LeaseExpiredUnderHolder,
-    /// A client is told that it lost its lock.
+    /// A client is notified that it lost its lock.
     LossTold,
-    /// A client is refused a lock.
+    /// A client is denied a lock.
     Refused,
-    /// A client cannot tell whether its acquire or release took effect.
+    /// The outcome of a client's acquire or release is unknown.
     UnknownOutcome,
-    /// The storage refuses a read or a write with an old token.
+    /// The storage rejects a read or write with a stale token.
     StaleRejected,
-    /// The storage refuses a write with an old token.
+    /// The storage rejects a write with a stale token.
     StaleWriteRejected,
-    /// A client dies while it holds a lock.
+    /// A client crashes while holding a lock.
     HolderCrashed,
     /// A client is paused while it holds a lock.
     HolderPaused,
-    /// A client asks for a lock while it holds another.
+    /// A client requests a lock while holding another.
     HoldsAndWaits,
 }
 
@@ -56,7 +56,7 @@ impl Goal {
         Self::HoldsAndWaits,
     ];
 
-    /// Returns the name by which reports and scenario files know the goal.
+    /// Returns the goal's name in reports and scenario files.
     pub fn name(self) -> &'static str {
         match self {
             Self::Granted => "granted",
@@ -78,17 +78,19 @@ impl Goal {
     pub fn about(self) -> &'static str {
         match self {
             Self::Granted => "a client is granted a lock",
-            Self::Contention => "two clients want one lock at once",
-            Self::LeaseExpired => "the servers end a lease",
-            Self::LeaseExpiredUnderHolder => "the servers end a lease that its owner believes in",
-            Self::LossTold => "a client is told that it lost its lock",
-            Self::Refused => "a client is refused a lock",
-            Self::UnknownOutcome => "a client cannot tell whether its operation took effect",
-            Self::StaleRejected => "the storage refuses an operation with an old token",
-            Self::StaleWriteRejected => "the storage refuses a write with an old token",
-            Self::HolderCrashed => "a client dies while it holds a lock",
-            Self::HolderPaused => "a client stands still while it holds a lock",
-            Self::HoldsAndWaits => "a client asks for a lock while it holds another",
+            Self::Contention => "two clients contend for a lock",
+            Self::LeaseExpired => "the servers expire a lease",
+            Self::LeaseExpiredUnderHolder => {
+                "the servers expire a lease that its holder still relies on"
+            }
+            Self::LossTold => "a client is notified that it lost its lock",
+            Self::Refused => "a client is denied a lock",
+            Self::UnknownOutcome => "the outcome of a client's operation is unknown",
+            Self::StaleRejected => "the storage rejects an operation with a stale token",
+            Self::StaleWriteRejected => "the storage rejects a write with a stale token",
+            Self::HolderCrashed => "a client crashes while holding a lock",
+            Self::HolderPaused => "a client pauses while holding a lock",
+            Self::HoldsAndWaits => "a client requests a lock while holding another",
         }
     }
 }

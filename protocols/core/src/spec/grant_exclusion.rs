@@ -1,12 +1,13 @@
-//! `grant-exclusion`: by the servers' own account clients that exclude each other never own a lock at
-//! once.
+//! `grant-exclusion`: the servers never record conflicting clients as simultaneous owners of a
+//! lock.
 //!
-//! This is the servers' view. It says nothing about the beliefs of clients: when it holds and
-//! `mutual-exclusion` breaks, the servers were right and a holder was wrong.
+//! This is the servers' viewpoint and ignores what clients believe. If it holds while
+//! `mutual-exclusion` is violated, the servers were right and a holder was wrong.
 //!
-//! Any two clients exclude each other at a plain lock; at one with modes those whose modes do not go
-//! together; and at a semaphore all that come when no permit is left.
+//! Any two clients conflict on a plain lock. On a lock with modes, they conflict if their modes are
+//! incompatible; on a semaphore, if no permit is left.
 
+use super::at::At;
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
@@ -52,7 +53,10 @@ impl GrantExclusion {
                 Sharing::Alone | Sharing::Permits(_) => owner.to_string(),
             };
             let names = owners.map(name).collect::<Vec<_>>().join(" and ");
-            let reason = format!("the servers say at {at} that {lock} is owned by {names} at once");
+            let reason = format!(
+                "the servers record {names} as simultaneous owners of {lock}{at}",
+                at = At(at)
+            );
             self.broken.set(at, reason);
         }
     }
@@ -61,8 +65,8 @@ impl GrantExclusion {
 impl Watches for GrantExclusion {
     const ABOUT: About = About {
         name: "grant-exclusion",
-        sentence: "by the servers' account, clients that exclude each other never own a lock at once",
-        shared: "two exclude each other if their modes do not go together, or if the last permit is taken",
+        sentence: "the servers never grant a lock to conflicting owners at the same time",
+        shared: "two clients conflict if their modes are incompatible or no permit is left",
         letter: 'G',
         heading: "grant-\nexclu-\nsion",
     };
@@ -93,7 +97,7 @@ impl Monitor for GrantExclusion {
     fn verdict(&self, _: Time, run: &RunState) -> Verdict {
         let has_owner = || self.first.iter().any(|(_, first)| first.is_some());
         let exercised = self.contended || run.keeps_standby_out() && has_owner();
-        let idle = (!exercised).then_some("no server told that a lock changed hands");
+        let idle = (!exercised).then_some("no server reported a change of owner");
         self.broken.verdict_unless(idle)
     }
 }
@@ -108,7 +112,7 @@ mod tests {
         let history = History::new().owners(1, [1]).at(12).owners(1, [1, 2]);
         assert_eq!(
             history.break_of(GrantExclusion::default()),
-            "0.012 s: the servers say at 0.012 s that L1 is owned by c1 and c2 at once"
+            "0.012 s: the servers record c1 and c2 as simultaneous owners of L1 at 0.012 s"
         );
     }
 

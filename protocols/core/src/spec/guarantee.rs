@@ -1,5 +1,4 @@
-//! The names and descriptions of the guarantees, as reports, scenarios and the command line use
-//! them.
+//! Names and descriptions of the guarantees, as used in reports, scenarios and the command line.
 
 use super::monitor::{About, Watches};
 use crate::contract::{Guarantee, with_guarantees};
@@ -77,7 +76,7 @@ mod tests {
         );
         assert!(Guarantee::Linearizable.about().contains("sequential"));
         assert!(Guarantee::ALL.iter().all(|one| !one.about_sharing().is_empty()));
-        assert!(Guarantee::Progress.about_sharing().contains("a writer is granted"));
+        assert!(Guarantee::Progress.about_sharing().contains("readers must not starve a writer"));
         assert_eq!(Guarantee::named("no-such-guarantee"), None);
     }
 

@@ -1,29 +1,30 @@
-//! `lease-kept`: a lease that its owner renews in time is not taken away.
+//! `lease-kept`: a lease that is renewed in time is not revoked.
 //!
-//! Two ways to break it:
+//! It can be violated in two ways:
 //!
-//! 1. The servers' account drops an owner that still believes that it holds the lock. Nothing
-//!    excuses that before its lease is over, nor for a lock that is granted without end. When the
-//!    lease is over, the owner itself is to blame if its lock does not renew, or if it was in
-//!    trouble (paused, or touched by a fault) in the last half of the lease: every lock that renews
-//!    does so after about a third of its lease, so half a lease without trouble is enough.
-//! 2. A lock that renews gives up (its client reports that it is lost) while the servers' account
-//!    still lists it, although *no* node was in trouble for half a lease.
+//! 1. The servers drop an owner that still believes it holds the lock. This is always a violation
+//!    before the lease expires, or if the grant has no expiry. After expiry it is not a violation
+//!    if the lock does not renew, or if the owner was paused or affected by a fault during the last
+//!    half of the lease. Renewing locks renew after about a third of the lease, so a fault-free
+//!    half is enough.
+//! 2. The client of a renewing lock reports the lock as lost while the servers still record it as
+//!    the owner, although *no* node was affected by a fault for half a lease.
 //!
-//! While a server is down, the account of the live servers may lack what is safe on a disk. An
-//! owner that drops out then, before its lease is over, is only *missing*. This becomes a break if,
-//! before the end of the lease, another client owns the lock, or the owner's client reports that
-//! the lock is lost (with more than a quarter of the lease to go, so that it cannot be the client's
-//! own caution), or all servers have been back for half a lease and still do not list the owner.
-//! Only then is the break certain, and that is its time.
+//! While a server is down, the running servers may lack state that is safe on its disk. An owner
+//! that disappears at such a time, before its lease expires, is only *missing*. This becomes a
+//! violation if, before the lease expires, another client owns the lock, the owner's client reports
+//! a loss with more than a quarter of the lease remaining (too early to be a safety margin), or all
+//! servers have been up for half a lease without listing the owner. The violation is dated at that
+//! point.
 //!
-//! A server reports a lease when its disk has it, which may be a little later than the lease began.
-//! So the last hundredth of a lease does not count, and a lease that is reported by a server in
-//! trouble counts from the beginning of that trouble.
+//! A server reports a lease once it is on disk, which may be slightly after the lease started. The
+//! last 1 % of a lease is therefore ignored, and a lease reported by a server under a fault is
+//! measured from the start of that fault.
 //!
-//! A lease that was running before its grant lasts as long as its server has reported of the session. Without such a
-//! report it counts as a third of one until it is renewed, for an owner without trouble renews after half of it at the
-//! latest; of an owner that was in trouble nothing need be left then.
+//! A lease that started before its grant lasts as long as the server reported for the session.
+//! Without such a report, a third of a lease is assumed until the next renewal, because a healthy
+//! owner renews within half a lease. If the owner was affected by a fault, no remaining time is
+//! assumed.
 
 mod troubled_nodes;
 
@@ -100,7 +101,7 @@ impl Missing {
         let Self { owner, since, until } = *self;
         is_early(until, at, margin).then(|| {
             let why = why_too_early(until);
-            let reason = format!("the servers took {lock} away from {owner} at {since}, {why}");
+            let reason = format!("the servers revoked {lock} from {owner} at {since}, {why}");
             format!("{reason} ({how} at {at})")
         })
     }
@@ -112,8 +113,8 @@ fn is_early(until: Option<Time>, at: Time, margin: Duration) -> bool {
 
 fn why_too_early(until: Option<Time>) -> String {
     until.map_or_else(
-        || "though its grant had no end".to_owned(),
-        |until| format!("though its lease ran until {until}"),
+        || "although its grant had no expiry".to_owned(),
+        |until| format!("although its lease was valid until {until}"),
     )
 }
 
@@ -170,11 +171,11 @@ impl LeaseKept {
             && self.troubled.of(owner.client, at) >= leases.longest / 2
         {
             let lease = leases.longest;
-            format!("though nothing kept it from renewing its lease of {lease:?}")
+            format!("although nothing prevented it from renewing its {lease:?} lease")
         } else {
             return;
         };
-        let reason = format!("the servers took {lock} away from {owner} at {at}, {why}");
+        let reason = format!("the servers revoked {lock} from {owner} at {at}, {why}");
         self.broken.set(at, reason);
     }
 
@@ -229,8 +230,8 @@ impl LeaseKept {
             self.broken.set(
                 at,
                 format!(
-                    "{client} lost {lock} at {at}, though nothing anywhere kept it from renewing \
-                     its lease of {lease:?}"
+                    "{client} lost {lock} at {at}, although no fault prevented it from renewing \
+                     its {lease:?} lease"
                 ),
             );
         }
@@ -312,8 +313,8 @@ impl LeaseKept {
 impl Watches for LeaseKept {
     const ABOUT: About = About {
         name: "lease-kept",
-        sentence: "a lease that its owner renews in time is not taken away",
-        shared: "each owner has a lease of its own",
+        sentence: "a lease that is renewed in time is not revoked",
+        shared: "each owner has its own lease",
         letter: 'K',
         heading: "lease-\nkept",
     };
@@ -375,7 +376,7 @@ impl Monitor for LeaseKept {
                 }
             }
         }
-        let idle = (!self.granted).then_some("no client was granted a lock that servers gave out");
+        let idle = (!self.granted).then_some("no client received a lock granted by the servers");
         broken.verdict_unless(idle)
     }
 }

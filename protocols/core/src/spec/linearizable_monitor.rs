@@ -235,7 +235,8 @@ impl Linearizable {
             LeaseEvent::Granted { owner, .. } => {
                 let has = before == Some((owner, true)) && run.owns(owner, lock);
                 if has && !self.reentrant {
-                    let reason = format!("{server} gave {lock} to {owner}, which had it already");
+                    let reason =
+                        format!("{server} granted {lock} to {owner}, which already owned it");
                     self.unasked.set(at, reason);
                 }
                 // One step may end a lease and give the lock to the same owner anew: then the account shows no change.
@@ -254,7 +255,7 @@ impl Linearizable {
             LeaseEvent::Renewed { owner, .. } => {
                 if before == Some((owner, false)) && !run.owns(owner, lock) {
                     let reason =
-                        format!("{server} prolonged {owner}'s lease on {lock}, which had ended");
+                        format!("{server} renewed {owner}'s lease on {lock} after it had expired");
                     self.unasked.set(at, reason);
                 }
                 (owner, true)
@@ -276,8 +277,8 @@ impl Linearizable {
 impl Watches for Linearizable {
     const ABOUT: About = About {
         name: "linearizable",
-        sentence: "the history of operations fits a sequential lock",
-        shared: "that lock lets in all whose modes go together, or as many as there are permits",
+        sentence: "the history of operations is linearizable with respect to a sequential lock",
+        shared: "the sequential lock admits all compatible modes, or one holder per permit",
         letter: 'L',
         heading: "linear-\nizable",
     };

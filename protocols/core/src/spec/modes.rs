@@ -1,8 +1,8 @@
-//! The modes in which clients have a lock, where several may have it at once.
+//! Tracks the modes in which clients hold a shared lock.
 //!
-//! An application [says](WorkEvent::Chooses) in which mode it asks for a lock, and has it in that mode
-//! once it is granted. The servers [say](Event::Modes) in which modes the owners have it by their
-//! account.
+//! An application [declares](WorkEvent::Chooses) the mode that it requests, and holds the lock in
+//! that mode once granted. The servers [report](Event::Modes) the modes of the owners that they
+//! record.
 
 use crate::contract::{Event, HostEvent, LockEvent, Mode, Observation, Sharing, WorkEvent};
 use crate::id::{ClientId, LockId, NodeId};

@@ -1,4 +1,4 @@
-//! The traits of monitors, and the type that keeps the first break.
+//! The monitor traits, and the record of a first violation.
 
 use super::run_state::RunState;
 use super::verdict::Verdict;
@@ -86,7 +86,7 @@ impl<M: Monitor> Monitor for Option<M> {
     fn verdict(&self, end: Time, run: &RunState) -> Verdict {
         match self {
             Some(monitor) => monitor.verdict(end, run),
-            None => Verdict::Unknown { reason: "no monitor watched it".to_owned() },
+            None => Verdict::Unknown { reason: "it was not monitored".to_owned() },
         }
     }
 }

@@ -1,12 +1,14 @@
-//! `mutual-exclusion`: live clients that exclude each other never act as holders of the same lock at once.
+//! `mutual-exclusion`: two running clients that conflict never act as holders of the same lock at
+//! once.
 //!
-//! This is the holders' view. A client acts as a holder while it believes that it holds the lock: a
+//! This is the holders' viewpoint. A client acts as a holder while it believes it holds the lock: a
 //! paused client still does, however long ago its lease expired. It also acts as one while it keeps
 //! working after it was notified of the loss (`works_on`).
 //!
-//! Any two clients exclude each other at a plain lock; at one with modes those whose modes do not go
-//! together; and at a semaphore all that come when no permit is left.
+//! Any two clients conflict on a plain lock. On a lock with modes, they conflict if their modes are
+//! incompatible; on a semaphore, if no permit is left.
 
+use super::at::At;
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::{Fate, Holder, RunState};
 use super::table::Table;
@@ -41,21 +43,25 @@ impl MutualExclusion {
         {
             let Holder { client: holder, since, .. } = holder;
             let still = match run.client(*holder).map(|client| client.fate) {
-                Some(Fate::Paused(paused)) => format!(", standing still since {paused}"),
+                Some(Fate::Paused(paused)) => format!(", paused since {paused}"),
                 _ => String::new(),
             };
             self.broken.set(
                 at,
                 format!(
-                    "{client} was granted {lock} at {at} while {holder} still believed that it \
-                     held it (granted at {since}{still})"
+                    "{client} was granted {lock}{at} while {holder} still believed it held the \
+                     lock{times}",
+                    times = At(at).details(format!(" (granted at {since}{still})")),
+                    at = At(at)
                 ),
             );
         }
         if let Some((worker, lost)) = self.overlapping_work(client, lock, run) {
             let reason = format!(
-                "{client} was granted {lock} at {at} while {worker}, which had lost it at {lost}, \
-                 was still working"
+                "{client} was granted {lock}{at} while {worker}, which had lost it{lost}, was \
+                 still working",
+                at = At(at),
+                lost = At(lost)
             );
             self.broken.set(at, reason);
         }
@@ -82,8 +88,9 @@ impl MutualExclusion {
 impl Watches for MutualExclusion {
     const ABOUT: About = About {
         name: "mutual-exclusion",
-        sentence: "live clients that exclude each other never believe that they hold a lock, or work under it, at once",
-        shared: "two exclude each other if their modes do not go together, or if the last permit is taken",
+        sentence: "two running clients that conflict never believe they hold a lock, or work under it, \
+             at the same time",
+        shared: "two clients conflict if their modes are incompatible or no permit is left",
         letter: 'M',
         heading: "mutual-\nexclu-\nsion",
     };
@@ -131,8 +138,8 @@ mod tests {
             History::new().at(3).takes(1, 1, None).at(1000).pauses(1).at(11_034).takes(2, 1, None);
         assert_eq!(
             history.break_of(MutualExclusion::default()),
-            "11.034 s: c2 was granted L1 at 11.034 s while c1 still believed that it held the \
-             lock (granted at 0.003 s, standing still since 1.000 s)"
+            "11.034 s: c2 was granted L1 at 11.034 s while c1 still believed it held the lock \
+             (granted at 0.003 s, paused since 1.000 s)"
         );
     }
 

@@ -1,13 +1,14 @@
-//! `no-double-run`: what is to be done once is not done twice.
+//! `no-double-run`: a one-time action never runs twice.
 //!
-//! Such a job is scheduled, and then due at every instance of a service at the same time; or it is a payment, due
-//! for the data as they are. Each client takes the lock first, so no two are at it at once. But a lock that is free
-//! again when a late client comes lets it do the job once more: a lock may keep `mutual-exclusion` and still break
-//! this.
+//! The action is either a scheduled job, due on every instance at the same time, or a payment, due
+//! according to the current data. Each client acquires the lock first, so they never run it
+//! concurrently. However, a late client may find the lock free and run the job again, so a lock can
+//! satisfy `mutual-exclusion` and still violate this guarantee.
 //!
-//! A job has the same number for all clients, whatever their clocks say. The newest jobs are remembered,
-//! [`REMEMBERED`] of them; what somebody does about an older one is not judged.
+//! A job has the same number on all clients, regardless of their clocks. Only the latest
+//! [`REMEMBERED`] jobs are checked.
 
+use super::at::At;
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
@@ -90,7 +91,11 @@ impl NoDoubleRun {
             let first = if first == client { "it".to_owned() } else { first.to_string() };
             self.broken.set(
                 at,
-                format!("{client} did a job of {lock} at {at} that {first} had done at {since}"),
+                format!(
+                    "{client} ran a job guarded by {lock}{at} that {first} had already run{since}",
+                    at = At(at),
+                    since = At(since)
+                ),
             );
         }
     }
@@ -99,8 +104,8 @@ impl NoDoubleRun {
 impl Watches for NoDoubleRun {
     const ABOUT: About = About {
         name: "no-double-run",
-        sentence: "what is to be done once, a scheduled job or a payment, is not done twice",
-        shared: "the same",
+        sentence: "a one-time action, such as a scheduled job or a payment, never runs twice",
+        shared: "unchanged",
         letter: 'J',
         heading: "no-\ndouble-\nrun",
     };
@@ -130,8 +135,8 @@ impl Monitor for NoDoubleRun {
 
     fn verdict(&self, _: Time, _: &RunState) -> Verdict {
         let idle = match self.counts.run {
-            0 => Some("no job was done"),
-            _ => (!self.contended).then_some("no two clients had jobs of one lock"),
+            0 => Some("no job ran"),
+            _ => (!self.contended).then_some("no two clients ran jobs guarded by the same lock"),
         };
         self.broken.verdict_unless(idle)
     }
@@ -147,7 +152,7 @@ mod tests {
         let first = || History::new().at(1).due(1, 7).runs(1, 7);
         assert_eq!(
             first().at(600).due(2, 7).runs(2, 7).break_of(NoDoubleRun::default()),
-            "0.600 s: c2 did a job of L1 at 0.600 s that c1 had done at 0.001 s"
+            "0.600 s: c2 ran a job guarded by L1 at 0.600 s that c1 had already run at 0.001 s"
         );
         let restarted = first().crashes(1).starts(1).at(9).runs(1, 7);
         assert!(restarted.break_of(NoDoubleRun::default()).contains("that it had done"));

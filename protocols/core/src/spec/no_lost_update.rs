@@ -1,14 +1,14 @@
-//! `no-lost-update`: every acknowledged read-modify-write is in the final value; none overwrites
-//! another unseen.
+//! `no-lost-update`: every acknowledged read-modify-write is reflected in the final value.
 //!
-//! This is the data's view, and the purpose of a lock. A resource's version counts its writes. A
-//! write that builds on anything but the version before it has replaced a value that its writer
-//! never saw; a storage whose versions do not count up has forgotten a write.
+//! This is the data's viewpoint. A resource's version counts its writes. A write based on any
+//! version other than the latest overwrites a value that its writer never read. A version that does
+//! not increase means that the storage lost a write.
 //!
-//! A storage may crash after a write and before it reports it. The write has taken effect all the
-//! same: its writer asks again and gets the answer, or gives up, and the next write builds on it.
-//! One write for each crash may come to light in this way.
+//! The storage may crash after applying a write and before reporting it. The write has still taken
+//! effect: its writer either retries and gets the response or gives up, and the next write builds
+//! on it. The monitor allows one such unreported write per crash.
 
+use super::at::At;
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
@@ -58,16 +58,18 @@ impl NoLostUpdate {
             self.broken.set(
                 at,
                 format!(
-                    "the write of {owner} at {at} made version {made} of {lock}'s resource, \
-                     which was at version {known}{made_by}: the storage forgot writes"
+                    "{owner}'s write{at} created version {made} of {lock}'s resource, which had \
+                     already reached version {known}{made_by}: the storage lost writes",
+                    at = At(at)
                 ),
             );
         } else {
             self.broken.set(
                 at,
                 format!(
-                    "{owner} wrote {lock}'s resource at {at} on the basis of version {based_on} \
-                     and overwrote version {known}{made_by} unseen"
+                    "{owner} wrote {lock}'s resource{at} based on version {based_on}, overwriting \
+                     version {known}{made_by} without reading it",
+                    at = At(at)
                 ),
             );
         }
@@ -83,8 +85,9 @@ impl NoLostUpdate {
             self.broken.set(
                 at,
                 format!(
-                    "{client} was told at {at} that it made version {made} of {lock}'s resource, \
-                     which is at version {known}"
+                    "{client} received an acknowledgement{at} for version {made} of {lock}'s \
+                     resource, which is at version {known}",
+                    at = At(at)
                 ),
             );
         }
@@ -92,14 +95,14 @@ impl NoLostUpdate {
 }
 
 fn describe(writer: Option<(Owner, Time)>) -> String {
-    writer.map_or_else(String::new, |(owner, at)| format!(" (by {owner} at {at})"))
+    writer.map_or_else(String::new, |(owner, at)| format!(" (by {owner}{at})", at = At(at)))
 }
 
 impl Watches for NoLostUpdate {
     const ABOUT: About = About {
         name: "no-lost-update",
-        sentence: "no read-modify-write under the lock is overwritten unseen",
-        shared: "readers overwrite nothing; the holders of a semaphore overwrite each other",
+        sentence: "no read-modify-write under the lock overwrites an update that it has not read",
+        shared: "readers do not write; the holders of a semaphore can overwrite each other",
         letter: 'U',
         heading: "no-lost-\nupdate",
     };
@@ -144,8 +147,8 @@ mod tests {
             History::new().at(11_000).writes(2, 1, 34, (0, 1)).at(16_000).writes(1, 1, 33, (0, 2));
         assert_eq!(
             history.break_of(NoLostUpdate::default()),
-            "16.000 s: c1 wrote L1's resource at 16.000 s on the basis of version 0 and overwrote \
-             version 1 (by c2 at 11.000 s) unseen"
+            "16.000 s: c1 wrote L1's resource at 16.000 s based on version 0, overwriting version \
+             1 (by c2 at 11.000 s) without reading it"
         );
     }
 
@@ -170,8 +173,8 @@ mod tests {
         );
         assert_eq!(
             history.break_of(NoLostUpdate::default()),
-            "0.009 s: the write of c2 at 0.009 s made version 2 of L1's resource, which was at \
-             version 2 (by c1 at 0.000 s): the storage forgot writes"
+            "0.009 s: c2's write at 0.009 s created version 2 of L1's resource, which had already \
+             reached version 2 (by c1 at 0.000 s): the storage lost writes"
         );
     }
 
@@ -180,8 +183,8 @@ mod tests {
         let history = History::new().writes(1, 1, 1, (0, 1)).at(9).acknowledged(1, 1, 2);
         assert_eq!(
             history.break_of(NoLostUpdate::default()),
-            "0.009 s: c1 was told at 0.009 s that it made version 2 of L1's resource, which is at \
-             version 1"
+            "0.009 s: c1 received an acknowledgement at 0.009 s for version 2 of L1's resource, \
+             which is at version 1"
         );
     }
 

@@ -1,9 +1,9 @@
-//! `owner-served`: the storage refuses no operation of the client that owns the lock.
+//! `owner-served`: the storage never rejects an operation from the current owner of the lock.
 //!
-//! A fence can fail in two ways. It lets an old holder through, which `fenced-writes` watches; or it
-//! keeps the rightful one out, and then nobody's work is ever written, which looks calm from every other
-//! side. The rightful client is the only owner by the servers' account, was granted the lock since it is,
-//! and comes with the token of that grant.
+//! Fencing can fail in two ways. It can admit a stale holder, which `fenced-writes` detects. It can
+//! also reject the legitimate owner, so that no work is ever written although no other guarantee is
+//! violated. A client is the legitimate owner if the servers record it as the sole owner, it has
+//! been granted the lock since then, and it uses that grant's token.
 
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
@@ -34,8 +34,8 @@ fn is_rightful(run: &RunState, owner: Owner, lock: LockId, token: Token) -> bool
 impl Watches for OwnerServed {
     const ABOUT: About = About {
         name: "owner-served",
-        sentence: "the storage refuses nothing of the client that owns the lock",
-        shared: "said of a client while it alone has the lock",
+        sentence: "the storage never rejects the current owner of the lock",
+        shared: "checked only while the client is the sole owner",
         letter: 'O',
         heading: "owner-\nserved",
     };
@@ -60,8 +60,8 @@ impl Monitor for OwnerServed {
                     self.broken.set(
                         at,
                         format!(
-                            "the storage refused an operation of {owner}, which owned {lock}, with \
-                             token {token}: it had seen {newest}"
+                            "the storage rejected an operation by {owner}, the owner of {lock}, \
+                             with token {token}: it had seen {newest}"
                         ),
                     );
                 }
@@ -75,7 +75,7 @@ impl Monitor for OwnerServed {
     }
 
     fn verdict(&self, _: Time, _: &RunState) -> Verdict {
-        let idle = "no owner of a lock came to the storage with a token";
+        let idle = "no lock owner accessed the storage with a token";
         self.broken.verdict_unless((!self.served).then_some(idle))
     }
 }
@@ -95,8 +95,8 @@ mod tests {
         let history = owned(2, 33).at(7).rejects(2, 1, 33, 34);
         assert_eq!(
             history.break_of(OwnerServed::default()),
-            "0.007 s: the storage refused an operation of c2, which owned L1, with token 33: it had \
-             seen 34"
+            "0.007 s: the storage rejected an operation by c2, the owner of L1, with token 33: it \
+             had seen 34"
         );
     }
 

@@ -1,26 +1,27 @@
-//! `progress`: once faults end, every waiting live client is granted within a stated bound, and a
-//! dead owner's lock comes free.
+//! `progress` (liveness): after faults are healed, every running client that waits is granted the
+//! lock within a bound, and a crashed owner's lock is freed.
 //!
-//! Nothing is judged before the heal. After it, a client waits from the heal or from its first
-//! acquire, whichever is later, until it is granted its lock; a refusal after which it asks again
-//! does not start the wait anew. A wait that is open when the run ends counts if it has lasted
-//! longer than the bound. An owner by the servers' account that is dead, or whose client has been
-//! restarted since, must leave the account within the same time, whether a client waits or not.
+//! Nothing is checked before faults are healed. A wait starts at the heal or at the client's first
+//! acquire, whichever is later, and ends with the grant. Retrying after a denial does not restart
+//! it. A wait that is still open at the end of the run is a violation if it has exceeded the bound.
+//! Within the same bound, the servers must drop an owner that has crashed or restarted, even if no
+//! client is waiting.
 //!
-//! The bound is the same in every mode. So a lock that promises progress to writers promises that none of them
-//! starves while readers come and go: one with a single line does, and one whose readers join readers does not
+//! The bound is the same for every mode, so promising progress means that readers cannot starve a
+//! writer. A lock with a single queue satisfies this; one that lets new readers join current
+//! readers does not
 //! ([`Assumption::ReadsAtMostPercent`](crate::contract::Assumption::ReadsAtMostPercent)).
 //!
 //! The reason for a violation names the waiting client and the owners of the lock at the deadline.
 //!
 //! Some workloads need other rules:
 //!
-//! - Clients that skip a job instead of waiting violate it if a lock without a holder refuses all of
+//! - Clients that skip a job instead of waiting violate it if a lock without a holder denies all of
 //!   them for longer than the bound ([`starvation`]).
-//! - A grant is no progress if its work is aborted. It is violated if locks are lost repeatedly after
-//!   the heal and no critical section finishes ([`aborts`]).
-//! - In a leader election, a wait counts only while there is no leader. A leader must not be deposed
-//!   when no fault has been active for the length of the bound ([`leadership`]).
+//! - A grant is not progress if its work is aborted. The guarantee is violated if locks are lost
+//!   repeatedly after the heal and no critical section finishes ([`aborts`]).
+//! - In a leader election, a wait counts only while there is no leader. A leader must not be
+//!   deposed when no fault has been active for the length of the bound ([`leadership`]).
 //! - If a partition never heals, a wait counts from the latest grant to any client.
 
 mod aborts;
@@ -162,7 +163,7 @@ impl Progress {
             let owners = self.reports.describe(lock, &describe_owners(lock, run));
             let reason = format!(
                 "every job that needs {lock} has been skipped since {since}, although no client \
-                 is running one (faults ended at {healed}); {owners}"
+                 is running one (faults healed at {healed}); {owners}"
             );
             self.broken.set(at, reason);
         }
@@ -172,15 +173,15 @@ impl Progress {
     fn not_exercised(&self, run: &RunState) -> Option<&'static str> {
         let has_leader = run.elects_leaders && run.locks().any(|(lock, _)| run.has_leader(lock));
         if self.healed.is_none() {
-            Some("the run ended before its faults did")
+            Some("the run ended before faults were healed")
         } else if self.aborts.without_success().is_some() {
             Some("no job finished after the heal, and one was aborted")
         } else if self.served || has_leader {
             None
         } else if self.waited {
-            Some("no client was granted a lock after the heal")
+            Some("no client was granted a lock after faults were healed")
         } else {
-            Some("no client waited for a lock after the heal")
+            Some("no client waited for a lock after faults were healed")
         }
     }
 }
@@ -202,7 +203,7 @@ impl Awaited {
                 let known = reports.describe(*lock, &describe_owners(*lock, run));
                 let doubts = describe_doubts(*lock, run);
                 format!(
-                    "{client} has waited for {lock} since {since} (faults ended at {healed}); \
+                    "{client} has waited for {lock} since {since} (faults healed at {healed}); \
                      {known}{doubts}"
                 )
             }
@@ -213,10 +214,10 @@ impl Awaited {
             Self::Freedom(lock, owner) => {
                 let owner = describe_owner(*owner, run);
                 let known = match reports.silent {
-                    None => format!("the servers still say that {lock} is owned by {owner}"),
+                    None => format!("the servers still report that {lock} is owned by {owner}"),
                     Some(_) => reports.describe(*lock, &format!("{lock} is owned by {owner}")),
                 };
-                format!("{known} (faults ended at {healed})")
+                format!("{known} (faults healed at {healed})")
             }
         }
     }
@@ -239,7 +240,7 @@ fn describe_doubts(lock: LockId, run: &RunState) -> String {
             Some(since) => format!("{}, which crashed at {since},", doubt.decides),
             None => doubt.decides.to_string(),
         };
-        format!("; {server} keeps it for {} and waits for {decides} to decide", doubt.owner)
+        format!("; {server} reserves it for {} and waits for {decides} to decide", doubt.owner)
     });
     doubts.collect()
 }
@@ -247,24 +248,25 @@ fn describe_doubts(lock: LockId, run: &RunState) -> String {
 /// Describes an owner, and why it does not release the lock.
 fn describe_owner(owner: Owner, run: &RunState) -> String {
     let Some(client) = run.client(owner.client) else {
-        return format!("{owner}, which was never heard of");
+        return format!("{owner}, which never started");
     };
     match client.fate {
         Fate::Crashed(at) => format!("{owner}, which crashed at {at}"),
         _ if client.incarnation != owner.incarnation => {
             let crashed = client.crashed.unwrap_or_default();
-            format!("{owner}, which crashed at {crashed} and has another life by now")
+            format!("{owner}, which crashed at {crashed} and has since restarted")
         }
-        Fate::Paused(at) => format!("{owner}, which has stood still since {at}"),
-        Fate::Unborn | Fate::Runs => format!("{owner}, which is alive"),
+        Fate::Paused(at) => format!("{owner}, which has been paused since {at}"),
+        Fate::Unborn | Fate::Runs => format!("{owner}, which is running"),
     }
 }
 
 impl Watches for Progress {
     const ABOUT: About = About {
         name: "progress",
-        sentence: "once faults end, waiting clients are granted within a bound, jobs get done, and an election has a stable leader",
-        shared: "in every mode: a writer is granted the lock within the bound, however many readers come and go",
+        sentence: "after faults are healed, waiting clients are granted the lock within a time bound, \
+             jobs finish, and an election has a stable leader (liveness)",
+        shared: "applies to every mode: readers must not starve a writer",
         letter: 'P',
         heading: "progress",
     };

@@ -1,14 +1,13 @@
-//! The state of a run so far, as an observer knows it, shared by all monitors.
+//! The observed state of a run, shared by all monitors.
 //!
-//! It lists the clients that are up, the clients that *believe* that they hold a lock, the
-//! *owners* of each lock by the servers' account, and the clients that wait. A client's belief in a
-//! lock is the number of its grants minus the number of releases by its application; it ends when
-//! the client reports that the lock is lost, and when it crashes. A paused client keeps its belief.
+//! It tracks which clients are up, which *believe* they hold a lock, which are *owners* according
+//! to the servers, and which are waiting. A client believes it holds a lock while its grants
+//! outnumber its application's releases, until it reports the lock as lost or crashes. A paused
+//! client keeps its belief.
 //!
-//! A client *waits* for a lock from its first acquire until the grant. A refusal after which it
-//! asks again does not end the wait. It gives up by asking for another lock after a refusal, by
-//! releasing a lock that it had asked for, or by losing one: each ends the section in which it
-//! wanted the lock.
+//! A client *waits* for a lock from its first acquire until the grant, including retries after a
+//! denial. It stops waiting if it requests a different lock after a denial, releases a lock that it
+//! had requested, or loses one. Each of these ends the critical section.
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,4 @@
-//! Histories made by hand, for the tests of monitors.
+//! Helpers that build histories for monitor tests.
 
 use super::monitor::Monitor;
 use super::run_state::RunState;

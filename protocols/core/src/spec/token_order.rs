@@ -1,18 +1,18 @@
-//! `token-order`: every grant's token is unique, and larger than that of every grant that had
-//! returned before its acquire began.
+//! `token-order`: every grant's token is unique, and larger than that of every grant that returned
+//! before its acquire began.
 //!
-//! Two acquires that overlap may get their tokens in either order; an acquire is bound only by
-//! grants that had *returned* before it *began*. So each acquire records, when it begins, the
-//! largest token of its lock that any client has been granted: its floor. Restarts and failovers
-//! are no excuse.
+//! Overlapping acquires may receive their tokens in either order. When an acquire begins, it
+//! therefore records the largest token granted so far for its lock: its floor. The guarantee
+//! applies across restarts and failovers.
 //!
-//! A token at or below the floor of every outstanding acquire cannot come back without breaking
-//! the order, so the check for uniqueness need only remember the tokens above the lowest floor, and
-//! of these the newest [`REMEMBERED`] of a lock, however long a client starves.
+//! Reusing a token at or below the floor of every outstanding acquire would already violate the
+//! order. The uniqueness check therefore keeps only tokens above the lowest floor, and at most the
+//! latest [`REMEMBERED`] per lock, even if a client starves.
 //!
-//! A grant to a client that already holds the lock is one of a reentrant lock. Some locks increase
-//! the token then (Redisson), some keep it (Hazelcast); it must not shrink.
+//! A reentrant grant may increase the token (Redisson) or keep it (Hazelcast), but must not
+//! decrease it.
 
+use super::at::At;
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
@@ -103,8 +103,8 @@ impl TokenOrder {
                 self.broken.set(
                     at,
                     format!(
-                        "{to}, which held {lock} with token {held}, was granted it once more with \
-                         the smaller token {token}"
+                        "{to} held {lock} with token {held} and was granted it again with the \
+                         smaller token {token}"
                     ),
                 );
             }
@@ -118,16 +118,18 @@ impl TokenOrder {
                 self.broken.set(
                     at,
                     format!(
-                        "{to} was granted {lock} with token {token}, though {other} had been \
-                         granted it with token {known} at {then}, before {to} asked"
+                        "{to} was granted {lock} with token {token}, although {other} had been \
+                         granted token {known}{then}, before {to}'s request",
+                        then = At(then)
                     ),
                 );
             } else if let Some((other, then)) = tokens.handed.get(&token) {
                 self.broken.set(
                     at,
                     format!(
-                        "{to} was granted {lock} with token {token}, with which {other} had been \
-                         granted it at {then}"
+                        "{to} was granted {lock} with token {token}, which had already been \
+                         granted to {other}{then}",
+                        then = At(*then)
                     ),
                 );
             }
@@ -147,8 +149,8 @@ impl TokenOrder {
 impl Watches for TokenOrder {
     const ABOUT: About = About {
         name: "token-order",
-        sentence: "tokens are unique and grow from grant to grant",
-        shared: "only who writes alone needs a token; grants without one are not judged",
+        sentence: "fencing tokens are unique and increase with each grant",
+        shared: "only exclusive holders need a token; grants without one are not checked",
         letter: 'T',
         heading: "token-\norder",
     };
@@ -217,8 +219,8 @@ mod tests {
         let history = History::new().at(1).takes(1, 1, 34).at(31_000).takes(2, 1, 34);
         assert_eq!(
             history.break_of(TokenOrder::default()),
-            "31.000 s: c2 was granted L1 with token 34, though c1 had been granted it with token \
-             34 at 0.001 s, before c2 asked"
+            "31.000 s: c2 was granted L1 with token 34, although c1 had been granted token 34 at \
+             0.001 s, before c2's request"
         );
         let smaller = History::new().takes(1, 1, 34).crashes(1).takes(2, 1, 1);
         assert!(smaller.judge(TokenOrder::default()).is_broken());
@@ -253,8 +255,8 @@ mod tests {
         let nested = History::new().at(1).takes(1, 1, 5).at(2).takes(1, 1, 5).at(3).takes(2, 1, 5);
         assert_eq!(
             nested.break_of(TokenOrder::default()),
-            "0.003 s: c2 was granted L1 with token 5, though c1 had been granted it with token 5 at \
-             0.001 s, before c2 asked"
+            "0.003 s: c2 was granted L1 with token 5, although c1 had been granted token 5 at \
+             0.001 s, before c2's request"
         );
     }
 
@@ -273,7 +275,8 @@ mod tests {
         let twice = swapped.at(4).granted(3, 1, 7);
         assert_eq!(
             twice.break_of(TokenOrder::default()),
-            "0.004 s: c3 was granted L1 with token 7, with which c2 had been granted it at 0.000 s"
+            "0.004 s: c3 was granted L1 with token 7, which had already been granted to c2 at \
+             0.000 s"
         );
     }
 

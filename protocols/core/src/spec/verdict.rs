@@ -7,39 +7,39 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "verdict")]
 pub enum Verdict {
-    /// The guarantee was put to the test, and held.
+    /// The guarantee was exercised and held.
     Held,
-    /// The guarantee broke.
+    /// The guarantee was violated.
     Broken {
-        /// The time of the first break.
+        /// The time of the first violation.
         at: Time,
-        /// A description of the break, in plain words.
+        /// A description of the violation.
         reason: String,
     },
-    /// The check could not decide. This never reads as held.
+    /// The check was inconclusive. This never counts as held.
     Unknown {
-        /// The cause in plain words, such as a search that ran out of steps.
+        /// The cause, such as a search that reached its step limit.
         reason: String,
     },
-    /// The run never put the guarantee to the test. This never reads as held.
+    /// The run did not exercise the guarantee. This never counts as held.
     NotExercised {
-        /// The event that did not happen, in plain words.
+        /// A description of what did not happen.
         reason: String,
     },
 }
 
 impl Verdict {
-    /// Creates the verdict that the guarantee broke at a moment, for a reason.
+    /// Creates a verdict for a violation at the given time.
     pub fn broken(at: Time, reason: impl Into<String>) -> Self {
         Self::Broken { at, reason: reason.into() }
     }
 
-    /// Creates the verdict that the guarantee was not put to the test, for a reason.
+    /// Creates a verdict for a guarantee that was not exercised.
     pub fn not_exercised(reason: impl Into<String>) -> Self {
         Self::NotExercised { reason: reason.into() }
     }
 
-    /// Returns true if the guarantee broke.
+    /// Returns true if the guarantee was violated.
     pub fn is_broken(&self) -> bool {
         matches!(self, Self::Broken { .. })
     }

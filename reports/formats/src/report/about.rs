@@ -33,10 +33,10 @@ pub struct ReportContext<'a> {
 pub struct Seeds {
     /// The first.
     pub first: u64,
-    /// The number of them.
+    /// The number of seeds.
     pub count: u64,
-    /// So many of them each pair was run with, and with the others only if not all of its verdicts were
-    /// clear by then; left out if every pair was run with all.
+    /// The number of seeds that every pair was run on. The rest were used only for uncertain
+    /// verdicts. Omitted if every pair used all seeds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_least: Option<u64>,
 }
@@ -67,7 +67,7 @@ impl Seeds {
     pub fn end(self) -> Result<u64, UsageError> {
         let Self { first, count, .. } = self;
         let end = first.checked_add(count);
-        end.ok_or_else(|| format!("there are no {count} seeds from {first} on").into())
+        end.ok_or_else(|| format!("{count} seeds starting at {first} are out of range").into())
     }
 }
 
@@ -79,7 +79,7 @@ impl fmt::Display for Seeds {
             None => write!(f, "seeds {} to {}", self.first, last(self.count)),
             Some(least) => write!(
                 f,
-                "seeds {} to {}, and to {} where a verdict was in doubt",
+                "seeds {} to {}, extended to {} for uncertain verdicts",
                 self.first,
                 last(least),
                 last(self.count)
@@ -94,12 +94,12 @@ impl fmt::Display for Seeds {
 pub struct ReportProtocol {
     /// Its name.
     pub name: String,
-    /// The lock in one line.
+    /// A one-line description.
     pub about: String,
-    /// The products that it runs on: any one will do; left out if it is no product's.
+    /// The products on which it can run; omitted if it is not tied to a product.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub runs_on: Vec<String>,
-    /// The promises with its usual settings.
+    /// Its promises with the default settings.
     pub promises: Vec<ReportPromise>,
 }
 
@@ -109,20 +109,19 @@ pub struct ReportProtocol {
 pub struct ReportPromise {
     /// The guarantee.
     pub guarantee: String,
-    /// Under all of these assumptions; none means always.
+    /// All of these must be satisfied. If empty, the guarantee is unconditional.
     pub assumes: Vec<ReportAssumption>,
 }
 
-/// Something that must be true of the world for a promise to bind.
+/// A condition on the environment that a promise depends on.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportAssumption {
     /// Its name.
     pub name: String,
-    /// Up to how much: nanoseconds, percent or a count, as the name has it; `null` where there is
-    /// no measure.
+    /// The limit in nanoseconds, percent or units, depending on the name; `null` if there is none.
     pub limit: Option<u64>,
-    /// In words.
+    /// A description.
     pub text: String,
 }
 
@@ -132,48 +131,47 @@ pub struct ReportAssumption {
 pub struct ReportScenario {
     /// Its name.
     pub name: String,
-    /// A hash of its text with every setting spelt out, as 16 hexadecimal digits: two scenarios
-    /// with one hash are the same.
+    /// A hash of its fully expanded text, as 16 hexadecimal digits. Scenarios with equal hashes are
+    /// identical.
     pub hash: String,
-    /// The events in it.
+    /// A description.
     pub about: String,
     /// The source.
     pub source: String,
     /// The argument for it on the command line: its name, or the path of its file.
     pub call: String,
-    /// The options with somebody's own numbers that belong to it on the command line, with a blank before each; left out if
-    /// there are none.
+    /// The override options that it was run with, each preceded by a space; omitted if empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub options: String,
     /// The number of clients.
     pub clients: u64,
-    /// The checks of the storage: `none`, `writes` or `reads-and-writes`.
+    /// The operations that the storage fences: `none`, `writes` or `reads-and-writes`.
     pub fencing: String,
-    /// How often one meets what goes wrong in it; left out by an older Locklab.
+    /// How common its faults are in production; absent in reports from older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tier: Option<Tier>,
-    /// The harm that broken guarantees do to the work, in its own words; left out if its purpose is not known.
+    /// The impact of violations on the application; omitted if the workload has no known purpose.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub harms: Vec<ReportHarm>,
     /// The faults.
     pub faults: Vec<ReportFault>,
-    /// The moment at which all faults end.
+    /// The time at which all faults are healed.
     pub heal_at: u64,
-    /// The time for which a run goes on after that.
+    /// How long a run continues after that.
     pub settle: u64,
 }
 
-/// The harm that a broken guarantee does to the work under a lock.
+/// The impact of a violation on the application.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportHarm {
     /// The guarantee.
     pub guarantee: String,
-    /// The harm, in words that go on with the number of runs: `charged twice`.
+    /// The impact, worded to precede a run count, such as `charged twice`.
     pub words: String,
 }
 
-/// A scenario that some of the protocols did not meet.
+/// A scenario that was skipped for some locks.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportNotRun {
@@ -191,12 +189,11 @@ pub struct ReportNotRun {
 pub struct ReportFault {
     /// The name of its kind.
     pub kind: String,
-    /// The effect, in words.
+    /// A description.
     pub text: String,
-    /// The parts of the system whose nodes it can strike: `clients`, `servers`, `storage`; none if
-    /// it is one of links.
+    /// The node types that it can affect: `clients`, `servers`, `storage`. Empty for link faults.
     pub strikes: Vec<String>,
-    /// For how long; `null` if until all faults end, or for ever.
+    /// Its duration; `null` if it lasts until faults are healed or is permanent.
     pub lasts: Option<u64>,
 }
 

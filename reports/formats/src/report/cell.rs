@@ -14,53 +14,49 @@ use serde::{Deserialize, Serialize};
 pub struct ReportCell {
     /// The protocol.
     pub protocol: String,
-    /// The scenario; of the model checker, `model: ` and what its configuration is about.
+    /// The scenario. For a model check, `model: ` followed by the configuration's description.
     pub scenario: String,
     /// The guarantee.
     pub guarantee: String,
-    /// The source of the verdict: the simulator, which samples runs, the model checker, which
-    /// exhausts them, or the live host, which runs real processes.
+    /// Whether the verdict comes from the simulator, the model checker or real processes.
     pub source: CellSource,
     /// The verdict of all runs together.
     pub verdict: ReportVerdict,
-    /// The expectation of the scenario, if there is one; of the model checker, what is known of its
-    /// configuration.
+    /// The expected verdict, if the scenario or model configuration specifies one.
     pub expected: Option<ReportVerdict>,
-    /// True if the protocol promises it under assumptions that the scenario keeps. Not said of the
-    /// model checker: in its models time is anything.
+    /// Whether the lock promises it under assumptions that the scenario satisfies. Always false for
+    /// model checks, which have arbitrary timing.
     pub promised: bool,
-    /// The comparison of the verdict with what is promised and expected.
+    /// How the verdict compares with the promises and expectations.
     pub standing: CellAssessment,
     /// The reason why the standing is not `as-expected`; empty if it is.
     pub why: String,
-    /// The number of runs; of the model checker, the number of states.
+    /// The number of runs, or of states for a model check.
     pub runs: u64,
-    /// The number of runs that put it to the test without a break.
+    /// The number of runs that exercised it without a violation.
     pub held_runs: u64,
-    /// The number of runs that broke it; of the model checker, 1 if some way breaks it.
+    /// The number of runs that violated it; 1 for a model check with a counterexample.
     pub broken_runs: u64,
-    /// The number of runs that could not decide.
+    /// The number of inconclusive runs.
     pub unknown_runs: u64,
-    /// The number of runs that did not put it to the test.
+    /// The number of runs that did not exercise it.
     pub not_exercised_runs: u64,
-    /// The number of further runs that were asked for and not made.
+    /// The number of requested runs that were not completed.
     pub missing_runs: u64,
-    /// The range of the share of seeds that break it, with 95 % confidence; of the model checker,
-    /// which has no seeds, anywhere.
+    /// The 95 % confidence interval of the violation rate. For a model check, the full range.
     pub break_rate: ShareRange,
-    /// In one line: how it broke first, why it is unknown, or what did not happen; of the model
-    /// checker also the bounds within which it holds.
+    /// One line: the first violation, why it is unknown, or why it was not exercised. For a model
+    /// check that holds, the bounds.
     pub reason: String,
-    /// The smallest seed that broke it.
+    /// The smallest seed that violated it.
     pub first_broken_seed: Option<u64>,
-    /// The way in which that run broke it.
+    /// How that run violated it.
     pub first_broken: Option<RunReason>,
-    /// The first run that could not decide, and why.
+    /// The first inconclusive run, and why.
     pub first_unknown: Option<RunReason>,
-    /// The first run that did not put it to the test, and what did not happen.
+    /// The first run that did not exercise it, and why.
     pub first_not_exercised: Option<RunReason>,
-    /// The command that plays the run of the first broken seed again; of the model checker, the
-    /// one that does the check again.
+    /// The command that replays the first violation, or repeats the model check.
     pub replay: Option<String>,
 }
 
@@ -70,10 +66,9 @@ pub struct ReportCell {
 pub enum CellSource {
     /// Runs of the simulator.
     Simulation,
-    /// A run of real processes on some machine: no seed makes it come out the same again.
+    /// A run of real processes, which is not reproducible from a seed.
     Live,
-    /// A search of the model checker; its runs are states. What it is made of stands among the
-    /// `checks`.
+    /// A model check. Its runs are states, and its details are in `checks`.
     Model,
 }
 
@@ -81,47 +76,47 @@ pub enum CellSource {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ReportVerdict {
-    /// Some run put it to the test, and none broke it.
+    /// At least one run exercised it, and none violated it.
     Held,
-    /// Some run broke it.
+    /// At least one run violated it.
     Broken,
-    /// No run broke it, and some run could not decide.
+    /// No run violated it, and at least one was inconclusive.
     Unknown,
-    /// No run put it to the test.
+    /// No run exercised it.
     NotExercised,
 }
 
-/// The comparison of a verdict with what is promised and expected.
+/// How the verdict compares with the promises and expectations.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum CellAssessment {
-    /// As promised and expected, or nothing was asked.
+    /// It meets all promises and expectations.
     AsExpected,
-    /// Something broke that should have held, or holds that should not.
+    /// It was unexpectedly violated, or unexpectedly held.
     Regression,
-    /// An expected break was not found, or what should hold was never put to the test.
+    /// An expected violation was not found, or a required guarantee was not exercised.
     Blind,
-    /// It cannot be said.
+    /// The result is inconclusive.
     Undecided,
 }
 
-/// A share, in millionths.
+/// A range of proportions, in millionths.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ShareRange {
-    /// At least this.
+    /// The lower bound.
     pub least: u32,
-    /// At most this.
+    /// The upper bound.
     pub most: u32,
 }
 
-/// The reason that one run gives.
+/// The reason for one run's verdict.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RunReason {
     /// Its seed.
     pub seed: u64,
-    /// In words.
+    /// A description.
     pub reason: String,
 }
 

@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// A run that broke something, told.
+/// A failing run, with its story.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportFailure {
@@ -22,23 +22,23 @@ pub struct ReportFailure {
     pub scenario: String,
     /// The seed.
     pub seed: u64,
-    /// The guarantees that broke in it, in the order in which it broke.
+    /// The guarantees that it violated, in order of time.
     pub breaks: Vec<ReportBreak>,
     /// Its story.
     pub story: Vec<ReportLine>,
-    /// The same as a picture.
+    /// Its timeline.
     pub diagram: Option<Diagram>,
-    /// The command that plays it again.
+    /// The command that replays it.
     pub replay: String,
 }
 
-/// The break of a guarantee in a run.
+/// A violation of a guarantee in a run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportBreak {
     /// The guarantee.
     pub guarantee: String,
-    /// The moment.
+    /// When it happened.
     pub at: u64,
     /// The reason that its monitor gave.
     pub reason: String,
@@ -48,9 +48,9 @@ pub struct ReportBreak {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportLine {
-    /// The moment at which it happened.
+    /// When it happened.
     pub at: u64,
-    /// At which node; `null` for what concerns several or none.
+    /// The node; `null` if the line concerns several nodes or none.
     pub node: Option<String>,
     /// The kind of line: `event`, `consequence`, `fault`, `break` or `fold`.
     pub mark: String,

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The measures of one protocol in one scenario.
+/// The metrics of one lock in one scenario.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportMeasures {
@@ -25,7 +25,7 @@ pub struct ReportMeasures {
     pub scenario: String,
     /// The number of runs.
     pub runs: u64,
-    /// The number of further runs that were asked for and not made.
+    /// The number of requested runs that were not completed.
     pub missing_runs: u64,
     /// The goals that some run of this protocol should reach here.
     pub goals: Vec<String>,
@@ -33,52 +33,49 @@ pub struct ReportMeasures {
     pub reached: Vec<String>,
     /// The number of locks that were granted.
     pub grants: u64,
-    /// The time that clients waited for a grant, over all grants; `null` without a grant.
+    /// Acquire latency over all grants; `null` if there were none.
     pub acquire_latency: Option<Quantiles>,
-    /// Of the time in which some client waited, the share in which it was granted within the bound,
-    /// in thousandths; `null` if nobody waited.
+    /// The share of waiting time that ended in a grant within the progress bound, in thousandths;
+    /// `null` if no client waited.
     pub availability_permille: Option<Amount>,
-    /// Thousandths of a message for each grant; `null` without a grant.
+    /// Messages per grant, in thousandths; `null` without a grant.
     pub messages_per_grant_permille: Option<Amount>,
-    /// Thousandths of a disk write for each grant; `null` without a grant.
+    /// Disk writes per grant, in thousandths; `null` without a grant.
     pub disk_writes_per_grant_permille: Option<Amount>,
-    /// The number of operations that the storage refused for an old token.
+    /// The number of operations that the storage rejected because of a stale token.
     pub rejected_stale: u64,
-    /// The share of the writes to the guarded data that were lost, because another write replaced them unseen,
-    /// in thousandths; left out if none was.
+    /// The share of updates that were lost, in thousandths; omitted if zero.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost_updates_permille: Option<Amount>,
-    /// The scheduled jobs; left out if there were none.
+    /// The scheduled jobs; omitted if there were none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jobs: Option<ReportJobs>,
-    /// The time from the heal to the first grant, over the runs; `null` if it never came.
+    /// The time from the heal to the first grant, across runs; `null` if there was no grant.
     pub recovery: Option<Quantiles>,
-    /// The range of the recovery of the middle run, with 95 % confidence; `null` with too few runs
-    /// to say.
+    /// The 95 % confidence interval of the median recovery time; `null` with too few runs.
     pub recovery_middle_run: Option<(u64, u64)>,
-    /// The number of times that the faults of each kind were felt.
+    /// How often each kind of fault took effect.
     pub bites: BTreeMap<String, u64>,
-    /// The number of runs in which the heal ended faults of a kind before their time was over; left out if none was.
+    /// For each kind of fault, the number of runs in which it was healed early; omitted if empty.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub cut_short: BTreeMap<String, u64>,
-    /// The number of grants that took so many nanoseconds, rounded up by at most a thirty-second:
-    /// pairs of a time and a count.
+    /// A histogram of acquire latency: pairs of nanoseconds (rounded up by at most 1/32) and count.
     pub latencies: Vec<(u64, u64)>,
-    /// The waits that were served, by time.
+    /// Availability per second.
     pub seconds: ReportSeconds,
     /// Every run.
     pub by_run: ReportRuns,
 }
 
-/// The moments at which scheduled jobs were due.
+/// Counts of scheduled job occurrences.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportJobs {
-    /// The number of moments.
+    /// The number of occurrences that were due.
     pub due: u64,
-    /// The number of them at which nobody ran the job.
+    /// The number that no client ran.
     pub missed: u64,
-    /// The number of times that a job was run again for the same moment.
+    /// The number of duplicate runs.
     pub run_again: u64,
 }
 
@@ -94,20 +91,20 @@ impl ReportJobs {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Quantiles {
-    /// Half of them are no longer.
+    /// The median.
     pub p50: u64,
-    /// Nine of ten are no longer.
+    /// The 90th percentile.
     pub p90: u64,
-    /// 99 of a hundred are no longer.
+    /// The 99th percentile.
     pub p99: u64,
     /// The longest.
     pub max: u64,
-    /// The ranges of these quantiles in the middle run, with 95 % confidence; `null` with too few
-    /// runs to say.
+    /// The 95 % confidence intervals of each quantile's median across runs; `null` with too few
+    /// runs.
     pub middle_run: Option<Amounts>,
 }
 
-/// The ranges of four numbers: at least and at most.
+/// Lower and upper bounds of four quantiles.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Amounts {
@@ -117,44 +114,43 @@ pub struct Amounts {
     pub p90: (u64, u64),
     /// The range of the 99th percentile.
     pub p99: (u64, u64),
-    /// The range of the longest.
+    /// The range of the maximum.
     pub max: (u64, u64),
 }
 
-/// A number, and where it lies.
+/// An estimate with its confidence interval.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Amount {
     /// The number.
     pub value: u64,
-    /// At least and at most this, with 95 % confidence; `null` with too few runs to say.
+    /// The 95 % confidence interval; `null` with too few runs.
     pub within: Option<(u64, u64)>,
 }
 
-/// Columns over seconds of simulated time. Seconds in which nobody waited and nothing was wrong
-/// are left out.
+/// Per-second columns. Seconds with no waiting client and no active fault are omitted.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportSeconds {
     /// The seconds.
     pub second: Vec<u64>,
-    /// For how many milliseconds clients waited in it, over all runs.
+    /// The milliseconds that clients spent waiting, summed over all runs.
     pub waited_ms: Vec<u64>,
-    /// The number of them that belong to waits that were no longer than the bound.
+    /// The part of that time that belongs to waits within the progress bound.
     pub served_ms: Vec<u64>,
-    /// In how many runs a fault was at work in it.
+    /// The number of runs with an active fault.
     pub faulty_runs: Vec<u64>,
 }
 
-/// Columns over runs, by their seeds.
+/// Per-run columns, ordered by seed.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportRuns {
-    /// The seeds, from the smallest on.
+    /// The seeds, in ascending order.
     pub seed: Vec<u64>,
     /// The number of locks that were granted.
     pub grants: Vec<u64>,
-    /// The number of messages that were sent, those of the storage left out.
+    /// The number of messages sent, excluding storage traffic.
     pub messages: Vec<u64>,
     /// The number of messages due to heartbeats between servers (two for each, with its response); omitted if there were none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -164,31 +160,30 @@ pub struct ReportRuns {
     pub aborted: Vec<u64>,
     /// The number of disk writes that the servers made.
     pub disk_writes: Vec<u64>,
-    /// The number of times that the servers synced their disks; left out where they never did.
+    /// The number of server disk syncs; omitted if there were none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub syncs: Vec<u64>,
-    /// The number of operations that the storage refused for an old token.
+    /// The number of operations that the storage rejected because of a stale token.
     pub rejected_stale: Vec<u64>,
-    /// The number of writes to the guarded data; left out where nothing was written.
+    /// The number of writes to the protected data; omitted if there were none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub updates: Vec<u64>,
-    /// The number of them that were lost; left out where none was.
+    /// The number of lost updates; omitted if there were none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost_updates: Vec<u64>,
-    /// The scheduled jobs: the moments at which they were due, those at which one ran, and the runs
-    /// that came again for a moment; left out where there were none.
+    /// Scheduled jobs: occurrences due, occurrences run, and duplicate runs; omitted if there were
+    /// none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub jobs: Vec<(u64, u64, u64)>,
     /// The waiting time that ended with a grant within the bound.
     pub served: Vec<u64>,
     /// The time in which some client waited.
     pub waited: Vec<u64>,
-    /// The time that clients waited for a grant: the median, the 90th and the 99th percentile, and
-    /// the longest; `null` without a grant.
+    /// Acquire latency: p50, p90, p99 and maximum; `null` without a grant.
     pub latency: Vec<Option<(u64, u64, u64, u64)>>,
     /// The time from the heal to the first grant, if one came.
     pub recovery: Vec<Option<u64>>,
-    /// The guarantees that broke.
+    /// The violated guarantees.
     pub broken: Vec<Vec<String>>,
 }
 

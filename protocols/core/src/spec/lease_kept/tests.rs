@@ -70,8 +70,8 @@ fn a_lock_that_renews_must_not_run_out_under_an_owner_left_alone() {
     let history = holds().at(10_000).expired(1, 1).owners(1, []);
     assert_eq!(
         history.break_of(renewing()),
-        "10.000 s: the servers took L1 away from c1 at 10.000 s, though nothing kept it from \
-         renewing its lease of 10s"
+        "10.000 s: the servers revoked L1 from c1 at 10.000 s, although nothing prevented it from \
+         renewing its 10s lease"
     );
     assert_eq!(history.judge(plain()), Verdict::Held);
 }
@@ -115,7 +115,7 @@ fn a_lock_without_end_is_never_taken_away() {
         .at(90_000)
         .owners(1, []);
     let reason = history.break_of(plain());
-    assert!(reason.ends_with("though its grant had no end"), "{reason}");
+    assert!(reason.ends_with("although its grant had no expiry"), "{reason}");
 }
 
 #[test]
@@ -141,8 +141,8 @@ fn a_lock_that_renews_must_not_give_up_for_nothing() {
     let history = holds().at(9500).lost(1, 1);
     assert_eq!(
         history.break_of(renewing()),
-        "9.500 s: c1 lost L1 at 9.500 s, though nothing anywhere kept it from renewing its lease \
-         of 10s"
+        "9.500 s: c1 lost L1 at 9.500 s, although no fault prevented it from renewing its 10s \
+         lease"
     );
     assert_eq!(history.judge(plain()), Verdict::Held);
     let troubled = server(holds().at(4000), HostEvent::Paused).at(4501);
@@ -197,7 +197,7 @@ fn a_server_that_forgets_its_leases_breaks_it() {
     let other = forgets().at(4000).owners(1, [2]);
     assert_eq!(
         other.break_of(plain()),
-        "4.000 s: the servers took L1 away from c1 at 2.000 s, though its lease ran until \
+        "4.000 s: the servers revoked L1 from c1 at 2.000 s, although its lease was valid until \
          10.000 s (c2 owned it at 4.000 s)"
     );
     let told = forgets().at(4500).lost(1, 1).break_of(plain());
@@ -221,7 +221,7 @@ fn the_first_break_counts_even_if_it_is_found_last() {
     let up = server(down.at(3000), HostEvent::Started(Incarnation(2)));
     let other = up.at(9000).owners(2, [3]);
     let first = other.break_of(plain());
-    assert!(first.starts_with("8.000 s: the servers took L1 away from c1"), "{first}");
+    assert!(first.starts_with("8.000 s: the servers revoked L1 from c1"), "{first}");
 }
 
 #[test]

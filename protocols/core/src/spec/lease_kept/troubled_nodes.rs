@@ -1,4 +1,4 @@
-//! The trouble of all nodes, and the time since it ended.
+//! Tracks which nodes are affected by faults, and when each last recovered.
 
 use super::super::table::Table;
 use crate::contract::HostEvent;

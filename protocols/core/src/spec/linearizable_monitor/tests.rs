@@ -269,7 +269,7 @@ fn a_late_report_of_a_renewal_does_not_make_the_next_grant_a_second_one() {
     let late = asks().renewed(1, 1, 1000).owners(1, [1]).leased(1, 1, 1000);
     assert!(!late.judge(plain()).is_broken());
     let twice = asks().owners(1, [1]).renewed(1, 1, 1000).leased(1, 1, 1000);
-    assert!(twice.break_of(plain()).ends_with("which had it already"));
+    assert!(twice.break_of(plain()).ends_with("which already owned it"));
 }
 
 #[test]

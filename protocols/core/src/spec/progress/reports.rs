@@ -1,4 +1,4 @@
-//! The part of the servers in what is known about owners.
+//! What the servers have reported about owners, for explaining a violation.
 
 use crate::contract::{Event, HostEvent, Observation};
 use crate::id::{LockId, NodeId};
@@ -48,15 +48,13 @@ impl ServerReports {
     pub(super) fn describe(&self, lock: LockId, owned: &str) -> String {
         match self.silent {
             _ if self.told.get(lock.index()) != Some(&true) => {
-                "no server has told of an owner".to_owned()
+                "no server has reported an owner".to_owned()
             }
             Some(since) => {
-                format!(
-                    "no server has been up since {since}; the last that they said is that {owned}"
-                )
+                format!("all servers have been down since {since}; they last reported that {owned}")
             }
-            None if self.by_clients => format!("the clients say that {owned}"),
-            None => format!("the servers say that {owned}"),
+            None if self.by_clients => format!("the clients report that {owned}"),
+            None => format!("the servers report that {owned}"),
         }
     }
 }

@@ -23,8 +23,8 @@ fn a_dead_owner_in_the_way_is_named() {
     // The dead owner itself is overdue first: it had until 25 s.
     assert_eq!(
         history.break_of(bound()),
-        "25.000 s: the servers still say that L1 is owned by c1, which crashed at 12.000 s \
-         (faults ended at 20.000 s)"
+        "25.000 s: the servers still report that L1 is owned by c1, which crashed at 12.000 s \
+         (faults healed at 20.000 s)"
     );
 }
 
@@ -45,8 +45,8 @@ fn a_wait_that_lasts_too_long_breaks_it_when_the_bound_is_over() {
     let late = just_in_time.at(36_201).granted(2, 1, None);
     assert_eq!(
         late.break_of(bound()),
-        "36.200 s: c2 has waited for L1 since 31.200 s (faults ended at 0.000 s); the servers \
-         say that it is owned by c1, which has stood still since 33.000 s"
+        "36.200 s: c2 has waited for L1 since 31.200 s (faults healed at 0.000 s); the servers \
+         report that it is owned by c1, which has been paused since 33.000 s"
     );
 }
 
@@ -62,7 +62,7 @@ fn clients_tell_whose_the_lock_is_where_there_are_no_servers() {
         .acquires(2, 1)
         .at(9000);
     let said = waits.break_of(bound());
-    assert!(said.contains("; the clients say that it is owned by c1"), "{said}");
+    assert!(said.contains("; the clients report that it is owned by c1"), "{said}");
 }
 
 #[test]
@@ -81,8 +81,8 @@ fn a_server_in_doubt_says_whom_it_waits_for() {
         .at(9000);
     assert_eq!(
         history.break_of(bound()),
-        "7.000 s: c2 has waited for L1 since 2.000 s (faults ended at 2.000 s); no server has \
-         told of an owner; s2 keeps it for c1 and waits for s1, which crashed at 2.000 s, to \
+        "7.000 s: c2 has waited for L1 since 2.000 s (faults healed at 2.000 s); no server has \
+         reported an owner; s2 reserves it for c1 and waits for s1, which crashed at 2.000 s, to \
          decide"
     );
 }
@@ -93,20 +93,23 @@ fn servers_say_only_what_they_said() {
     let waits = |history: History| history.at(4000).healed().acquires(2, 1).at(9001);
     let reason = |history: History| history.break_of(bound());
     let silent = reason(waits(History::new()));
-    assert!(silent.ends_with("; no server has told of an owner"), "{silent}");
+    assert!(silent.ends_with("; no server has reported an owner"), "{silent}");
     let owned = || History::new().owners(1, [1]).at(1000);
     let down = || owned().host(ServerId(1), HostEvent::Crashed);
     let last = reason(waits(down()));
-    let said = "no server has been up since 1.000 s; the last that they said is that it is \
-                owned by c1, which is alive";
+    let said = "all servers have been down since 1.000 s; they last reported that it is owned by c1, \
+         which is running";
     assert!(last.ends_with(said), "{last}");
     let dead = reason(down().crashes(1).at(4000).healed().at(9001));
     assert!(dead.contains("is that L1 is owned by c1, which crashed at 1.000 s"), "{dead}");
     let back = waits(down().host(ServerId(1), HostEvent::Started(Incarnation(2))));
     let says = reason(back);
-    assert!(says.ends_with("; the servers say that it is owned by c1, which is alive"), "{says}");
+    assert!(
+        says.ends_with("; the servers report that it is owned by c1, which is running"),
+        "{says}"
+    );
     let free = reason(waits(owned().owners(1, [])));
-    assert!(free.ends_with("; the servers say that no client owns it"), "{free}");
+    assert!(free.ends_with("; the servers report that no client owns it"), "{free}");
 }
 
 #[test]
@@ -119,7 +122,7 @@ fn a_wait_that_is_open_at_the_end_counts_if_it_is_long_enough() {
     let Verdict::Broken { reason, .. } = waits(5001) else {
         panic!("held");
     };
-    assert!(reason.ends_with("no server has told of an owner"), "{reason}");
+    assert!(reason.ends_with("no server has reported an owner"), "{reason}");
 }
 
 #[test]
@@ -183,11 +186,14 @@ fn nobody_served_says_whether_anybody_waited() {
         other => panic!("{other:?}"),
     };
     let healed = || History::new().healed();
-    assert_eq!(idle(healed()), "no client waited for a lock after the heal");
-    assert_eq!(idle(healed().acquires(1, 1)), "no client was granted a lock after the heal");
+    assert_eq!(idle(healed()), "no client waited for a lock after faults were healed");
+    assert_eq!(
+        idle(healed().acquires(1, 1)),
+        "no client was granted a lock after faults were healed"
+    );
     let waited = History::new().acquires(1, 1).healed();
-    assert_eq!(idle(waited), "no client was granted a lock after the heal");
-    assert_eq!(idle(History::new().takes(1, 1, None)), "the run ended before its faults did");
+    assert_eq!(idle(waited), "no client was granted a lock after faults were healed");
+    assert_eq!(idle(History::new().takes(1, 1, None)), "the run ended before faults were healed");
 }
 
 #[test]
@@ -195,7 +201,7 @@ fn an_owner_from_an_earlier_life_must_leave() {
     let dies = |history: History| history.owners(1, [1]).at(1000).crashes(1).starts(1).healed();
     let history = dies(History::new()).at(6001).takes(2, 2, None);
     let reason = history.break_of(bound());
-    assert!(reason.contains("and has another life by now"), "{reason}");
+    assert!(reason.contains("and has since restarted"), "{reason}");
     let history = dies(History::new()).at(6000).owners(1, []).at(9000).takes(2, 2, None);
     assert_eq!(history.judge(bound()), Verdict::Held);
 }
