@@ -136,7 +136,7 @@ fn a_run_without_a_grant_is_not_a_pass() {
 
 #[test]
 fn an_adapter_that_exits_or_floods_is_named() {
-    for (mistake, message) in [("exits", "exited unexpectedly"), ("floods", "as c1")] {
+    for (mistake, message) in [("exits", "exited unexpectedly"), ("floods", "floods its")] {
         let project = Project::new(&format!("exec $0 adapter --mistake {mistake}"));
         let code = if mistake == "exits" { 3 } else { 2 };
         let output = project.run("run pause.toml --adapter small", code);
@@ -172,9 +172,9 @@ fn shards_merge_into_the_whole_and_the_gate_repeats_it() {
 #[test]
 fn a_finding_shrinks_and_replays_exactly() {
     let project = Project::plain();
-    project.run("search --adapter small --first-seed 1 --runs 8 --no-shrink", 1);
+    project.run("search --adapter small --runs 1 --no-shrink", 1);
     let finding = "findings/small@one-mutual-exclusion";
-    project.run(&format!("shrink {finding} --runs 12"), 0);
+    project.run(&format!("shrink {finding} --runs 20"), 0);
     assert!(project.read(&format!("{finding}/scenario.toml")).matches("[[fault]]").count() <= 3);
     let replay = project.run_in("small", &format!("replay ../{finding}"), 1);
     assert!(!replay.contains("differ"), "{replay}");

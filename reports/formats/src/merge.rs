@@ -69,6 +69,17 @@ pub fn merge(mut parts: Vec<ReportPart>) -> Result<Report, UsageError> {
         cells.extend(judged.iter().map(|cell| ReportCell::of(cell, &calls)));
         measures.push(ReportMeasures::from(&counted));
     }
+    // Only the shard knows the arguments that select a library (`ADAPTER@RECIPE`) by path.
+    for cell in cells.iter_mut().filter(|cell| cell.replay.is_some() && cell.protocol.contains('@'))
+    {
+        let is_source = |other: &&ReportCell| {
+            (&other.protocol, &other.scenario, other.first_broken_seed)
+                == (&cell.protocol, &cell.scenario, cell.first_broken_seed)
+        };
+        if let Some(source) = parts.iter().flat_map(|(_, part)| &part.cells).find(is_source) {
+            cell.replay = source.replay.clone();
+        }
+    }
     let failures = failures(&parts, &cells);
     Ok(Report { seeds: whole, shard: None, cells, measures, failures, ..first.clone() })
 }

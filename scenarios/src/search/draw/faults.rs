@@ -10,6 +10,9 @@ use locklab_sim::fault::{
 };
 use std::time::Duration;
 
+/// The number of attempts to draw a fault that can be injected into the lock.
+const MAX_DRAWS: usize = 16;
+
 fn millis(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
@@ -40,6 +43,7 @@ fn later(when: &StrikeTime, by: Duration) -> StrikeTime {
 /// Draws the faults of one scenario.
 pub(super) struct FaultDraw<'a> {
     sampler: Sampler<'a>,
+    lock: &'a dyn AnyLock,
     /// The kinds that this scenario has at all.
     kinds: Vec<&'static KindInfo>,
     /// The events for which they may wait.
@@ -51,7 +55,7 @@ impl<'a> FaultDraw<'a> {
     pub(super) fn new(
         chance: &'a mut Chance,
         scenario: &Scenario,
-        lock: &dyn AnyLock,
+        lock: &'a dyn AnyLock,
         share: u32,
     ) -> Self {
         let whole = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
@@ -68,7 +72,7 @@ impl<'a> FaultDraw<'a> {
             true => usual().nth(sampler.below(usual().count())).into_iter().collect(),
             false => kinds,
         };
-        Self { sampler, kinds, triggers: Trigger::REPORTED }
+        Self { sampler, lock, kinds, triggers: Trigger::REPORTED }
     }
 
     /// The same with all of these kinds, and with these events for which they may wait.
@@ -83,7 +87,9 @@ impl<'a> FaultDraw<'a> {
 
     /// A fault of one of the kinds that are on. `before` are those that are there already.
     pub(super) fn draw(&mut self, before: &[Fault]) -> Option<Fault> {
-        let drawn = self.draw_any(before);
+        let lock = self.lock;
+        let mut draws = std::iter::repeat_with(|| self.draw_any(before)).take(MAX_DRAWS);
+        let drawn = draws.find(|fault| lock.unsupported_fault(fault).is_none())?;
         self.over_by_the_heal(drawn)
     }
 

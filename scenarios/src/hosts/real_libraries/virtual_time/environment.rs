@@ -24,7 +24,7 @@ use std::io;
 use std::sync::Arc;
 
 /// More adapter responses than this without any time passing mean a busy loop.
-const MAX_WAITS_PER_INSTANT: u64 = 10_000;
+const MAX_LINES_PER_INSTANT: usize = 10_000;
 
 /// The programs of one run.
 pub(super) struct VirtualEnvironment {
@@ -39,8 +39,6 @@ pub(super) struct VirtualEnvironment {
     /// The limit on packets plus waits.
     max_events: u64,
     waits: u64,
-    /// The time of the last wait, and the number of waits before the first one at that time.
-    last_wait: (Time, u64),
     /// An error of a method that cannot return one. The next wait does.
     deferred_error: Option<RealError>,
 }
@@ -53,6 +51,8 @@ struct AdapterGuest {
     is_preloaded: bool,
     decoder: LineDecoder,
     output: HeardLines,
+    /// The time of its last output, and the number of lines that it wrote at that time.
+    burst: (Time, usize),
     exit: Option<ExitStatus>,
     stderr: Log,
 }
@@ -120,17 +120,11 @@ impl VirtualEnvironment {
     /// Counts a wait, and ends a run that has exceeded its limits.
     fn check_limits(&mut self) -> Result<(), RealError> {
         self.waits += 1;
-        if self.last_wait.0 != self.world.now() {
-            self.last_wait = (self.world.now(), self.waits);
+        if self.waits + self.network.packets > self.max_events {
+            let exceeded = format!("it reached its limit of {} events", self.max_events);
+            return Err(RealError::Io("continue the run", io::Error::other(exceeded)));
         }
-        let exceeded = if self.waits + self.network.packets > self.max_events {
-            format!("it reached its limit of {} events (`most_events`)", self.max_events)
-        } else if self.waits - self.last_wait.1 > MAX_WAITS_PER_INSTANT {
-            format!("adapters wrote {MAX_WAITS_PER_INSTANT} times without any time passing")
-        } else {
-            return self.deferred_error.take().map_or(Ok(()), Err);
-        };
-        Err(RealError::Io("continue the run", io::Error::other(exceeded)))
+        self.deferred_error.take().map_or(Ok(()), Err)
     }
 
     fn is_server(&self, slot: usize) -> bool {
@@ -188,7 +182,12 @@ impl Environment for VirtualEnvironment {
     }
 
     fn receive(&mut self, client: usize) -> Result<Vec<AdapterLine>, String> {
-        let adapter = &mut self.adapters[client];
+        let (now, adapter) = (self.world.now(), &mut self.adapters[client]);
+        let earlier = if adapter.burst.0 == now { adapter.burst.1 } else { 0 };
+        adapter.burst = (now, earlier + adapter.output.lines.len());
+        if adapter.burst.1 > MAX_LINES_PER_INSTANT {
+            return Err("it floods its standard output without any time passing".to_owned());
+        }
         match (std::mem::take(&mut adapter.output), &adapter.exit) {
             (HeardLines { offence: Some(violation), .. }, _) => Err(violation),
             (_, Some(status)) => Err(format!("it exited unexpectedly: {status}")),

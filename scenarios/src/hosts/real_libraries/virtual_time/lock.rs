@@ -139,7 +139,7 @@ impl AnyLock for LibraryLock {
         if let Some(error) = error {
             let message = error.to_string();
             let summary = message.lines().next().unwrap_or_default();
-            let reason = format!("the run ended at {}: {summary}", outcome.end);
+            let reason = format!("at {}, {summary}, and the run ended there", outcome.end);
             mark_inconclusive(&mut outcome, &reason);
             if !runs_are_stopped() {
                 warn(&message);

@@ -53,7 +53,7 @@ impl WireProtocol {
             Self::Http => http(bytes),
             Self::Unknown => None,
         };
-        single_line(&decoded.unwrap_or_else(|| binary(bytes)))
+        single_line(&decoded.or_else(|| plain_text(bytes)).unwrap_or_else(|| binary(bytes)))
     }
 }
 
@@ -76,6 +76,12 @@ fn http(bytes: &[u8]) -> Option<String> {
     };
     let start = start.split(' ').filter(|word| !word.starts_with("HTTP/1."));
     Some(start.chain([body]).collect::<Vec<_>>().join(" "))
+}
+
+/// A message that consists of printable ASCII and is not blank.
+fn plain_text(bytes: &[u8]) -> Option<String> {
+    let is_text = bytes.iter().all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace());
+    (is_text && !bytes.trim_ascii().is_empty()).then(|| String::from_utf8_lossy(bytes).into_owned())
 }
 
 /// The size of a message and the text in it.
@@ -137,12 +143,9 @@ mod tests {
     #[test]
     fn malformed_messages_fall_back_to_their_printable_parts() {
         let redis = WireProtocol::Redis;
-        assert_eq!(redis.render(Client, b"*2\r\n$9\r\nEVAL"), "(12 bytes) EVAL");
-        assert_eq!(
-            redis.render(Server, b"$18446744073709551615\r\n").get(..10),
-            Some("(23 bytes)")
-        );
-        assert!(redis.render(Server, &b"*1\r\n".repeat(100_000)).starts_with("(400000 bytes)"));
+        assert_eq!(redis.render(Client, b"*2\r\n$9\r\nEVAL"), "*2 $9 EVAL");
+        assert_eq!(redis.render(Server, b"$18446744073709551615\r\n"), "$18446744073709551615");
+        assert!(redis.render(Server, &b"*1\r\n".repeat(100_000)).starts_with("*1 *1 "));
         assert_eq!(WireProtocol::Postgres.render(Server, b"D\0\0\0\x01"), "(5 bytes)");
         assert_eq!(WireProtocol::Unknown.render(Client, b"\x1b\0/locks\n"), "(9 bytes) /locks");
     }

@@ -99,7 +99,6 @@ impl VirtualEnvironment {
             origin: Time::ZERO,
             max_events: plan.most_events,
             waits: 0,
-            last_wait: (Time::ZERO, 0),
             deferred_error: None,
         }
     }
