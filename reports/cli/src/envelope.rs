@@ -3,11 +3,11 @@
 mod store;
 
 use super::error::CliError;
-use super::named;
+use super::named::library::LibraryOptions;
 use super::output::{self, Output};
 use super::own_numbers::{OwnNumberOptions, conditions, fits_envelopes, options, yours};
 use super::stop::stop_runs_on_ctrl_c;
-use clap::builder::PossibleValuesParser;
+use clap::builder::{ArgPredicate, PossibleValuesParser};
 use clap::{Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::ReplayCommands;
@@ -42,6 +42,8 @@ pub(super) struct Envelope {
     /// The same as an argument PROTOCOL; may be given several times
     #[arg(long, value_name = "PROTOCOL")]
     protocol: Vec<String>,
+    #[command(flatten)]
+    library: LibraryOptions,
     /// A guarantee that must not break; may be given several times [default: mutual-exclusion,
     /// no-lost-update and the availability]
     #[arg(long = "guarantee", value_name = "GUARANTEE", value_parser = guarantees())]
@@ -53,8 +55,8 @@ pub(super) struct Envelope {
     /// in which a client waits, that in which it is granted within the bound
     #[arg(long, value_name = "PERCENT", default_value_t = 90, value_parser = availability)]
     availability: u32,
-    /// Number of seeds that each amount is run with
-    #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u64).range(1..=100_000))]
+    /// Number of seeds that each amount is run with; with --adapter, the default is 3
+    #[arg(long, value_name = "N", default_value_t = 20, default_value_if("adapter", ArgPredicate::IsPresent, "3"), value_parser = value_parser!(u64).range(1..=100_000))]
     seeds: u64,
     /// The first of these seeds
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u64).range(..=1 << 62))]
@@ -93,7 +95,7 @@ fn availability(text: &str) -> Result<u32, String> {
 
 impl Envelope {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
-        let registry = named::protocols(&[&self.protocols[..], &self.protocol].concat())?;
+        let registry = self.library.select(&[&self.protocols[..], &self.protocol].concat())?;
         fits_envelopes(&self.numbers.numbers(), &self.overs(), &registry)?;
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let html = self.html.as_deref().map(Output::at).transpose()?;

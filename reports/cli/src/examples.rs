@@ -29,6 +29,8 @@ pub(super) const RUN: &str = "\
 Examples:
   locklab run gc-pause-past-lease ttl
       the story of one run
+  locklab run gc-pause-past-lease-unfenced --adapter redis-py
+      the real redis-py on a real Redis, in virtual time
   locklab run gc-pause-past-lease --protocol ttl --html run.html
       the same as a page with a picture
   locklab run my-scenario.toml --protocol raft --seeds 100
@@ -51,6 +53,8 @@ pub(super) const SEARCH: &str = "\
 Examples:
   locklab search --time 60s
       look for promises that do not hold, in all locks
+  locklab search --adapter ./my-lock --time 10m
+      in your own library, on real servers in virtual time
   locklab search --protocol raft --runs 2000 --out findings
       in one lock, and keep what is found
 

@@ -22,9 +22,11 @@ use locklab_sim::outcome::TraceEntry;
 use locklab_virtual_time::{Event, ExitStatus, NodeId, ProcessId, World};
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
-/// More adapter responses than this without any time passing mean a busy loop.
-const MAX_LINES_PER_INSTANT: usize = 10_000;
+/// An adapter that writes more lines than this within [`FLOOD_WINDOW`] is in a busy loop.
+const MAX_LINES_PER_WINDOW: usize = 10_000;
+const FLOOD_WINDOW: Duration = Duration::from_millis(100);
 
 /// The programs of one run.
 pub(super) struct VirtualEnvironment {
@@ -51,8 +53,8 @@ struct AdapterGuest {
     is_preloaded: bool,
     decoder: LineDecoder,
     output: HeardLines,
-    /// The time of its last output, and the number of lines that it wrote at that time.
-    burst: (Time, usize),
+    /// The start of the current flood window, and the number of lines since then.
+    window: (Time, usize),
     exit: Option<ExitStatus>,
     stderr: Log,
 }
@@ -183,10 +185,12 @@ impl Environment for VirtualEnvironment {
 
     fn receive(&mut self, client: usize) -> Result<Vec<AdapterLine>, String> {
         let (now, adapter) = (self.world.now(), &mut self.adapters[client]);
-        let earlier = if adapter.burst.0 == now { adapter.burst.1 } else { 0 };
-        adapter.burst = (now, earlier + adapter.output.lines.len());
-        if adapter.burst.1 > MAX_LINES_PER_INSTANT {
-            return Err("it floods its standard output without any time passing".to_owned());
+        if now.since(adapter.window.0) > FLOOD_WINDOW {
+            adapter.window = (now, 0);
+        }
+        adapter.window.1 += adapter.output.lines.len();
+        if adapter.window.1 > MAX_LINES_PER_WINDOW {
+            return Err("it floods its standard output".to_owned());
         }
         match (std::mem::take(&mut adapter.output), &adapter.exit) {
             (HeardLines { offence: Some(violation), .. }, _) => Err(violation),

@@ -16,7 +16,7 @@ use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::time::Time;
 use locklab_sim::fault::Fault;
 use locklab_sim::observer::Observer;
-use locklab_sim::{Recording, RunOutcome, Schedule, runs_are_stopped};
+use locklab_sim::{Plan, Recording, RunOutcome, Schedule, runs_are_stopped};
 use locklab_virtual_time::{Call, Config, first_difference};
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
@@ -46,9 +46,7 @@ impl Execution {
         semantics: Semantics,
         environment: Result<VirtualEnvironment, RealError>,
     ) -> Self {
-        let never_started = || {
-            Observer::new(semantics, &spec.plan, None).finish(spec.seed, 0, Time::ZERO, Vec::new())
-        };
+        let never_started = || empty_outcome(semantics, &spec.plan, spec.seed);
         let mut environment = match environment {
             Ok(environment) => environment,
             Err(error) => {
@@ -130,6 +128,11 @@ impl AnyLock for LibraryLock {
     }
 
     fn run(&self, scenario: &Scenario, seed: u64, record: Recording<'_>) -> RunOutcome {
+        if let Some(reason) = scenario.why_not_for(self) {
+            let mut outcome = empty_outcome(self.semantics(), &scenario.plan(), seed);
+            mark_inconclusive(&mut outcome, &format!("the scenario was not run: {reason}"));
+            return outcome;
+        }
         let report_traffic = !matches!(record, Recording::Nothing);
         let config = Config { seed, report_traffic, ..Config::default() };
         let Execution { mut outcome, error, .. } = self.execute(scenario, config);
@@ -197,6 +200,11 @@ impl AnyLock for LibraryLock {
     fn programs(&self) -> Option<Programs> {
         Some(self.library.programs().clone())
     }
+}
+
+/// The outcome of a run in which nothing happened.
+fn empty_outcome(semantics: Semantics, plan: &Plan, seed: u64) -> RunOutcome {
+    Observer::new(semantics, plan, None).finish(seed, 0, Time::ZERO, Vec::new())
 }
 
 /// Replaces every verdict except violations: the run proves nothing about them.
