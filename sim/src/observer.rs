@@ -12,7 +12,8 @@ use crate::trace::Trace;
 use crate::updates::UpdateCounter;
 use locklab_core::application::{Arrivals, Purpose};
 use locklab_core::contract::{
-    Event, HostEvent, LockEvent, Observation, Role, Semantics, ServerView, StorageEvent, WorkEvent,
+    Event, HostEvent, LockEvent, Observation, Role, Semantics, ServerView, StorageEvent, Trigger,
+    WorkEvent,
 };
 use locklab_core::id::{ClientId, LockId, NodeId, ServerId};
 use locklab_core::spec::{Goals, MonitorSettings, Monitors, Verdict};
@@ -193,6 +194,16 @@ impl Observer {
     /// The memory in bytes, roughly, of what the monitors know.
     pub(crate) fn memory(&self) -> u64 {
         memory_of(&self.monitors)
+    }
+
+    /// Adds an observed event that faults can wait for to the run's coverage.
+    pub fn cover_event(&mut self, trigger: Trigger) {
+        self.watched.happened(trigger);
+    }
+
+    /// Adds a fault of this kind, injected in the current situation, to the run's coverage.
+    pub fn cover_fault(&mut self, kind: &'static str) {
+        self.watched.struck(kind, self.standing());
     }
 
     /// The situation of the run at this moment.

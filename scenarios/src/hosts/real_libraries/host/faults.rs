@@ -50,7 +50,10 @@ impl fault_engine::Host for Host<'_> {
         let nodes: Vec<_> = touched.slots().map(|slot| self.node(slot)).collect();
         let (now, what) = (self.time(), self.plan.faults[fault].kind.to_string());
         let begins = || TraceEvent::FaultBegins { fault, nodes: nodes.clone(), what: what.clone() };
-        self.views.iter_mut().for_each(|view| view.observer().record(now, begins));
+        for view in &mut self.views {
+            view.observer().cover_fault(self.plan.faults[fault].kind.name());
+            view.observer().record(now, begins);
+        }
         self.trouble(touched);
     }
 

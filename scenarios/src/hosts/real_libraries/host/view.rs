@@ -60,6 +60,9 @@ impl View {
 
     pub(super) fn observe(&mut self, at: Time, node: NodeId, event: &Event) {
         self.observer.observe(at, node, event.clone());
+        if let Some(trigger) = event.trigger() {
+            self.observer.cover_event(trigger);
+        }
     }
 
     pub(super) fn observer(&mut self) -> &mut Observer {

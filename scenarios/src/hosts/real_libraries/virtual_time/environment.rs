@@ -26,7 +26,7 @@ use std::time::Duration;
 
 /// An adapter that writes more lines than this within [`FLOOD_WINDOW`] is in a busy loop.
 const MAX_LINES_PER_WINDOW: usize = 10_000;
-const FLOOD_WINDOW: Duration = Duration::from_millis(100);
+const FLOOD_WINDOW: Duration = Duration::from_secs(1);
 
 /// The programs of one run.
 pub(super) struct VirtualEnvironment {
