@@ -8,7 +8,7 @@
 //! `Input` and `Output` to its users, so the common forms are accepted, in any letter case:
 //!
 //! - The input is a word (`lock`, `unlock`, `rlock`, ...), or has that word in `op` and may name a
-//!   lock. Any other input field is an error, because it might be the name of the lock.
+//!   lock. If it names none, any other field is an error, because that might be the lock's name.
 //! - The output is a boolean, or an object (see the `output` module).
 //! - `Return` is an `int64`, so Go always writes it. The outcome is unknown if `Return` is the
 //!   largest `int64`, is missing, or was left at zero or -1.
@@ -115,16 +115,20 @@ impl Reader {
     }
 
     fn input(&mut self, input: &Value) -> Result<(LockAction, LockId), String> {
-        let (mut word, mut key) = (input.as_str(), None);
+        let (mut word, mut key, mut other) = (input.as_str(), None, None);
         for (name, value) in input.as_object().into_iter().flatten() {
             if is_one_of(name, &["op"]) {
                 word = value.as_str();
             } else if !is_one_of(name, LOCK_FIELDS) {
-                let fields = LOCK_FIELDS.join(", ");
-                return Err(format!("its input has `{name}`; name the lock in one of {fields}"));
+                self.source.ignore_field(&format!("Input.{name}"));
+                other = Some(name);
             } else if key.replace(value).is_some() {
                 return Err("its input names the lock in two fields; keep one".to_owned());
             }
+        }
+        if let (None, Some(name)) = (key, other) {
+            let fields = LOCK_FIELDS.join(", ");
+            return Err(format!("its input has `{name}`; name the lock in one of {fields}"));
         }
         let action = word.and_then(LockAction::from_word).ok_or_else(|| {
             format!(

@@ -66,11 +66,12 @@ fn unlock_without_a_result_succeeded() {
 fn reads_tokens_and_reports_other_fields() {
     let parse = |fields: &str| {
         let text = TWO_HOLDERS.replace("true", &format!("true,{fields}"));
+        let text = text.replace(r#""key""#, r#""TTL":5,"key""#);
         parse_porcupine(&text, &mut parse_nanos).expect("a history")
     };
     let fenced = parse(r#""Fence":7,"Epoch":1"#);
     assert_eq!(fenced.operations[0].outcome, OperationOutcome::Ok(Some(Token(7))));
-    assert_eq!(Vec::from_iter(fenced.ignored_fields), ["Output.Epoch"]);
+    assert_eq!(Vec::from_iter(fenced.ignored_fields), ["Input.TTL", "Output.Epoch"]);
     assert_eq!(fenced.operations[1].call.line, 3);
     let unset = parse(r#""Fence":0"#);
     assert_eq!((unset.operations[0].outcome, unset.notes.len()), (OperationOutcome::Ok(None), 1));
