@@ -179,6 +179,10 @@ impl Storage {
         Self { fencing, kept: disk.clone() }
     }
 
+    pub(crate) fn fencing(&self) -> Fencing {
+        self.fencing
+    }
+
     /// Returns the state of a resource.
     pub fn resource(&self, lock: LockId) -> Resource {
         self.kept.resources.get(&lock).copied().unwrap_or_default()

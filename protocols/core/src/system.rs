@@ -10,6 +10,7 @@ mod node_machine;
 mod pending;
 mod process;
 mod sink;
+mod storage_audit;
 #[cfg(test)]
 mod tests;
 
@@ -338,7 +339,12 @@ impl<P: Protocol> System<P> {
                 if let Some(storage) = self.storage.node_mut()
                     && let Some(input) = for_storage::<P>(input)
                 {
-                    storage.step(input, &mut buffers.storage);
+                    let fencing = storage.fencing();
+                    storage.step(input.clone(), &mut buffers.storage);
+                    if let Input::Message { body: StorageMessage::Request(request), .. } = input {
+                        let effects = buffers.storage.as_mut_slice();
+                        storage_audit::restore_request(effects, &request, fencing);
+                    }
                 }
                 let effects = &mut buffers.storage;
                 out.take(effects, Packet::Storage, |never| match never {}, SystemChange::Storage);

@@ -147,6 +147,10 @@ impl<M, T, C> EffectList<M, T, C> {
     pub fn as_slice(&self) -> &[Effect<M, T, C>] {
         &self.effects
     }
+
+    pub(crate) fn as_mut_slice(&mut self) -> &mut [Effect<M, T, C>] {
+        &mut self.effects
+    }
 }
 
 impl<M, T, C> Effect<M, T, C> {
