@@ -3,7 +3,8 @@
 //! A client has a *session*: a lease that it keeps alive. To lock, it creates a key under the name of the lock that
 //! goes when the lease does; whoever has the key of the lowest create revision owns the lock, and the others each
 //! wait for the key before their own to be deleted (etcd-io/etcd, `client/v3/concurrency/{mutex,session}.go`). So
-//! the lock has one queue, first come, first served, and the create revision is a token that grows.
+//! the lock has one queue, first come, first served. The simulated token is the revision at the grant
+//! (`Header().Revision`). The create revision also increases, but the two cannot be compared with each other.
 //!
 //! # What is modelled
 //!
