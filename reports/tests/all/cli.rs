@@ -357,12 +357,12 @@ fn many_runs_say_what_kept_them_from_testing() {
     std::fs::write(&file, text).expect("written");
     let page = stdout(&locklab(&["run", &file, "--protocol", "ttl", "--seeds", "2", "-q"]));
     assert!(page.contains("goal stale-rejected: NOT reached"), "{page}");
-    assert!(page.contains("does not count as held: no run reached stale-rejected"), "{page}");
+    assert_eq!(page.matches("no run reached the goal stale-rejected").count(), 1, "{page}");
     let fault = "\n[[fault]]\nwhen = { event = \"lost\" }\npause = { target = \"subject\", for = \"1s\" }\n";
     std::fs::write(&file, format!("name = \"mine\"\n{fault}")).expect("written");
     let page = stdout(&locklab(&["run", &file, "--protocol", "ttl", "--seeds", "2", "-q"]));
     let page = page.split_whitespace().collect::<Vec<&str>>().join(" ");
-    let why = "not put to the test in 2 of 2 runs, first with seed 1: fault 1 (pause) never struck";
+    let why = "not exercised in 2 of 2 runs, first with seed 1: fault 1 (pause) was never injected";
     assert!(page.contains(why), "{page}");
 }
 

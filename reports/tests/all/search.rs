@@ -55,7 +55,7 @@ fn a_lock_whose_turn_never_came_is_named() {
         locklab(&[&["search", "--runs", "1", "--quiet", "--out", &out], &locks[..]].concat());
     let text = stdout(&output);
     let said = text.split_once("Not covered by this search: ").expect("it says so").1;
-    assert!(said.starts_with("a fault-free run, consul, dlm,"), "{text}");
+    assert!(said.starts_with("consul, dlm,"), "{text}");
     assert_eq!(output.status.code(), Some(3));
 }
 

@@ -147,3 +147,39 @@ fn who_says_that_it_is_a_mutex_is_not_told_that_it_may_be_a_semaphore() {
     here.says("judge two.edn", 3, "may be the history of a semaphore");
     here.says("judge two.edn --as mutex", 1, "linearizable broken");
 }
+
+#[test]
+fn an_untested_lock_has_the_same_exit_code_in_built_in_and_user_scenarios() {
+    let jump =
+        "name = 'jump'\n[[fault]]\nwhen = '1s'\nclock-jump = { target = 'servers', by = '+11s' }";
+    let goal = "name = 'goal'\n[sometimes]\nlease-expired-under-holder = true";
+    let here = Folder::with(&[("jump.toml", jump), ("goal.toml", goal)]);
+    for scenario in ["clock-jump-forward", "jump.toml"] {
+        here.says(&format!("run {scenario} ticket -q"), 3, "mutual-exclusion not-exercised");
+    }
+    for scenario in ["gc-pause-past-lease", "goal.toml"] {
+        here.says(&format!("run {scenario} ticket --seeds 2 -q"), 3, "mutual-exclusion held");
+    }
+}
+
+#[test]
+fn a_fault_that_cannot_apply_is_rejected() {
+    let deleted = "name = 'deleted'\n[[fault]]\nwhen = '1s'\ndelete-lock = { target = 'holder' }";
+    let here = Folder::with(&[("deleted.toml", deleted)]);
+    here.says("run deleted.toml ticket", 2, "fault 1 (delete-lock) cannot apply");
+    here.says("compare --protocol ttl --scenario partition-halves", 2, "needs 3 servers");
+}
+
+#[test]
+fn a_witness_confirms_an_expected_violation_that_few_seeds_miss() {
+    let here = Folder::with(&[]);
+    here.says("run clock-rate-minority redlock --seeds 2 -q", 0, "needs another seed");
+    let compare = "compare --protocol redlock --scenario clock-rate-minority --seeds 2 --quiet";
+    for (options, file) in [("", "whole"), (" --shard 1/2", "one"), (" --shard 2/2", "two")] {
+        here.says(&format!("{compare}{options} --json {file}.json"), 0, "seeds");
+    }
+    here.says("merge one.json two.json --output merged.json", 0, "");
+    here.says("report merged.json --html merged.html", 0, "");
+    let read = |name| std::fs::read_to_string(here.0.path().join(name)).expect("it was written");
+    assert_eq!(read("merged.json"), read("whole.json"));
+}

@@ -390,3 +390,21 @@ fn random_variation_explains_a_missed_deadline_unless_progress_is_promised() {
     assert_eq!(one_new_violation("progress", CellAssessment::AsExpected), ChangeReason::Moved);
     assert_eq!(one_new_violation("progress", CellAssessment::Regression), ChangeReason::Breaks);
 }
+
+#[test]
+fn a_pair_that_is_now_rejected_is_missed_only_if_it_exercised_something() {
+    let mut report = REPORT.clone();
+    report.cells.retain(|cell| (&*cell.protocol, &*cell.scenario) != PLACE);
+    report.measures.retain(|row| (&*row.protocol, &*row.scenario) != PLACE);
+    report.not_run.push(crate::report::ReportNotRun {
+        scenario: PLACE.1.to_owned(),
+        protocols: vec![PLACE.0.to_owned()],
+        why: "fault 1 cannot apply".to_owned(),
+    });
+    let mut baseline = baseline();
+    assert_eq!(changes(&baseline, &report).expect("they can be compared").len(), 1);
+    for cell in pair(&mut baseline).cells.values_mut() {
+        cell.verdict = ReportVerdict::NotExercised;
+    }
+    assert!(changes(&baseline, &report).expect("they can be compared").is_empty());
+}
