@@ -96,6 +96,10 @@
 //! leaves a lock its own default. A goal of
 //! `[sometimes]` is asked of every protocol that can reach it (a lock without tokens never sees a
 //! stale one refused), one of `[sometimes.ttl]` of that protocol alone.
+//!
+//! A product's name, such as `redisson`, is accepted wherever a lock's is. A product also inherits what a
+//! file specifies for its algorithm. Its setting `timeouts = "product"` selects its own default timeouts, and
+//! `deployed_on` a deployment such as `"elasticache"`.
 
 mod bounds;
 mod budget;

@@ -158,10 +158,14 @@ impl Run {
         let files = Files { trace, html, json };
         let (registry, lock, scenario, calls) = (&registry, lock.as_ref(), &scenario, &calls);
         let pair = Pair { registry, name, lock, scenario, calls, within };
-        match self.seeds {
+        let exit = match self.seeds {
             None => self.once(&pair, &files, terminal),
             Some(seeds) => self.several(&pair, seeds, &files, terminal),
+        }?;
+        for note in named::product_notes::notes(&registry.entries()[0], Some(scenario)) {
+            output::print(&format!("{}\n", terminal.wrap(&note, 2)));
         }
+        Ok(exit)
     }
 
     /// The time of which is told.

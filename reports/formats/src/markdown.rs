@@ -14,6 +14,7 @@ use crate::tables::{not_run, progress};
 use crate::terminal::many;
 use crate::visible::visible_record;
 use locklab_protocols::contract::Guarantee;
+use locklab_protocols::profiles;
 use std::fmt::Write;
 
 /// The maximum length of a list in a comment.
@@ -21,6 +22,16 @@ const MAX_LISTED: usize = 50;
 
 /// The sign for a result that passes, but is not a plain success.
 const WARNING: &str = "\u{26a0}\u{fe0f}";
+
+/// Returns what the simulation of each product in the report omits or assumes.
+fn product_caveats(report: &Report) -> impl Iterator<Item = String> {
+    report.protocols.iter().filter_map(|lock| {
+        let caveats = profiles::find(&lock.name)?.caveats(&serde_json::Map::new()).join(" ");
+        // A real library can have a product's name; only a simulation's description has the caveats.
+        let applies = !caveats.is_empty() && lock.about.ends_with(&caveats);
+        applies.then(|| format!("{}: {caveats}", lock.name))
+    })
+}
 
 /// The report as Markdown.
 pub fn markdown(report: &Report) -> String {
@@ -40,7 +51,7 @@ pub fn markdown(report: &Report) -> String {
     if let Some(partial) = report.partial {
         let _ = writeln!(page, "**{}**\n", escaped(&progress(partial, report)));
     }
-    for line in not_run(report) {
+    for line in not_run(report).into_iter().chain(product_caveats(report)) {
         let _ = writeln!(page, "{}\n", escaped(&line));
     }
     if !report.checks.is_empty() {

@@ -80,3 +80,14 @@ fn a_deployment_is_not_advised_because_rollouts_overlap() {
     let phrases = ["None of these locks will do", "a new version is rolled out", "lease 340 s"];
     assert_prints("choose --harm damage --have deployment --seeds 2", 0, &phrases);
 }
+
+#[test]
+fn a_database_restart_rules_out_session_locks_for_outside_data() {
+    assert_prints("choose --harm damage --have postgres --seeds 1", 0, &["None of these locks"]);
+}
+
+#[test]
+fn leader_election_with_its_defaults_gets_work_done() {
+    let text = assert_prints("choose --harm waste --have client-go --seeds 1", 0, &["1. client-go"]);
+    assert!(!text.contains("No work gets done"), "{text}");
+}

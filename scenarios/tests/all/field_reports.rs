@@ -81,7 +81,12 @@ fn a_lock_without_renewal_deposes_a_healthy_leader() {
 
 #[test]
 fn a_leader_that_resumes_its_lease_is_linearizable() {
-    for run in runs(&report!("api-server-away", "kubernetes-lease"), "kubernetes-lease") {
+    let scenario = report!("api-server-away", "kubernetes");
+    for run in runs(&scenario, "kubernetes") {
+        assert!(run.goals.contains(&Goal::LossTold));
+        assert_eq!(violations(&run), []);
+    }
+    for run in runs(&scenario.set_of("client-go", "counter", true), "kubernetes") {
         assert!(run.goals.contains(&Goal::LossTold));
         // `leaseTransitions` does not change, which is why it is not a fencing token.
         assert_eq!(violations(&run), [Guarantee::TokenOrder]);

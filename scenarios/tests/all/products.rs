@@ -82,12 +82,26 @@ fn renewal_settings_let_a_long_job_finish_alone() {
 fn a_holder_that_is_cut_off_keeps_working_unless_it_is_notified() {
     let text = scenario("", "30s", CUT_OFF);
     let silent = ["redisson", "rreadwritelock", "interprocessmutex", "etcd-mutex", "kazoo"];
-    for name in silent {
+    for name in silent.into_iter().chain(["dynamodb"]) {
         assert!(violates(&text, name, NoLostUpdate), "{name}");
     }
     for name in ["node-redlock-using", "client-go", "curator", "read-write"] {
         assert!(!violates(&text, name, NoLostUpdate), "{name}");
     }
+}
+
+#[test]
+fn release_on_cancel_lets_a_cut_off_leader_outlast_its_lease() {
+    let text = scenario("timeouts = 'product'", "30s", CUT_OFF);
+    assert!(violates(&text, "kubernetes-lease", MutualExclusion));
+    assert!(!violates(&text, "client-go", MutualExclusion));
+}
+
+#[test]
+fn sql_server_drops_a_holder_that_is_cut_off_for_long() {
+    let text = scenario("", "50s", CUT_OFF).replace("'40s'", "'55s'");
+    assert!(violates(&text, "sqlserver", MutualExclusion));
+    assert!(!violates(&text, "postgres", MutualExclusion));
 }
 
 #[test]

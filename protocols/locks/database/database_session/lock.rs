@@ -56,6 +56,9 @@ use locklab_core::text::{duration, optional_duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The time after which SQL Server drops an unreachable client by default: probes start after 30 s.
+const SQL_SERVER_KEEPALIVE: Duration = Duration::from_secs(35);
+
 /// A lock of a database.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
@@ -70,7 +73,8 @@ pub struct DatabaseLock {
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
     pub acquire_timeout: Duration,
     /// The time after which the server gives up a client from which nothing comes, not even answers to its probes
-    /// (`tcp_keepalives_idle` and its companions); never if there is none. Linux takes 2 hours 11 minutes by default.
+    /// (`tcp_keepalives_idle` and its companions); never if there is none. Linux takes 2 hours 11 minutes by default,
+    /// and SQL Server 35 seconds.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
     pub keepalive: Option<Duration>,
@@ -227,7 +231,7 @@ impl DatabaseLock {
         Self {
             kind,
             acquire_timeout: Duration::from_secs(10),
-            keepalive: None,
+            keepalive: (kind == DatabaseLockKind::SqlServer).then_some(SQL_SERVER_KEEPALIVE),
             idle_timeout: None,
             client_timeout: None,
             watches_connection: false,

@@ -11,7 +11,9 @@ pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<DatabaseLock>> {
         return Vec::new();
     }
     let clients = size.clients();
-    let of = |kind| contention(DatabaseLock { counter: true, ..DatabaseLock::with(kind) }, clients);
+    // In an untimed model, keep-alive could end any session at any moment.
+    let lock = |kind| DatabaseLock { counter: true, keepalive: None, ..DatabaseLock::with(kind) };
+    let of = |kind| contention(lock(kind), clients);
     vec![
         of(DatabaseLockKind::Postgres),
         of(DatabaseLockKind::SelectForUpdate),

@@ -135,8 +135,9 @@ impl DatabaseLock {
             ]);
         }
         if self.client_timeout.is_some() {
-            // A lock that is granted after the timeout is never released.
-            promises.retain(|promise| promise.guarantee != Guarantee::Linearizable);
+            // A lock that is granted after the timeout is never released, and its token repeats.
+            let exclusion = [Guarantee::GrantExclusion, Guarantee::MutualExclusion];
+            promises.retain(|promise| exclusion.contains(&promise.guarantee));
         } else if self.idle_timeout.is_none() {
             promises.extend(self.progress());
         }

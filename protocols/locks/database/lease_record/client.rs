@@ -48,12 +48,21 @@ pub struct RecordClient {
     locks: BTreeMap<LockId, RecordStage>,
     /// The number of acquires of each lock, which client-go does not count.
     acquires: BTreeMap<LockId, u64>,
+    /// The locks that it tries to release because renewal failed, each with the version in its
+    /// [`RecordTimer::Over`]. The application still believes that it holds them.
+    abdicating: BTreeMap<LockId, u64>,
 }
 
 impl RecordClient {
     pub(super) fn new(settings: RecordLock, id: ClientId) -> Self {
         let me = Owner::first(id);
-        Self { settings, me, locks: BTreeMap::new(), acquires: BTreeMap::new() }
+        Self {
+            settings,
+            me,
+            locks: BTreeMap::new(),
+            acquires: BTreeMap::new(),
+            abdicating: BTreeMap::new(),
+        }
     }
 
     /// Returns what it wants or holds.
@@ -78,12 +87,19 @@ impl RecordClient {
     }
 
     fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        if self.abdicating.contains_key(&lock) {
+            self.forget(lock, fx);
+            return fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
+        }
         let Some(RecordStage::Holds { version, rests_on, .. }) = self.locks.get(&lock).copied()
         else {
             return fx.notify(LockEvent::Released { lock, outcome: Completion::Failed });
         };
         fx.disarm(RecordTimer::Over(lock, rests_on));
         if !self.settings.release_on_cancel {
+            if self.settings.new_identity {
+                *self.acquires.entry(lock).or_default() += 1;
+            }
             self.forget(lock, fx);
             return fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
         }
@@ -200,6 +216,7 @@ impl RecordClient {
                 self.locks.insert(lock, RecordStage::Returns(version, repeated));
                 self.next(lock, fx);
             }
+            RecordStage::Returns(..) if self.abdicating.contains_key(&lock) => self.lose(lock, fx),
             RecordStage::Returns(_, repeated) => {
                 self.forget(lock, fx);
                 let outcome = match is_done {
@@ -235,9 +252,9 @@ impl RecordClient {
         }
     }
 
-    /// Handles a renewal whose condition failed. client-go looks who the holder is, and goes on if it is itself, or
-    /// nobody, because somebody deleted the record; and if it is another one, it still believes in the lock until its deadline. Amazon's client takes it that somebody else
-    /// has the lock, although it may have been its own renewal, whose answer was lost.
+    /// Handles a renewal whose condition failed. client-go continues if the record is its own or was deleted, and
+    /// otherwise waits for its deadline. Amazon's client stops its heartbeats, even if the conflict was its own
+    /// renewal whose reply was lost, and counts the lock as held until the lease ends.
     fn fail_to_renew(
         &mut self,
         lock: LockId,
@@ -252,7 +269,7 @@ impl RecordClient {
                 self.next(lock, fx);
             }
             LeaseRecipe::KubernetesLease => {}
-            LeaseRecipe::DynamoDb => self.lose(lock, fx),
+            LeaseRecipe::DynamoDb => fx.disarm(RecordTimer::Next(lock)),
         }
     }
 
@@ -261,8 +278,25 @@ impl RecordClient {
         fx.notify(LockEvent::Lost { lock });
     }
 
+    /// Handles the deadline of a hold that rests on the version `rests_on`.
+    fn give_up(&mut self, lock: LockId, rests_on: u64, fx: &mut Effects<Self>) {
+        match self.locks.get(&lock).copied() {
+            Some(RecordStage::Holds { version, .. }) if self.settings.releases_on_failure() => {
+                self.abdicating.insert(lock, rests_on);
+                self.locks.insert(lock, RecordStage::Returns(version, false));
+                let timeout = self.settings.deadline();
+                fx.arm(RecordTimer::Over(lock, rests_on), Clock::Monotonic, timeout);
+                self.next(lock, fx);
+            }
+            // The heartbeats stop, but the application still holds the lock and will try to release it.
+            _ if !self.settings.reports_loss => fx.disarm(RecordTimer::Next(lock)),
+            _ => self.lose(lock, fx),
+        }
+    }
+
     fn forget(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         self.locks.remove(&lock);
+        self.abdicating.remove(&lock);
         fx.disarm(RecordTimer::Next(lock));
     }
 
@@ -284,8 +318,9 @@ impl RecordClient {
             }
             RecordTimer::Over(lock, version) => match self.locks.get(&lock) {
                 Some(RecordStage::Holds { rests_on, .. }) if *rests_on == version => {
-                    self.lose(lock, fx);
+                    self.give_up(lock, version, fx);
                 }
+                Some(_) if self.abdicating.get(&lock) == Some(&version) => self.lose(lock, fx),
                 // Too late to begin with: the record may be its own, as it will see. What it writes next is not the same,
                 // or a late answer to this would pass for one to that.
                 Some(RecordStage::Takes(over)) if over + 1 == version => {

@@ -15,11 +15,13 @@
 //! *client-go* (kubernetes/client-go, `tools/leaderelection/leaderelection.go`) counts from the *answer* to its last
 //! renewal: after the retry period it begins the next one, and after the renew deadline it gives up. With a lease of
 //! 15 s, a deadline of 10 s and a period of 2 s that leaves 3 s for pauses, slow answers and clocks. It does not give
-//! up sooner when it reads that the record has another holder.
+//! up sooner when it reads that the record has another holder. With `ReleaseOnCancel` it first tries to release the
+//! lease, for up to another 10 s, and so works beyond it (kubernetes/kubernetes#139991).
 //!
 //! *Amazon's client* (awslabs/amazon-dynamodb-lock-client, `AmazonDynamoDBLockClient.java`, `LockItem.java`) counts the
 //! whole lease from the *sending* of its last heartbeat. The one that waits counts as much from the answer to its
-//! read, so nothing is left for clocks that differ, nor for a pause.
+//! read, so nothing is left for clocks that differ, nor for a pause. The library does not interrupt the holder when
+//! that time is over; see [`RecordLock::reports_loss`].
 //!
 //! # What is modelled
 //!
@@ -77,9 +79,18 @@ pub struct RecordLock {
     #[schemars(with = "String", extend("least" = "10ms", "most" = "1day", "read_by" = "clients"))]
     pub retry_period: Option<Duration>,
     /// True if a leader that is done takes its name out of the record (`ReleaseOnCancel`, which client-go leaves off).
-    /// Otherwise the next one waits for a whole lease.
+    /// Otherwise the next one waits for a whole lease. A leader that fails to renew then tries to release,
+    /// for up to another renew deadline, before it stops its work.
     #[schemars(extend("read_by" = "clients"))]
     pub release_on_cancel: bool,
+    /// Whether a leader that steps down campaigns again under a new identity, as a restarted process does.
+    /// Otherwise it finds its own name in a record that it did not release, and leads again at once.
+    #[schemars(extend("read_by" = "clients"))]
+    pub new_identity: bool,
+    /// Whether the application stops when its lease ends, because it polls `LockItem.isExpired` or
+    /// has a session monitor. Otherwise the holder keeps working.
+    #[schemars(extend("read_by" = "clients"))]
+    pub reports_loss: bool,
     /// Whether the record never expires, as with Terraform's state lock. There are no heartbeats,
     /// and a crashed holder keeps the lock until an operator deletes it.
     pub never_expires: bool,
@@ -114,6 +125,8 @@ impl RecordLock {
             renew_deadline: None,
             retry_period: None,
             release_on_cancel: true,
+            new_identity: false,
+            reports_loss: recipe == LeaseRecipe::KubernetesLease,
             never_expires: false,
         }
     }
@@ -167,12 +180,46 @@ impl RecordLock {
         (self.lease * 100 / (100 + rate)).checked_sub(believed * 100 / (100 - rate))
     }
 
+    /// Returns true if a holder that cannot renew tries to release before it reports the loss.
+    pub(crate) fn releases_on_failure(&self) -> bool {
+        self.recipe == LeaseRecipe::KubernetesLease && self.release_on_cancel
+    }
+
+    /// Promises mutual exclusion for a holder that may work beyond its lease: every renewal must succeed.
+    fn exclusion_while_renewed(&self) -> Option<Promise> {
+        let spare = self.lease.checked_sub(self.heartbeat() * 5 / 4)?.min(self.deadline());
+        let mut share = spare / 16;
+        let mut assumes = Vec::new();
+        if self.recipe == LeaseRecipe::DynamoDb {
+            // The second copy of a heartbeat fails, which ends the heartbeats.
+            share = share.min(self.repeat() / 8);
+            assumes.push(Assumption::NoDuplication);
+        }
+        assumes.extend([
+            Assumption::NoLockDeleted,
+            Assumption::ServersStayUp,
+            Assumption::NoPartition,
+            Assumption::NoLoss,
+            Assumption::ClockRateWithinPercent(10),
+            Assumption::ClientPauseAtMost(share),
+            Assumption::ServerPauseAtMost(share),
+            Assumption::DelayAtMost(share),
+            // Renewals queue behind the requests of other clients.
+            Assumption::SyncAtMost(share / 4),
+            Assumption::ServiceTimeAtMost(self.repeat() / 100),
+        ]);
+        Some(Promise { guarantee: Guarantee::MutualExclusion, assumes })
+    }
+
     /// Returns the promises that no two clients believe in the lock at a time: one with true clocks, and one with the
     /// worst clocks that the lease covers. There are none where a holder believes for longer than the lease.
     fn exclusion(&self) -> Vec<Promise> {
         if self.never_expires {
             let kept = [Assumption::NoLockDeleted, Assumption::DisksKeepSyncedWrites];
             return vec![Promise::of(Guarantee::MutualExclusion, kept)];
+        }
+        if self.releases_on_failure() || !self.reports_loss {
+            return self.exclusion_while_renewed().into_iter().collect();
         }
         let Some(bound) = (0..50).take_while(|rate| self.slack(*rate).is_some()).last() else {
             return Vec::new();
@@ -238,7 +285,10 @@ impl Family for Locks {
     fn locks() -> Vec<ListedLock<RecordLock>> {
         let lock = |recipe, about| ListedLock { about, usual: RecordLock::with(recipe) };
         vec![
-            lock(LeaseRecipe::KubernetesLease, "leader election on a Lease object, by client-go"),
+            lock(
+                LeaseRecipe::KubernetesLease,
+                "client-go's leader election on a Lease, with ReleaseOnCancel",
+            ),
             lock(
                 LeaseRecipe::DynamoDb,
                 "Amazon's lock client: an item with heartbeats, and no token",
@@ -256,13 +306,15 @@ impl Family for Locks {
     /// The times of Amazon's client follow from its lease.
     fn unused(protocol: &RecordLock) -> Vec<&'static str> {
         match protocol.recipe {
-            LeaseRecipe::KubernetesLease => vec!["never_expires"],
-            LeaseRecipe::DynamoDb => vec!["renew_deadline", "retry_period", "release_on_cancel"],
+            LeaseRecipe::KubernetesLease => vec!["reports_loss", "never_expires"],
+            LeaseRecipe::DynamoDb => {
+                vec!["renew_deadline", "retry_period", "release_on_cancel", "new_identity"]
+            }
         }
     }
 
     fn voids() -> &'static [(&'static str, &'static [&'static str])] {
-        &[("never_expires", &["lease"])]
+        &[("never_expires", &["lease", "reports_loss"])]
     }
 
     /// Refuses the times that client-go refuses (`NewLeaderElector`).
@@ -294,9 +346,10 @@ impl Family for Locks {
                 percent: 15,
                 from: DrawnValues::OneOf(&["100ms", "1s", "15s"]),
             },
+            Draw { key: "reports_loss", percent: 60, from: DrawnValues::OneOf(&["true"]) },
             Draw { key: "renew_deadline", percent: 25, from: WITHIN_A_LEASE },
             Draw { key: "retry_period", percent: 25, from: DrawnValues::OneOf(&["100ms", "2s"]) },
-            Draw { key: "release_on_cancel", percent: 15, from: DrawnValues::OneOf(&["false"]) },
+            Draw { key: "release_on_cancel", percent: 50, from: DrawnValues::OneOf(&["false"]) },
         ]
     }
 }

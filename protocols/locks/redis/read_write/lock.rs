@@ -159,6 +159,11 @@ impl Protocol for ReadWrite {
             if promise.guarantee == Guarantee::Progress {
                 promise.assumes.push(Assumption::ReadsAtMostPercent(0));
             }
+            let needs_renewals =
+                [Guarantee::MutualExclusion, Guarantee::NoLostUpdate, Guarantee::Linearizable];
+            if !self.settings.reports_loss && needs_renewals.contains(&promise.guarantee) {
+                promise.assumes.push(Assumption::SyncAtMost(self.settings.lease / 100 / READERS));
+            }
             if promise.guarantee == Guarantee::LeaseKept {
                 // All readers renew at once, and each waits until the server has synced for those before it.
                 for assumption in &mut promise.assumes {

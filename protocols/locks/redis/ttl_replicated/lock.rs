@@ -309,6 +309,8 @@ impl Protocol for TtlReplicated {
             false => self.settings.one_server(false),
         };
         promises.retain(|promise| promise.guarantee != Guarantee::Progress);
+        // A renewal that times out is next sent to the replica, and may then come too late.
+        promises.retain(|promise| promise.guarantee != Guarantee::LeaseKept || !self.renews);
         for promise in &mut promises {
             promise.assumes.extend(self.no_failover());
         }

@@ -47,6 +47,9 @@ const SERVED_WITHIN: Duration = Duration::from_secs(90);
 /// The longest time that a holder works, in all dangers that are not about long work.
 pub(super) const LONGEST_WORK: Duration = Duration::from_secs(2);
 
+/// The name of the scenario in which a server crashes and restarts.
+pub(super) const SERVER_RESTARTS: &str = "server-restarts";
+
 /// The name of the scenario in which a replica takes over.
 pub(super) const LATE_REPLICA: &str = "late-replica";
 
@@ -96,7 +99,7 @@ pub fn dangers(needs: Needs) -> Vec<Danger> {
         danger(
             Tier::Everyday,
             "a server restarts",
-            "server-restarts",
+            SERVER_RESTARTS,
             Some((at(Trigger::LeaseGranted, GRANTS, 200), crash(Target::Subject, second))),
         ),
         danger(

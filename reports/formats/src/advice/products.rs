@@ -1,6 +1,6 @@
 //! What advice takes from product profiles: real timeouts, replicas, and conditions to disclose.
 
-use super::dangers::{Danger, LATE_REPLICA, Needs, rollout};
+use super::dangers::{Danger, LATE_REPLICA, Needs, SERVER_RESTARTS, rollout};
 use locklab_protocols::profiles::{DEPLOYED_ON, Product, TIMEOUTS};
 use locklab_protocols::text::parse_duration;
 use locklab_scenarios::program;
@@ -27,6 +27,13 @@ pub fn product_dangers(needs: Needs, numbers: &OwnNumbers, locks: &Registry) -> 
     all.filter_map(|mut danger| {
         if danger.scenario.name == LATE_REPLICA {
             danger.scenario = on_replicas(danger.scenario, locks)?;
+        }
+        if danger.scenario.name == SERVER_RESTARTS {
+            // The holder must still be working when the others have reconnected, or a server that
+            // forgets its locks passes by luck.
+            danger.scenario.workload.hold =
+                (Duration::from_secs(3)..=Duration::from_secs(4)).into();
+            danger.scenario.heal_at *= 2;
         }
         let mut scenario = scaled.put_into_worst_case(danger.scenario);
         if numbers.lease.is_none() {
@@ -142,7 +149,7 @@ pub(super) fn conditions(name: &str, needs: Needs, scenario: &Scenario) -> Vec<S
     if !product.profile().per_operation {
         conditions.push("It runs one long-lived worker, and cannot be taken per operation.".into());
     }
-    if is_fenced {
+    if is_fenced && !product.profile().missing.contains("token") {
         conditions.push(format!("Token: {}", product.profile().behavior.token));
     }
     let caveats = product.caveats(&scenario.lock.of(lock.description()));

@@ -156,7 +156,8 @@ impl ProbeForm {
         let unfit = |what: &str| EnvelopeStateError(format!("{place}: {what}"));
         let over = ScalableFault::ALL.into_iter().find(|over| over.name() == self.over);
         let over = over.ok_or_else(|| unfit("there is no such kind of fault"))?;
-        if !KnownLocks::of_program().names().contains(&self.protocol.as_str()) {
+        let is_product = locklab_protocols::profiles::find(&self.protocol).is_some();
+        if !is_product && KnownLocks::of_program().get(&self.protocol).is_none() {
             return Err(unfit("there is no such protocol"));
         }
         if !over.has(self.amount) || self.runs != seeds || self.felt > seeds {
