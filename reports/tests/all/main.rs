@@ -12,6 +12,7 @@ mod lacked_settings;
 mod mutants;
 #[cfg(unix)]
 mod outputs;
+mod products;
 mod program;
 mod search;
 mod untested;

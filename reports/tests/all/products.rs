@@ -88,6 +88,7 @@ fn a_database_restart_rules_out_session_locks_for_outside_data() {
 
 #[test]
 fn leader_election_with_its_defaults_gets_work_done() {
-    let text = assert_prints("choose --harm waste --have client-go --seeds 1", 0, &["1. client-go"]);
+    let text =
+        assert_prints("choose --harm waste --have client-go --seeds 1", 0, &["1. client-go"]);
     assert!(!text.contains("No work gets done"), "{text}");
 }

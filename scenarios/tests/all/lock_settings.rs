@@ -15,7 +15,10 @@ fn a_setting_that_a_lock_does_not_have_is_an_error() {
             "[lock.ttl]\nlease = \"1s\"\nrestart_delay = \"1s\"",
             "some.toml:4: `ttl` has no setting `restart_delay`; locks that have it: redlock",
         ),
-        ("[lock.ttl]\nretry = \"1s\"", "some.toml:3: unknown key `retry`; there are:"),
+        (
+            "[lock.ttl]\nretry = \"1s\"",
+            "some.toml:3: unknown key `retry`; did you mean `retry_every`?",
+        ),
         ("[lock.raft]\nlease = \"1s\"", "some.toml:2: unknown protocol `raft`; there are:"),
         (
             "[lock.redlock]\nservers = 65",

@@ -367,7 +367,7 @@ mod tests {
         let (seeds, calls) = (Seeds::all(1, 20), &ReplayCommands::default());
         let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
         for (protocol, words) in
-            report.protocols.iter().zip(["unsuitable for correctness", "a disaster"])
+            report.protocols.iter().zip(["unsuitable for correctness", "except in disasters"])
         {
             let headline = lock_summary(&report, protocol).headline;
             assert!(headline.contains(words), "{headline}");
