@@ -33,44 +33,44 @@ fn at_most(measures: usize) -> u64 {
     9 + 8 * measures as u64
 }
 
-/// Finds how much of a fault a lock tolerates, beside what it promises.
+/// Measures how much of each fault a lock tolerates, compared with what it promises.
 #[derive(Args, Debug)]
 pub(super) struct Envelope {
-    /// The locks [default: all]
+    /// Locks to measure [default: all]
     #[arg(value_name = "PROTOCOL")]
     protocols: Vec<String>,
-    /// The same as an argument PROTOCOL; may be given several times
+    /// Same as the PROTOCOL argument (repeatable)
     #[arg(long, value_name = "PROTOCOL")]
     protocol: Vec<String>,
     #[command(flatten)]
     library: LibraryOptions,
-    /// A guarantee that must not break; may be given several times [default: mutual-exclusion,
-    /// no-lost-update and the availability]
+    /// Guarantee that must hold (repeatable) [default: mutual-exclusion, no-lost-update and
+    /// availability]
     #[arg(long = "guarantee", value_name = "GUARANTEE", value_parser = guarantees())]
     guarantees: Vec<String>,
-    /// The kind of fault; may be given several times [default: all of them]
+    /// Kind of fault to vary (repeatable) [default: all]
     #[arg(long, value_name = "FAULT", value_parser = faults())]
     over: Vec<String>,
-    /// Below which share of the time, in percent, a lock does not count as available: of the time
-    /// in which a client waits, that in which it is granted within the bound
+    /// Minimum availability, in percent. Availability is the share of clients' waiting time that
+    /// ends in a grant within the progress bound
     #[arg(long, value_name = "PERCENT", default_value_t = 90, value_parser = availability)]
     availability: u32,
-    /// Number of seeds that each amount is run with; with --adapter, the default is 3
+    /// Number of seeds per fault magnitude; with --adapter, the default is 3
     #[arg(long, value_name = "N", default_value_t = 20, default_value_if("adapter", ArgPredicate::IsPresent, "3"), value_parser = value_parser!(u64).range(1..=100_000))]
     seeds: u64,
-    /// The first of these seeds
+    /// First seed
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u64).range(..=1 << 62))]
     first_seed: u64,
-    /// Keep what was found in this file, and go on from it
+    /// Save progress to FILE, and resume from it if it exists
     #[arg(long, value_name = "FILE")]
     state: Option<PathBuf>,
-    /// Write the envelope for programs to this file
+    /// Write a JSON report to FILE
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Write a page with the chart to this file
+    /// Write an HTML chart to FILE
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// No progress and no notes
+    /// Do not print progress or notes
     #[arg(long, short)]
     quiet: bool,
     #[command(flatten)]
@@ -107,17 +107,17 @@ impl Envelope {
         )?;
         let known = store.check(&registry, &stop);
         if known > 0 {
-            super::note(self.quiet, &format!("going on: {known} amounts are known already"));
+            super::note(self.quiet, &format!("resuming with {known} saved measurements"));
         }
         stop_runs_on_ctrl_c(&stop)?;
         let (rows, missing) = self.found(&registry, &store, &stop);
         store.save();
         if missing > 0 {
             let on = match self.state {
-                Some(_) => "the same command goes on from here",
-                None => "with `--state FILE` it could go on from here",
+                Some(_) => "run the same command to resume",
+                None => "use `--state FILE` to make the command resumable",
             };
-            super::note(self.quiet, &format!("stopped; {on}"));
+            super::note(self.quiet, &format!("interrupted; {on}"));
         }
         let envelope = EnvelopeReport {
             schema: SCHEMA.to_owned(),

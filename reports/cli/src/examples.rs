@@ -1,210 +1,186 @@
-//! Examples for each command, for its `--help`. A test reads each of them as a shell would.
+//! The examples in each command's `--help`. A test parses all of them.
 
-pub(super) const COMPARE: &str = "\
-Examples:
+pub(super) const COMPARE: &str = "Examples:
   locklab compare
-      every lock in every scenario
+      Run every lock in every scenario
   locklab compare --protocol ttl --protocol raft --scenario gc-pause-past-lease --seeds 100
-      two locks in one scenario, more often
+      Run two locks in one scenario with more seeds
   locklab compare --json report.json --html report.html
-      the record for programs, and a page for people
+      Write JSON and HTML reports
 
-A lock is skipped in scenarios that are not for it, and the end of the output says so. If something that
-you named is skipped entirely, the exit code is 3, or 2 if nothing is left to run. After Ctrl-C the runs
-made so far are shown and written, and marked as partial: `report` shows them, `merge` and `gate` refuse
-them.";
+Scenarios that do not apply to a lock are skipped and listed at the end. If a lock or scenario that you named is skipped entirely, the exit code is 3, or 2 if nothing is left to run.
 
-pub(super) const CHOOSE: &str = "\
-Examples:
+After Ctrl-C, the completed runs are printed and saved as a partial report. `report` can show a partial report; `merge` and `gate` reject it.";
+
+pub(super) const CHOOSE: &str = "Examples:
   locklab choose
-      asks what it has to know
+      Answer the questions interactively
   locklab choose --harm waste --have redis,postgres
-      work that is done twice does no harm, and one of these is there already
+      Duplicate work is harmless, and you already run Redis and PostgreSQL
   locklab choose --harm damage --fence --pause 30s
-      nothing may be lost, what the lock guards checks tokens, and a process may stand still for half a minute
+      No update may be lost, the storage checks fencing tokens, and pauses last up to 30 s
   locklab choose --harm damage --scenarios dangers
-      and keep the dangers as scenario files: `locklab run dangers/pause.toml --protocol ttl` tells one run";
+      Also save the scenarios; run one with `locklab run dangers/pause.toml --protocol ttl`";
 
-pub(super) const RUN: &str = "\
-Examples:
+pub(super) const RUN: &str = "Examples:
   locklab run gc-pause-past-lease ttl
-      the story of one run
+      Print the story of one run: its significant events, in order
   locklab run gc-pause-past-lease-unfenced --adapter redis-py
-      the real redis-py on a real Redis, in virtual time
+      Run the real redis-py against a real Redis, in virtual time
   locklab run gc-pause-past-lease --protocol ttl --html run.html
-      the same as a page with a picture
+      Also write an HTML page with a timeline
   locklab run my-scenario.toml --protocol raft --seeds 100
-      how often does it break?
+      Count the violations in 100 runs
   locklab run delayed-write-unfenced --protocol ttl --seeds 100 --guarantee no-lost-update
-      the story of the first run that loses an update";
+      Show the first run that loses an update";
 
-pub(super) const REPORT: &str = "\
-Examples:
+pub(super) const REPORT: &str = "Examples:
   locklab report report.json
-      the tables of a report that was written before
+      Print the tables of a saved report
   locklab report report.json --html report.html --junit junit.xml --markdown comment.md
-      a page for people, a file for a CI, a comment for a pull request
+      Convert it to HTML, JUnit XML and a pull request comment
   locklab report report.json --format markdown
-      the comment, printed
+      Print it as Markdown
   locklab report report.json --check check.json --json joined.json --html report.html
-      with what the model checker found, as `locklab check --json check.json` wrote it";
+      Add the results of `locklab check --json check.json`";
 
-pub(super) const SEARCH: &str = "\
-Examples:
+pub(super) const SEARCH: &str = "Examples:
   locklab search --time 60s
-      look for promises that do not hold, in all locks
+      Search all locks for violations of their promised guarantees
   locklab search --adapter ./my-lock --time 10m
-      in your own library, on real servers in virtual time
+      Search your own library, on real servers in virtual time
   locklab search --protocol raft --runs 2000 --out findings
-      in one lock, and keep what is found
+      Search one lock and save the failures
 
-Exit code 0: no promise broke, and everything was looked at. A single run that could not be decided
-changes nothing: it is told, and does not count (`--budget` lets its check go on for longer). 3: some
-goal, fault or promise was never looked at, or could never be decided, and is named at the end. 1: a
-promise broke.";
+Exit codes:
+  0  No promised guarantee was violated, and coverage was complete
+  1  A promised guarantee was violated
+  3  A goal, fault or promise was never exercised or never decided; the output names it
 
-pub(super) const REPLAY: &str = "\
-Examples:
+Individual inconclusive runs are reported but do not affect the exit code. Use `--budget` to give the linearizability checker more steps.";
+
+pub(super) const REPLAY: &str = "Examples:
   locklab replay findings/raft-lease-kept
-      does it still break?";
+      Check whether the failure still reproduces";
 
-pub(super) const SHRINK: &str = "\
-Examples:
+pub(super) const SHRINK: &str = "Examples:
   locklab shrink findings/raft-lease-kept
-      make it smaller";
+      Minimize the failure in place";
 
-pub(super) const LOAD: &str = "\
-Examples:
+pub(super) const LOAD: &str = "Examples:
   locklab load ttl redlock
-      more and more is asked of two locks, until they no longer keep up
+      Increase the request rate until each lock saturates
   locklab load --rate 10 --clients-in america --clients-in europe --clients-in asia
-      what does a client pay for each lock if it is on another continent?
+      Compare acquire latency for clients on different continents
   locklab load ttl --scenario my-scenario.toml --json load.json
-      with clients, locks and servers of your own, and the curve for programs
+      Use your own clients, locks and servers, and write a JSON report
 
-A load is a number of locks a second that all clients together ask for. Sections arrive at random, whether
-or not a client is still busy with the last one, and the time that a lock takes counts from the arrival.";
+The load is the total number of lock requests per second from all clients. It is open-loop: requests arrive at random, even while a client is busy, and latency is measured from arrival.";
 
-pub(super) const ENVELOPE: &str = "\
-Examples:
+pub(super) const ENVELOPE: &str = "Examples:
   locklab envelope --over pause
-      all locks: how long may a holder stand still?
+      Find the longest holder pause that each lock tolerates
   locklab envelope --html envelope.html
-      all of it, as a page
+      Measure all faults and write an HTML report
   locklab envelope raft redlock --over clock-rate
-      two locks beside each other
+      Compare two locks under clock drift
   locklab envelope ttl --over pause --lease 30s --rtt 80ms --pause 20s
-      with your own numbers: does it bear your pauses?
+      Check your own lease, round-trip time and pause length
   locklab envelope ttl --guarantee no-lost-update --seeds 200 --state ttl-envelope.json
-      more exactly, and resumable";
+      Use more seeds, and save progress so that the command can resume";
 
-pub(super) const GATE: &str = "\
-Examples:
+pub(super) const GATE: &str = "Examples:
   locklab gate --baseline baseline.json --report report.json --update
-      create or update a baseline from a report
+      Create or update a baseline from a report
   locklab gate --baseline baseline.json
-      run the baseline's scenarios and show what changed
+      Run the baseline's scenarios and show what changed
   locklab gate --baseline baseline.json --junit junit.xml --markdown comment.md
-      also write the verdict for a CI system
+      Also write the verdict for a CI system
   locklab gate --baseline baseline.json --check check.json
-      include the results of the model checker
+      Include model-checking results
 
-The gate fails on a new violation, a known violation that is no longer found, a rate outside its
-confidence interval, a metric beyond its tolerance, anything that is no longer run, exercised or
-decided, an unexpected model checker result, and a violated requirement. Other changes are listed
-and pass.";
+The gate fails on a new violation, a known violation that is no longer found, a rate outside its confidence interval, a metric beyond its tolerance, anything that is no longer run, exercised or decided, an unexpected model checker result, or a violated requirement. Other changes are listed but do not fail the gate.";
 
-pub(super) const MUTANTS: &str = "\
-Examples:
+pub(super) const MUTANTS: &str = "Examples:
   locklab mutants
-      all of them, from the source tree: takes some twenty minutes on two cores
+      Test all mutants; run this in the source tree
   locklab mutants --only T1 --only R6
-      two of them
+      Test two mutants
   locklab mutants --record docs/mutation-results.md --json mutants.json
-      all, written down for people and for programs; the same command goes on from there if it was
-      stopped
+      Write Markdown and JSON results; repeat the command to resume after an interruption
   locklab mutants --list
-      what there is
+      List the mutants
 
-What makes it red: a fault that nothing catches, a benign change that is taken for a bug, an open fault
-that something does catch, and the tree as it is, if it does not pass the same.";
+The command fails if a mutant survives, a benign change is reported as a bug, a mutant marked `open` is caught, or the unmodified source fails the same tests.";
 
-pub(super) const MERGE: &str = "\
-Examples:
+pub(super) const MERGE: &str = "Examples:
   locklab compare --seeds 10000 --shard 1/2 --json part-1.json
-      on one machine
+      Run the first shard on one machine
   locklab compare --seeds 10000 --shard 2/2 --json part-2.json
-      on another
+      Run the second shard on another
   locklab merge part-1.json part-2.json -o report.json
-      the same bytes as of one comparison with all seeds";
+      Produce a report identical to that of an unsharded run";
 
-pub(super) const CHECK: &str = "\
-Examples:
+pub(super) const CHECK: &str = "Examples:
   locklab check
-      every small system that is known
+      Check every built-in model configuration
   locklab check ttl
-      those of one lock
+      Check the configurations of one lock
   locklab check ttl --json check.json
-      a file that joins the report of a comparison: `locklab report report.json --check check.json`";
+      Save the results for `locklab report report.json --check check.json`";
 
-pub(super) const EXPLORE: &str = "\
-Examples:
+pub(super) const EXPLORE: &str = "Examples:
   locklab explore ttl
-      then open the address that it prints";
+      Start the explorer, then open the printed URL";
 
-pub(super) const LIVE: &str = "\
-Examples:
+pub(super) const LIVE: &str = "Examples:
   locklab live raft
-      a quiet run with real processes, and what it cost
+      Run without faults and print the metrics
   locklab live ttl --scenario gc-pause-past-lease --html live.html
-      a process that is really stopped, its story and a picture
+      Pause the holder with SIGSTOP and write an HTML timeline
   locklab live --all --jobs 4
-      what the simulator predicts, and what happens
+      Compare the simulator's predictions with real processes
   locklab live raft --soak --servers 5 --for 10m
-      servers killed and stopped every few seconds
+      Kill or pause a server every few seconds
   locklab live raft --bench
-      grants a second on this machine";
+      Measure grants per second on this machine";
 
-pub(super) const REAL: &str = "\
-Examples:
+pub(super) const REAL: &str = "Examples:
   locklab real --list
-      the adapters and servers that there are, and what is missing here
+      List the adapters and servers, and show which are installed
   locklab real redis-py
-      redis-py's Lock on a real Redis: pauses, kills, cut links, wrong clocks
+      Test redis-py's Lock on Redis under pauses, crashes, partitions and clock skew
   locklab real redis-py --scenario gc-pause-past-lease --repeat 20 --html real.html
-      how often does a pause past the lease lose an update?
+      Count how often a pause longer than the lease loses an update
   locklab real path/to/my-adapter --server postgres
-      your own lock, on a PostgreSQL
+      Test your own lock on PostgreSQL
 
-An adapter is a small program around a lock client; `locklab adapter --help` says how to write one.";
+An adapter is a small program that wraps a lock client. See `locklab adapter --help` to write one.";
 
-pub(super) const ADAPTER: &str = "\
-Examples:
+pub(super) const ADAPTER: &str = "Examples:
   locklab adapter new my-lock --from redis-py
-      a folder with an adapter in Python, to be changed
+      Create a Python adapter to edit
   locklab adapter requirements my-lock
-      print the commands that install its servers and client library
+      Print the commands that install its servers and client library
   locklab adapter check my-lock
-      does it do what an adapter has to?
+      Check that it conforms to the protocol
   locklab adapter check --server postgres -- ./my-adapter --verbose
-      the same for a command
+      Check an adapter given as a command
   locklab adapter schema
-      the line protocol as a JSON Schema
-
+      Print the JSON Schema of the line protocol
   locklab adapter servers redis
-      a recipe of servers, to be changed
+      Print a server definition to edit
 
-An adapter is a program that owns one lock client. It reads requests and writes
-answers, one JSON object a line: get ready, take a lock, check it, give it back.";
+An adapter is a program that wraps one lock client. It reads requests (initialize, acquire, check, release) from stdin and writes responses to stdout, one JSON object per line.";
 
 pub(super) const JUDGE: &str = "\
 Examples:
   locklab judge locks.csv --html locks.html
-      check a log and draw its timeline
+      Check a log and draw its timeline
   locklab judge history.edn --as fenced-mutex
-      check a Jepsen history against a given lock model
+      Check a Jepsen history against a given lock model
   locklab judge operations.json --prefix shortest.jsonl
-      check Porcupine operations and save the shortest failing prefix
+      Check Porcupine operations and save the shortest failing prefix
 
 Formats:
   client,lock,action,called,returned,outcome,token
@@ -217,25 +193,22 @@ Formats:
   {\"ClientId\":0,\"Input\":{\"op\":\"lock\",\"key\":\"a\"},\"Call\":3,\"Output\":{\"ok\":true},\"Return\":9}
       Porcupine; a reader uses `rlock`";
 
-pub(super) const SERVE: &str = "\
-Examples:
+pub(super) const SERVE: &str = "Examples:
   locklab serve ttl --data s1
-      a server on one terminal; then `locklab client ttl` on others
+      Start a server; run `locklab client ttl` in other terminals
   locklab serve raft --servers 3 --server 2 --data s2
-      the second of three";
+      Start the second of three servers";
 
-pub(super) const CLIENT: &str = "\
-Examples:
+pub(super) const CLIENT: &str = "Examples:
   locklab client ttl
-      then type `acquire 1`, `release 1`, `quit`
+      Start a client, then type `acquire 1`, `release 1` or `quit`
   locklab client raft --servers 3 --client 2
-      another client, of a service of three";
+      Start a second client of a three-server cluster";
 
-pub(super) const ABOUT: &str = "\
-Examples:
+pub(super) const ABOUT: &str = "Examples:
   locklab about etcd
   locklab about redisson
-      the lock that behaves like it, with its page";
+      Describe the built-in lock that models this product";
 
 pub(super) const LIST: &str = "\
 Examples:
@@ -243,25 +216,22 @@ Examples:
   locklab list scenarios
   locklab list guarantees --json";
 
-pub(super) const COMPLETIONS: &str = "\
-Examples:
+pub(super) const COMPLETIONS: &str = "Examples:
   locklab completions bash
-      for bash, save it as ~/.local/share/bash-completion/completions/locklab
+      Save the output as ~/.local/share/bash-completion/completions/locklab
   locklab completions zsh
-      for zsh, save it as _locklab in a folder of $fpath";
+      Save the output as _locklab in a directory on $fpath";
 
-pub(super) const MAN: &str = "\
-Examples:
+pub(super) const MAN: &str = "Examples:
   locklab man
-      save it as locklab.1 and read it with `man ./locklab.1`
+      Save the output as locklab.1 and view it with `man ./locklab.1`
   locklab man compare
-      the page of one command";
+      Print the man page of one command";
 
-pub(super) const LEASE: &str = "\
-Examples:
+pub(super) const LEASE: &str = "Examples:
   locklab lease
-      how long may an owner of a Redis lock stand still, and how long do others wait for a dead one?
+      Show tolerated pause and failover time for several Redis lease durations
   locklab lease --pause 12s --hold 3s --rtt 40ms
-      which lease bears your pauses?
+      Find a lease that tolerates your pauses
   locklab lease redlock etcd --leases 5s,15s,45s --html leases.html
-      other locks, as a page";
+      Measure other locks and write an HTML report";

@@ -38,19 +38,19 @@ fn without_arguments_it_says_what_to_try_first() {
     let output = locklab(&[]);
     assert_eq!(output.status.code(), Some(0));
     insta::assert_snapshot!(stdout(&output), @r"
-    Locklab puts distributed locks through the faults that break them, deterministically, and says
-    which guarantees held, which broke, and how.
+    Locklab tests distributed locks in a deterministic simulator. It injects faults and reports
+    which guarantees are violated, and how.
 
-    Try first:
-      locklab choose                                    which lock may I use?
-      locklab compare                                   every lock in every scenario
-      locklab run gc-pause-past-lease --protocol ttl    the story of one run
-      locklab about redisson                            the lock behind a name that you know
-      locklab lease --pause 12s                         how long should a lease be?
-      locklab list scenarios                            what can go wrong
+    Get started:
+      locklab choose                                    find a lock for your requirements
+      locklab compare                                   run every lock in every scenario
+      locklab run gc-pause-past-lease --protocol ttl    follow one run, event by event
+      locklab about redisson                            see how a product is modelled
+      locklab lease --pause 12s                         choose a lease duration
+      locklab list scenarios                            list the fault scenarios
 
     `locklab help` lists all commands.
-    Here, `cargo run --release --` stands for `locklab`.
+    Run `locklab` as `cargo run --release --` in this checkout.
     ");
 }
 
@@ -58,7 +58,7 @@ fn without_arguments_it_says_what_to_try_first() {
 fn help_tells_the_exit_codes() {
     let output = locklab(&["help"]);
     assert_eq!(output.status.code(), Some(0));
-    for part in ["compare", "run", "list", "130  stopped by Ctrl-C"] {
+    for part in ["compare", "run", "list", "130  Interrupted by Ctrl-C"] {
         assert!(stdout(&output).contains(part), "{part}");
     }
 }
@@ -107,8 +107,8 @@ fn what_is_no_report_gets_one_clear_message() {
         )),
         "{old}"
     );
-    assert!(said(r#"{"schema": "locklab/rep"#).contains("it is cut short"));
-    assert!(said("").contains("it is cut short"));
+    assert!(said(r#"{"schema": "locklab/rep"#).contains("the file is truncated"));
+    assert!(said("").contains("the file is truncated"));
 }
 
 #[test]
@@ -166,7 +166,7 @@ fn bad_input_gets_one_clear_message() {
         ),
         (
             &["run", "calm", "--protocol", "zookeeper-quorum-xyz"],
-            "error: unknown protocol `zookeeper-quorum-xyz`; there are: ".to_owned(),
+            "error: unknown protocol `zookeeper-quorum-xyz`; expected one of: ".to_owned(),
         ),
         (
             &["run", &missing, "--protocol", "ttl"],
@@ -206,10 +206,10 @@ fn a_comparison_says_what_holds_and_what_breaks() {
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
     let text = stdout(&output);
     for part in [
-        "What holds",
-        "breaks*",
+        "Guarantees",
+        "broken*",
         "gc-pause-past-lease   mutual-exclusion",
-        "Nothing broke in: calm.",
+        "No violations in: calm.",
         "cargo run --release -- run gc-pause-past-lease --protocol ttl --seed 1",
         "4 runs: 1 protocol, 2 scenarios, seeds 1 to 2.",
         "no unexpected results.\n1 expected violation;",
@@ -228,7 +228,7 @@ fn faults_that_had_less_than_their_time_are_told() {
     let text = "name = \"late\"\n[[fault]]\nwhen = { event = \"granted\", nth = 30 }\n\
                 pause = { target = \"client 1\", for = \"25s\" }\n";
     std::fs::write(&file, text).expect("written");
-    let said = "In late the heal ended a fault (pause) before its time was over, in 2 of 2 runs";
+    let said = "In late, a fault (pause) was healed before its full duration in 2 of 2 runs";
     let compare = ["compare", "--scenario", &file, "--protocol", "ttl", "--seeds", "2", "--quiet"];
     let run = ["run", &file, "ttl", "--seeds", "2", "--quiet"];
     for arguments in [&compare[..], &run] {
@@ -294,7 +294,7 @@ fn what_is_stopped_leaves_a_marked_report_or_none() {
     assert!(partial.runs < partial.of_runs);
     let later = locklab(&["report", &file]);
     assert_eq!(later.status.code(), Some(3), "nobody can say that all is well");
-    assert!(stdout(&later).starts_with("PARTIAL: it was stopped after "), "{}", stdout(&later));
+    assert!(stdout(&later).starts_with("PARTIAL: interrupted after "), "{}", stdout(&later));
 }
 
 #[cfg(unix)]
@@ -311,12 +311,12 @@ fn a_stopped_comparison_shows_what_is_there() {
     let output = running.wait_with_output().expect("ends");
     assert_eq!(output.status.code(), Some(130));
     let page = stdout(&output);
-    assert!(page.starts_with("PARTIAL: it was stopped after "), "{page}");
-    assert!(page.contains("What holds") && !page.contains("NOT AS IT SHOULD BE"), "{page}");
+    assert!(page.starts_with("PARTIAL: interrupted after "), "{page}");
+    assert!(page.contains("Guarantees") && !page.contains("UNEXPECTED"), "{page}");
     let runs =
         page.split("after ").nth(1).and_then(|rest| rest.split(' ').next()).expect("a count");
-    assert!(page.contains(&format!("\nWhat held in {runs} run")), "{page}");
-    assert!(stderr(&output).contains("runs are missing"), "{}", stderr(&output));
+    assert!(page.contains(&format!("\nA guarantee that held in {runs} run")), "{page}");
+    assert!(stderr(&output).contains("runs remaining"), "{}", stderr(&output));
 }
 
 #[test]
@@ -327,16 +327,16 @@ fn a_lock_that_a_scenario_is_not_for_is_named_with_the_reason() {
     let both = ["compare", "--protocol", "ttl", "--scenario", &file, "--seeds", "1"];
     let output = locklab(&[&both[..], &["--protocol", "redlock"]].concat());
     let page = stdout(&output);
-    assert!(page.contains("Not run in mine: ttl (it is only for redlock)."), "{page}");
+    assert!(page.contains("Skipped in mine: ttl (it applies only to redlock)."), "{page}");
     assert_eq!(output.status.code(), Some(3), "ttl was asked for and met nothing: {page}");
     // Nothing is left to run.
     let output = locklab(&both);
     assert_eq!(output.status.code(), Some(2));
-    assert!(stderr(&output).contains("mine: it is only for redlock"), "{}", stderr(&output));
+    assert!(stderr(&output).contains("mine: it applies only to redlock"), "{}", stderr(&output));
     // Everybody met somebody.
     let calm = ["--protocol", "redlock", "--scenario", "calm"];
     let output = locklab(&[&both[..], &calm].concat());
-    assert!(stdout(&output).contains("Not run in mine: ttl"), "{}", stdout(&output));
+    assert!(stdout(&output).contains("Skipped in mine: ttl"), "{}", stdout(&output));
     assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
 }
 
@@ -345,8 +345,8 @@ fn where_nothing_was_put_to_the_test_nothing_is_said_to_hold() {
     let compare = ["compare", "--protocol", "raft", "--scenario", "clock-jump-forward"];
     let output = locklab(&[&compare[..], &["--scenario", "calm", "--seeds", "1"]].concat());
     let page = stdout(&output);
-    assert!(page.contains("Nothing broke in: calm.\n"), "{page}");
-    assert!(page.contains("Nothing was put to the test in: clock-jump-forward.\n"), "{page}");
+    assert!(page.contains("No violations in: calm.\n"), "{page}");
+    assert!(page.contains("Not exercised in: clock-jump-forward.\n"), "{page}");
 }
 
 #[test]
@@ -372,7 +372,7 @@ fn the_first_run_that_breaks_one_guarantee_can_be_asked_for() {
     let asked = |guarantee: &str| locklab(&[&run[..], &["--guarantee", guarantee]].concat());
     let output = asked("no-lost-update");
     let page = stdout(&output);
-    assert!(page.contains("no-lost-update breaks: "), "{page}");
+    assert!(page.contains("no-lost-update violated: "), "{page}");
     let output = asked("grant-exclusion");
     let said = stderr(&output);
     assert!(said.contains("grant-exclusion broke in none of these runs"), "{said}");
@@ -402,7 +402,7 @@ fn a_run_tells_its_story() {
       10.616 s  s1       ends c2's lease on L1; c2 stands still and does not know
       10.826 s  c1       is granted L1 with token 2 (lease 10 s, waited 10.2 s) while c2 still believes
                          that it holds it (c2 has stood still since 1.072 s)
-                ^^^      mutual-exclusion breaks: c1 was granted L1 at 10.826 s while c2 still believed
+                ^^^      mutual-exclusion violated: c1 was granted L1 at 10.826 s while c2 still believed
                          that it held it (granted at 0.618 s, standing still since 1.072 s)
       10.837 s  storage  answers c1's read of L1: version 0
       11.093 s  c1       checks that it still holds L1, is about to write
@@ -455,7 +455,7 @@ fn many_runs_tell_the_first_that_breaks() {
     assert_eq!(output.status.code(), Some(0));
     let text = stdout(&output);
     assert!(text.contains("ttl in gc-pause-past-lease, seeds 1 to 4"), "{text}");
-    assert!(text.contains("mutual-exclusion breaks: "), "{text}");
+    assert!(text.contains("mutual-exclusion violated: "), "{text}");
     assert!(text.ends_with("run gc-pause-past-lease --protocol ttl --seed 1\n"), "{text}");
 }
 
@@ -498,12 +498,12 @@ fn a_check_says_what_is_exhausted_and_tells_the_shortest_break() {
     let text = stdout(&output);
     for part in [
         "storage: no servers, 2 clients, a storage that looks at no tokens, 1 crash",
-        "fenced-writes     broken after 12 moves",
-        "fenced-writes     exhausted",
-        "the search was cut by: acquires",
-        "How fenced-writes breaks\n    1  c1 asks for L1; c1 is granted L1 with token 1\n",
-        "12  storage takes the write of L1 by c1 on 0 as version 2",
-        "3 configurations, 688781 states; all is as expected.",
+        "fenced-writes     broken after 12 steps",
+        "fenced-writes     holds within bounds",
+        "steps pruned by bounds: acquires",
+        "Counterexample for fenced-writes\n    1  c1 requests L1; c1 is granted L1 with token 1\n",
+        "12  storage accepts c1's write to L1, based on version 0, as version 2",
+        "3 configurations, 688781 states; all results are as expected.",
     ] {
         assert!(text.contains(part), "no `{part}` in:\n{text}");
     }
@@ -525,11 +525,8 @@ fn a_check_that_stops_early_says_that_it_does_not_know() {
     let output = locklab(&["check", "ttl-naive", "--clients", "3", "--million-states", "1", "-q"]);
     assert_eq!(output.status.code(), Some(3));
     let text = stdout(&output);
-    assert!(
-        text.contains("grant-exclusion   unknown: the search stopped before its end"),
-        "{text}"
-    );
-    assert!(text.contains("1 is NOT as it should be"), "{text}");
+    assert!(text.contains("grant-exclusion   unknown: the search did not finish"), "{text}");
+    assert!(text.contains("1 result is UNEXPECTED"), "{text}");
 }
 
 #[test]
@@ -538,10 +535,20 @@ fn a_check_of_what_has_no_model_says_so() {
     let timed = ["check", "ttl", "--timed", "--servers", "5"];
     let cases: [(&[&str], &str); 8] = [
         (&timed, "error: `ttl` has no model with 5 servers\n"),
-        (&crowd, "error: 5 servers, 3 clients and the storage are 9 nodes; a model has room for 8"),
+        (
+            &crowd,
+            "error: 5 servers, 3 clients and the storage make 9 nodes, but a model supports at \
+             most 8",
+        ),
         (&["check", "tttl"], "error: unknown protocol `tttl`; did you mean `ttl`?\n"),
-        (&["check", "ttl-watchdog"], "error: `ttl-watchdog` has no model; there are: ttl, "),
-        (&["check", "redisson"], "error: `ttl-watchdog-silent` has no model; there are: ttl, "),
+        (
+            &["check", "ttl-watchdog"],
+            "error: `ttl-watchdog` has no model; locks with a model: ttl, ",
+        ),
+        (
+            &["check", "redisson"],
+            "error: `ttl-watchdog-silent` has no model; locks with a model: ttl, ",
+        ),
         (&["check", "ttl", "--servers", "3"], "error: `ttl` has no model with 3 servers\n"),
         (&["check", "--clients", "1"], "error: invalid value '1' for '--clients <N>'"),
         (&["explore", "ttl", "--configuration", "9"], "error: `ttl` has 5 configurations, not 9\n"),
@@ -578,5 +585,5 @@ fn the_explorer_answers_a_browser() {
     stream.read_to_string(&mut answer).expect("an answer");
     running.kill().expect("it runs");
     running.wait().expect("it ends");
-    assert!(answer.contains("c1 asks for L1"), "{answer}");
+    assert!(answer.contains("c1 requests L1"), "{answer}");
 }

@@ -34,7 +34,7 @@ fn a_failure_that_is_mended_exits_with_0() {
     let output = locklab(&["replay", &folder.path().display().to_string(), "--quiet"]);
     let text = stdout(&output);
     assert_eq!(output.status.code(), Some(0), "{text}{}", stderr(&output));
-    assert!(text.contains("mutual-exclusion holds now"), "{text}");
+    assert!(text.contains("mutual-exclusion now holds"), "{text}");
 }
 
 #[test]

@@ -69,7 +69,7 @@ fn a_guarantee_that_was_asked_for_must_be_judged() {
     Folder::with(&[]).says(
         "run calm ttl --seeds 2 --guarantee no-double-run",
         3,
-        "not put to the test",
+        "not exercised or not decided",
     );
 }
 
@@ -80,18 +80,18 @@ fn runs_that_were_given_up_make_no_baseline_and_can_be_played_again() {
     here.says(
         &format!("{compare} calm --first-seed 50 --most-events 500"),
         3,
-        "--seed 50 --most-events 500",
+        "--seed 50 --max-events 500",
     );
     here.says(&format!("{compare} cut.toml"), 3, "unknown");
     here.says("gate --baseline b.json --json r.json --update", 2, "nothing held or broke");
-    here.says("load etcd --scenario cut.toml --seeds 1", 3, "cut short");
+    here.says("load etcd --scenario cut.toml --seeds 1", 3, "stopped early");
 }
 
 #[test]
 fn a_part_is_not_the_whole() {
     let here = Folder::with(&[]);
-    here.says("compare --protocol ttl --scenario calm --shard 1/4 --json r.json", 0, "part 1/4");
-    here.says("report r.json", 3, "only part 1 of 4");
+    here.says("compare --protocol ttl --scenario calm --shard 1/4 --json r.json", 0, "shard 1/4");
+    here.says("report r.json", 3, "only shard 1 of 4");
     here.says("gate --baseline b.json --json r.json --update", 2, "part 1/4");
 }
 
@@ -133,8 +133,8 @@ fn a_harmless_fault_does_not_excuse_a_lock_that_is_taken_away() {
 
 #[test]
 fn a_search_can_be_given_another_budget() {
-    let search = "search --protocol ttl --runs 4 --quiet --most-events 50";
-    Folder::with(&[]).says(search, 3, "the budget of 50 events");
+    let search = "search --protocol ttl --runs 4 --quiet --max-events 50";
+    Folder::with(&[]).says(search, 3, "the limit of 50 events");
 }
 
 #[test]
