@@ -32,19 +32,19 @@ pub(super) struct Choose {
     /// The harm if two do the work at once; asked at a terminal, if nothing is given
     #[arg(long, value_enum, value_name = "HARM")]
     harm: Option<Harm>,
-    /// The guarded data refuses reads and writes with a token that is older than one that it has seen
+    /// The storage rejects reads and writes with a stale fencing token
     #[arg(long)]
     fence: bool,
-    /// How long a process may stand still: a garbage collection, a virtual machine that is moved
+    /// Longest process pause, such as a garbage collection or a VM migration
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "15s")]
     pause: Duration,
     /// Products that you run already, such as `redis` or `postgres`, separated by commas [default: anything]
     #[arg(long, value_name = "PRODUCT", value_delimiter = ',')]
     have: Vec<String>,
-    /// Number of runs of each lock in each danger
+    /// Number of runs per lock and failure scenario
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=100_000))]
     seeds: u64,
-    /// Write the dangers to this folder, as scenario files for `run` and `compare`
+    /// Write the failure scenarios to this directory, as scenario files for `run` and `compare`
     #[arg(long, value_name = "FOLDER")]
     scenarios: Option<PathBuf>,
     /// Write the answer as a page to this file
@@ -125,9 +125,9 @@ impl Choose {
         let twice = "If two do the work at once, is that a waste (w) or damage (d)? [d] ";
         self.harm =
             Some(if chosen(twice, ["d", "w"])? == "w" { Harm::Waste } else { Harm::Damage });
-        let fence = "Can your storage refuse reads and writes with an old token? (y/n) [n] ";
+        let fence = "Can your storage reject reads and writes with an old token? (y/n) [n] ";
         self.fence |= chosen(fence, ["n", "y"])? == "y";
-        let pause = answer("For how long may a process stand still, at worst? [15s] ")?;
+        let pause = answer("What is the longest process pause? [15s] ")?;
         if !pause.is_empty() {
             self.pause = parse_duration(&pause).map_err(|wrong| CliError::Asked(wrong.into()))?;
         }

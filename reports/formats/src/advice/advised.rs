@@ -41,9 +41,9 @@ pub struct AdvisedLock {
 }
 
 /// The hint that a lock alone is not enough.
-const HINT: &str = "A lock alone does not keep a holder that stood still from writing late. What keeps it is a check where the \
-                    data is: a token that grows (try `--fence`), a number of the order that is taken only once, or a row \
-                    lock in the very transaction that writes, if the data is in that database.";
+const HINT: &str = "A lock alone does not stop a paused holder from writing late. That takes a check where the data \
+                    is: a fencing token (try `--fence`), an idempotency key, or, if the data is in the same database, a row \
+                    lock in the transaction that writes.";
 
 /// The hint that a fence needs more than a storage that checks.
 const TOKEN_HINT: &str = "Your library must hand you the token, and many do not. A fence guards only the storage that checks \
@@ -107,8 +107,7 @@ impl Advice {
 fn unfinished(ranked: &[RankedLock]) -> Option<String> {
     let names: Vec<&str> =
         ranked.iter().filter(|lock| !lock.works).map(|lock| &*lock.name).collect();
-    let why =
-        "nobody is granted the lock, or it ends before the work does. An `ok` says nothing there";
+    let why = "the lock is never granted, or expires before the job ends, so `ok` means nothing";
     (!names.is_empty()).then(|| format!("No work gets done with {}: {why}.", names.join(", ")))
 }
 
@@ -117,7 +116,7 @@ pub fn made_with(needs: Needs, seeds: u64) -> String {
     let fence =
         if needs.fence { "checks the tokens of reads and writes" } else { "checks no token" };
     format!(
-        "{} of each lock in each danger; what the lock guards {fence}. Products run on their stock servers, so a \
+        "{} per lock and scenario; the storage {fence}. Products run on their stock servers, so a \
          Redis crash loses all locks. Algorithms run on servers that sync each grant.",
         many(seeds, "run")
     )
@@ -125,7 +124,7 @@ pub fn made_with(needs: Needs, seeds: u64) -> String {
 
 fn harm(needs: Needs) -> &'static str {
     match needs.nothing_lost {
-        true => "an update is lost in some everyday danger",
+        true => "an everyday failure loses an update",
         false => "work is done twice even when nothing goes wrong",
     }
 }
@@ -133,7 +132,7 @@ fn harm(needs: Needs) -> &'static str {
 /// Why none of the locks is advised.
 fn none(ranked: &[RankedLock], dangers: &[Danger], needs: Needs) -> String {
     if !ranked.iter().any(|lock| lock.works) {
-        return "With these numbers none of these locks is granted to anybody.".to_owned();
+        return "With these numbers none of these locks is ever granted.".to_owned();
     }
     // What did no harm and is not advised has tokens on which no fence can rely.
     let bare = ranked.iter().filter(|lock| lock.works && !lock.is_harmful(dangers));
@@ -180,9 +179,9 @@ fn reason(lock: &RankedLock, dangers: &[Danger], needs: Needs) -> String {
         (true, "") => {
             format!("No run lost an update, with pauses of up to {}.", span(needs.pause))
         }
-        (true, rare) => format!(
-            "In no everyday danger an update was lost; but in these, which are rare: {rare}."
-        ),
+        (true, rare) => {
+            format!("No everyday failure lost an update, but these rare ones did: {rare}.")
+        }
         (false, _) => match names(&all, DangerOutcome::is_waste).as_str() {
             "" => "In no run was work done twice.".to_owned(),
             wasted => format!("Work is done twice when: {wasted}."),
@@ -191,7 +190,7 @@ fn reason(lock: &RankedLock, dangers: &[Danger], needs: Needs) -> String {
     match names(&all, DangerOutcome::is_outage).as_str() {
         "" => {}
         waits => {
-            let _ = write!(reason, " Somebody is left waiting when: {waits}.");
+            let _ = write!(reason, " A client is left waiting when: {waits}.");
         }
     }
     match names(&all, |outcome, _| matches!(outcome, DangerOutcome::Aborted(_))).as_str() {

@@ -89,12 +89,7 @@ pub fn dangers(needs: Needs) -> Vec<Danger> {
     let late_replica = late_replica(danger(Tier::Rare, late, LATE_REPLICA, None));
     let all = [
         danger(Tier::Calm, "nothing goes wrong", "calm", None),
-        danger(
-            Tier::Everyday,
-            &format!("a process stands still for {short}"),
-            "pause",
-            Some(pauses),
-        ),
+        danger(Tier::Everyday, &format!("a process pauses for {short}"), "pause", Some(pauses)),
         lossy,
         danger(
             Tier::Everyday,

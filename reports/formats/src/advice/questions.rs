@@ -44,7 +44,7 @@ impl Answers {
         let lossy: Vec<_> = locks.iter().filter(|lock| self.loses(&lock.unfenced, USUAL)).collect();
         let question = format!("May I use a {product} lock for payments?");
         if lossy.is_empty() {
-            let reasons = "No update was lost in any everyday danger.".to_owned();
+            let reasons = "No everyday failure lost an update.".to_owned();
             return AnsweredQuestion { question, answer: "Yes.".to_owned(), is_yes: true, reasons };
         }
         // What does harm to all of them is the reason, if there is such a thing.
@@ -96,7 +96,7 @@ impl Answers {
             1 => format!(" {} gives no token.", bare[0]),
             _ => format!(" {} give no token.", listed(bare.into_iter())),
         };
-        let fence = "A fence: the storage refuses a token that is older than one it has seen.";
+        let fence = "With fencing, the storage rejects stale tokens.";
         if safe.is_empty() {
             let reasons = format!("{fence} It saves none of them.{bare}");
             return AnsweredQuestion { question, answer: "No.".to_owned(), is_yes: false, reasons };
@@ -114,9 +114,9 @@ impl Answers {
             })
             .collect();
         let reasons = format!(
-            "No fence takes back a charge: that needs an idempotency key. The storage must refuse old tokens on reads and \
+            "No fence takes back a charge: that needs an idempotency key. The storage must reject stale tokens on reads and \
              writes, the library give them, and the server sync each grant{synced}. Then no update was lost in everyday \
-             dangers with {}.{but}{bare}",
+             failures with {}.{but}{bare}",
             listed(safe.iter().copied())
         );
         AnsweredQuestion {
@@ -143,16 +143,16 @@ impl Answers {
         let (names, reasons) = match (best.is_empty(), good.is_empty()) {
             (false, _) => (
                 best,
-                "With a fence no update was lost and nobody left waiting, not even in rare dangers.",
+                "With a fence no update was lost and no client was left waiting, even in rare failures.",
             ),
-            (true, false) => (good, "With a fence no update was lost, not even in rare dangers."),
+            (true, false) => (good, "With a fence no update was lost, even in rare failures."),
             (true, true) => return None,
         };
         let alone = match alone.is_empty() {
-            true => " Without one, each of them loses updates in some everyday danger.".to_owned(),
+            true => " Without one, each of them loses updates in some everyday failure.".to_owned(),
             false => {
                 format!(
-                    " Without one, only {} lost none in everyday dangers, in at least {} of each. That reflects their timeouts.",
+                    " Without one, only {} lost none in everyday failures, in at least {} of each. That reflects their timeouts.",
                     listed(alone.into_iter()),
                     many(self.fewest_runs(), "run")
                 )
@@ -225,7 +225,7 @@ mod tests {
             panic!("there are three questions")
         };
         assert_eq!(alone.question, "May I use a Redis lock for payments?");
-        assert!(!alone.is_yes && alone.reasons.contains("stands still for 15 s"), "{alone:?}");
+        assert!(!alone.is_yes && alone.reasons.contains("pauses for 15 s"), "{alone:?}");
         assert!(fenced.is_yes, "{fenced:?}");
         assert!(fenced.reasons.ends_with("with ttl. redlock gives no token."), "{fenced:?}");
         for condition in ["reads and writes", "appendfsync always", "idempotency key"] {
