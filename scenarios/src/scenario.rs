@@ -1,8 +1,7 @@
-//! A scenario: a situation in which locks are watched, as a value.
+//! Scenarios: a workload, faults and expectations, as a value.
 //!
-//! It says who works how hard, what goes wrong when, what is known about some locks there,
-//! and what must be reached for a run to count. It is written as TOML (see [`Scenario::from_toml`])
-//! or built in Rust; both give the same value:
+//! A scenario can be written in TOML (see [`Scenario::from_toml`]) or built in Rust, with the same
+//! result:
 //!
 //! ```
 //! use locklab_scenarios::scenario::{ExpectedVerdict, Scenario};
@@ -37,69 +36,77 @@
 //!
 //! # Keys
 //!
-//! Only `name` is asked for. A duration is text such as `"250ms"` or `"1m 30s"`.
+//! Only `name` is required. Durations are strings such as `"250ms"` or `"1m 30s"`.
 //!
-//! | key | means | if left out |
+//! | Key | Meaning | Default |
 //! | --- | --- | --- |
-//! | `name`, `about`, `source` | what it is called, what happens in it, where it is from | |
-//! | `servers` | how many servers, for locks that can choose | the lock's own |
-//! | `clients` | how many clients | 3 |
-//! | `fencing` | what the storage checks: `none`, `writes`, `reads-and-writes` | the last |
-//! | `sync_time` | how long a sync takes | 1 ms |
-//! | `storage_sync_time` | how long a sync of the storage takes, which the locks guard | as `sync_time` |
-//! | `service_time` | how long a message takes a server, as a [`Delay`] | no time |
-//! | `group_commit` | whether servers work on while they sync, and sync many writes at once | no |
-//! | `after_pause` | the [order](AfterPause) of what came while a node stood still | `any-order` |
-//! | `heal_at` | when all faults end | 30 s |
-//! | `settle` | how long the run goes on after that | 45 s |
-//! | `progress_within` | how soon after it a waiting client must be granted | 30 s |
-//! | `most_events` | how many events a run may have before it is given up, `unknown` | 50 million |
-//! | `most_memory` | how much memory it may use before that, in MiB | 1024 |
-//! | `protocols` | the only locks that it is for | all |
+//! | `name`, `about`, `source` | name, description and citation | |
+//! | `servers` | number of servers, for locks with a configurable cluster size | the lock's default |
+//! | `clients` | number of clients | 3 |
+//! | `fencing` | operations that the storage fences: `none`, `writes`, `reads-and-writes` | `reads-and-writes` |
+//! | `sync_time` | duration of a disk sync | 1 ms |
+//! | `storage_sync_time` | duration of a sync on the protected storage | `sync_time` |
+//! | `service_time` | time for a server to process a message, as a [`Delay`] | zero |
+//! | `group_commit` | whether servers batch syncs and keep working during them | false |
+//! | `after_pause` | [order](AfterPause) in which a resumed node handles queued inputs | `any-order` |
+//! | `heal_at` | when all faults are healed | 30 s |
+//! | `settle` | how long the run continues after that | 45 s |
+//! | `progress_within` | how soon after the heal a waiting client must be granted the lock | 30 s |
+//! | `max_events` | event limit, at which a run stops with `unknown` verdicts | 50 million |
+//! | `max_memory` | memory limit, in MiB | 1024 |
+//! | `protocols` | locks to which the scenario applies | all |
 //! | `require` | guarantees that must hold for every lock, promised or not | none |
-//! | `[lock]`, `[lock.NAME]` | [`LockSettings`] of all locks, of one lock or family | the lock's
-//! own |
-//! | `[client.N]`, `[server.N]` | what [one client](ClientSettings) does, and how the lock of [one
-//! node](ServerSettings) is set | as all do |
-//! | `[workload]` | [`Workload`]; a span is `"1s"` or `{ least = "1s", most = "2s" }` | see there |
-//! | `[network]` | [`Network`] | 1 to 10 ms, nothing lost |
-//! | `[network.topology]` | where nodes are, and how far from each other: a [`Topology`](locklab_sim::network::Topology) | nowhere |
-//! | `[[fault]]` | `when`, and one [kind](locklab_sim::fault::FaultSpec) of fault | nothing fails |
-//! | `[expect.LOCK]` | a guarantee is `broken`, `not-exercised`, `held`, `unknown` | see below |
-//! | `[sometimes]` | a [goal](Goal) is `true` | nothing |
+//! | `[lock]`, `[lock.NAME]` | [`LockSettings`] for all locks, or for one lock or family | the lock's defaults |
+//! | `[client.N]`, `[server.N]` | overrides for [one client](ClientSettings) or [one server](ServerSettings) | none |
+//! | `[workload]` | [`Workload`]; a range is `"1s"` or `{ min = "1s", max = "2s" }` | see the type |
+//! | `[network]` | [`Network`] | 1 to 10 ms, no loss |
+//! | `[network.topology]` | node locations and latencies: a [`Topology`](locklab_sim::network::Topology) | none |
+//! | `[[fault]]` | `when`, and one [kind](locklab_sim::fault::FaultSpec) of fault | no faults |
+//! | `[expect.LOCK]` | expected verdict of a guarantee: `broken`, `not-exercised`, `held`, `unknown` | see below |
+//! | `[sometimes]` | [goals](Goal) that some run must reach, each set to `true` | none |
 //!
-//! Clients rest between two sections, or these arrive whatever a client does: with `arrivals = { poisson = "20ms" }`
-//! in `[workload]`, at random; with `{ fixed = "20ms" }`, regularly. `think` is then of no use, and how long a lock
-//! takes counts from the arrival. With `{ scheduled = "10s" }` a job is due at all clients at once, whenever their
-//! wall clocks come to a multiple of that, and one that is refused the lock leaves the job to whoever has it.
+//! Numbers and durations have bounds ([`numbers`], [`DURATIONS`]), which `locklab list settings`
+//! shows.
 //!
-//! A fault strikes at a moment, `when = "2s"`, or right after an event, `when = { event = "granted",
-//! nth = 3, at = "client 1", after = "10ms" }`. One that is aimed at a role, such as `holder`, is
-//! lost if no node has that role then; with `when = { time = "2s", waits = true }`, or `waits` beside
-//! an event, it strikes as soon as one has. With `when = { time = "2s", every = "5s" }` it strikes again and
-//! again. All faults end at the heal, also one that was to last
-//! longer; the run then says that it was cut short.
+//! # Arrivals
 //!
-//! Numbers and durations have bounds ([`numbers`], [`DURATIONS`]), which `locklab list settings` shows.
+//! By default, a client waits for `think` between critical sections. With `arrivals = { poisson =
+//! "20ms" }` or `{ fixed = "20ms" }` in `[workload]`, critical sections instead arrive at random or
+//! regular intervals, `think` is unused, and latency is measured from arrival. With `{ scheduled =
+//! "10s" }`, a job is due on every client whenever its wall clock reaches a multiple of that
+//! period, and a client that is denied the lock skips the job.
 //!
-//! What a lock promises under assumptions that the scenario keeps is expected to hold, and to be
-//! [put to the test](crate::judge::exercise), without being written down. `[expect.LOCK]` names
-//! what is otherwise: a break that the scenario is about, or what it does not put to the test;
-//! the key `promised` stands there for all that the lock promises. A scenario names the locks
-//! that it is about; what is known of others stands in [a file of theirs](add_exceptions).
+//! # Faults
 //!
-//! `[lock]` is for all locks, `[lock.ttl-family]` for the family `ttl`, `[lock.ttl]` for the one lock
-//! of that name, and what is said of fewer locks goes before; `locklab list settings` shows what each
-//! has. A lock never ignores a setting silently. It is an error in `[lock.NAME]`; `servers` and the original
-//! keys of `[lock]` get a [warning](Scenario::setting_warnings) instead, so that older files still run.
-//! `[lock.where-possible]` applies to each lock that accepts the setting, without a warning. An unset key
-//! leaves a lock its own default. A goal of
-//! `[sometimes]` is asked of every protocol that can reach it (a lock without tokens never sees a
-//! stale one refused), one of `[sometimes.ttl]` of that protocol alone.
+//! A fault is injected at a time, `when = "2s"`, or after an event, `when = { event = "granted",
+//! nth = 3, at = "client 1", after = "10ms" }`. A fault that targets a role such as `holder` is
+//! skipped if no node has that role. With `waits = true`, as in `when = { time = "2s", waits = true
+//! }`, it is injected as soon as one does. `when = { time = "2s", every = "5s" }` repeats a fault.
+//! All faults end at `heal_at`, and the run reports any that were cut short.
 //!
-//! A product's name, such as `redisson`, is accepted wherever a lock's is. A product also inherits what a
-//! file specifies for its algorithm. Its setting `timeouts = "product"` selects its own default timeouts, and
-//! `deployed_on` a deployment such as `"elasticache"`.
+//! # Expectations
+//!
+//! If the scenario satisfies a promise's assumptions, the guarantee is implicitly expected to hold
+//! and to be [exercised](crate::judge::exercise). `[expect.LOCK]` lists the exceptions: violations
+//! that the scenario demonstrates, and guarantees that it does not exercise. The key `promised`
+//! stands for all of the lock's promises. A scenario lists only the locks that it is about; other
+//! locks list their exceptions in [their own file](add_exceptions).
+//!
+//! A goal in `[sometimes]` applies to every lock that can reach it (a lock without tokens never has
+//! one rejected). A goal in `[sometimes.ttl]` applies only to that lock.
+//!
+//! # Lock settings
+//!
+//! `[lock]` applies to all locks, `[lock.ttl-family]` to the `ttl` family, and `[lock.ttl]` to the
+//! lock of that name. The most specific table wins, and unset keys keep the lock's defaults. A lock
+//! never ignores a setting silently. An unsupported setting is an error in `[lock.NAME]`; `servers`
+//! and the original keys of `[lock]` produce a [warning](Scenario::setting_warnings) instead, so
+//! that older files still run. `[lock.where-possible]` applies to each lock that accepts the
+//! setting, without a warning.
+//!
+//! A product name such as `redisson` is accepted wherever a lock name is. A product also inherits
+//! what a file specifies for its algorithm. Its setting `timeouts = "product"` selects its own
+//! default timeouts, and `deployed_on` a deployment such as `"elasticache"`.
 
 mod bounds;
 mod budget;
@@ -142,28 +149,28 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A situation in which locks are watched.
+/// A workload, faults and expectations against which locks are tested.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Scenario {
     /// Its name on the command line and in reports: lower case, words joined by dashes.
     pub name: String,
     /// A description, in a sentence or two.
     pub about: String,
-    /// The source: a paper, an incident, a system's own documentation.
+    /// Where it comes from: a paper, an incident report or product documentation.
     pub source: String,
-    /// The number of servers that a protocol should run, if it can choose.
+    /// The number of servers, for locks with a configurable cluster size.
     pub servers: Option<usize>,
     /// The number of clients.
     pub clients: usize,
-    /// The work of their applications.
+    /// The workload of their applications.
     pub workload: Workload,
-    /// The checks of the storage.
+    /// The operations that the storage fences.
     pub fencing: Fencing,
     /// The settings of its locks.
     pub lock: LockSettings,
-    /// The settings of single clients, where they differ from those of all.
+    /// Per-client overrides.
     pub client: BTreeMap<ClientId, ClientSettings>,
-    /// The settings of single servers, where they differ from those of all.
+    /// Per-server overrides.
     pub server: BTreeMap<ServerId, ServerSettings>,
     /// The behaviour of the network without faults.
     pub network: Network,
@@ -171,44 +178,44 @@ pub struct Scenario {
     pub sync_time: Duration,
     /// The duration of a sync of the storage; `None` if it is the same.
     pub storage_sync_time: Option<Duration>,
-    /// The time that a message takes a server.
+    /// The time for a server to process one message. Messages are processed serially.
     pub service_time: Delay,
-    /// True if a server works on while its disk syncs, and one sync serves all that waited for it.
+    /// Whether servers batch disk syncs and keep working during them.
     pub group_commit: bool,
-    /// The order in which a node takes what came while it stood still.
+    /// The order in which a resumed node handles queued messages and timers.
     pub after_pause: AfterPause,
     /// The faults.
     pub faults: Vec<Fault>,
-    /// The moment at which all faults end.
+    /// The time at which all faults are healed.
     pub heal_at: Duration,
-    /// The time for which a run goes on after that.
+    /// How long the run continues after faults are healed.
     pub settle: Duration,
-    /// The time after the heal within which a waiting client must be granted.
+    /// The progress bound: how soon after the heal a waiting client must be granted the lock.
     pub progress_within: Duration,
-    /// The number of events after which a run is given up.
+    /// The event limit. A run stops at the limit, and guarantees not yet violated are unknown.
     pub most_events: u64,
-    /// The memory in MiB after which a run is given up.
+    /// The limit on estimated memory use, in MiB.
     pub most_memory: u64,
-    /// The protocols that it is for; empty for all.
+    /// The locks to which it applies; empty for all.
     pub protocols: BTreeSet<String>,
-    /// The exceptions to the promises of each protocol.
+    /// The expected verdicts of each lock, beyond those implied by its promises.
     pub expect: BTreeMap<String, Exceptions>,
     /// The goals that every protocol must reach in some run, if it can.
     pub sometimes: BTreeSet<Goal>,
-    /// The further goals that one protocol must reach in some run.
+    /// Additional goals that a specific lock must reach in some run.
     pub sometimes_of: BTreeMap<String, BTreeSet<Goal>>,
 }
 
-/// The expected verdict on a guarantee of a protocol in a scenario.
+/// The expected verdict for a guarantee of a lock in a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum ExpectedVerdict {
     /// It holds in every run.
     Held,
-    /// It breaks in some run; if it no longer does, the harness has gone blind.
+    /// At least one run violates it. Not finding the violation is a failure.
     Broken,
-    /// No run puts it to the test.
+    /// No run exercises it.
     NotExercised,
-    /// The check cannot decide some run.
+    /// At least one run is inconclusive.
     Unknown,
 }
 
@@ -234,7 +241,7 @@ impl fmt::Display for ExpectedVerdict {
 }
 
 impl Default for Scenario {
-    /// A calm half minute with three clients.
+    /// Three clients for 30 s, without faults.
     fn default() -> Self {
         let Plan { clients, fencing, network, after_pause, .. } = Plan::default();
         let Plan { sync_time, service_time, .. } = Plan::default();
@@ -272,26 +279,26 @@ impl Default for Scenario {
 }
 
 impl Scenario {
-    /// Reads a scenario that may name the protocols on the shelf. `file` is what errors call it.
+    /// Parses a scenario that may refer to the built-in locks. `file` is the name used in errors.
     ///
     /// # Errors
     ///
-    /// One clear message with its line, if anything about the text is wrong.
+    /// Returns a message with the line number if the text is invalid.
     pub fn from_toml(file: &str, text: &str) -> Result<Self, ScenarioError> {
         Self::from_toml_for(file, text, &KnownLocks::of_program())
     }
 
-    /// Returns how often one meets it: the tier of the worst of what goes wrong in it.
+    /// Returns how common the scenario is in production: the tier of its most severe fault.
     pub fn tier(&self) -> Tier {
         let network = if self.network.loss_percent == 0 { Tier::Calm } else { Tier::Everyday };
         self.faults.iter().map(|fault| fault.kind.tier()).fold(network, Tier::max)
     }
 
-    /// Reads a scenario that may name these locks.
+    /// Parses a scenario that may refer to these locks.
     ///
     /// # Errors
     ///
-    /// One clear message with its line, if anything about the text is wrong.
+    /// Returns a message with the line number if the text is invalid.
     pub fn from_toml_for(
         file: &str,
         text: &str,
@@ -334,24 +341,23 @@ impl Scenario {
     pub fn load(file: &Path, locks: &KnownLocks<'_>) -> Result<Self, ScenarioError> {
         // A name with a line break must not pass for a line of its own.
         let name = file.display().to_string().replace('\n', "\\n").replace('\r', "\\r");
-        let help = "give the path of a scenario file, or the name of a scenario of the catalogue";
+        let help = "pass the path to a scenario file or the name of a built-in scenario";
         let bytes = read_input(file).map_err(|error| ScenarioError::unread(&name, &error, help))?;
         let text = String::from_utf8(bytes).map_err(|_| ScenarioError::not_text(&name))?;
         Self::from_toml_lenient(&name, &text, locks)
     }
 
-    /// A scenario that was built in Rust, held against the rules that a file must keep.
+    /// Validates a scenario that was built in Rust, with the same rules as for a file.
     ///
     /// # Errors
     ///
-    /// As [`from_toml`](Self::from_toml), with the place in [what it would be](Self::to_toml) as
-    /// a file.
+    /// As [`from_toml`](Self::from_toml), with locations that refer to the output of
+    /// [`to_toml`](Self::to_toml).
     pub fn checked(self, locks: &KnownLocks<'_>) -> Result<Self, ScenarioError> {
         Self::from_toml_for(&format!("scenario {}", self.name), &self.to_toml(), locks)
     }
 
-    /// Writes it down with every setting spelt out, so that it means the same when defaults
-    /// change.
+    /// Serializes it with every setting explicit, so that its meaning does not depend on defaults.
     pub fn to_toml(&self) -> String {
         toml::to_string(&form::Form::from(self)).expect("a scenario has a form in TOML")
     }
@@ -383,8 +389,8 @@ impl Scenario {
         }
     }
 
-    /// The same without its faults: what they are known to break must hold here, and what is
-    /// promised must be put to the test as everywhere.
+    /// Returns the fault-free control of this scenario. Guarantees that the faults are expected to
+    /// violate must hold in it, and promises must be exercised as usual.
     #[must_use]
     pub fn without_faults(&self) -> Self {
         let held = |(guarantee, expected): (&Guarantee, &ExpectedVerdict)| {

@@ -34,55 +34,55 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// Plays one scenario with one lock.
+/// Runs one scenario with one lock.
 #[derive(Args, Debug)]
 pub(super) struct Run {
-    /// A scenario of the catalogue, or the path of a scenario file
+    /// Built-in scenario name or path to a scenario file
     scenario: String,
-    /// The lock
+    /// Lock to run
     #[arg(value_name = "LOCK", required_unless_present_any = ["protocol", "adapter"], conflicts_with_all = ["protocol", "adapter"])]
     lock: Option<String>,
-    /// The same as the argument LOCK
+    /// Same as the LOCK argument
     #[arg(long, value_name = "LOCK", conflicts_with = "adapter")]
     protocol: Option<String>,
     #[command(flatten)]
     library: LibraryOptions,
-    /// The seed
+    /// Random seed
     #[arg(long, value_name = "K", default_value_t = 1, conflicts_with = "seeds")]
     seed: u64,
-    /// Play the seeds from 1 to this one, and tell the first run that breaks something: what should
-    /// hold before what is known to break
+    /// Run seeds 1 to N and show the first run with a violation, preferring unexpected violations
+    /// to expected ones
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
     seeds: Option<u64>,
-    /// Tell the first run that breaks this guarantee
+    /// Show the first run that violates this guarantee
     #[arg(long, value_name = "GUARANTEE", requires = "seeds", value_parser = guarantees())]
     guarantee: Option<String>,
     #[command(flatten)]
     require: Require,
-    /// If the check of a history is inconclusive, retry it with TIMES the usual number of steps
+    /// Retry an inconclusive linearizability check with TIMES the default step limit
     #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
     budget: u32,
     #[command(flatten)]
     run_budget: BudgetOptions,
-    /// Write everything that happened to this file, one JSON object a line
+    /// Write the full trace to FILE as JSON Lines
     #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
     trace: Option<PathBuf>,
-    /// Write the report for programs to this file
+    /// Write a JSON report to FILE
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Write a page with the story and a picture of the run to this file
+    /// Write an HTML page with the story and timeline of the run to FILE
     #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
     html: Option<PathBuf>,
-    /// Tell every event, message and timer, not only what matters
+    /// Show every event, message and timer
     #[arg(long)]
     everything: bool,
-    /// Tell only what happens from this simulated time on, in the story, the trace and the page
+    /// Omit events before this simulated time from the story, trace and HTML page
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     from: Option<Duration>,
-    /// Tell only what happens until this simulated time
+    /// Omit events after this simulated time
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     to: Option<Duration>,
-    /// No notes, and no story: verdicts only
+    /// Print only the verdicts
     #[arg(long, short)]
     quiet: bool,
     #[command(flatten)]
@@ -97,8 +97,8 @@ fn guarantees() -> PossibleValuesParser {
 const PRINTED: usize = 1 << 16;
 
 /// The titles of two runs beside each other.
-const UNFENCED: &str = "Without a fence";
-const FENCED: &str = "With a fence: the storage refuses old tokens";
+const UNFENCED: &str = "Without fencing";
+const FENCED: &str = "With fencing: the storage rejects stale tokens";
 
 /// The files that are written.
 struct Files {
@@ -174,7 +174,7 @@ impl Run {
         let from = self.from.map_or(*ALL_TIME.start(), at);
         let to = self.to.map_or(*ALL_TIME.end(), at);
         if from > to {
-            return Err(CliError::Asked(format!("--from is {from}, after --to, which is {to}")));
+            return Err(CliError::Asked(format!("--from ({from}) is later than --to ({to})")));
         }
         Ok(from..=to)
     }
@@ -207,10 +207,7 @@ impl Run {
         let report = pair.report(&found, Seeds::all(self.seed, 1));
         files.write_json(&report);
         if is_stopped() {
-            note(
-                false,
-                "stopped: there is no story, and no trace or page that was not written yet",
-            );
+            note(false, "interrupted; the story and any remaining output files were not written");
         } else {
             self.tell(&run, &story, pair, terminal);
         }
@@ -276,15 +273,19 @@ impl Run {
             {
                 note(
                     false,
-                    "what `--guarantee` names was not put to the test in these runs, or not decided",
+                    "the guarantee given to `--guarantee` was not exercised or not decided in \
+                     these runs",
                 );
                 return Ok(Exit::of(&report).max(Exit::Undecided));
             }
             None => {
-                let what = self.guarantee.as_deref().map_or("nothing broke".to_owned(), |name| {
-                    format!("{name} broke in none of these runs")
-                });
-                note(self.quiet, &format!("{what}, so there is no story to tell"));
+                let what = self
+                    .guarantee
+                    .as_deref()
+                    .map_or("no guarantee was violated".to_owned(), |name| {
+                        format!("{name} was not violated in these runs")
+                    });
+                note(self.quiet, &format!("{what}, so there is no failing run to show"));
             }
         }
         Ok(if report.partial.is_some() { Exit::Stopped } else { Exit::of(&report) })

@@ -375,7 +375,7 @@ fn the_first_run_that_breaks_one_guarantee_can_be_asked_for() {
     assert!(page.contains("no-lost-update violated: "), "{page}");
     let output = asked("grant-exclusion");
     let said = stderr(&output);
-    assert!(said.contains("grant-exclusion broke in none of these runs"), "{said}");
+    assert!(said.contains("grant-exclusion was not violated in these runs"), "{said}");
     assert!(!stdout(&output).contains("^^^"));
     assert_eq!(
         locklab(&["run", "calm", "--protocol", "ttl", "--guarantee", "x"]).status.code(),

@@ -64,6 +64,6 @@ fn a_part_of_a_run_is_told() {
     assert!((290.0..291.0).contains(&first) && (319.0..=320.0).contains(&last), "{first} {last}");
     let output = run(&["--from", "10s", "--to", "5s"]);
     assert_eq!(output.status.code(), Some(2));
-    let expected = "error: --from is 10.000 s, after --to, which is 5.000 s\n";
+    let expected = "error: --from (10.000 s) is later than --to (5.000 s)\n";
     assert_eq!(stderr(&output), expected);
 }

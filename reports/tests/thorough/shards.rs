@@ -109,7 +109,10 @@ fn parts_that_do_not_fit_are_refused_with_the_reason() {
     refused(&[one, "whole.json", three], "`whole.json` is a full report, not a shard");
     let others = locklab_in(folder, &compare("9", "nine.json", &["--shard", "2/3"]));
     assert_eq!(others.status.code(), Some(0));
-    refused(&[one, "nine.json", three], "it is a shard of 9 seeds from 5, not of 6 seeds from 5");
+    refused(
+        &[one, "nine.json", three],
+        "it is a shard of 9 seeds starting at 5, not of 6 seeds starting at 5",
+    );
     // The same scenario with one setting changed.
     std::fs::write(folder.join("mine.toml"), SCENARIO.replace("12s", "13s")).expect("written");
     let other = locklab_in(folder, &compare("6", "text.json", &["--shard", "2/3"]));

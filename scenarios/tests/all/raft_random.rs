@@ -146,8 +146,8 @@ fn the_log_decides_whatever_happens() {
     for ((guarantee, must_hold), [broken, held, without, idle]) in &totals.verdicts {
         let place = if *must_hold { "where it must hold" } else { "elsewhere" };
         println!(
-            "  {guarantee}, {place}: {broken} broken, {held} held, {without} held with a fault that \
-             was not felt, {idle} not put to the test"
+            "  {guarantee}, {place}: {broken} broken, {held} held, {without} held with a fault \
+             that was not felt, {idle} not exercised"
         );
     }
     let Some((guarantee, (seed, reason))) = totals.broken.iter().min_by_key(|(_, first)| first.0)

@@ -72,7 +72,7 @@ fn times_that_client_go_refuses_are_refused() {
     for (setting, words) in [
         ("renew_deadline = \"10s\"", "shorter than the lease"),
         ("renew_deadline = \"1s\"", "longer than 1.2 retry periods"),
-        ("retry_period = \"6s\"", "1.2 times into the renew deadline"),
+        ("retry_period = \"6s\"", "renew deadline divided by 1.2"),
     ] {
         let text = format!("name = \"times\"\n[lock.kubernetes-lease]\n{setting}");
         let error = Scenario::from_toml("times.toml", &text).expect_err("refused").to_string();

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-/// The time that a timer runs, as a range in which the host picks a duration.
+/// A timer's duration, as a range from which the host picks a value.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Span {
     /// The shortest duration that the host may pick.
@@ -28,12 +28,12 @@ impl From<RangeInclusive<Duration>> for Span {
     }
 }
 
-/// The moment at which a timer fires, by the clock that it runs on.
+/// When a timer fires, measured on its clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum TimerExpiry {
     /// This long after it was armed.
     After(Span),
-    /// As soon as the clock shows this reading; at once if it already does.
+    /// When the clock reaches this reading, or immediately if it already has.
     At(Reading),
 }
 
@@ -47,13 +47,13 @@ pub enum Effect<M, T, C> {
         /// The content, in the protocol's own type.
         body: M,
     },
-    /// Starts a timer, in place of a running one of the same value.
+    /// Starts a timer, replacing any running timer with the same value.
     Arm {
-        /// The value by which the node knows the timer when it fires.
+        /// The value that identifies the timer when it fires.
         timer: T,
         /// The clock that the timer runs on.
         clock: Clock,
-        /// The moment at which it fires.
+        /// When it fires.
         when: TimerExpiry,
     },
     /// Stops a timer.
@@ -62,12 +62,12 @@ pub enum Effect<M, T, C> {
     Write(C),
     /// Makes every earlier write durable before any later effect leaves the node.
     Sync,
-    /// Asks for the reading of a clock.
+    /// Requests a clock reading.
     ReadClock(Clock),
-    /// Asks for a random number below this one.
+    /// Requests a random number below this bound.
     Draw(u32),
-    /// Reports an event to the observer, and a [`LockEvent`](super::LockEvent) to the application
-    /// as well.
+    /// Reports an event to the observer. A [`LockEvent`](super::LockEvent) is also delivered to the
+    /// application.
     Notify(Event),
 }
 
@@ -92,12 +92,12 @@ impl<M, T, C> EffectList<M, T, C> {
         self.effects.push(Effect::Send { to: to.into(), body });
     }
 
-    /// Starts a timer that fires after a duration, or at a moment in a range of durations.
+    /// Starts a timer that fires after a fixed duration, or after a random duration within a range.
     pub fn arm(&mut self, timer: T, clock: Clock, after: impl Into<Span>) {
         self.effects.push(Effect::Arm { timer, clock, when: TimerExpiry::After(after.into()) });
     }
 
-    /// Starts a timer that fires when the clock shows `reading`.
+    /// Starts a timer that fires when the clock reaches `reading`.
     pub fn arm_at(&mut self, timer: T, clock: Clock, reading: Reading) {
         self.effects.push(Effect::Arm { timer, clock, when: TimerExpiry::At(reading) });
     }
@@ -117,18 +117,18 @@ impl<M, T, C> EffectList<M, T, C> {
         self.effects.push(Effect::Sync);
     }
 
-    /// Asks for the reading of a clock; the answer is the next input.
+    /// Requests a clock reading, which is delivered as the next input.
     pub fn read_clock(&mut self, clock: Clock) {
         self.effects.push(Effect::ReadClock(clock));
     }
 
-    /// Asks for a random number below `choices`; the answer is the next input.
+    /// Requests a random number below `choices`, which is delivered as the next input.
     pub fn draw(&mut self, choices: u32) {
         self.effects.push(Effect::Draw(choices));
     }
 
-    /// Reports an event to the observer, and a [`LockEvent`](super::LockEvent) to the application
-    /// as well.
+    /// Reports an event to the observer. A [`LockEvent`](super::LockEvent) is also delivered to the
+    /// application.
     pub fn notify(&mut self, event: impl Into<Event>) {
         self.effects.push(Effect::Notify(event.into()));
     }
@@ -138,12 +138,12 @@ impl<M, T, C> EffectList<M, T, C> {
         self.effects.push(effect);
     }
 
-    /// Takes the effects out, first to last.
+    /// Removes and returns the effects, in order.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Effect<M, T, C>> {
         self.effects.drain(..)
     }
 
-    /// Returns the effects, first to last.
+    /// Returns the effects, in order.
     pub fn as_slice(&self) -> &[Effect<M, T, C>] {
         &self.effects
     }

@@ -1,27 +1,27 @@
-//! The distributed lock manager of VMS and of Linux: nodes that are clients and servers at once.
+//! The distributed lock manager of VMS and Linux, in which every node is both a client and a
+//! server.
 //!
-//! Each resource has a *master* among the nodes, which grants locks on it in six modes: the one that its name stands for, or
-//! with a [`directory`](Dlm::directory) the one that asked first. A node that gives a
-//! lock back to nobody keeps it: it is there at once when its application wants it again, and converted to a
-//! weaker mode as soon as the master says that it is in somebody's way (a *blocking notification*). That is
-//! how file systems use lock managers (GFS2's glocks). The rules of order stand in `resource.rs`, those of
-//! conversions in `modes.rs`, and those of nodes in `node.rs`: deadlocks, and what follows when a node dies or
-//! comes back.
+//! Each resource has a *master* node that grants locks on it in six modes. The master is derived
+//! from the resource name or, with a [`directory`](Dlm::directory), is the first node to request
+//! it. A node caches a lock after its application releases it, and converts it to a weaker mode
+//! when the master reports that it blocks another request (a *blocking notification*). File systems
+//! use lock managers this way (GFS2's glocks). `resource.rs` defines queueing, `modes.rs`
+//! conversions, and `node.rs` deadlock detection and recovery.
 //!
-//! # What it promises
+//! # Promises
 //!
-//! Everything, whatever messages, pauses and crashes do, for nothing here goes by a clock: the locks of a
-//! node that is down stay its own until it is back. While it is down, nobody else gets them, and nobody gets a
-//! lock whose master it is.
+//! By default no clock is involved, so the guarantees hold under any message faults, pauses and
+//! crashes. A node that is down keeps its locks until it returns. Meanwhile those locks, and the
+//! locks that it masters, are unavailable.
 //!
-//! With [`dead_after`](Dlm::dead_after) the others go on without a node that is dead. Whether it is dead they
-//! tell by its silence, and that it has stopped by a clock. So a node that stands still for too long, and then
-//! goes on, breaks what it was trusted with; its old token protects the data.
+//! With [`dead_after`](Dlm::dead_after), the other nodes evict an unresponsive node and assume
+//! after a timeout that it has stopped. A node that pauses for longer and then resumes violates
+//! mutual exclusion, and only its stale token protects the data.
 //!
-//! The value block of a resource counts its writers, and that is their fencing token. Readers have none.
+//! A resource's value block counts its writers and provides their fencing token. Readers have none.
 //!
-//! An application may convert a lock that it uses, from reading to writing. Of two that would wait for each other one is
-//! refused, and keeps what it has.
+//! An application may convert a lock from read to write mode while using it. If two conversions
+//! would deadlock, one is denied and keeps its current mode.
 
 #[cfg(test)]
 mod conformance;

@@ -1,15 +1,16 @@
-//! Hazelcast's old `ILock`: a lock in a cluster that goes on in every part of a split network.
+//! Hazelcast's legacy `ILock`, which stays available on both sides of a partition.
 //!
-//! One member keeps the lock, and the others have backups. Members that hear nothing of another one remove it, with the locks
-//! of its clients, and go on: nobody asks for a majority. So after a split each side is a cluster, and gives the lock away
-//! (K. Kingsbury, "Jepsen: Hazelcast 3.8.3", 2017). When the sides meet again, one of them forgets its locks.
+//! One member owns the lock and the others hold backups. Members remove an unresponsive member,
+//! along with its clients' locks, without requiring a majority. After a partition each side is
+//! therefore a cluster and grants the lock (K. Kingsbury, "Jepsen: Hazelcast 3.8.3", 2017). When
+//! the partition heals, one side discards its locks.
 //!
 //! # What is modelled
 //!
-//! A client belongs to one member, which passes its requests on. All locks are in one partition, which the oldest member
-//! owns. Everything is in memory. A grant does not wait for its backups here, where the real one does for a while: so an
-//! owner that dies right after a grant may take it along. Requests are those of the [ticket lock](super::ticket), without
-//! its tokens.
+//! Each client connects to one member, which forwards its requests. All locks are in one data
+//! partition, owned by the oldest member, and all state is in memory. Unlike the real system, a
+//! grant does not wait for its backups, so it may be lost if that member crashes just afterwards.
+//! Requests are those of the [ticket lock](super::ticket), without tokens.
 
 mod client;
 #[cfg(test)]

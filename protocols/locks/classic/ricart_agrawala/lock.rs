@@ -1,14 +1,15 @@
-//! Ricart and Agrawala's lock: no server, every client asks all others.
+//! The Ricart-Agrawala algorithm: a serverless lock in which each client asks all others for
+//! permission.
 //!
-//! A client that wants a lock sends a request with a timestamp of its logical clock to everybody else,
-//! and has the lock when all have agreed. Whoever holds the lock, or wants it and asked earlier, agrees
-//! when it is done. Of two requests the earlier one (by timestamp, then by number) comes first, so the
-//! timestamps of grants grow: they are the fencing tokens.
+//! A client sends a request with its logical timestamp to every other client, and holds the lock
+//! once all have agreed. A client that holds the lock, or requested it earlier, defers its
+//! agreement until it has finished. Requests are ordered by timestamp and then by client number, so
+//! grant timestamps increase and serve as fencing tokens.
 //!
-//! The algorithm of 1981 knows neither lost messages nor crashes. Here a request is repeated until
-//! everybody has agreed, and a client writes its clock down before it agrees or asks: one that came back
-//! with an earlier clock would pass a request that it had agreed to. While a client is down, nobody gets
-//! a lock.
+//! The 1981 algorithm assumes no message loss or crashes. Here requests are retried until all
+//! clients agree, and a client persists its clock before agreeing or requesting. Otherwise it could
+//! restart with an earlier clock and overtake a request that it had agreed to. No lock is granted
+//! while any client is down.
 
 #[cfg(test)]
 mod conformance;

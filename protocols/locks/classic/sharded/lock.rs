@@ -1,27 +1,27 @@
-//! A ticket lock on several servers, among which the locks are divided and move.
+//! A ticket lock sharded across several servers, with shard migration.
 //!
-//! One server keeps up with so many requests a second and no more. So the locks are spread over *slots*, as the
-//! keys of a Redis Cluster are, and each slot is at one server at a time, with the lines of all its locks. A client
-//! asks the server at which it thinks the slot is; a server that gave it away says where to.
+//! To scale beyond one server, locks are assigned to shards (*slots*, as in Redis Cluster). Each
+//! shard, including the wait queues of its locks, is on one server at a time. A client contacts the
+//! server that it believes has the shard, and is redirected if the shard has moved.
 //!
-//! # How a slot moves
+//! # Migration
 //!
-//! Two servers with the same lock would be two locks. So a slot moves in three steps, and at no moment do two servers
-//! serve it:
+//! Two servers must never serve the same shard, so it moves in three steps:
 //!
-//! 1. The old server writes down that it gives the slot away, and from there on answers nobody about its locks. It
-//!    sends the lines, again and again.
-//! 2. The new server writes them down, serves them, and says so. Each move of a slot has a number: a late copy of an
-//!    earlier one changes nothing.
-//! 3. The old server forgets the lines, and sends clients on.
+//! 1. The old server persists the transfer, stops serving the shard, and sends its queues until
+//!    they are acknowledged.
+//! 2. The new server persists the queues, starts serving them, and acknowledges. Transfers are
+//!    numbered, so a late duplicate has no effect.
+//! 3. The old server deletes the queues and redirects clients.
 //!
-//! A crash of either at any moment only makes it take longer: whoever has written the lines down has them.
+//! A crash of either server only delays the transfer, because the queues are always durable on one
+//! of them.
 //!
-//! # Who moves slots
+//! # What triggers a migration
 //!
-//! An operator who replaces machines ([`moves_every`](ShardedLock::moves_every)), or the servers themselves
-//! ([`slow_after`](ShardedLock::slow_after)): every second they ask each other for an answer, and one that is late is
-//! relieved of a slot by one that has little to do.
+//! Either a rolling replacement ([`moves_every`](ShardedLock::moves_every)) or rebalancing
+//! ([`slow_after`](ShardedLock::slow_after)). For rebalancing, servers ping each other every
+//! second, and a lightly loaded server takes a shard from one that responds late.
 
 mod client;
 #[cfg(test)]

@@ -1,12 +1,12 @@
-//! A ticket lock on one server: take a number, and wait until it is served.
+//! A ticket lock on one server.
 //!
-//! The server numbers the requests for a lock and gives it to them in that order. The number is the
-//! fencing token. There is no lease: an owner keeps its lock until it gives it back, however long it
-//! stands still, so beliefs need neither clocks nor short pauses. The price is that a client that
-//! dies and does not come back keeps its lock for ever.
+//! The server numbers the requests for a lock and grants them in order. The number is the fencing
+//! token. There is no lease: an owner keeps the lock until it releases it, however long it pauses,
+//! so safety does not depend on clocks or pauses. The cost is that a client that crashes
+//! permanently keeps its lock forever.
 //!
-//! The smallest lock that comes with Locklab, and the one to read first: everything about it is in
-//! this folder, and one line in `locks.rs` lists it.
+//! This is the smallest built-in lock and the best one to read first. It is entirely in this
+//! directory, apart from one line in `locks.rs`.
 
 mod client;
 #[cfg(test)]

@@ -1,19 +1,21 @@
-//! etcd's mutex: `concurrency.Mutex` of the Go client, whose holder watches `Session.Done()`.
+//! etcd's mutex: `concurrency.Mutex` in the Go client, with a holder that watches `Session.Done()`.
 //!
-//! A client has a *session*: a lease that it keeps alive. To lock, it creates a key under the name of the lock that
-//! goes when the lease does; whoever has the key of the lowest create revision owns the lock, and the others each
-//! wait for the key before their own to be deleted (etcd-io/etcd, `client/v3/concurrency/{mutex,session}.go`). So
-//! the lock has one queue, first come, first served. The simulated token is the revision at the grant
-//! (`Header().Revision`). The create revision also increases, but the two cannot be compared with each other.
+//! A client has a *session*: a lease that it keeps alive. To lock, it creates a key under the
+//! lock's prefix, attached to that lease. The key with the lowest create revision owns the lock,
+//! and every other client waits for its predecessor to be deleted (etcd-io/etcd,
+//! `client/v3/concurrency/{mutex,session}.go`), so the lock is a FIFO queue. The simulated token is
+//! the revision at the grant (`Header().Revision`). The create revision also increases, but the two
+//! cannot be compared with each other.
 //!
 //! # What is modelled
 //!
-//! The keys under a name are the queue of a lock in the [lock table](super::raft::lock_table), the lease is the
-//! session, and the log is Raft's in both. Only the leader's clock ends a lease; it looks at its leases each 500 ms,
-//! and a new leader gives each its full time again (`server/lease/lessor.go`). The client counts from when an answer
-//! *came*, for the whole lease, and looks each second (`client/v3/lease.go`): nothing of the lease is left for clocks,
-//! for the way of the answer, or for a write that is on its way. A holder that does not watch `Session.Done()`, such as
-//! a command under `etcdctl lock`, is worse off: see `zookeeper`, which is told as late.
+//! The keys under a prefix are a lock's queue in the [lock table](super::raft::lock_table), and the
+//! lease is the session. Only the leader expires leases. It checks them every 500 ms, and a new
+//! leader resets each to its full TTL (`server/lease/lessor.go`). The client measures the full
+//! lease from when a response *arrives* and checks it every second (`client/v3/lease.go`), which
+//! leaves no margin for clock drift, response latency or a write in flight. A holder that does not
+//! watch `Session.Done()`, such as a command under `etcdctl lock`, learns of the loss even later,
+//! like `zookeeper`.
 
 use super::raft::Raft;
 use super::raft::models::of_service;

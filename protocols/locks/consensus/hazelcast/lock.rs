@@ -1,21 +1,22 @@
-//! Hazelcast's `FencedLock`, of its CP subsystem.
+//! Hazelcast's `FencedLock`, from its CP subsystem.
 //!
-//! A member or client has a session with a CP group, which the group keeps for `session-time-to-live-seconds` (300 s)
-//! after each heartbeat (every 5 s). Locks, sessions and the line of waiters are in a Raft log. Each hold has a *fence*, a
-//! number that grows, for others to check; an owner that takes the lock again gets the same one (hazelcast/hazelcast,
-//! `cp/internal/datastructures/lock`).
+//! A member or client has a session with a CP group, which expires `session-time-to-live-seconds`
+//! (300 s) after the last heartbeat (sent every 5 s). Locks, sessions and wait queues are stored in
+//! a Raft log. Each acquisition has a *fence*, an increasing token that stays the same when the
+//! owner re-enters the lock (hazelcast/hazelcast, `cp/internal/datastructures/lock`).
 //!
 //! # What is modelled
 //!
-//! The lock table of [`raft`](super::raft) does the same: sessions, a line, idempotent requests, a token from the log.
-//! Two rules set it apart. A session ends by the leader's *wall* clock (`RaftSessionManager`), so a clock that jumps
-//! forward takes locks from owners that are well. And the owner looks at nothing: it hears that its session is over when
-//! it uses the lock the next time (`LockOwnershipLostException`).
+//! The lock table of [`raft`](super::raft) provides the sessions, the queue, idempotent requests
+//! and log-based tokens. Two rules differ. Sessions expire on the leader's *wall* clock
+//! (`RaftSessionManager`), so a forward jump revokes locks from healthy owners. The owner also does
+//! not track its session, and learns of expiry only when it next uses the lock
+//! (`LockOwnershipLostException`).
 //!
-//! With a lease of 10 s, the usual one here, a heartbeat comes every second, for one in sixty would be a log of nothing
-//! else. A new leader adds 5 s to what is left of each session; here it gives all of it again. The old `ILock`, which left
-//! Hazelcast with version 4, had no log: after a split each side gave the lock to somebody
-//! ([`ilock`](super::ilock)).
+//! With Locklab's default lease of 10 s, heartbeats are sent every second; keeping the real 1:60
+//! ratio would flood the log. A real leader adds 5 s to each session's remaining time after an
+//! election, whereas this one resets the full TTL. For the legacy `ILock`, which was removed in
+//! version 4, see [`ilock`](super::ilock).
 
 use super::raft::Raft;
 use super::raft::models::of_service;

@@ -1,57 +1,54 @@
-//! A lock service on a replicated log.
+//! A lock service on a Raft log.
 //!
-//! Every decision about a lock is an entry of a log that a majority of the servers has, and every
-//! server applies the same entries in the same order to the same [lock table](lock_table). The code
-//! is meant to be read beside the paper: D. Ongaro and J. Ousterhout, *In Search of an
-//! Understandable Consensus Algorithm (Extended Version)*, 2014. Sections, figures and names are
-//! those of the paper or, where a comment says so, of D. Ongaro's dissertation, *Consensus:
+//! Every lock decision is a log entry replicated to a majority, and every server applies the
+//! entries in order to its [lock table](lock_table). The code follows D. Ongaro and J. Ousterhout,
+//! *In Search of an Understandable Consensus Algorithm (Extended Version)*, 2014. Section and
+//! figure numbers refer to that paper or, where noted, to D. Ongaro's dissertation, *Consensus:
 //! Bridging Theory and Practice*, 2014.
 //!
-//! # What it promises
+//! # Promises
 //!
-//! The servers never contradict each other, under any pause, loss, delay, partition, clock error or
-//! crash, as long as no disk loses what was synced to it. A server that comes back with an empty
-//! disk under its old name can vote twice and undo what was acknowledged. A lock is granted to one
-//! owner at a time; its token is the index of the granting entry in the log, so it grows across
-//! failovers and restarts.
+//! The servers agree under any pause, loss, delay, partition, clock error or crash, provided that
+//! no disk loses a synced write. A server that restarts with an empty disk and its old identity can
+//! vote twice and undo acknowledged entries. A lock is granted to one owner at a time. Its token is
+//! the log index of the grant, so it increases across failovers and restarts.
 //!
-//! It does not promise that a *holder* is right. Its lease runs by its own clock, so a holder that
-//! pauses past the end of its lease believes in a lock that belongs to another client by now, as
-//! does one whose clock is slower, against the leader's, than the margin allows. Only a fence at
-//! the storage saves the data then.
+//! A *holder* can still be wrong, because it measures its lease on its own clock. If it pauses
+//! beyond the lease, or its clock is slower than the leader's by more than the margin, it believes
+//! it holds a lock that another client owns. Only fencing protects the data then.
 //!
-//! # What it costs
+//! # Costs
 //!
-//! A renewal is an entry, so that the log decides between a renewal and the end of a session. A new
-//! leader does not know how old sessions are and gives each its full time again, once: the lock of
-//! a dead owner comes free later by up to a lease for each change of leader. A waiter that dies
-//! keeps its place, and may even be granted the lock, until its own session ends.
+//! Renewals are log entries, so the log orders a renewal against a session's expiry. A new leader
+//! does not know the age of sessions and resets each to its full TTL, so every leader change can
+//! delay freeing a crashed owner's lock by up to one lease. A crashed waiter keeps its place in the
+//! queue, and may be granted the lock, until its session expires.
 //!
 //! # Modules
 //!
-//! | module | concern |
+//! | Module | Purpose |
 //! | --- | --- |
-//! | `disk`, `state`, `server` | the state of figure 2: persistent, volatile, and both as a server |
-//! | `step` | which input goes to which of the rules below |
+//! | `disk`, `state`, `server` | the state in figure 2: persistent, volatile, and combined |
+//! | `step` | dispatches inputs to the modules below |
 //! | `election` | terms, votes, pre-votes, stepping down |
 //! | `replication` | entries and conflicts |
 //! | `commitment` | the commit index, and applying entries |
-//! | [`log`] | the log, its digests |
+//! | [`log`] | the log and its digests |
 //! | `snapshot` | compaction, `InstallSnapshot` |
 //! | `read` | `ReadIndex` |
 //! | `membership` | configurations, leadership transfer |
 //! | [`lock_table`] | the replicated state machine: sessions, locks, queues |
 //! | `client` | sessions, leases, finding the leader |
 //! | `agreement` | the invariants, checked after every step |
-//! | `lock_delay` | locks that nobody gets for a while, if `lock_delay` is set |
+//! | `lock_delay` | the delay before regranting, if `lock_delay` is set |
 //! | `watch` | blocking queries, if `blocking_queries` is set |
-//! | `checkpoint` | what is left of a lease after a change of leader, if `checkpoint_every` is set |
-//! | `counters` | tokens that each lock counts by itself, if `counter` is set |
-//! | `promises` | what is promised, and when |
-//! | [`service`] | the rules about sessions, of which each service hands in its own |
+//! | `checkpoint` | remaining lease time across leader changes, if `checkpoint_every` is set |
+//! | `counters` | per-lock token counters, if `counter` is set |
+//! | `promises` | the guarantees and their assumptions |
+//! | [`service`] | the session rules that each product supplies |
 //!
-//! No code here asks which service it runs for. What sets etcd, ZooKeeper, Consul and Hazelcast apart is a value in
-//! their folders: their rules, and which of these mechanisms their settings can turn on.
+//! This code never branches on the product. etcd, ZooKeeper, Consul and Hazelcast each define, in
+//! their own directory, a value with their rules and the mechanisms that their settings can enable.
 
 mod agreement;
 mod checkpoint;

@@ -1,39 +1,41 @@
 //! ZooKeeper's lock recipe, and Curator's `InterProcessMutex`.
 //!
-//! A client has a session. To lock, it creates an *ephemeral sequential* node under the name of the lock: the lowest
-//! number owns it, and everybody else watches the node before its own (apache/zookeeper, `recipes.mdx`). When a
-//! session ends, its nodes are gone. So the lock has one queue, first come, first served.
+//! To lock, a client creates an *ephemeral sequential* node under the lock's path. The lowest
+//! number owns the lock, and every other client watches its predecessor (apache/zookeeper,
+//! `recipes.mdx`). A session's nodes are deleted when it ends. The lock is therefore a FIFO queue.
 //!
-//! | lock | when its server is out of reach |
+//! | Lock | When its server is unreachable |
 //! | --- | --- |
-//! | `zookeeper` | the holder goes on, also when its session has expired: only listeners are told, and it has none |
-//! | `curator` | the holder stops when Curator reports `SUSPENDED`: after two thirds of the session timeout in silence |
-//! | `curator-read-write` | the same |
+//! | `zookeeper` | the holder keeps working, even after its session expires, because it has no listener |
+//! | `curator` | the holder stops when Curator reports `SUSPENDED`, after two thirds of the session timeout |
+//! | `curator-read-write` | as for `curator` |
 //!
-//! The last one is Curator's `InterProcessReadWriteLock`. Readers and writers make their nodes under one name: a reader
-//! waits for the writers before it, a writer for everybody before it. So no writer starves, whatever readers do. A writer
-//! may take the lock to read, too, and others read beside it once it has stopped writing; a reader that wants to write
-//! waits for itself.
+//! The last is Curator's `InterProcessReadWriteLock`. Readers and writers share one queue: a reader
+//! waits for earlier writers, and a writer for all earlier nodes, so writers never starve. A writer
+//! may also acquire the read lock, and other readers can join once it releases the write lock. A
+//! reader that requests the write lock deadlocks on itself.
 //!
-//! Curator recommends the second to everybody, and leaves it to the application: without a listener for
-//! connection states, an `InterProcessMutex` is a `zookeeper` that may be taken again by its owner.
+//! Curator recommends stopping on `SUSPENDED` but leaves it to the application. Without a
+//! connection state listener, an `InterProcessMutex` is a reentrant `zookeeper`.
 //!
 //! # What is modelled
 //!
-//! The nodes under a name are the queue of a lock in the [lock table](super::raft::lock_table). The leader counts
-//! session timeouts by its own monotonic clock, rounds each up to a tick, and a new one gives each session its full
-//! time again (`SessionTrackerImpl`, `ExpiryQueue`). The token is the transaction id of the grant, which grows as
-//! `czxid` does; with `counter` it is a sequence number, which begins anew when the parent node is deleted.
+//! The nodes under a path are a lock's queue in the [lock table](super::raft::lock_table). The
+//! leader measures session timeouts on its monotonic clock, rounded up to a tick, and a new leader
+//! resets them (`SessionTrackerImpl`, `ExpiryQueue`). The token is the grant's transaction id,
+//! which increases like `czxid`. With `counter` it is a sequence number, which resets when the
+//! parent node is deleted.
 //!
-//! ZooKeeper orders its transactions by Zab and not by Raft. Who gets the lock comes out the same: both have one leader
-//! at a time, a majority that has each entry before it counts, and a new leader that knows them all. Reads that are stale
-//! at a follower delay a client and never give it the lock, because its own node is in what it reads; but they
-//! may tell a holder that it still is one (`stale_reads`).
+//! ZooKeeper uses Zab rather than Raft, but the outcome for locks is the same: both have one leader
+//! at a time, commit on a majority, and elect leaders that have all committed entries. Stale
+//! follower reads can delay a client but never grant it the lock, because its own node is part of
+//! what it reads. They can, however, tell a former holder that it still owns the lock
+//! (`stale_reads`).
 //!
-//! One difference is left. Clients ask the leader here, and any server there; a follower answers pings by itself, and
-//! takes up to `syncLimit` ticks (10 s with the sample configuration) to notice that it has lost its leader. So long a
-//! careful client hears nothing wrong, and a shorter session may expire meanwhile: `curator` promises nothing where
-//! links are cut.
+//! One difference remains. Here clients talk to the leader, whereas real clients may use any
+//! server. A follower answers pings itself and takes up to `syncLimit` ticks (10 s in the sample
+//! configuration) to notice that it has lost its leader. A shorter session can expire in that time
+//! without the client noticing, so `curator` promises nothing under partitions.
 
 use super::raft::Raft;
 use super::raft::models::of_service;

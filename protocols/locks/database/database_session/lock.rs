@@ -1,32 +1,34 @@
-//! Locks of databases that last as long as a session: no lease, no clock, and no renewal.
+//! Session-scoped database locks, with no lease, clock or renewal.
 //!
-//! A client opens a connection, and the database keeps its locks until the client gives them back or the connection
-//! ends. So a client may stand still for as long as it likes. What ends such a lock under its owner is the end of the
-//! session: the database restarts, a fail-over leads to a server that knows no locks, keep-alive gives a silent client
-//! up, or a pooler hands the session to somebody else. Few drivers tell the application; it learns of it with its next
+//! The database keeps a client's locks until it releases them or its connection ends, so a client
+//! may pause indefinitely. A lock is lost when its session ends: the database restarts, fails over
+//! to a server without the locks, drops an unresponsive client after keepalive probes, or a pooler
+//! reassigns the session. Few drivers notify the application, which finds out at its next
 //! statement.
 //!
-//! | lock | what it takes | deadlocks |
+//! | Lock | Statement | Deadlocks |
 //! | --- | --- | --- |
-//! | [`postgres`](DatabaseLockKind::Postgres) | `pg_advisory_lock` | looked for after 1 s of waiting |
-//! | [`select-for-update`](DatabaseLockKind::SelectForUpdate) | a row, in a transaction | the same, and the victim's transaction is over |
-//! | [`mysql`](DatabaseLockKind::MySql) | `GET_LOCK` | refused at once |
-//! | [`sqlserver`](DatabaseLockKind::SqlServer) | `sp_getapplock` | looked for every 5 s |
+//! | [`postgres`](DatabaseLockKind::Postgres) | `pg_advisory_lock` | detected after waiting 1 s |
+//! | [`select-for-update`](DatabaseLockKind::SelectForUpdate) | a row lock in a transaction | the same, and the victim's transaction aborts |
+//! | [`mysql`](DatabaseLockKind::MySql) | `GET_LOCK` | rejected immediately |
+//! | [`sqlserver`](DatabaseLockKind::SqlServer) | `sp_getapplock` | detected every 5 s |
 //!
 //! # Connections
 //!
-//! The network of the laboratory loses, doubles and reorders messages, and a connection hides that: a client has one
-//! statement on its way at a time and repeats it until the answer comes, as TCP does underneath, and the server knows
-//! the copies by their number. When a process dies, its machine [closes](Node::closed_connections) its connections, and
-//! the other side hears of it at once; when a machine dies or a link is cut, nobody says anything. Then the server keeps
-//! the session for ever, or until [keep-alive](DatabaseLock::keepalive) has asked in vain. In reality the kernel answers
-//! for a process that stands still; here the whole machine does, as a virtual one that is being moved.
+//! The simulated network loses, duplicates and reorders messages, and a connection hides this as
+//! TCP does: a client has one numbered statement in flight and retransmits it until it gets a
+//! response. When a process crashes, its machine [closes](Node::closed_connections) its connections
+//! and the peer is notified immediately. When a machine fails or a link is cut, there is no
+//! notification, and the server keeps the session forever or until
+//! [keepalive](DatabaseLock::keepalive) times out. A real kernel answers probes for a paused
+//! process; here a pause stops the whole machine, as in a VM migration.
 //!
-//! # A pooler
+//! # Poolers
 //!
-//! In transaction mode a pooler such as PgBouncer gives a client a session of the database for one transaction, and the
-//! next one may run in another session. A session-level lock then belongs to whoever comes next
-//! ([`transaction_pooler`](DatabaseLock::transaction_pooler)). Here a pool always has a session to give.
+//! In transaction mode, a pooler such as PgBouncer assigns a database session to a client for one
+//! transaction, and the next transaction may use another session. A session-level lock then passes
+//! to that session's next user ([`transaction_pooler`](DatabaseLock::transaction_pooler)). The
+//! simulated pool is never exhausted.
 
 mod client;
 #[cfg(test)]
@@ -59,27 +61,27 @@ use serde::{Deserialize, Serialize};
 /// The time after which SQL Server drops an unreachable client by default: probes start after 30 s.
 const SQL_SERVER_KEEPALIVE: Duration = Duration::from_secs(35);
 
-/// A lock of a database.
+/// A lock provided by a database.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
 )]
 pub struct DatabaseLock {
-    /// The statement that takes it, and with it the rules.
+    /// The locking statement, which determines the semantics.
     #[schemars(skip)]
     pub kind: DatabaseLockKind,
-    /// The time that a statement waits for the lock before it fails: `lock_timeout`, or the timeout of `GET_LOCK`; zero
-    /// if it only tries, as with `pg_try_advisory_lock` and `NOWAIT`.
+    /// How long a statement waits for the lock before failing (`lock_timeout`, or the `GET_LOCK`
+    /// timeout); zero means try-lock, as with `pg_try_advisory_lock` and `NOWAIT`.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
     pub acquire_timeout: Duration,
-    /// The time after which the server gives up a client from which nothing comes, not even answers to its probes
-    /// (`tcp_keepalives_idle` and its companions); never if there is none. Linux takes 2 hours 11 minutes by default,
-    /// and SQL Server 35 seconds.
+    /// Time after which the server drops a client that does not respond to keepalive probes
+    /// (`tcp_keepalives_idle` and related settings); disabled if unset. The default is 2 hours 11
+    /// minutes on Linux, and 35 seconds in SQL Server.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
     pub keepalive: Option<Duration>,
-    /// The time without a statement after which the server ends a session, and with it its locks:
-    /// `idle_session_timeout`, `idle_in_transaction_session_timeout` or `wait_timeout`.
+    /// Idle time after which the server ends a session and releases its locks
+    /// (`idle_session_timeout`, `idle_in_transaction_session_timeout` or `wait_timeout`).
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "servers"))]
     pub idle_timeout: Option<Duration>,
@@ -88,35 +90,35 @@ pub struct DatabaseLock {
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "10ms", "most" = "365days", "read_by" = "clients"))]
     pub client_timeout: Option<Duration>,
-    /// True if the client looks at its connection while it holds a lock, and tells the application when that was closed.
-    /// Drivers do not by themselves.
+    /// Whether the client monitors its connection while holding a lock and notifies the application
+    /// when it closes. Drivers do not do this by default.
     #[schemars(extend("read_by" = "clients"))]
     pub watches_connection: bool,
     /// Whether each grant increments a counter in a table, which is the fencing token. For a row
     /// lock, the counter stands for data that is written in the locking transaction.
     #[schemars(extend("read_by" = "servers"))]
     pub counter: bool,
-    /// The pooler in transaction mode through which clients come.
+    /// The transaction-mode pooler that clients connect through.
     #[schemars(extend("read_by" = "servers"))]
     pub transaction_pooler: TransactionPooler,
-    /// True if the lock ends with its transaction, and not with a statement of its own or the session:
-    /// `pg_advisory_xact_lock`, and `@LockOwner = 'Transaction'`.
+    /// Whether the lock is released when its transaction ends, instead of explicitly or with the
+    /// session (`pg_advisory_xact_lock`, `@LockOwner = 'Transaction'`).
     pub until_commit: bool,
-    /// True if sections that only read take the lock in shared mode: `pg_advisory_lock_shared`, `@LockMode = 'Shared'`.
-    /// All stand in one line, so no reader passes a writer that waits.
+    /// Whether read-only critical sections use shared mode (`pg_advisory_lock_shared`, `@LockMode =
+    /// 'Shared'`). All requests share one queue, so readers never overtake a waiting writer.
     pub shared: bool,
-    /// The engine that locks the row, and says what a statement that fails takes along.
+    /// The storage engine, which determines what a failed statement rolls back.
     pub engine: RowLockEngine,
-    /// The second server, which follows the first and takes over when that is silent. Nobody else is asked, as without a
-    /// witness: both may give locks while they do not hear each other.
+    /// A standby server that takes over when the primary is unresponsive. There is no witness, so
+    /// both may grant locks during a partition.
     pub standby: Standby,
-    /// The number of nodes of a cluster that keep user-level locks each for itself, as Galera's do; clients are spread over
-    /// them.
+    /// The number of cluster nodes that each keep their own user-level locks, as in Galera. Clients
+    /// are spread across them.
     #[schemars(range(min = 1, max = 5))]
     pub nodes: u16,
 }
 
-/// A pooler that gives a client a session of the database for one transaction.
+/// A pooler that assigns a database session to a client for one transaction.
 #[derive(
     Clone,
     Copy,
@@ -133,16 +135,16 @@ pub struct DatabaseLock {
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum TransactionPooler {
-    /// There is none: each client has a session of its own.
+    /// No pooler: each client has its own session.
     #[default]
     None,
-    /// It gives the session that was used last, as PgBouncer does by default.
+    /// Reuses the most recently used session, as PgBouncer does by default.
     LastUsed,
-    /// It gives the session that was not used for the longest time (`server_round_robin`).
+    /// Reuses the least recently used session (`server_round_robin`).
     RoundRobin,
 }
 
-/// The engine of a row lock.
+/// The storage engine of a row lock.
 #[derive(
     Clone,
     Copy,
@@ -159,15 +161,16 @@ pub enum TransactionPooler {
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum RowLockEngine {
-    /// A deadlock is looked for after a second, and any statement that fails ends its transaction.
+    /// Deadlock detection runs after one second, and any failed statement aborts its transaction.
     #[default]
     Postgres,
-    /// MySQL's InnoDB: a deadlock is found at once and rolls the transaction back; a statement that has waited for too long
-    /// fails alone, and the transaction keeps its other locks (`innodb_rollback_on_timeout`).
+    /// MySQL's InnoDB. A deadlock is detected immediately and rolls back the transaction. A lock
+    /// timeout fails only the statement, and the transaction keeps its other locks
+    /// (`innodb_rollback_on_timeout`).
     Innodb,
 }
 
-/// A second server, to which the first sends what it writes. The locks are in memory and never sent.
+/// A standby that replicates the primary's writes. Locks are held in memory and are not replicated.
 #[derive(
     Clone,
     Copy,
@@ -184,13 +187,15 @@ pub enum RowLockEngine {
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Standby {
-    /// There is none.
+    /// No standby.
     #[default]
     None,
-    /// The primary does not wait for it (`synchronous_commit = local`): what it has not received is lost.
+    /// The primary does not wait for the standby (`synchronous_commit = local`), so unreplicated
+    /// writes are lost on failover.
     Asynchronous,
-    /// The primary answers when the standby has the change on its disk (`synchronous_standby_names`), and waits for that as
-    /// long as it takes, as with Patroni's `synchronous_mode_strict`: while one of the two is away no counter grows.
+    /// The primary responds only after the standby has persisted the change
+    /// (`synchronous_standby_names`), with no timeout, as in Patroni's `synchronous_mode_strict`.
+    /// Counters cannot advance while either server is down.
     Synchronous,
 }
 
@@ -309,16 +314,13 @@ impl Family for Locks {
     fn locks() -> Vec<ListedLock<DatabaseLock>> {
         let lock = |kind, about| ListedLock { about, usual: DatabaseLock::with(kind) };
         vec![
-            lock(
-                DatabaseLockKind::Postgres,
-                "PostgreSQL's advisory locks, held for as long as a session",
-            ),
+            lock(DatabaseLockKind::Postgres, "PostgreSQL's session-level advisory locks"),
             lock(
                 DatabaseLockKind::SelectForUpdate,
-                "a locked row of a database, held until the transaction ends",
+                "a database row lock, held until the transaction ends",
             ),
-            lock(DatabaseLockKind::MySql, "GET_LOCK of MySQL and MariaDB"),
-            lock(DatabaseLockKind::SqlServer, "sp_getapplock of SQL Server, owned by a session"),
+            lock(DatabaseLockKind::MySql, "GET_LOCK in MySQL and MariaDB"),
+            lock(DatabaseLockKind::SqlServer, "SQL Server's sp_getapplock, owned by a session"),
         ]
     }
 
@@ -348,23 +350,23 @@ impl Family for Locks {
         let wrong = |key: &str, why: &str| Err((key.to_owned(), why.to_owned()));
         let innodb = protocol.engine == RowLockEngine::Innodb;
         if protocol.is_pooled() && innodb {
-            return wrong("transaction_pooler", "is PostgreSQL's, and InnoDB has none");
+            return wrong("transaction_pooler", "applies only to PostgreSQL, not to InnoDB");
         }
         if protocol.is_pooled() && protocol.is_pair() {
             return wrong(
                 "standby",
-                "is for clients that connect themselves, and not for a pooler",
+                "requires direct connections and cannot be used with a pooler",
             );
         }
         if protocol.nodes > 1 && protocol.is_pair() {
             return wrong("standby", "cannot be combined with a cluster of several `nodes`");
         }
         if protocol.shared && (protocol.is_pooled() || protocol.until_commit) {
-            return wrong("shared", "is modelled for locks of a client's own session alone");
+            return wrong("shared", "is modelled only for locks held by a client's own session");
         }
         if protocol.until_commit && protocol.counter {
-            let why = "would go back when the transaction that holds the lock is rolled back, and with `until_commit` there \
-                       is no other: the next owner would have the same token";
+            let why = "cannot be used with `until_commit`: rolling back the transaction that holds the \
+                 lock would also roll back the counter, so the next owner would get the same token";
             return wrong("counter", why);
         }
         Ok(protocol)

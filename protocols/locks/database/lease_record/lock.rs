@@ -1,33 +1,37 @@
-//! Locks that are records in a database: the database knows no time, and whoever waits ends the lease.
+//! Locks stored as database records, whose leases are expired by waiting clients rather than by the
+//! database.
 //!
-//! The holder writes its record again and again. A client that waits reads it, and once the record has not changed
-//! for a whole lease by the *client's* clock, it writes itself into it. Every write names the version that it
-//! replaces, so of two that come at once one fails: the record has one owner at a time, whatever clocks do. If the
-//! holder still believes in it is another matter.
+//! The holder rewrites its record periodically. A waiting client reads it and takes over once it
+//! has been unchanged for a full lease on that *client's* clock. Every write is conditional on the
+//! version that it replaces, so the record has one owner at a time regardless of clocks. A former
+//! holder may still believe it holds the lock.
 //!
-//! | lock | its rules |
+//! | Lock | Rules |
 //! | --- | --- |
-//! | [`kubernetes-lease`](LeaseRecipe::KubernetesLease) | leader election on a `Lease` object, by client-go |
+//! | [`kubernetes-lease`](LeaseRecipe::KubernetesLease) | client-go's leader election on a `Lease` object |
 //! | [`dynamodb`](LeaseRecipe::DynamoDb) | Amazon's lock client for DynamoDB |
 //!
-//! # How long a holder believes
+//! # How long a holder relies on the lock
 //!
-//! *client-go* (kubernetes/client-go, `tools/leaderelection/leaderelection.go`) counts from the *answer* to its last
-//! renewal: after the retry period it begins the next one, and after the renew deadline it gives up. With a lease of
-//! 15 s, a deadline of 10 s and a period of 2 s that leaves 3 s for pauses, slow answers and clocks. It does not give
-//! up sooner when it reads that the record has another holder. With `ReleaseOnCancel` it first tries to release the
-//! lease, for up to another 10 s, and so works beyond it (kubernetes/kubernetes#139991).
+//! *client-go* (kubernetes/client-go, `tools/leaderelection/leaderelection.go`) measures from the
+//! *response* to its last renewal: it starts the next one after the retry period, and steps down
+//! after the renew deadline. A 15 s lease, a 10 s deadline and a 2 s period leave 3 s for pauses,
+//! slow responses and clock drift. It does not step down sooner if it reads that the record has
+//! another holder. With `ReleaseOnCancel` it first tries to release the lease for up to another 10
+//! s, and so works beyond it (kubernetes/kubernetes#139991).
 //!
-//! *Amazon's client* (awslabs/amazon-dynamodb-lock-client, `AmazonDynamoDBLockClient.java`, `LockItem.java`) counts the
-//! whole lease from the *sending* of its last heartbeat. The one that waits counts as much from the answer to its
-//! read, so nothing is left for clocks that differ, nor for a pause. The library does not interrupt the holder when
-//! that time is over; see [`RecordLock::reports_loss`].
+//! *Amazon's client* (awslabs/amazon-dynamodb-lock-client, `AmazonDynamoDBLockClient.java`,
+//! `LockItem.java`) measures the full lease from *sending* its last heartbeat. A waiter measures
+//! the same duration from the response to its read, which leaves no margin for clock drift or
+//! pauses. The library does not interrupt the holder when the lease expires; see
+//! [`RecordLock::reports_loss`].
 //!
 //! # What is modelled
 //!
-//! The database is one server that syncs each write: an API server with its etcd, or a table that is read
-//! consistently, which may be away and come back. Unless they are set, the times are shares of the lease, as the
-//! defaults of the two libraries have them. Both libraries wait for as long as they are told to; here that is for ever.
+//! The database is one server that syncs every write and may crash and restart. It stands for an
+//! API server with its etcd, or a table with consistent reads. Unless set explicitly, timeouts are
+//! the same fractions of the lease as in each library's defaults. Both libraries have a
+//! configurable acquire timeout; here they wait indefinitely.
 
 mod client;
 #[cfg(test)]
@@ -51,36 +55,36 @@ use serde::{Deserialize, Serialize};
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
 )]
 pub struct RecordLock {
-    /// The library whose rules it follows.
+    /// The library whose behaviour is modelled.
     #[schemars(skip)]
     pub recipe: LeaseRecipe,
-    /// The time for which a record must not change before another client may take it over.
+    /// How long a record must remain unchanged before another client may take it over.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "1day"))]
     pub lease: Duration,
-    /// True if the record has a number that grows with each new holder, which is then the fencing token. The
-    /// version number that Amazon's client writes is random, and fences nothing.
+    /// Whether the record has a counter that increases with each holder and serves as the fencing
+    /// token. The version number in Amazon's client is random and cannot be used for fencing.
     #[schemars(extend("read_by" = "clients"))]
     pub counter: bool,
-    /// The time until reads show a write: zero for consistent reads, which both libraries make; more for eventually
-    /// consistent ones, or those from a cache. Conditions of writes always see the newest record. The server goes by it,
-    /// for all clients alike.
+    /// Delay before a write is visible to reads: zero for the consistent reads that both libraries
+    /// use, more for eventually consistent or cached reads. Conditional writes always see the
+    /// latest record. This is a server setting and applies to all clients.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "1day", "read_by" = "servers"))]
     pub read_lag: Duration,
-    /// The time for which a leader tries to renew before it gives up (`RenewDeadline`); two thirds of the lease if there is
-    /// none, as 10 s are of client-go's 15 s.
+    /// How long the leader retries renewal before stepping down (`RenewDeadline`). Defaults to two
+    /// thirds of the lease, like client-go's 10 s of 15 s.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "20ms", "most" = "1day", "read_by" = "clients"))]
     pub renew_deadline: Option<Duration>,
-    /// The time between two renewals, and the shortest between two looks of a candidate (`RetryPeriod`); two fifteenths of the
-    /// lease if there is none, as 2 s are of client-go's 15 s.
+    /// Interval between renewals, and the minimum polling interval of candidates (`RetryPeriod`).
+    /// Defaults to two fifteenths of the lease, like client-go's 2 s of 15 s.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "10ms", "most" = "1day", "read_by" = "clients"))]
     pub retry_period: Option<Duration>,
-    /// True if a leader that is done takes its name out of the record (`ReleaseOnCancel`, which client-go leaves off).
-    /// Otherwise the next one waits for a whole lease. A leader that fails to renew then tries to release,
-    /// for up to another renew deadline, before it stops its work.
+    /// Whether a leader clears the record when it finishes (`ReleaseOnCancel`, off by default in
+    /// client-go). Otherwise the next leader waits for a full lease. With this set, a leader that
+    /// fails to renew tries to release for up to another renew deadline before it stops working.
     #[schemars(extend("read_by" = "clients"))]
     pub release_on_cancel: bool,
     /// Whether a leader that steps down campaigns again under a new identity, as a restarted process does.
@@ -291,7 +295,7 @@ impl Family for Locks {
             ),
             lock(
                 LeaseRecipe::DynamoDb,
-                "Amazon's lock client: an item with heartbeats, and no token",
+                "Amazon's DynamoDB lock client: heartbeats, no fencing token",
             ),
         ]
     }
@@ -328,7 +332,7 @@ impl Family for Locks {
                 refused("renew_deadline", "must be longer than 1.2 retry periods")
             }
             (None, Some(period)) if lock.deadline() <= period * 6 / 5 => {
-                refused("retry_period", "must fit 1.2 times into the renew deadline")
+                refused("retry_period", "must be less than the renew deadline divided by 1.2")
             }
             _ => Ok(lock),
         }

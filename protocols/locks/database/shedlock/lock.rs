@@ -1,20 +1,20 @@
-//! ShedLock: a row in a table that says until when a scheduled job is locked.
+//! ShedLock: a table row that records until when a scheduled job is locked.
 //!
-//! Every instance of a service has the same job due at the same time. Each tries to take the row of the job; one succeeds
-//! and runs it, and the others skip it. The row is locked until a time of day, `lockAtMostFor` after it was taken, whatever
-//! becomes of the job: unless [`keep_alive`](ShedLock::keep_alive) is set, nothing renews it, and nothing
-//! stops a job that takes longer (lukas-krecan/ShedLock, README and
-//! `JdbcTemplateLockProvider`).
+//! The same job is due on every instance of a service at the same time. Each tries to claim the
+//! job's row; one succeeds and runs the job, and the others skip it. The row is locked until
+//! `lockAtMostFor` after it was claimed. It is not renewed unless
+//! [`keep_alive`](ShedLock::keep_alive) is set, and a job that overruns is not stopped
+//! (lukas-krecan/ShedLock, README and `JdbcTemplateLockProvider`).
 //!
 //! # What is modelled
 //!
-//! The table is on one server that syncs each write. Which time it is says the clock of the application that asks, or that
-//! of the database with [`database_time`](ShedLock::database_time) (`usingDbTime()`, which the authors recommend). A
-//! statement that fails is not repeated: the job is skipped, and if the row was taken after all, it stays locked. With
-//! `arrivals = { scheduled = "10s" }` in a scenario the application is a scheduler, which leaves a job that it does not get to
-//! others; with any other workload it asks again later.
+//! The table is on one server that syncs every write. Times come from the requesting application's
+//! clock or, with [`database_time`](ShedLock::database_time), from the database's (`usingDbTime()`,
+//! which the authors recommend). A failed statement is not retried: the job is skipped, and if the
+//! row was claimed anyway it stays locked. With `arrivals = { scheduled = "10s" }`, the application
+//! is a scheduler that skips a job it cannot lock; with any other workload it retries.
 //!
-//! There is no model for exhaustive search: what time it is decides everything, and such a search has none.
+//! There is no model checker configuration, because the lock depends entirely on the time of day.
 
 mod client;
 #[cfg(test)]

@@ -1,29 +1,31 @@
-//! A single replica: a Kubernetes workload that is to have one pod, taken for a lock.
+//! A single-replica Kubernetes workload, used as a lock.
 //!
-//! Many a job runs "only once" because its workload says `replicas: 1`. Then Kubernetes is the lock service: its control
-//! plane gives the job to one node at a time. How sure that is depends on the kind of workload.
+//! Many jobs rely on `replicas: 1` to run only once, which makes the Kubernetes control plane their
+//! lock service. How safe that is depends on the kind of workload.
 //!
-//! | lock | its replacement starts |
+//! | Lock | The replacement pod starts |
 //! | --- | --- |
-//! | [`deployment`](ReplicaKind::Deployment) | when the old pod is to go: before it has gone, or whether it has or not |
-//! | [`statefulset`](ReplicaKind::StatefulSet) | when the node of the old pod has said that it has ended |
+//! | [`deployment`](ReplicaKind::Deployment) | without waiting for the old pod to stop |
+//! | [`statefulset`](ReplicaKind::StatefulSet) | after the old pod's node confirms that it has stopped |
 //!
 //! # What is modelled
 //!
-//! Clients are nodes on which the pod can run, with their kubelets: an acquire says that a node has room, a grant that the
-//! pod runs there, and a release that it is done, as a pod is that is drained. The server is the control plane. It hears of
-//! each pod by heartbeats, and there are three ways to lose one:
+//! Clients are nodes with their kubelets. An acquire means that a node has capacity, a grant that
+//! the pod runs there, and a release that the pod has finished, as when it is drained. The server
+//! is the control plane, which tracks pods by heartbeats. A pod can be lost in three ways:
 //!
-//! - *The node is silent.* After some time the control plane taints it and deletes its pods (kubernetes/website, "Taints and
-//!   Tolerations": 300 s, after the 40 s or so in which a node counts as well). A Deployment has its replacement at once. A
-//!   StatefulSet waits for the node, for ever if need be ("Force Delete StatefulSet Pods").
-//! - *A rollout.* A Deployment starts the new pod before it ends the old one: `maxSurge` is 25 %, which for one replica is
-//!   rounded up to one. A StatefulSet ends the old pod first.
-//! - *An eviction*, which is the fault `delete-lock`. The old pod is told to end, and a Deployment does not wait for that.
+//! - *The node is unresponsive.* The control plane eventually taints it and deletes its pods
+//!   (kubernetes/website, "Taints and Tolerations": 300 s, after a grace period of about 40 s). A
+//!   Deployment replaces the pod immediately. A StatefulSet waits for the node indefinitely ("Force
+//!   Delete StatefulSet Pods").
+//! - *A rollout.* A Deployment starts the new pod before stopping the old one, because `maxSurge`
+//!   of 25 % rounds up to one pod. A StatefulSet stops the old pod first.
+//! - *An eviction*, which is the `delete-lock` fault. The old pod is told to terminate, and a
+//!   Deployment does not wait for it.
 //!
-//! A node that hears nothing lets its pods run, and a pod that is told to go is gone at
-//! once: give the application time with `works_on`. Nobody deletes pods by force, which would make of a StatefulSet
-//! a Deployment.
+//! A partitioned node keeps its pods running. A pod that is told to terminate stops immediately,
+//! unless `works_on` gives it time. Force deletion, which would make a StatefulSet behave like a
+//! Deployment, is not modelled.
 
 mod client;
 #[cfg(test)]

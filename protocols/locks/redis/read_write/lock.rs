@@ -1,25 +1,24 @@
-//! A read-write lock with a lease on one Redis-like server, as Redisson's `RReadWriteLock`.
+//! A leased read-write lock on one Redis-like server, modelled on Redisson's `RReadWriteLock`.
 //!
-//! The server keeps a hash for each lock that somebody has: the mode, and a field for each holder.
-//! Readers join readers; whoever writes is alone. Each holder has a timeout of its own, and the lock
-//! expires as a whole when the last of them is over (redisson/redisson, `RedissonReadLock` and
-//! `RedissonWriteLock`, read at 0482efe1). The client is that of
-//! [`ttl-watchdog`](crate::ttl::watchdog): it renews its lease for as long as it lives, and may
-//! take the lock again in the mode in which it has it.
+//! The server keeps a hash per held lock, with the mode and one field per holder. Readers share the
+//! lock, and a writer is exclusive. Each holder has its own timeout, and the lock expires with the
+//! last of them (redisson/redisson, `RedissonReadLock` and `RedissonWriteLock`, read at 0482efe1).
+//! The client is that of [`ttl-watchdog`](crate::ttl::watchdog): it renews its lease while it runs,
+//! and is reentrant in the mode that it holds.
 //!
-//! # What it promises
+//! # Promises
 //!
-//! The server never has a writer beside anybody else. Holders stop relying on the lock before their
-//! lease can end, as those of `ttl-watchdog` do. There are no tokens, so nothing protects the data after
-//! a pause that is too long.
+//! The server never grants a writer together with another holder. As with `ttl-watchdog`, holders
+//! stop relying on the lock before their lease can expire. There are no tokens, so nothing protects
+//! the data after a longer pause.
 //!
 //! # Known flaws
 //!
-//! - A writer waits for as long as there is always some reader: there is no line.
-//! - A renewal prolongs the leases of all readers, also of one that died. It leaves the lock only after
-//!   those that live.
-//! - A reader that wants to write, or a writer that wants to read, is refused: it is in its own way.
-//!   Redisson grants the second of the two.
+//! - There is no queue, so a writer starves while any reader holds the lock.
+//! - A renewal extends the leases of all readers, including crashed ones, which expire only after
+//!   the running ones leave.
+//! - A reader that requests the write lock, or a writer that requests the read lock, is denied.
+//!   Redisson grants the latter.
 
 mod client;
 #[cfg(test)]
@@ -90,7 +89,7 @@ impl Family for Locks {
     type Protocol = ReadWrite;
 
     fn locks() -> Vec<ListedLock<ReadWrite>> {
-        let about = "one server; readers share the lock and a writer has it alone; renewed";
+        let about = "a read-write lock on one server, with renewed leases";
         vec![ListedLock { about, usual: ReadWrite::default() }]
     }
 

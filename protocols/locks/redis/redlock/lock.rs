@@ -1,38 +1,37 @@
-//! `redlock`: independent servers; the client that has a majority of them owns the lock.
+//! `redlock`: a client owns the lock if it has set it on a majority of independent servers.
 //!
-//! The algorithm of "Distributed locks with Redis" (section "The Redlock algorithm"). A client
-//! sets the same random value at all servers at once. It has the lock once a majority set it and
-//! there is validity left, which counts from before the first request: the lease, minus the time
-//! that the requests took, minus a drift. Otherwise it deletes its value *everywhere*, also where
-//! it got no answer, waits a random time and tries again.
+//! This is the algorithm in "Distributed locks with Redis" (section "The Redlock algorithm"). A
+//! client sets the same random value on all servers in parallel. It holds the lock once a majority
+//! has accepted and some validity time remains: the lease, minus the time since before the first
+//! request, minus a drift margin. Otherwise it deletes its value from *all* servers, including
+//! those that did not respond, and retries after a random delay.
 //!
-//! A release is done once a majority deleted the value. It failed if every server answered the
-//! first request with "nothing to delete"; in all other cases its outcome is unknown.
+//! A release succeeds once a majority has deleted the value. It fails if every server answers the
+//! first request with "nothing to delete". In all other cases its outcome is unknown.
 //!
-//! # What it promises
+//! # Promises
 //!
-//! No two owners with a majority at once: each server has one value for a lock, so this is
-//! arithmetic. Mutual exclusion among holders, as for [`Ttl`](crate::ttl::Ttl), while pauses
-//! and clock rates stay within the margin, and only while servers remember their votes.
+//! Two owners never have a majority at once, because each server stores one value per lock. Mutual
+//! exclusion holds, as for [`Ttl`](crate::ttl::Ttl), while pauses and clock drift stay within the
+//! margin and servers remember their votes.
 //!
-//! The document's margin, one percent of the lease and two milliseconds
-//! ([`RedisSettings::drift_percent`] of 1), covers clocks that are true within half a percent. Its
-//! author argues that the lock is safe as long as processes count five seconds within ten percent
-//! (antirez, "Is Redlock safe?", 2016). For that, the margin must be 19 percent or more, since the
-//! holder's clock may be slow while the servers' are fast: `1 - 0.9 / 1.1`. The default is 20.
+//! The documented margin of 1 % of the lease plus 2 ms ([`RedisSettings::drift_percent`] of 1)
+//! covers a drift of 0.5 %. Its author argues that the lock is safe if processes measure five
+//! seconds to within 10 % (antirez, "Is Redlock safe?", 2016). That needs a margin of at least 19
+//! %, because the holder's clock may be slow while the servers' are fast: `1 - 0.9 / 1.1`. The
+//! default is 20.
 //!
 //! # Known flaws
 //!
-//! - Its value is random, and no token: nothing that it hands out can fence the data. A client that
-//!   pauses past its validity, or whose write is delayed past it, overwrites the data of the next
-//!   owner (Kleppmann, "How to do distributed locking", 2016).
-//! - A wall clock that jumps at one server ends a vote early; if the majority was bare, another
-//!   client can get one now (the same).
-//! - A server that restarts without its votes gives them again. The document asks for
-//!   `fsync=always`, or that it stay away for longer than any lease ([`Redlock::restart_delay`]).
-//! - Votes may split so that no client wins; and votes that a client cannot delete block the lock
-//!   until they expire. On a network that keeps losing messages there are always such votes, and
-//!   with long leases no client gets a majority any more.
+//! - The value is random and cannot serve as a fencing token. A client that pauses beyond its
+//!   validity, or whose write is delayed beyond it, overwrites the next owner's data (Kleppmann,
+//!   "How to do distributed locking", 2016).
+//! - A wall clock jump on one server expires a vote early. If the majority was minimal, another
+//!   client can then obtain one (same source).
+//! - A server that restarts without its votes casts them again. The documentation requires
+//!   `fsync=always`, or a restart delay longer than any lease ([`Redlock::restart_delay`]).
+//! - Votes may split so that no client wins, and votes that a client cannot delete block the lock
+//!   until they expire. With persistent message loss and long leases, no client obtains a majority.
 
 use crate::common::Redis;
 use crate::common::RedisSettings;

@@ -1,22 +1,22 @@
-//! A semaphore whose permits expire, on one Redis-like server: a sorted set of time stamps.
+//! A semaphore with expiring permits on one Redis-like server, stored as a sorted set of
+//! timestamps.
 //!
-//! Each client that has a permit is a member of the set, and its score is the time of day at which it
-//! asked, *by its own clock*. Who asks removes the members that are older than a lease, joins, and has a
-//! permit if few enough members are older than itself (J. L. Carlson, "Redis in Action", 2013, section
-//! 6.3.1). Here the server does all of it in one step, and a client that is refused leaves in the same.
+//! Each permit holder is a member of the set, scored by its request time *on its own clock*. A
+//! requesting client removes members older than a lease, adds itself, and gets a permit if few
+//! enough members are older than it (J. L. Carlson, "Redis in Action", 2013, section 6.3.1). Here
+//! the server does all of this atomically, including removing a denied client.
 //!
-//! # What it promises
+//! # Promises
 //!
-//! Progress, where clocks are true: permits of the dead run out. Nothing else, for two members too many
-//! can have a permit even in calm conditions.
+//! Only progress, and only with accurate clocks: the permits of crashed clients expire. Too many
+//! clients can hold a permit even without faults.
 //!
 //! # Known flaws
 //!
-//! - Who asked earlier by its clock goes before those who were served: a client whose clock is slow, or
-//!   whose request was slower than another's, is given a permit though none was left. The one that it
-//!   took it from does not hear of it.
-//! - A client whose clock is fast ends the leases of others before their time.
-//! - A permit runs out only when somebody asks.
+//! - A client with a slow clock or a delayed request sorts ahead of current holders, and gets a
+//!   permit although none is free. The displaced holder is not notified.
+//! - A client with a fast clock expires other clients' leases early.
+//! - A permit expires only when another client makes a request.
 
 mod client;
 #[cfg(test)]

@@ -1,14 +1,14 @@
-//! Locks with a lease on one Redis-like server.
+//! Leased locks on one Redis-like server.
 //!
-//! | lock | its policy |
+//! | Lock | Policy |
 //! | --- | --- |
-//! | [`ttl-naive`](naive) | SETNX, then EXPIRE, then DEL: the classic, and its flaws |
-//! | [`ttl`](plain) | an owner value and a token |
-//! | [`ttl-watchdog`](watchdog) | the lease is renewed while the owner lives; reentrant |
-//! | [`ttl-watchdog-silent`](silent) | the same, but the holder is not told that the lock is lost |
+//! | [`ttl-naive`](naive) | SETNX, then EXPIRE, then DEL; known to be flawed |
+//! | [`ttl`](plain) | an owner value and a fencing token |
+//! | [`ttl-watchdog`](watchdog) | the lease is renewed while the owner runs; reentrant |
+//! | [`ttl-watchdog-silent`](silent) | the same, but the holder is not notified when the lock is lost |
 //!
-//! The [server](crate::common) is the same for all of them; they differ in their clients, and so in
-//! their promises. The module of each policy describes it, names its sources, and lists its flaws.
+//! They share one [server](crate::common) and differ in their clients, and therefore in their
+//! promises. Each policy's module describes it, with its sources and known flaws.
 
 mod client;
 #[cfg(test)]

@@ -1,36 +1,34 @@
-//! `ttl-replicated`: a primary with an asynchronous replica, and failover.
+//! `ttl-replicated`: a primary with an asynchronous replica and failover.
 //!
-//! [`Ttl`](crate::ttl::Ttl) on a Redis with a replica: the primary answers first and
-//! replicates afterwards. If the replica does not hear from its primary for a while, it promotes
-//! itself, with a new *epoch*. A primary that hears of a higher epoch becomes a replica and
-//! replaces its state by that of the new primary (Redis Sentinel, "High availability with Redis
-//! Sentinel"; here the replica stands in for the Sentinels, which decide in the same way, but by
-//! vote).
+//! This is [`Ttl`](crate::ttl::Ttl) on a replicated Redis, where the primary responds before it
+//! replicates. A replica that stops receiving messages from its primary promotes itself with a new
+//! *epoch*. A primary that sees a higher epoch becomes a replica and adopts the new primary's state
+//! (Redis Sentinel, "High availability with Redis Sentinel"). Here the replica stands in for the
+//! Sentinels, which make the same decision by vote.
 //!
-//! Ends of leases are replicated as times of day (`PXAT`), so a new primary judges them by its own
-//! wall clock. The stream of changes is numbered; a replica that missed one asks for a whole copy.
+//! Expiry times are replicated as absolute times (`PXAT`), so a new primary evaluates them on its
+//! own wall clock. Changes are numbered, and a replica that misses one requests a full copy.
 //!
-//! With [`TtlReplicated::wait_for_replica`], the primary answers a grant only when its replica has
-//! acknowledged it (`WAIT 1`). Otherwise it answers `NOREPLICAS`, and the client deletes the key
-//! again: `WAIT` itself undoes nothing.
+//! With [`TtlReplicated::wait_for_replica`], the primary responds to a grant only after the replica
+//! acknowledges it (`WAIT 1`). Otherwise it responds with `NOREPLICAS` and the client deletes the
+//! key, because `WAIT` does not roll back.
 //!
-//! # What it promises
+//! # Promises
 //!
-//! The promises of [`Ttl`](crate::ttl::Ttl), as long as there is no failover. That is all:
-//! of this lock the Redis documentation says "there is an obvious race condition with this model"
-//! ("Distributed locks with Redis", section "Why failover-based implementations are not enough").
+//! Those of [`Ttl`](crate::ttl::Ttl), but only without a failover. The Redis documentation says of
+//! this design that "there is an obvious race condition with this model" ("Distributed locks with
+//! Redis", section "Why failover-based implementations are not enough").
 //!
 //! # Known flaws
 //!
-//! - If a primary dies before it replicated a grant, the lock *and its token* are lost: the next
-//!   owner gets the same token from the new primary, and no fence can tell the two apart.
-//! - A primary that is cut off goes on granting locks, and so does the promoted replica, until they
-//!   hear of each other; the locks of the losing side vanish (Jepsen's analysis of Redis Sentinel,
-//!   2013).
-//! - A primary without persistence that restarts at once comes back empty, and its replica copies
-//!   that (Redis, "Replication", on safety with persistence turned off).
-//! - `WAIT` closes the first of these gaps, at the price that no lock is granted while the replica
-//!   is away. The lease is still judged by two clocks.
+//! - If the primary crashes before replicating a grant, the lock *and its token* are lost. The next
+//!   owner gets the same token, so fencing cannot distinguish them.
+//! - A partitioned primary and the promoted replica both grant locks until the partition heals, and
+//!   the losing side's locks are then discarded (Jepsen's analysis of Redis Sentinel, 2013).
+//! - A primary without persistence that restarts quickly comes back empty, and its replica copies
+//!   that state (Redis, "Replication", on safety with persistence turned off).
+//! - `WAIT` fixes the first flaw, but no lock is granted while the replica is down. The lease is
+//!   still measured on two clocks.
 
 use crate::common::RedisClientTimer;
 use crate::common::RedisSettings;
@@ -59,20 +57,20 @@ pub struct TtlReplicated {
     /// The settings of both servers, and of the leases.
     #[serde(flatten)]
     pub settings: RedisSettings,
-    /// True if a grant is answered only when the replica has it.
+    /// Whether the primary acknowledges a grant only after replicating it.
     #[schemars(extend("read_by" = "servers"))]
     pub wait_for_replica: bool,
     /// Whether the client renews its lease while it holds the lock, and is reentrant, like that of
     /// `ttl-watchdog`.
     #[schemars(extend("read_by" = "clients"))]
     pub renews: bool,
-    /// The time without an acknowledgement after which a grant that waits for one is refused.
+    /// Replication timeout after which a pending grant is rejected.
     #[schemars(skip)]
     pub wait_timeout: Duration,
-    /// The time between two pings of the primary to its replica.
+    /// Interval at which the primary pings its replica.
     #[schemars(skip)]
     pub ping_every: Duration,
-    /// The time without a message from its primary after which a replica promotes itself.
+    /// How long a replica waits without messages from the primary before promoting itself.
     #[schemars(skip)]
     pub failover_timeout: Duration,
 }
@@ -104,7 +102,7 @@ impl Family for Locks {
     type Protocol = TtlReplicated;
 
     fn locks() -> Vec<ListedLock<TtlReplicated>> {
-        let about = "a primary with an asynchronous replica, and failover";
+        let about = "a primary with an asynchronous replica and failover";
         vec![ListedLock { about, usual: TtlReplicated::default() }]
     }
 
@@ -118,7 +116,7 @@ impl Family for Locks {
 
     fn settled(protocol: TtlReplicated) -> Result<TtlReplicated, (String, String)> {
         if protocol.renews && protocol.settings.never_expires {
-            return Err(("renews".to_owned(), "has no meaning with `never_expires`".to_owned()));
+            return Err(("renews".to_owned(), "has no effect with `never_expires`".to_owned()));
         }
         protocol.settings.check_renewal(protocol.renews)?;
         protocol.settings.check().map(|()| protocol)

@@ -115,7 +115,7 @@ impl EnvelopeState {
     /// If the text is cut short, is no state, has another schema, or one of other seeds.
     pub fn from_json(text: &str, first_seed: u64, seeds: u64) -> Result<Self, EnvelopeStateError> {
         let form: StateForm = serde_json::from_str(text).map_err(|error| {
-            let cut = if error.is_eof() { "it is cut short" } else { "it is no state" };
+            let cut = if error.is_eof() { "the file is truncated" } else { "unrecognized format" };
             EnvelopeStateError(format!("{cut}: {error}"))
         })?;
         if form.schema != SCHEMA {
@@ -124,8 +124,10 @@ impl EnvelopeState {
         }
         if (form.first_seed, form.seeds) != (first_seed, seeds) {
             let (first, count) = (form.first_seed, form.seeds);
-            let what =
-                format!("it is of {count} seeds from {first}, not of {seeds} from {first_seed}");
+            let what = format!(
+                "it has {count} seeds starting at {first}; expected {seeds} starting at \
+                     {first_seed}"
+            );
             return Err(EnvelopeStateError(what));
         }
         let mut state = Self { numbers: form.numbers, ..Self::new(first_seed, seeds) };
@@ -134,7 +136,7 @@ impl EnvelopeState {
             if state.probes.insert(key.clone(), probe).is_some() {
                 let (protocol, over, amount) = key;
                 return Err(EnvelopeStateError(format!(
-                    "it has {protocol}, {over} {amount} twice"
+                    "it contains {protocol}, {over} {amount} twice"
                 )));
             }
         }
@@ -155,13 +157,13 @@ impl ProbeForm {
         let place = format!("{}, {} {}", self.protocol, self.over, self.amount);
         let unfit = |what: &str| EnvelopeStateError(format!("{place}: {what}"));
         let over = ScalableFault::ALL.into_iter().find(|over| over.name() == self.over);
-        let over = over.ok_or_else(|| unfit("there is no such kind of fault"))?;
+        let over = over.ok_or_else(|| unfit("unknown kind of fault"))?;
         let is_product = locklab_protocols::profiles::find(&self.protocol).is_some();
         if !is_product && KnownLocks::of_program().get(&self.protocol).is_none() {
-            return Err(unfit("there is no such protocol"));
+            return Err(unfit("unknown lock"));
         }
         if !over.has(self.amount) || self.runs != seeds || self.felt > seeds {
-            return Err(unfit("it is not one of this envelope's"));
+            return Err(unfit("it does not belong to this envelope"));
         }
         let mut guarantees = BTreeMap::new();
         for (guarantee, form) in self.guarantees {
@@ -172,7 +174,7 @@ impl ProbeForm {
                 None => broken == 0,
             };
             if fits.is_none_or(|sum| sum > seeds) || !seed_fits {
-                return Err(unfit(&format!("its counts of {guarantee} do not add up")));
+                return Err(unfit(&format!("its counts for {guarantee} do not add up")));
             }
             guarantees.insert(guarantee, GuaranteeCount { held, broken, unknown, first_broken });
         }
@@ -207,20 +209,20 @@ mod tests {
         let why = |text: &str, first, seeds| {
             EnvelopeState::from_json(text, first, seeds).expect_err("it does not fit").to_string()
         };
-        assert!(why(&text[..40], 5, 20).starts_with("it is cut short: "));
-        assert!(why("[]", 5, 20).starts_with("it is no state: "));
-        assert_eq!(why(&text, 1, 20), "it is of 20 seeds from 5, not of 20 from 1");
+        assert!(why(&text[..40], 5, 20).starts_with("the file is truncated: "));
+        assert!(why("[]", 5, 20).starts_with("unrecognized format: "));
+        assert_eq!(why(&text, 1, 20), "it has 20 seeds starting at 5; expected 20 starting at 1");
         let changed = |from: &str, to: &str| why(&text.replacen(from, to, 1), 5, 20);
         assert!(changed("envelope-state/1", "envelope-state/9").contains("envelope-state/9"));
-        assert_eq!(changed("pause", "paws"), "ttl, paws 9000: there is no such kind of fault");
-        assert_eq!(changed("\"ttl\"", "\"tll\""), "tll, pause 9000: there is no such protocol");
-        let sums = "ttl, pause 9000: its counts of mutual-exclusion do not add up";
+        assert_eq!(changed("pause", "paws"), "ttl, paws 9000: unknown kind of fault");
+        assert_eq!(changed("\"ttl\"", "\"tll\""), "tll, pause 9000: unknown lock");
+        let sums = "ttl, pause 9000: its counts for mutual-exclusion do not add up";
         assert_eq!(changed("\"held\":17", "\"held\":18446744073709551615"), sums);
         assert_eq!(changed("\"first_broken\":9", "\"first_broken\":25"), sums);
-        let far = "ttl, pause 900000: it is not one of this envelope's";
+        let far = "ttl, pause 900000: it does not belong to this envelope";
         assert_eq!(changed("9000", "900000"), far);
         let one = &text[text.find("{\"protocol\"").expect("a probe")..text.len() - 3];
         let twice = text.replacen(one, &format!("{one},{one}"), 1);
-        assert_eq!(why(&twice, 5, 20), "it has ttl, pause 9000 twice");
+        assert_eq!(why(&twice, 5, 20), "it contains ttl, pause 9000 twice");
     }
 }
