@@ -389,37 +389,37 @@ fn a_run_tells_its_story() {
     assert_eq!(output.status.code(), Some(0), "an expected break is no complaint");
     insta::assert_snapshot!(stdout(&output), @r"
     ttl in gc-pause-past-lease, seed 1
-    The holder stops for longer than its lease, between its check and its write. The storage checks the
-    token of reads and writes.
+    The holder pauses for longer than its lease, between its check and its write. The storage fences
+    reads and writes.
     M. Kleppmann, How to do distributed locking, 2016
 
-       0.608 s  c2       asks for L1
+       0.608 s  c2       requests L1
        0.618 s  c2       is granted L1 with token 1 (lease 10 s)
-       0.622 s  storage  answers c2's read of L1: version 0
-       0.653 s  c1       asks for L1, which c2 has
-       1.072 s  c2       checks that it still holds L1, is about to write
-       1.072 s  c2       stands still, holding L1, between its check and its write
-      10.616 s  s1       ends c2's lease on L1; c2 stands still and does not know
+       0.622 s  storage  serves c2's read of L1: version 0
+       0.653 s  c1       requests L1, owned by c2
+       1.072 s  c2       checks that it still holds L1 before writing
+       1.072 s  c2       pauses while holding L1, after its check and before its write
+      10.616 s  s1       expires c2's lease on L1; c2 is still paused
       10.826 s  c1       is granted L1 with token 2 (lease 10 s, waited 10.2 s) while c2 still believes
-                         that it holds it (c2 has stood still since 1.072 s)
-                ^^^      mutual-exclusion violated: c1 was granted L1 at 10.826 s while c2 still believed
-                         that it held it (granted at 0.618 s, standing still since 1.072 s)
-      10.837 s  storage  answers c1's read of L1: version 0
-      11.093 s  c1       checks that it still holds L1, is about to write
-      11.102 s  storage  takes c1's write of L1 with token 2 as version 1
-      11.108 s  c1       gives L1 back
-                ...      9 sections with more of the same by c1 and c3 until 15.666 s
-      16.072 s  c2       goes on after 15 s, still believes that it holds L1 with token 1; its lease
-                         ended 5.5 s ago, and c1 has it
+                         it holds the lock (c2 paused since 1.072 s)
+                ^^^      mutual-exclusion violated: c1 was granted L1 at 10.826 s while c2 still
+                         believed it held the lock (granted at 0.618 s, paused since 1.072 s)
+      10.837 s  storage  serves c1's read of L1: version 0
+      11.093 s  c1       checks that it still holds L1 before writing
+      11.102 s  storage  accepts c1's write to L1 with token 2 as version 1
+      11.108 s  c1       releases L1
+                ...      9 critical sections with similar events by c1 and c3 until 15.666 s
+      16.072 s  c2       resumes after 15 s and still believes it holds L1 with token 1; its lease
+                         expired 5.5 s ago, and it is now owned by c1
       16.072 s  c2       learns that it has lost L1
-      16.076 s  storage  refuses c2's write of L1 with token 1: it has seen 12
-                ...      1 section with more of the same and 31 uneventful by c1, c2 and c3 until 29.905
-                         s
-      30.000 s           all faults are over
-                ...      101 uneventful sections by c1, c2 and c3 until 74.545 s
+      16.076 s  storage  rejects c2's write on L1 (stale token 1, highest seen 12)
+                ...      1 critical section with similar events and 31 uneventful by c1, c2 and c3 until
+                         29.905 s
+      30.000 s           all faults are healed
+                ...      101 uneventful critical sections by c1, c2 and c3 until 74.545 s
 
     guarantee          verdict         expected
-    ──────────────────────────────────────────────────────────────────────────────────────────────────
+    ─────────────────────────────────────────────────────────────────────────────────────────────────
     grant-exclusion    held            promised
     mutual-exclusion   broken          broken     at 10.826 s
     token-order        held            promised
@@ -428,15 +428,15 @@ fn a_run_tells_its_story() {
     no-lost-update     held            promised
     lease-kept         held            promised
     progress           held            promised
-    deadlock-free      not-exercised              no client waited for a lock while it held another
-    agreement          not-exercised              there was nothing that its servers had to agree on
+    deadlock-free      not-exercised              no client waited for a lock while holding another
+    agreement          not-exercised              the servers had nothing to agree on
     linearizable       held            promised
 
     goal contention: reached
     goal lease-expired-under-holder: reached
     goal stale-write-rejected: reached
     goal holder-paused: reached
-    fault 1 (pause): struck at 1.072 s, felt 2 times (lock held: 2, awaited: 2)
+    fault 1 (pause): injected at 1.072 s, took effect 2 times (lock held: 2, awaited: 2)
     ");
 }
 
