@@ -17,7 +17,7 @@ fn walks_find_what_breaks_and_find_it_again() {
     let stumble = found.broken.as_ref().expect("a fence over writes alone loses an update");
     assert_eq!(stumble.guarantee, Guarantee::NoLostUpdate);
     assert_eq!(found.walks, stumble.walk, "it is the last walk");
-    assert!(stumble.reason.contains("unseen"), "{}", stumble.reason);
+    assert!(stumble.reason.contains("without reading it"), "{}", stumble.reason);
     assert_eq!(walk(&configuration, walks(1, 20_000), |_| true), found);
     let other = walk(&configuration, walks(2, 20_000), |_| true);
     assert_ne!(other.broken.map(|stumble| stumble.story), Some(stumble.story.clone()));

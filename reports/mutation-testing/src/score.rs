@@ -425,7 +425,7 @@ pub(super) mod tests {
             "T4 was CAUGHT, but its header still marks it as open: It goes wrong.",
             "T3 (known survivor)",
             "2 of 4 mutants caught (catalogue 2, search 2, model checker 0)",
-            "; known survivors: 1; 0 of 1 benign ones",
+            "; known survivors: 1; 0 of 1 benign changes",
             "Interrupted with 1 trials remaining.",
         ] {
             assert!(page.contains(text), "{text} is not in\n{page}");

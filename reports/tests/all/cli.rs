@@ -551,7 +551,10 @@ fn a_check_of_what_has_no_model_says_so() {
         ),
         (&["check", "ttl", "--servers", "3"], "error: `ttl` has no model with 3 servers\n"),
         (&["check", "--clients", "1"], "error: invalid value '1' for '--clients <N>'"),
-        (&["explore", "ttl", "--configuration", "9"], "error: `ttl` has 5 configurations, not 9\n"),
+        (
+            &["explore", "ttl", "--configuration", "9"],
+            "error: configuration 9 does not exist: `ttl` has 5 configurations\n",
+        ),
     ];
     for (arguments, message) in cases {
         let output = locklab(arguments);

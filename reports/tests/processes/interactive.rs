@@ -21,17 +21,17 @@ pub(crate) fn two_clients_take_turns_and_the_server_comes_back_to_its_disk() {
     one.wait_for("expected `acquire 1`, `release 1` or `quit`");
     one.type_line("acquire 1");
     one.wait_for("L1 acquired with token 1");
-    server.wait_for("L1 goes to c1 for 10 s");
+    server.wait_for("L1 granted to c1 for 10 s");
     two.type_line("acquire 1");
     one.type_line("release 1");
-    one.wait_for("L1 is given back");
+    one.wait_for("L1 released");
     two.wait_for("L1 acquired with token 2");
     // Killed as hard as can be, it remembers who has the lock and which token was the last.
     server.process.kill().expect("it lives");
     server.process.wait().expect("it is dead");
     let server = ByHand::start(&serve);
     two.type_line("release 1");
-    two.wait_for("L1 is given back");
+    two.wait_for("L1 released");
     server.wait_for("L1 released by c2; the owner was c2");
     one.type_line("acquire 1");
     one.wait_for("L1 acquired with token 3");
@@ -50,9 +50,9 @@ pub(crate) fn three_servers_of_a_log_serve_sets() {
     let _servers = ["1", "2", "3"].map(start);
     let mut client = ByHand::start(&["client", "raft", "--servers", "3", "--port", &port]);
     client.type_line("acquire 1 2");
-    client.wait_for("L2 is yours");
+    client.wait_for("L2 acquired");
     client.type_line("release 2");
-    client.wait_for("L2 is given back");
+    client.wait_for("L2 released");
 }
 
 pub(crate) fn what_cannot_be_gets_one_clear_message() {
@@ -68,7 +68,7 @@ pub(crate) fn what_cannot_be_gets_one_clear_message() {
     let mut server = ByHand::start(&["serve", "ttl", "--port", &port, "--data", &data]);
     let mut client = ByHand::start(&["client", "ttl", "--port", &port]);
     client.type_line("acquire 1");
-    client.wait_for("L1 is yours");
+    client.wait_for("L1 acquired");
     let other = folder.path().join("other").display().to_string();
     let again = ["serve", "ttl", "--port", &port, "--data"];
     refused(&[&again[..], &[&data]].concat(), "it is in use by a running server");
@@ -123,7 +123,7 @@ pub(crate) fn what_is_no_folder_of_a_server_is_refused_at_once() {
         refused(file, &|path| mkfifo(path, Mode::S_IRWXU).expect("made"), strange);
         refused(file, &|path| std::fs::create_dir(path).expect("made"), strange);
         refused(file, &|path| symlink("/dev/zero", path).expect("made"), strange);
-        refused(file, &long, "it is longer than");
+        refused(file, &long, "it exceeds");
     }
     refused("lives", &write("many"), "does not contain an incarnation number");
     refused("lives", &write(""), "does not contain an incarnation number");

@@ -116,7 +116,7 @@ pub(crate) fn a_trial_that_aborts_costs_its_own_row_only() {
     let output = tree.run("echo 'it has overflowed its stack' >&2; kill -ABRT $$");
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     let text = String::from_utf8_lossy(&output.stdout);
-    for words in ["progress in calm, run 4", "2 of 2 faults caught", ", abort 1)"] {
+    for words in ["progress in calm, run 4", "2 of 2 mutants caught", ", abort 1)"] {
         assert!(text.contains(words), "{words} is not in {text}");
     }
     let score = tree.score().expect("a score");
@@ -161,7 +161,7 @@ pub(crate) fn what_was_tried_is_kept_and_only_the_rest_is_tried_again() {
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     assert_eq!(tree.tried(), ["T20"], "the others are known");
     let text = String::from_utf8_lossy(&output.stdout);
-    assert!(text.contains("2 of 2 faults caught"), "{text}");
+    assert!(text.contains("2 of 2 mutants caught"), "{text}");
 
     // What cannot be built takes nothing with it that is known.
     tree.write("broken", "");

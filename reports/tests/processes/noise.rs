@@ -277,7 +277,7 @@ pub(crate) fn nobody_counts_on_from_the_largest_number() {
     let (from, to) = (ServerId(2).into(), ServerId(1).into());
     let run = StableHasher::hash_of(&("by hand", "raft", 3_usize));
     connect_and_say(address, &enclose(run, &Envelope { from, to, sent: Time::ZERO, body }));
-    server.wait_for("rejected 1 incoming frames so far; last reason: its payload");
+    server.wait_for("rejected 1 incoming frames so far; last reason: invalid payload");
 }
 
 /// The processes that have this folder in their environment.
@@ -335,7 +335,7 @@ fn run_bears_noise(transport: Transport) {
     let output = run.wait_with_output().expect("it ends");
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
     for who in ["s1 ", "c1 ", "c2 ", "storage ", "the relay "] {
-        let line = said.lines().find(|line| line.starts_with(&format!("note: {who}refused ")));
+        let line = said.lines().find(|line| line.starts_with(&format!("note: {who}rejected ")));
         assert!(line.is_some(), "nothing of {who}in {said}{output:?}");
     }
 }
@@ -366,7 +366,7 @@ pub(crate) fn an_interactive_server_and_client_bear_noise() {
         let after = memory_of(who.process.id());
         println!("interactive, port {number}: {} frames, {before} kB, then {after} kB", frames());
         assert!(after < before + GROWTH, "memory grew from {before} kB to {after} kB");
-        who.wait_for("rejected 1024 incoming frames so far; last reason: it ");
+        who.wait_for("rejected 1024 incoming frames so far; last reason: ");
     }
     // With a million it was lost long ago.
     client.type_line("release 1");

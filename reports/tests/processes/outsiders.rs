@@ -131,9 +131,9 @@ pub(crate) fn a_node_that_something_kills_comes_back_and_its_death_is_told() {
     let text = said(&output);
     assert!(matches!(output.status.code(), Some(0 | 3)), "{output:?}");
     for words in [
-        "fault: c1 was killed by SIGKILL by something outside this run",
-        "note: c1 was killed by SIGKILL 3 times by something outside this run",
-        "note: s1 was killed by SIGKILL by something outside this run",
+        "fault injected: c1 was killed by SIGKILL from outside this run",
+        "note: c1 was killed by SIGKILL 3 times from outside this run",
+        "note: s1 was killed by SIGKILL from outside this run",
         "s1       restarts after",
     ] {
         assert!(text.contains(words), "{words} is not in {text}");
@@ -157,7 +157,8 @@ pub(crate) fn a_node_that_something_stops_goes_on_when_all_faults_end() {
     run.strike("janitor", Signal::SIGKILL, None);
     let (output, _) = run.end();
     let text = said(&output);
-    for words in ["fault: s1 was stopped by something outside this run", "s1       resumes after"] {
+    for words in ["fault injected: s1 was stopped from outside this run", "s1       resumes after"]
+    {
         assert!(text.contains(words), "{words} is not in {text}");
     }
     assert!(matches!(output.status.code(), Some(0 | 3)), "{output:?}");

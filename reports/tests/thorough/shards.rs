@@ -182,7 +182,10 @@ fn a_search_in_parts_is_the_whole_search() {
     let text = read(folder, "part-2.json");
     std::fs::write(folder.join("cut.json"), &text[..text.len() / 2]).expect("written");
     refused(&["part-1.json", "cut.json"], "the file is truncated");
-    refused(&["cut.json", "part-1.json"], "`cut.json` is not a search summary: it is cut");
+    refused(
+        &["cut.json", "part-1.json"],
+        "`cut.json` is not a search summary: the file is truncated",
+    );
 }
 
 #[test]

@@ -368,7 +368,7 @@ mod tests {
         assert!(refused(when, ", for = \"5s\"").contains("must end before it repeats"));
         assert!(refused(when, "").contains("must end before it repeats"));
         let event = r#"{ event = "granted", every = "5s" }"#;
-        assert!(refused(event, ", for = \"2s\"").contains("belongs to a `time`"));
+        assert!(refused(event, ", for = \"2s\"").contains("requires `time`"));
         let often = r#"{ time = "1s", every = "1ms" }"#;
         assert!(refused(often, ", for = \"0s\"").contains("at least 10ms"));
     }

@@ -158,7 +158,7 @@ mod tests {
         let Verdict::Broken { reason, .. } = owned(&[(1, read), (2, write)]) else {
             panic!("a writer beside a reader is a break")
         };
-        assert!(reason.contains("owned by c1 (protected-read) and c2 (exclusive)"), "{reason}");
+        assert!(reason.contains("record c1 (protected-read) and c2 (exclusive) as"), "{reason}");
     }
 
     #[test]

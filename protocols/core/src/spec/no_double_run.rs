@@ -155,7 +155,7 @@ mod tests {
             "0.600 s: c2 ran a job guarded by L1 at 0.600 s that c1 had already run at 0.001 s"
         );
         let restarted = first().crashes(1).starts(1).at(9).runs(1, 7);
-        assert!(restarted.break_of(NoDoubleRun::default()).contains("that it had done"));
+        assert!(restarted.break_of(NoDoubleRun::default()).contains("that it had already run"));
     }
 
     #[test]

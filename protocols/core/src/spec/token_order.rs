@@ -292,7 +292,7 @@ mod tests {
             .releases(2, 1)
             .granted(3, 1, 6);
         let reason = history.break_of(TokenOrder::default());
-        assert!(reason.contains("token 6, though c1"), "{reason}");
+        assert!(reason.contains("token 6, although c1"), "{reason}");
     }
 
     #[test]
@@ -306,7 +306,7 @@ mod tests {
             .releases(2, 1)
             .granted(1, 1, 5);
         let reason = history.break_of(TokenOrder::default());
-        assert!(reason.contains("with which c2"), "{reason}");
+        assert!(reason.contains("already been granted to c2"), "{reason}");
     }
 
     #[test]

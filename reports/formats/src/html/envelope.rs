@@ -162,11 +162,11 @@ mod tests {
         assert!(good.contains("locklab run envelope-pause-10050"));
         let bad = envelope(&of(vec![row("liar", Some(10_050), 20_000), row("sure", None, 40_000)]));
         assert!(!bad.contains("Every promised guarantee held"));
-        assert!(bad.contains("<li>liar: mutual-exclusion over pause</li>"), "{bad}");
+        assert!(bad.contains("<li>liar: mutual-exclusion under pause</li>"), "{bad}");
         assert!(!bad.contains("<li>sure"));
         let idle = EnvelopeRow { tolerates: None, ..row("idle", None, 40_000) };
         let idle = envelope(&of(vec![idle]));
         assert!(!idle.contains("Every promised guarantee held"));
-        assert!(idle.contains("<li>idle: mutual-exclusion over pause</li>"), "{idle}");
+        assert!(idle.contains("<li>idle: mutual-exclusion under pause</li>"), "{idle}");
     }
 }

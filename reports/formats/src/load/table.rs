@@ -113,7 +113,7 @@ mod tests {
         for line in [
             "ttl x 4 from asia 50 99 % 2 ms 4 ms - 1 ms 42 %",
             "100 99 % 3 ms 6 ms - 1 ms 42 % knee",
-            "200 99 % 900 ms 1.8 s - 1 ms 42 % too much",
+            "200 99 % 900 ms 1.8 s - 1 ms 42 % saturated",
             "PARTIAL: interrupted with 2 curves are missing.",
         ] {
             assert!(lines.iter().any(|found| found == line), "`{line}` is not in\n{page}");

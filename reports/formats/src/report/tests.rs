@@ -108,8 +108,8 @@ fn what_was_stopped_is_marked_and_read_back() {
     ] {
         assert!(page.contains(part), "`{part}` is not in {page}");
     }
-    assert!(markdown::markdown(&report).contains("**PARTIAL: it was stopped after 10 of 48"));
-    assert!(html::report(&report).contains("PARTIAL: it was stopped after 10 of 48"));
+    assert!(markdown::markdown(&report).contains("**PARTIAL: interrupted after 10 of 48"));
+    assert!(html::report(&report).contains("PARTIAL: interrupted after 10 of 48"));
     assert!(junit::junit(&report).contains("errors=\"1\""));
     let part =
         Report { shard: Some(ReportShard { number: 1, of: 1, whole: seeds }), ..report.clone() };
@@ -269,7 +269,7 @@ fn what_contradicts_itself_is_refused() {
     });
     assert!(said.contains("does not match its violation count"), "{said}");
     let said = changed(|report| report.cells[0].held_runs += 1);
-    assert!(said.contains("has 8 runs and 9 verdicts"), "{said}");
+    assert!(said.contains("has 8 runs but 9 verdicts"), "{said}");
     let said = changed(|report| report.measures.extend_from_within(..1));
     assert!(said.ends_with(" has duplicate metrics"), "{said}");
     let said = changed(|report| report.cells.extend_from_within(..1));

@@ -385,7 +385,7 @@ impl Cluster {
         for ((slot, how), times) in &self.struck_by_others {
             let node = self.managed[*slot].id;
             let often = if *times == 1 { String::new() } else { format!(" {times} times") };
-            notes.push(format!("{node} {how}{often} by something outside this run"));
+            notes.push(format!("{node} {how}{often} from outside this run"));
         }
         for (slot, (times, why)) in &self.refused {
             let node = self.managed[*slot].id;

@@ -101,7 +101,7 @@ fn servers_say_only_what_they_said() {
          which is running";
     assert!(last.ends_with(said), "{last}");
     let dead = reason(down().crashes(1).at(4000).healed().at(9001));
-    assert!(dead.contains("is that L1 is owned by c1, which crashed at 1.000 s"), "{dead}");
+    assert!(dead.contains("reported that L1 is owned by c1, which crashed at 1.000 s"), "{dead}");
     let back = waits(down().host(ServerId(1), HostEvent::Started(Incarnation(2))));
     let says = reason(back);
     assert!(

@@ -150,7 +150,7 @@ fn a_comment_counts_no_state_as_a_run() {
     let page = markdown::markdown(&joined([sample::wrong("ttl")]));
     for part in [
         "2 unexpected results",
-        "- **ttl** in **model: 1 server, 2 clients, a storage of a test**: token-order should hold",
+        "- **ttl** in **model: 1 server, 2 clients, a storage of a test**: token-order was expected to hold",
         "| \u{274c} mutual-exclusion | \u{274c} token-order | - |",
     ] {
         assert!(page.contains(part), "no `{part}` in:\n{page}");

@@ -150,7 +150,7 @@ impl Cluster {
         let (node, since) = (self.managed[slot].id, self.epoch.time());
         let fault = self.plan.faults.len() + self.unplanned.len();
         self.unplanned.push(Unplanned { node, killed, since, until: None });
-        let what = format!("{node} {how} by something outside this run");
+        let what = format!("{node} {how} from outside this run");
         self.happened.push((since, ClusterEvent::FaultBegins(fault, vec![node], what)));
         fault
     }
