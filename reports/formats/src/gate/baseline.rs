@@ -273,7 +273,7 @@ impl Baseline {
         let mut seen: BTreeSet<Pair<'_>> = BTreeSet::new();
         let mut names: BTreeSet<&str> = BTreeSet::new();
         if let Some(twice) = self.scenarios.iter().find(|one| !names.insert(&one.name)) {
-            return Err(format!("it has the scenario {} twice", twice.name));
+            return Err(format!("it contains the scenario {} twice", twice.name));
         }
         for pair in &self.pairs {
             let (protocol, scenario) = pair.key();
@@ -282,7 +282,7 @@ impl Baseline {
                 return Err(format!("it has {place}, and not both of them in its lists"));
             }
             if !seen.insert(pair.key()) {
-                return Err(format!("it has {place} twice"));
+                return Err(format!("it contains {place} twice"));
             }
             for (guarantee, cell) in &pair.cells {
                 let counted = cell.counted_runs(self.seeds)..=count;
@@ -300,7 +300,7 @@ impl Baseline {
                 return Err(format!("it has a check of {protocol}, and not that in its list"));
             }
             if !seen.insert(model.key()) {
-                return Err(format!("it has the check of {protocol} with {about} twice"));
+                return Err(format!("it contains the check of {protocol} with {about} twice"));
             }
             if model.cells.is_empty() || model.states == 0 {
                 return Err(format!("the check of {protocol} with {about} says nothing"));
