@@ -74,7 +74,7 @@ fn has(story: Option<Vec<String>>, what: &str) -> bool {
 fn crashes_and_restarts_break_what_forgets() {
     let crash = Bounds { crashes: 1, crashing: CrashingNodes::Servers, ..Bounds::default() };
     let story = token_order(Keeps::Nothing, crash);
-    assert!(has(story.clone(), "dies") && has(story, "restarts"));
+    assert!(has(story.clone(), "crashes") && has(story, "restarts"));
     assert_eq!(token_order(Keeps::Nothing, Bounds::default()), None);
     assert_eq!(token_order(Keeps::Unsynced, crash), None, "a disk outlives a process");
 }

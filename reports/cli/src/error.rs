@@ -102,7 +102,7 @@ mod tests {
             ("invalid length 1, expected a tuple of size 2 at line 1", "a list of 2 at line 1"),
             (
                 "invalid value: integer `-1`, expected usize at line 1",
-                "a whole number from 0 at line 1",
+                "a non-negative integer at line 1",
             ),
             ("invalid type: null, expected a string at line 1", "a string at line 1"),
         ];

@@ -315,7 +315,7 @@ fn a_stopped_comparison_shows_what_is_there() {
     assert!(page.contains("Guarantees") && !page.contains("UNEXPECTED"), "{page}");
     let runs =
         page.split("after ").nth(1).and_then(|rest| rest.split(' ').next()).expect("a count");
-    assert!(page.contains(&format!("\nA guarantee that held in {runs} run")), "{page}");
+    assert!(page.contains(&format!("\nHeld in {runs} run")), "{page}");
     assert!(stderr(&output).contains("runs remaining"), "{}", stderr(&output));
 }
 

@@ -133,13 +133,13 @@ fn name(name: &Spanned<String>) -> Result<(), FormError> {
 
 fn counts(form: &Form) -> Result<(), FormError> {
     if *form.clients.as_ref() == 0 {
-        let wrong = FormError::new(form.clients.span(), "`clients` must not be 0");
+        let wrong = FormError::new(form.clients.span(), "`clients` is 0, but must be at least 1");
         return Err(wrong.help("a scenario needs at least one client"));
     }
     if let Some(servers) = &form.servers
         && *servers.as_ref() == 0
     {
-        let wrong = FormError::new(servers.span(), "`servers` must not be 0");
+        let wrong = FormError::new(servers.span(), "`servers` is 0, but must be at least 1");
         return Err(wrong.help("omit the key to use each lock's default number of servers"));
     }
     within(&CLIENTS, &form.clients)?;

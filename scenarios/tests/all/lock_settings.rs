@@ -19,7 +19,7 @@ fn a_setting_that_a_lock_does_not_have_is_an_error() {
             "[lock.ttl]\nretry = \"1s\"",
             "some.toml:3: unknown key `retry`; did you mean `retry_every`?",
         ),
-        ("[lock.raft]\nlease = \"1s\"", "some.toml:2: unknown protocol `raft`; there are:"),
+        ("[lock.raft]\nlease = \"1s\"", "some.toml:2: unknown protocol `raft`; expected one of:"),
         ("[lock.redlock]\nservers = 65", "some.toml:3: `servers` is 65, but must be an integer"),
         (
             "servers = 3",

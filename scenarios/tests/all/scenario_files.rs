@@ -284,7 +284,7 @@ fn a_schedule_is_written_down_and_has_an_interval() {
 fn what_is_built_in_rust_keeps_the_same_rules() {
     let error = Scenario::new("lonely").clients(0).checked(&known()).expect_err("nobody");
     assert!(error.to_string().starts_with("scenario lonely:"), "{error}");
-    assert_eq!(error.message(), "`clients` must not be 0");
+    assert_eq!(error.message(), "`clients` is 0, but must be at least 1");
 }
 
 /// The complaint about a file that begins with a good name.
@@ -362,8 +362,8 @@ fn durations_are_durations() {
 #[test]
 fn there_is_somebody_and_something_to_do() {
     let complaints = [
-        ("clients = 0", "some.toml:2: `clients` must not be 0"),
-        ("servers = 0", "some.toml:2: `servers` must not be 0"),
+        ("clients = 0", "some.toml:2: `clients` is 0, but must be at least 1"),
+        ("servers = 0", "some.toml:2: `servers` is 0, but must be at least 1"),
         ("clients = -1", "some.toml:2: `clients` is -1, but must be an integer from 1 to 10000"),
         ("[workload]\nlocks = 0", "some.toml:3: `locks` is 0, but must be at least 1"),
         ("[workload]\nlocks_at_once = 2", "some.toml:3: `locks_at_once` (2) exceeds `locks` (1)"),
@@ -568,7 +568,7 @@ fn an_error_shows_its_place() {
     let handler =
         miette::GraphicalReportHandler::new_themed(miette::GraphicalTheme::unicode_nocolor());
     handler.render_report(&mut shown, &error).expect("a string takes it");
-    let expected = "  × some.toml:2: `clients` must not be 0
+    let expected = "  × some.toml:2: `clients` is 0, but must be at least 1
    ╭─[some.toml:2:11]
  1 │ name = \"some\"
  2 │ clients = 0

@@ -51,11 +51,11 @@ fn what_is_wrong_with_one_node_is_said_with_its_place() {
         ("[client.1.lock]\nleese = \"1s\"", "some.toml:3: unknown key `leese`"),
         (
             "[client.1.lock.ttl]\npersist = \"never\"",
-            "some.toml:3: only servers of `ttl` read `persist`",
+            "some.toml:3: `persist` would have no effect here: only servers of `ttl` read it",
         ),
         (
             "[server.1.lock.ttl]\ndrift_percent = 1",
-            "some.toml:3: only clients of `ttl` read `drift_percent`",
+            "some.toml:3: `drift_percent` would have no effect here: only clients of `ttl` read it",
         ),
         (
             "[client.1.lock.redlock]\nservers = 3",

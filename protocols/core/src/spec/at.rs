@@ -10,6 +10,11 @@ use std::fmt;
 pub(super) struct At(pub(super) Time);
 
 impl At {
+    /// Returns the clause for an earlier event, or nothing if this time is not meaningful.
+    pub(super) fn earlier(&self, time: Time) -> String {
+        self.details(format!(" at {time}"))
+    }
+
     /// Returns `details`, which consist of times, or nothing if this time is not meaningful.
     pub(super) fn details(&self, details: String) -> String {
         if self.0 == Time::ZERO { String::new() } else { details }

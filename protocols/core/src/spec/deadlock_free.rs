@@ -312,8 +312,7 @@ mod tests {
         let history = line(History::new(), 2, &[(1, 1, 2)]).at(7);
         assert_eq!(
             line(history, 3, &[(2, 1, 1)]).break_of(DeadlockFree::default()),
-            "0.007 s: c2 waits for L1 at s3, owned by c1 there; c1 waits for L1 at s2, owned by \
-             c2 there"
+            "0.007 s: c2 waits for L1 at s3, where c1 owns it; c1 waits for L1 at s2, where c2 owns it"
         );
     }
 

@@ -45,7 +45,7 @@ impl FencedWrites {
                 format!(
                     "the storage applied {owner}'s operation on {lock} with token {token}, which \
                      {by} had already used{since}",
-                    since = At(since)
+                    since = At(at).earlier(since)
                 ),
             ),
             Ordering::Less if !self.broken.is_set() => self.broken.set(

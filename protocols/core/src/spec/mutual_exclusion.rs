@@ -61,7 +61,7 @@ impl MutualExclusion {
                 "{client} was granted {lock}{at} while {worker}, which had lost it{lost}, was \
                  still working",
                 at = At(at),
-                lost = At(lost)
+                lost = At(at).earlier(lost)
             );
             self.broken.set(at, reason);
         }

@@ -94,7 +94,7 @@ impl NoDoubleRun {
                 format!(
                     "{client} ran a job guarded by {lock}{at} that {first} had already run{since}",
                     at = At(at),
-                    since = At(since)
+                    since = At(at).earlier(since)
                 ),
             );
         }

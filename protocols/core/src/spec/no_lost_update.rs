@@ -53,7 +53,7 @@ impl NoLostUpdate {
         if made == known + 1 && based_on == known {
             return;
         }
-        let made_by = describe(before.by);
+        let made_by = describe(before.by, at);
         if made != known + 1 {
             self.broken.set(
                 at,
@@ -94,8 +94,10 @@ impl NoLostUpdate {
     }
 }
 
-fn describe(writer: Option<(Owner, Time)>) -> String {
-    writer.map_or_else(String::new, |(owner, at)| format!(" (by {owner}{at})", at = At(at)))
+fn describe(writer: Option<(Owner, Time)>, now: Time) -> String {
+    writer.map_or_else(String::new, |(owner, at)| {
+        format!(" (by {owner}{at})", at = At(now).earlier(at))
+    })
 }
 
 impl Watches for NoLostUpdate {

@@ -120,7 +120,7 @@ impl TokenOrder {
                     format!(
                         "{to} was granted {lock} with token {token}, although {other} had been \
                          granted token {known}{then}, before {to}'s request",
-                        then = At(then)
+                        then = At(at).earlier(then)
                     ),
                 );
             } else if let Some((other, then)) = tokens.handed.get(&token) {
@@ -129,7 +129,7 @@ impl TokenOrder {
                     format!(
                         "{to} was granted {lock} with token {token}, which had already been \
                          granted to {other}{then}",
-                        then = At(*then)
+                        then = At(at).earlier(*then)
                     ),
                 );
             }

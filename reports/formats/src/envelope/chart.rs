@@ -122,7 +122,8 @@ mod tests {
                 again,
             ],
         };
-        let page = chart(&envelope, &Terminal::plain(90));
+        let continuation = format!("\n{:37}", "");
+        let page = chart(&envelope, &Terminal::plain(90)).replace(&continuation, " ");
         for line in [
             "PARTIAL: interrupted after 10 of 13 thresholds.",
             "pause: mutual-exclusion",

@@ -158,7 +158,9 @@ mod tests {
         assert!(good.contains("Every promised guarantee held up to its promised limit."));
         assert!(good.contains(r#"<rect class="held" x="0" y="3" width="250""#), "{good}");
         assert!(good.contains(r#"<rect class="promised" x="50""#), "{good}");
-        assert!(good.contains(r#"aria-label="10.00 s, not 10.05 s (3/20); promised 2.00 s""#));
+        assert!(good.contains(
+            r#"aria-label="holds at 10.00 s, fails at 10.05 s (3/20); promised up to 2.00 s""#
+        ));
         assert!(good.contains("locklab run envelope-pause-10050"));
         let bad = envelope(&of(vec![row("liar", Some(10_050), 20_000), row("sure", None, 40_000)]));
         assert!(!bad.contains("Every promised guarantee held"));

@@ -67,7 +67,7 @@ mod tests {
         let report =
             LeaseReport { rows: vec![row], ..LeaseReport::new(20, " --hold 1s".to_owned(), pause) };
         let page = leases(&report);
-        for text in ["&lt;ttl&gt;", "9 s", "for ever", "--hold 1s", "a lease of 10 s was enough"] {
+        for text in ["&lt;ttl&gt;", "9 s", "forever", "--hold 1s", "a lease of 10 s was enough"] {
             assert!(page.contains(text), "`{text}` is not in\n{page}");
         }
         assert!(!page.contains("<ttl>"));

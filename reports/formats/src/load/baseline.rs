@@ -199,11 +199,11 @@ mod tests {
         for (other, words) in [
             (
                 LoadReport { seeds: 4, ..load(1, 1) },
-                "it uses 4 seeds starting at 1, but this run has 3",
+                "it uses 4 seeds starting at 1, but this run uses 3",
             ),
             (
                 LoadReport { rates: vec![10], ..load(1, 1) },
-                "it uses the rates [10], but this run looks",
+                "it uses the rates [10], but this run searches",
             ),
             (LoadReport { scenario: "far".to_owned(), ..load(1, 1) }, "it uses the scenario `far`"),
             (LoadReport { hash: "1".to_owned(), ..load(1, 1) }, "`load` has changed"),

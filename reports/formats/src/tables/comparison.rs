@@ -196,8 +196,7 @@ fn summary(table: &SummaryTable<'_>) -> String {
     if let Some(fewest) = fewest_runs(&report.measures) {
         let room = percent(failure_rate_at_most(fewest), 1);
         text += &format!(
-            "\nA guarantee that held in {} may still be violated in up to {room} of such runs (95 \
-             % confidence).",
+            "\nHeld in {} means a violation rate of at most {room} (95 % confidence).",
             many(fewest, "run")
         );
     }

@@ -15,8 +15,7 @@ pub fn findings(summary: &SummaryTable<'_>, calls: &ReplayCommands, terminal: &T
     if !known.is_empty() {
         let heading = "Violations of guarantees that are not promised";
         page += &format!("{}\n", terminal.paint(TextStyle::Bold, heading));
-        let legend =
-            "(failing runs/runs + other scenarios: reason; run the command for the full story)";
+        let legend = "(failing runs/runs + other scenarios: reason; the command shows the story)";
         page += &format!("{}\n", terminal.paint(TextStyle::Dim, legend));
         page += &tell(&known, summary.report.seeds, calls, terminal, |found| found.line(terminal));
     }

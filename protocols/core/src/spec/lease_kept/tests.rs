@@ -24,7 +24,7 @@ fn server(history: History, event: HostEvent) -> History {
 #[test]
 fn a_lease_that_ends_early_breaks_it_whichever_node_was_in_trouble() {
     let history = holds().at(3000).pauses(1).at(9000).expired(1, 1).owners(1, []);
-    let reason = "9.000 s: the servers took L1 away from c1 at 9.000 s, though its lease ran until \
+    let reason = "9.000 s: the servers revoked L1 from c1 at 9.000 s, although its lease was valid until \
                   10.000 s";
     assert_eq!(history.break_of(renewing()), reason);
     assert_eq!(history.break_of(plain()), reason);

@@ -305,7 +305,7 @@ fn a_leader_must_have_what_is_committed_while_it_leads() {
         cluster.server(2).has(&[1, 2], 0);
         cluster.server(3).leads_in(term);
         let without = "but lacks committed entry 2";
-        cluster.is_broken(1, &format!("s3 leads in term {term} {without}"));
+        cluster.is_broken(1, &format!("s3 is the leader in term {term} {without}"));
     }
 }
 

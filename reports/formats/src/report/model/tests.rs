@@ -106,13 +106,13 @@ fn the_worst_of_all_checks_decides() {
 fn the_terminal_shows_them_apart() {
     let page = models(&joined([sample::check("ttl")]), &Terminal::plain(100));
     for part in [
-        "What the model checker says\n",
+        "Model checking\n",
         "ttl: 1 server, 2 clients, a storage of a test\n",
         "  mutual-exclusion  broken after 2 steps: c2 was granted <L1> while c1 held it\n",
         "  token-order       holds within bounds\n",
-        "  found after 1 move: somebody waits\n",
+        "  found after 1 step: somebody waits\n",
         "  bounds: 2 acquires a client, 24 messages in flight\n",
-        "  steps pruned by bounds: retries 3 times\n",
+        "  steps pruned by bounds: retries (3)\n",
     ] {
         assert!(page.contains(part), "no `{part}` in:\n{page}");
     }
