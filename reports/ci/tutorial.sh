@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Follows the tutorial in scenarios/adapters/README.md, command by command, and fails if it is not as told there.
+# Follows the tutorial in docs/how-to/any-language.md, command by command, and fails if it is not as told there.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-tutorial=$root/scenarios/adapters/README.md
+tutorial=$root/docs/how-to/any-language.md
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 cd "$folder"
@@ -23,10 +23,10 @@ locklab real my-lock --scenario gc-pause-past-lease --html my-lock.html > run ||
 grep --quiet 'mutual-exclusion' run && grep --quiet 'no-lost-update' my-lock.html || { cat run; exit 1; }
 
 told 'locklab real my-lock --scenario calm --scenario holder-crash --repeat 20 --json now.json'
-told 'locklab gate --baseline my-lock.json --json now.json --update    # once; later without --update'
+told 'locklab gate --baseline my-lock.json --report now.json --update    # once; later without --update'
 # Two runs say the same as twenty, as far as the commands go.
 locklab real my-lock --scenario calm --repeat 2 --json now.json > run || true
-locklab gate --baseline my-lock.json --json now.json --update > gated
-locklab gate --baseline my-lock.json --json now.json > gated
+locklab gate --baseline my-lock.json --report now.json --update > gated
+locklab gate --baseline my-lock.json --report now.json > gated
 grep --quiet 'the gate is green' gated || { cat gated; exit 1; }
 echo "the tutorial is as it says"
