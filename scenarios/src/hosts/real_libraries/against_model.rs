@@ -161,18 +161,14 @@ mod tests {
     use locklab_protocols::redis::message::RedisAnswer;
     use std::path::Path;
 
-    /// A redis, if there is one here.
-    fn redis() -> Option<(Site, RealRedis)> {
-        let missing =
-            crate::hosts::real_libraries::recipe("redis").expect("it comes along").why_not();
-        if let Some(why) = missing {
-            eprintln!("{why}: NOT tested against a real Redis");
-            return None;
-        }
+    /// Starts a real Redis.
+    fn redis() -> (Site, RealRedis) {
+        let recipe = crate::hosts::real_libraries::recipe("redis").expect("it is built in");
+        assert_eq!(recipe.why_not(), None);
         // Nobody kills this program: the janitor has nothing to do.
         let site = Site::new(Path::new("true")).expect("a site");
         let redis = RealRedis::start(&site).expect("it starts");
-        Some((site, redis))
+        (site, redis)
     }
 
     /// A model that frees a lock one grant too late.
@@ -207,8 +203,9 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs Redis"]
     fn a_real_redis_answers_as_its_model_and_not_as_a_wrong_one() {
-        let Some((_site, mut redis)) = redis() else { return };
+        let (_site, mut redis) = redis();
         let (mut alike, mut late, mut early) = (0, (0, 0), (0, 0));
         for number in 1..60 {
             let run = drawn_run(number);

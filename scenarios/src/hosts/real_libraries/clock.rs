@@ -3,6 +3,12 @@
 //! A small library is preloaded into a process and answers for the clock functions of the C library. What
 //! it shows stands in a file that it maps into memory, and the host writes. A process that does not read
 //! its clock in this way (Go's do not) feels nothing, and the number of readings says so.
+//!
+//! # Design
+//!
+//! The preloaded library is written in C because it replaces functions of the C library in other
+//! processes, which Rust can do only with `unsafe`. It is compiled at run time. Without a C
+//! compiler, clocks are left unchanged and the run reports that.
 
 use locklab_protocols::text::percent::Percent;
 use locklab_protocols::time::nanos;
@@ -133,12 +139,10 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
     fn a_process_sees_the_time_that_it_is_shown() {
         let folder = tempfile::tempdir().expect("a folder");
-        let Some(library) = ClockLibrary::compile(folder.path()) else {
-            eprintln!("no C compiler, or no Linux: not tested");
-            return;
-        };
+        let library = ClockLibrary::compile(folder.path()).expect("a C compiler is installed");
         let mut clock = WallClock::new(&library, folder.path().join("clock")).expect("a clock");
         let true_time = || today() / 1_000_000_000;
         assert!((date(&clock) - true_time()).abs() <= 1, "it is right at first");

@@ -53,10 +53,7 @@ impl SessionModel for WrongModel {
 fn tells_its_model_from_wrong_ones(product: ServerProduct, own: Mistake) {
     use Mistake::{AnybodyUnlocks, CancelledStaysInQueue, LocksOutliveSessions};
     let name = product.recipe();
-    if let Some(why) = shipped::recipe(name).expect("it comes along").why_not() {
-        eprintln!("{why}: NOT tested against a real {name}");
-        return;
-    }
+    assert_eq!(shipped::recipe(name).expect("it is built in").why_not(), None);
     // Nobody kills this program: the janitor has nothing to do.
     let site = Site::new(Path::new("true")).expect("a site");
     let mut server = RealSessionServer::start(&site, product).expect("it starts");
@@ -74,21 +71,25 @@ fn tells_its_model_from_wrong_ones(product: ServerProduct, own: Mistake) {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_real_postgres_answers_as_its_model_and_not_as_a_wrong_one() {
     tells_its_model_from_wrong_ones(ServerProduct::Postgres, Mistake::DeadlockGoesUntold);
 }
 
 #[test]
+#[ignore = "needs MariaDB"]
 fn a_real_mariadb_answers_as_its_model_and_not_as_a_wrong_one() {
     tells_its_model_from_wrong_ones(ServerProduct::MariaDb, Mistake::DeadlockGoesUntold);
 }
 
 #[test]
+#[ignore = "needs etcd"]
 fn a_real_etcd_answers_as_its_model_and_not_as_a_wrong_one() {
     tells_its_model_from_wrong_ones(ServerProduct::Etcd, Mistake::TokensStandStill);
 }
 
 #[test]
+#[ignore = "needs ZooKeeper"]
 fn a_real_zookeeper_answers_as_its_model_and_not_as_a_wrong_one() {
     tells_its_model_from_wrong_ones(ServerProduct::ZooKeeper, Mistake::TokensStandStill);
 }
