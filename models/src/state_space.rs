@@ -1,4 +1,11 @@
 //! The state space: every interleaving of a system's steps, within bounds.
+//!
+//! # Design
+//!
+//! A protocol that repeats forever, with elections or heartbeats, is bounded by a
+//! `StateConstraint`, such as a maximum number of terms and log entries. A `Prelude` starts the
+//! search in an interesting state, for example with an elected leader and open sessions. The Raft
+//! models' links hold one message, which a newer message replaces.
 
 mod prelude;
 mod successors;

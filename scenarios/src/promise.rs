@@ -4,6 +4,17 @@
 //! that can accumulate do so, and a slow process counts as paused for as long as it is slow. A
 //! scenario that passes therefore certainly satisfies the assumptions, and a violation in it is a
 //! bug in the lock or in Locklab.
+//!
+//! # Design
+//!
+//! A recurring fault counts as all of its injections, and as permanent if its targets are affected
+//! for longer than they are left alone. A client that keeps working after it is notified of a loss
+//! (`works_on`) counts as paused for that time.
+//!
+//! The time that progress takes depends on the settings, the workload and the network together. A
+//! promise states how quickly the lock changes hands (`Pace`) and how slow and lossy the network
+//! may be, and the scenario decides whether that is enough. Tests run each lock at this limit and
+//! beyond it, so that a promise cannot assume more than it needs.
 
 use locklab_protocols::text::UsageError;
 use locklab_protocols::text::percent::Percent;

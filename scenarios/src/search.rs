@@ -12,6 +12,15 @@
 //! result on any number of threads. Every sixteenth scenario of a lock is a fault-free control.
 //!
 //! With a [`Corpus`], scenarios that reach new coverage are saved and later mutated.
+//!
+//! # Design
+//!
+//! The corpus is guided by behaviour, not by code coverage: the situation in which each fault was
+//! injected, and sequences of three events. These are cheap to record, equal on every machine, and
+//! more informative for a distributed protocol.
+//!
+//! Findings are kept as artifacts and not in proptest's regression files. Those store the
+//! generator's input, which yields a different scenario as soon as the generator changes.
 
 mod corpus;
 mod coverage;

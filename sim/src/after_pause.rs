@@ -1,5 +1,11 @@
 //! The order in which a resumed node processes the messages and timers that accumulated during its
 //! pause.
+//!
+//! # Design
+//!
+//! No runtime specifies whether a resumed process sees due timers or queued messages first. If
+//! timers always came first, a lock that fails to recheck its clock would pass. The order is
+//! therefore random by default.
 
 use crate::chance::Chance;
 use serde::{Deserialize, Serialize};

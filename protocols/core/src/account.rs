@@ -19,6 +19,17 @@
 //!
 //! For a lock without servers, ownership comes from the peers' own reports. A peer's ownership ends
 //! with its incarnation. Other peers cannot know that it crashed, and wait until it restarts.
+//!
+//! # Design
+//!
+//! A lock without servers has no server states to query. Its clients report grants and releases as
+//! servers would, and those reports define the owners. A peer's locks end when it crashes.
+//!
+//! An owner is an incarnation of a client: a client that restarts is a different owner, like a
+//! process with a new random lock value.
+//!
+//! Monitors do not rely on the nodes' reports alone. With few locks, the host reads the owners from
+//! the servers' states after every server step; with many, it does so at intervals.
 
 #[cfg(test)]
 mod tests;

@@ -3,6 +3,11 @@
 //! Dangers come in tiers, so that a process that stands still, which happens every day, weighs more than a leader that is
 //! gone for good. What counts as harm is for the one who asks to say: for some, work that is done twice is a waste and no
 //! more; for others nothing that was written may be lost. Nothing is said that the runs did not show.
+//!
+//! # Design
+//!
+//! The failure modes are ordinary scenarios, and the advice is derived from the cells of a report.
+//! Each answer therefore links to its runs, and shards can be merged.
 
 mod advised;
 mod answers;

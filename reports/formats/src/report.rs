@@ -10,6 +10,16 @@
 //! processes ([`CellSource::Live`]) use real time and are not reproducible. A report keeps per-run
 //! data so that shards can be [merged](crate::merge). Model-checking results can be
 //! [added](Report::join) and are always kept separate from runs.
+//!
+//! # Design
+//!
+//! Latencies are rounded to one part in 32. A reader recomputes the totals from the runs and
+//! rejects a report in which they differ. Runs are the samples of every confidence interval,
+//! because events within a run are correlated.
+//!
+//! A combined report contains the model checks themselves and derives their cells from them. Two
+//! checks of one configuration that disagree cannot be combined, because one of them is out of
+//! date.
 
 mod about;
 mod cell;

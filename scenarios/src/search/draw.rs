@@ -13,6 +13,18 @@
 //! identified by its number at any thread count. Failures are minimized by a [scenario-aware
 //! shrinker](mod@crate::shrink) that produces only valid scenarios. [`plans`] exposes the generator
 //! as a proptest strategy.
+//!
+//! # Design
+//!
+//! A scenario is generated from one number, so that a search can distribute numbers among threads.
+//! Each setting has its own random stream, so adding a setting or a lock changes no other scenario.
+//! Faults that few locks can feel, such as operator actions and lost renewals, have separate
+//! streams too.
+//!
+//! Unconstrained faults break the assumptions of almost every lock, so most scenarios first pick a
+//! promise and use only faults that keep its assumptions. One in five ignores promises and uses
+//! extreme values, to find assumptions that no promise states. Faults are also generated in
+//! overlapping pairs, because independent faults rarely coincide.
 
 mod anything;
 mod border;

@@ -14,6 +14,18 @@
 //! An application may ask for a lock again while its client still owes it an answer that it no
 //! longer waits for. Then the outcome of the older operation is unknown, and the second answer is
 //! ignored.
+//!
+//! # Design
+//!
+//! The history is checked incrementally, because operations with unknown outcomes would otherwise
+//! accumulate for the whole run.
+//!
+//! An expiry takes effect when another client is granted the lock or when the owner's release
+//! fails, not when a server reports it: another server may be down with the lock still on its disk,
+//! or the expiry may not be synced yet.
+//!
+//! A server that extends a lease after expiring it violates this guarantee even if no client
+//! notices, because the new hold is an operation that no client called.
 
 #[cfg(test)]
 mod tests;

@@ -5,6 +5,12 @@
 //! `granted` until the host sends `release`, reads `lost`, or kills the client.
 //!
 //! The adapters and servers themselves run in an [`Environment`].
+//!
+//! # Design
+//!
+//! The host is single-threaded. It assigns the timestamps, which must not depend on a race between
+//! threads, so it drains the output of every adapter before it processes any of it. Only the bytes
+//! between clients and servers pass through another thread, in the proxy.
 
 mod applications;
 mod client;
