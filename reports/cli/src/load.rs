@@ -1,5 +1,7 @@
 //! `locklab load`: measures throughput and acquire latency.
 
+mod released;
+
 use super::error::CliError;
 use super::output::{self, Output};
 use super::stop::stop_runs_on_ctrl_c;
@@ -112,14 +114,15 @@ impl Load {
             schema: SCHEMA.to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             hash: ReportScenario::of(&scenario, &ReplayCommands::default()).hash,
-            scenario: scenario.name,
+            scenario: scenario.name.clone(),
             rates: self.rate.clone(),
             first_seed: self.first_seed,
             seeds: self.seeds,
             missing: None,
             curves: Vec::new(),
         };
-        let baseline = self.baseline.as_deref().map(|path| baseline(path, &load)).transpose()?;
+        let baseline =
+            self.baseline.as_deref().map(|path| baseline(path, &load, &scenario)).transpose()?;
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let html = self.html.as_deref().map(Output::at).transpose()?;
         let stop = Arc::new(AtomicBool::new(false));
@@ -278,10 +281,13 @@ fn topology(scenario: &Scenario, place: &str) -> Result<Topology, String> {
     scenario.network.topology.clone().map_or_else(|| Topology::with_place(place), Ok)
 }
 
-/// The earlier report in this file, with which one of the same situation as `now` can be compared.
-fn baseline(path: &Path, now: &LoadReport) -> Result<LoadReport, CliError> {
+/// Reads an earlier report, and checks that it is comparable with `now`, a run of `scenario`.
+fn baseline(path: &Path, now: &LoadReport, scenario: &Scenario) -> Result<LoadReport, CliError> {
     let unfit = |why| CliError::unfit("a load report", path, &why);
-    let earlier = LoadReport::from_json(&read_text(path)?).map_err(unfit)?;
+    let mut earlier = LoadReport::from_json(&read_text(path)?).map_err(unfit)?;
+    if released::hash(scenario).is_some_and(|hash| hash == earlier.hash) {
+        earlier.hash.clone_from(&now.hash);
+    }
     let other = |why| CliError::unfit("a comparable baseline", path, &why);
     now.is_comparable(&earlier).map_err(other)?;
     Ok(earlier)

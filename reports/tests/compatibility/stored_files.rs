@@ -143,6 +143,16 @@ fn lease_and_load_reports_open() {
     locklab(fixture(SECOND, ""), command).accepted();
 }
 
+#[test]
+fn a_load_baseline_survives_a_reworded_description_but_not_another_option() {
+    let command = "load etcd --scenario leader-far-from-clients --rate 2 --seeds 1 \
+                   --baseline load-reworded.json";
+    let same = locklab(fixture(SECOND, ""), command);
+    assert_eq!(same.code, 0, "{same:?}");
+    let other = locklab(fixture(SECOND, ""), &format!("{command} --group-commit"));
+    assert_eq!(other.code, 2, "{other:?}");
+}
+
 /// No command reads these two formats. `json_keys` compares the second release's files with
 /// today's output, so the first release's keys are covered if they are among them.
 #[test]
