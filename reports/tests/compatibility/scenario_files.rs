@@ -97,6 +97,14 @@ fn mistakes_that_the_first_release_rejected_are_still_errors() {
 }
 
 #[test]
+fn released_scenarios_run_with_a_lock_that_their_fault_cannot_reach() {
+    for name in ["partition-halves", "partition-bridge", "partition-majorities-ring"] {
+        let outcome = locklab(fixture(FIRST, "catalogue"), &format!("run {name}.toml ttl -q"));
+        assert_eq!(outcome.code, 3, "{name}: {outcome:?}");
+    }
+}
+
+#[test]
 fn every_released_artifact_replays_with_its_verdict() {
     for (release, count) in RELEASES.into_iter().zip([6, 9]) {
         let artifacts = entries(fixture(release, "artifacts"));

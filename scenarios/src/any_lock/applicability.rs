@@ -6,7 +6,7 @@
 
 use super::AnyLock;
 use crate::promise;
-use crate::scenario::{Scenario, granted};
+use crate::scenario::{ExpectedVerdict, Scenario, granted};
 use locklab_protocols::application::Workload;
 use locklab_protocols::contract::{OperatorAct, Trigger};
 use locklab_sim::Recording;
@@ -19,7 +19,15 @@ use std::time::Duration;
 const QUORUM_SERVERS: usize = 3;
 
 /// Returns why one of the scenario's faults cannot apply to the lock, and how to fix that.
+///
+/// A scenario that expects `not-exercised` of this lock by name already states that its faults do
+/// not reach the lock, and is allowed to run.
 pub(super) fn inapplicable_fault(scenario: &Scenario, lock: &dyn AnyLock) -> Option<String> {
+    let mut expected =
+        scenario.expect.get(lock.name()).into_iter().flat_map(|of| of.guarantees.values());
+    if expected.any(|verdict| *verdict == ExpectedVerdict::NotExercised) {
+        return None;
+    }
     scenario.faults.iter().zip(1..).find_map(|(fault, number)| {
         let why = why_inapplicable(fault, lock)?;
         Some(format!("fault {number} ({}) cannot apply: {why}", fault.kind.name()))
