@@ -68,7 +68,7 @@ impl Exit {
 
 /// Returns true if, in each of its scenarios, some lock either exercised no guarantee, or missed a goal
 /// without violating any. Neither the origin of the scenarios nor their expectations excuse that.
-fn has_untested_lock(report: &Report) -> bool {
+pub(crate) fn has_untested_lock(report: &Report) -> bool {
     let tests_lock = |row: &ReportMeasures| {
         let cells = report.sampled();
         let cells =

@@ -163,6 +163,12 @@ fn an_untested_lock_has_the_same_exit_code_in_built_in_and_user_scenarios() {
 }
 
 #[test]
+fn the_summary_of_an_untested_lock_agrees_with_the_exit_code() {
+    let compare = "compare --scenario clock-freeze --protocol raft --seeds 3";
+    Folder::with(&[]).says(compare, 3, "INCONCLUSIVE: a lock was not tested");
+}
+
+#[test]
 fn a_fault_that_cannot_apply_is_rejected() {
     let deleted = "name = 'deleted'\n[[fault]]\nwhen = '1s'\ndelete-lock = { target = 'holder' }";
     let here = Folder::with(&[("deleted.toml", deleted)]);

@@ -6,6 +6,7 @@ use super::harms::harms;
 use super::{SummaryTable, detail, findings, glance, measures, models};
 use crate::checks;
 use crate::report::{Report, ReportMeasures, ReportNotRun, ReportPartial, ReportVerdict};
+use crate::report_exit::has_untested_lock;
 use crate::terminal::{Terminal, TextStyle, many, percent};
 use crate::visible::visible_record;
 use locklab_scenarios::search::failure_rate_at_most;
@@ -173,6 +174,7 @@ fn summary(table: &SummaryTable<'_>) -> String {
     let violations = report.expected_violations().summary();
     let outcome = match (complaints, report.partial) {
         (0, None) if report.asks_nothing() => "no guarantee is promised here".to_owned(),
+        (0, None) if has_untested_lock(report) => "INCONCLUSIVE: a lock was not tested".to_owned(),
         (0, None) if violations.is_some() => "no unexpected results".to_owned(),
         (0, None) => "all results are as expected".to_owned(),
         (0, Some(_)) => "no unexpected results so far".to_owned(),
