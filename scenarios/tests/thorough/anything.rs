@@ -4,6 +4,7 @@
 //! `ANYTHING_RUNS=2000 cargo test --test thorough anything` makes so many runs of each
 //! lock, and `ANYTHING_FIRST` says with which number they begin.
 
+use locklab_protocols::profiles::{DEPLOYED_ON, TIMEOUTS};
 use locklab_protocols::spec::Verdict;
 use locklab_scenarios::promise::promised;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
@@ -88,7 +89,11 @@ fn everything_is_drawn() {
         for setting in &description.settings {
             let set = |plan: &Scenario| plan.lock.of(description).contains_key(&setting.key);
             let by_servers = description.chooses_servers && description.servers_key == setting.key;
-            assert!(by_servers || plans.iter().any(set), "{}: {}", entry.name(), setting.key);
+            let is_preset = [TIMEOUTS, DEPLOYED_ON].contains(&setting.key.as_str());
+            // A setting that is valid only together with another one is drawn rarely.
+            let drawn = || (0..1_000).any(|number| set(&draw_anything(entry, number)));
+            let is_covered = by_servers || is_preset || plans.iter().any(set) || drawn();
+            assert!(is_covered, "{}: {}", entry.name(), setting.key);
         }
     }
 }

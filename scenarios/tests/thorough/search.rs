@@ -2,6 +2,7 @@
 //! but the numbers of its runs.
 
 use locklab_protocols::contract::Assumption;
+use locklab_protocols::profiles::{DEPLOYED_ON, TIMEOUTS};
 use locklab_scenarios::promise::promised;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
@@ -62,6 +63,8 @@ fn the_draws_cover_the_vocabulary_and_the_promises() {
         assert_eq!(aimed, wanted, "{}", entry.name());
         let lock = entry.description();
         let settings = lock.settings.iter().map(|setting| &setting.key);
+        // These two only preset other settings, which are drawn directly.
+        let settings = settings.filter(|key| ![TIMEOUTS, DEPLOYED_ON].contains(&key.as_str()));
         let never = settings.filter(|key| **key != lock.servers_key && !set.contains(*key));
         assert_eq!(never.collect::<Vec<_>>(), Vec::<&String>::new(), "{}", entry.name());
     }

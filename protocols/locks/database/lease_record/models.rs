@@ -28,15 +28,20 @@ pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<RecordLock>> {
             // Without a token nothing is said of writes that mutual exclusion does not say already.
             config.watch.retain(|guarantee| !ABOUT_WRITES.contains(guarantee));
         }
+        if !lock.reports_loss {
+            config.goals.retain(|goal| *goal != Goal::LossTold);
+        }
         bounded(config.with_alike_nodes(2).on_connections().with_second_tries())
     };
     let [kubernetes, dynamodb] =
         [LeaseRecipe::KubernetesLease, LeaseRecipe::DynamoDb].map(RecordLock::with);
     // `leaseTransitions` stays as it is when a leader leads again, which takes a second acquire: with one it would
     // pass for a token.
+    // Both use client-go's default. With `release_on_cancel`, a loss takes more timeouts than the bounds allow.
+    let kubernetes = RecordLock { release_on_cancel: false, ..kubernetes };
     let mut once = of(kubernetes, 1);
     once.watch.retain(|guarantee| *guarantee != Guarantee::TokenOrder);
-    let mut again = of(RecordLock { release_on_cancel: false, ..kubernetes }, 2);
+    let mut again = of(kubernetes, 2);
     (again.watch, again.breaks) = (vec![Guarantee::TokenOrder], vec![Guarantee::TokenOrder]);
     again.goals = vec![Goal::Granted];
     again.setting.fencing = Fencing::None;

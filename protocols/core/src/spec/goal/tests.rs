@@ -147,5 +147,5 @@ fn every_goal_has_its_name_and_its_sentence() {
         assert_eq!(goal.to_string(), goal.name());
     }
     assert_eq!(BTreeSet::from(Goal::ALL.map(Goal::about)).len(), Goal::ALL.len());
-    assert!(Goal::HolderPaused.about().contains("stands still"));
+    assert!(Goal::HolderPaused.about().contains("pauses while holding"));
 }

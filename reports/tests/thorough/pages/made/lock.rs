@@ -1,13 +1,11 @@
 //! The page of a family of locks: what its folder says of it, what comes out of a pause and of the commands in its
 //! `runs.md`, and its settings.
 
-use super::super::TREE;
 use super::super::markdown::quoted;
 use super::{code, table};
 use crate::program::{locklab, stderr, stdout};
 use serde::Deserialize;
 use std::collections::BTreeMap;
-use std::path::Path;
 
 /// A setting, as `locklab list settings LOCK --json` has it.
 #[derive(Deserialize)]

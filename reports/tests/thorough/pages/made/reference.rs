@@ -74,18 +74,20 @@ fn keys(file: &str, item: &str, within: &str) -> String {
         let key = match member.name.as_str() {
             "faults" => "fault",
             "sometimes_of" | "own" => return None,
+            "most_events" => "max_events",
+            "most_memory" => "max_memory",
             key => key,
         };
         let path = if within.is_empty() { key.to_owned() } else { format!("{within}.{key}") };
         let takes = takes(&path, &member);
-        let default = match usual.get(key) {
-            _ if key == "name" => "an error".to_owned(),
+        let default = match usual.get(key).or_else(|| usual.get(&member.name)) {
+            _ if key == "name" => "required".to_owned(),
             Some(value) if takes != "a table" => code(&value.to_string()),
             _ => String::new(),
         };
         Some([code(key), member.about.clone(), takes, default])
     });
-    table(["key", "means", "takes", "if left out"], rows)
+    table(["Key", "Meaning", "Values", "Default"], rows)
 }
 
 /// The values of a key.
@@ -94,7 +96,7 @@ fn takes(path: &str, member: &Member) -> String {
         return format!("{} to {}", number.least, number.most);
     }
     if let Some(duration) = DURATIONS.iter().find(|duration| duration.path == path) {
-        let span = if member.of == "Span" { ", or `{ least, most }`" } else { "" };
+        let span = if member.of == "Span" { ", or `{ min, max }`" } else { "" };
         return format!("a duration from {} to {}{span}", duration.least, duration.most);
     }
     let words = |file, item| {
