@@ -3,11 +3,6 @@
 //! stateright's own explorer shows raw debug output, addresses states by fingerprint, and stops at
 //! a violation. This one addresses a state by the choices that lead to it, describes each step as a
 //! story line, and continues past a violation to show its consequences.
-//!
-//! # Design
-//!
-//! stateright's explorer stops at a violation and shows only debug output. This one continues past
-//! a violation, and turns the chosen path into a run with a story and a diagram.
 
 use crate::action::SystemAction;
 use crate::search::shortest;

@@ -17,11 +17,6 @@
 //! automorphism of the explored graph, which makes the reduction sound. If a check fails, for
 //! example because a protocol always contacts the first server first, the search restarts without
 //! symmetry.
-//!
-//! # Design
-//!
-//! Types do not define how a permutation renames their parts. The renaming is inferred by computing
-//! each step twice, and the reduction is rejected as soon as two results disagree.
 
 use crate::interner::NumberMap;
 use crate::state::{InFlightMessage, MOST_NODES, MessageSlot, SystemState};

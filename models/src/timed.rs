@@ -41,13 +41,6 @@
 //! A [`TimedConfig`](locklab_core::model::TimedConfig) selects which timers are measured. The
 //! others may fire at any moment or never, as in the untimed model, so results hold for all their
 //! settings, such as hold times and retry intervals.
-//!
-//! # Design
-//!
-//! Only lease expiry and the end of a validity count ticks. Every other timer can fire at any
-//! moment, so a result holds for every work duration and timeout, and the state space stays small.
-//! Time advances in half ticks, and each counted timer has a window in which it may fire under the
-//! worst clocks, rounded outwards.
 
 pub mod border;
 mod check;

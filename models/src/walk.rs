@@ -5,12 +5,6 @@
 //! a stable hash, so any walk can be reproduced on its own. (stateright's simulation checker does
 //! not number its walks, may change its generator between releases, and checks the time only once
 //! per second.)
-//!
-//! # Design
-//!
-//! Each step is chosen by a hash of the seed, the walk and the step, so that any walk can be
-//! repeated. stateright's random walks are not numbered, and their generator may change between
-//! releases.
 
 use crate::action::SystemAction;
 use crate::cuts::Bound;

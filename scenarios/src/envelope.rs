@@ -12,9 +12,6 @@
 //!
 //! # Design
 //!
-//! A larger fault is not assumed to be worse. The search probes a grid of sizes and the limit of
-//! the promise before it bisects, and reports results that are not monotonic.
-//!
 //! The scenarios are designed for a 10 s lease and are scaled with the user's lease
 //! (`OwnNumbers::put_into_worst_case`), so that a longer lease does not make the test easier.
 //! Scenario files are never scaled.

@@ -13,11 +13,6 @@
 //! starve. These runs keep their full schedule.
 //!
 //! The number of runs is limited, and the best result so far is returned at the limit.
-//!
-//! # Design
-//!
-//! Each candidate is first run with default decisions in place of random ones, so the result rarely
-//! needs a schedule.
 
 use locklab_protocols::text::UsageError;
 mod edits;

@@ -5,12 +5,6 @@
 //! time, and the waiting time of each message. By Little's law ("A proof for the queuing formula L
 //! = λW", 1961) both totals are equal in every run. A mismatch means that a message was dropped
 //! from the queue or served twice.
-//!
-//! # Design
-//!
-//! Every run under load measures each server's queue twice, by its length and by the waiting times
-//! of its messages, and asserts Little's law. Tests also compare long runs with the M/D/1 and M/M/1
-//! formulas.
 
 mod over_time;
 

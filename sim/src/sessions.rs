@@ -2,11 +2,6 @@
 //!
 //! Adding them to the observation stream would change every trace hash. Instead, the host inspects
 //! server state after each step, and only while a fault is waiting for such an event.
-//!
-//! # Design
-//!
-//! These changes are read from the servers' states, and only while a fault is waiting for one. An
-//! event for each would change the hash of every run.
 
 use locklab_core::contract::{Role, ServerView, Trigger};
 use locklab_core::id::{ClientId, NodeId, ServerId};

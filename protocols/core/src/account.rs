@@ -22,9 +22,6 @@
 //!
 //! # Design
 //!
-//! A lock without servers has no server states to query. Its clients report grants and releases as
-//! servers would, and those reports define the owners. A peer's locks end when it crashes.
-//!
 //! An owner is an incarnation of a client: a client that restarts is a different owner, like a
 //! process with a new random lock value.
 //!

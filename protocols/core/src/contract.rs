@@ -104,9 +104,6 @@
 //!
 //! # Design
 //!
-//! A node reads a clock by emitting an effect and receiving the reading as its next input, so
-//! readings are logged like any input and are a choice for the model checker.
-//!
 //! When only a process dies, its machine closes its connections; a machine that loses power does
 //! not. Each host delivers `Node::closed_connections` in the first case. Likewise, a client's node
 //! describes what an operator would send to end its session or delete its lock (`Node::operated`),

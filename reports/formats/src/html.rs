@@ -8,13 +8,6 @@
 //! Charts and timelines are rendered in the browser: 1,300 pre-rendered SVG charts would exceed
 //! five megabytes, and zooming a timeline requires a new layout. A charting library would be larger
 //! than all of this code.
-//!
-//! # Design
-//!
-//! Verdicts, matrices and findings are static text. Charts and diagrams are data that a small
-//! script draws: inline SVG would be far larger, zooming needs a new layout, and a charting library
-//! would outweigh the page. The time axis of a diagram is non-linear by default, so that
-//! milliseconds and seconds can be read together.
 
 mod answers;
 mod choice;

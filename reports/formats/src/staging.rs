@@ -16,12 +16,6 @@
 //! with pauses: a node would handle an overdue timer first. A crash also cannot be injected between
 //! two effects of one step unless a trigger event separates them, and the storage-only model has no
 //! scenario. [`stage`] reports which case applies.
-//!
-//! # Design
-//!
-//! Each timer that fires, or must not fire yet, gives a difference constraint between two steps.
-//! The smallest solution assigns a time to every step, and gaps that waiting cannot produce become
-//! pauses. No search is needed, and a path without a solution is reported as such.
 
 use locklab_protocols::text::UsageError;
 mod plan;

@@ -21,10 +21,7 @@
 //! Faults that few locks can feel, such as operator actions and lost renewals, have separate
 //! streams too.
 //!
-//! Unconstrained faults break the assumptions of almost every lock, so most scenarios first pick a
-//! promise and use only faults that keep its assumptions. One in five ignores promises and uses
-//! extreme values, to find assumptions that no promise states. Faults are also generated in
-//! overlapping pairs, because independent faults rarely coincide.
+//! Faults are also generated in overlapping pairs, because independent faults rarely coincide.
 
 mod anything;
 mod border;

@@ -4,13 +4,6 @@
 //! requested sync. Only this wait is simulated; the data is durable immediately, which a real disk
 //! may also do. Group commit therefore affects timing only. To test a power failure between a write
 //! and its sync, disable it.
-//!
-//! # Design
-//!
-//! Group commit delays messages, not steps. A server that processed further inputs while effects
-//! waited for the disk would be ahead of what it had reported, and every monitor would have to
-//! allow for that. Instead its writes are durable at once, and its messages are sent when the sync
-//! would have finished.
 
 use locklab_core::time::Time;
 use std::time::Duration;

@@ -4,11 +4,6 @@
 //! a term, the entry at an index. Each protocol checks the state of its running servers in
 //! [`Protocol::agreement`]. It can use [`Facts`] to compare with earlier states, including those of
 //! servers that have since crashed.
-//!
-//! # Design
-//!
-//! What servers must agree on differs between protocols, so each protocol states its own invariants
-//! over its servers' states, and uses `Facts` to remember earlier states.
 
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;

@@ -7,12 +7,6 @@
 //!
 //! A job has the same number on all clients, regardless of their clocks. Only the latest
 //! [`REMEMBERED`] jobs are checked.
-//!
-//! # Design
-//!
-//! A scheduled job is identified by the number of intervals in the time of day, which is the same
-//! for all clients even though it falls due at different moments on their clocks. The guarantee is
-//! checked only for workloads that have something to do exactly once.
 
 use super::at::At;
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};

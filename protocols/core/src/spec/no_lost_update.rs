@@ -7,13 +7,6 @@
 //! The storage may crash after applying a write and before reporting it. The write has still taken
 //! effect: its writer either retries and gets the response or gives up, and the next write builds
 //! on it. The monitor allows one such unreported write per crash.
-//!
-//! # Design
-//!
-//! The storage reports a write once it is durable. A crash between the two leaves a write that no
-//! node observed, and the client's retry is told that it succeeded. The monitor therefore tolerates
-//! one such write per storage crash. Reporting writes earlier would include writes that a power
-//! failure undoes.
 
 use super::at::At;
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
