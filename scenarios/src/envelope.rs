@@ -4,7 +4,7 @@
 //! it happens. Each [kind](ScalableFault) of fault has one scenario with a variable magnitude. The
 //! scenario is run on many seeds (a [`Probe`]), first on a grid of magnitudes and then by bisection
 //! between the last that holds and the first that fails. The resulting threshold is a
-//! [`FaultBorder`]. It is compared with the [promised](promised) limit: the largest magnitude that
+//! [`FaultBorder`]. It is compared with the [promised] limit: the largest magnitude that
 //! still satisfies the promise's assumptions.
 //!
 //! Monotonicity is not assumed: a magnitude beyond the threshold that holds again is reported. The

@@ -1,7 +1,7 @@
 //! Small runs of every lock, watched by all monitors: everything that is sent, written and judged
 //! must be the same as before.
 //!
-//! Each line of `golden/worlds.txt` is a run of a small [`World`]: lock, seed, number of
+//! Each line of `golden/worlds.txt` is a run of a small `World`: lock, seed, number of
 //! observations, a hash of everything that was sent, observed, written and judged, and the broken
 //! guarantees. A change of a lock, of an application, of the storage or of a monitor changes
 //! hashes. Look at what else changed, in the transcripts and in the catalogue; then

@@ -16,7 +16,7 @@
 //! With Locklab's default lease of 10 s, heartbeats are sent every second; keeping the real 1:60
 //! ratio would flood the log. A real leader adds 5 s to each session's remaining time after an
 //! election, whereas this one resets the full TTL. For the legacy `ILock`, which was removed in
-//! version 4, see [`ilock`](super::ilock).
+//! version 4, see `ilock`.
 
 use super::raft::Raft;
 use super::raft::models::of_service;
