@@ -17,9 +17,8 @@ use std::fmt::Write;
 
 /// Holds for every lock, and decides for many who ask.
 const TWICE: &str = "\
-What must not happen twice, such as a payment, is safe by no lock alone: a holder that stands still wakes up \
-beside the next one. It is safe if whoever does the work refuses the second time: a storage that checks the \
-token, or a service that knows the number of the order (an idempotency key).";
+No lock alone prevents a duplicate action, such as a double payment: a paused holder resumes while the next \
+holder is working. The receiver must reject the duplicate, with a fencing token or an idempotency key.";
 
 /// Says what a lock is.
 #[derive(Args, Debug)]

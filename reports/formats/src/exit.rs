@@ -2,20 +2,20 @@
 
 use std::process::ExitCode;
 
-/// The end of the command, from the best to the worst.
+/// The result of a command, in order of increasing severity.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Exit {
-    /// 0: everything as promised and expected.
+    /// 0: all results are as promised and expected.
     Fine,
-    /// 3: something is unknown or was never put to the test, and nothing is worse.
+    /// 3: a result is unknown or was not exercised.
     Undecided,
-    /// 141: nobody read the results to their end, as after `| head`.
+    /// 141: standard output was closed early, as by `head`.
     Unread,
-    /// 1: a guarantee broke that should have held, or a break that should be found was not.
+    /// 1: a guarantee that should hold was violated, or an expected violation was not found.
     Broken,
-    /// 2: bad usage or input, or an output that cannot be written.
+    /// 2: invalid usage or input, or an output that cannot be written.
     BadInput,
-    /// 130: stopped by Ctrl-C, `kill` or the end of the terminal.
+    /// 130: interrupted by Ctrl-C, `kill` or a closed terminal.
     Stopped,
 }
 

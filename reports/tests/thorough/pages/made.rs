@@ -78,7 +78,10 @@ pub(super) fn lock_pages() -> Vec<Page> {
 fn a_part_is_put_between_its_marks() {
     let text = "Before.\n<!-- made: verdicts -->\nold\n<!-- end -->\nAfter.\n";
     let made = with_made_parts(text);
-    assert!(made.starts_with("Before.\n<!-- made: verdicts -->\n\n| verdict | means |"), "{made}");
+    assert!(
+        made.starts_with("Before.\n<!-- made: verdicts -->\n\n| verdict | meaning |"),
+        "{made}"
+    );
     assert!(made.contains("`not-exercised`") && !made.contains("\nold\n"), "{made}");
     assert!(made.ends_with("|\n\n<!-- end -->\nAfter.\n"), "{made}");
 }

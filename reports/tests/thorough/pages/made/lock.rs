@@ -25,7 +25,7 @@ pub(super) fn page(folder: &str) -> String {
     let names = quoted(names);
     let runs: String = names.iter().map(|name| run(name)).collect();
     format!(
-        "{}\n\n## See it\n\nA holder stands still for 15 seconds, and the storage checks no token:\n\n\
+        "{}\n\n## Example\n\nThe holder is paused for 15 seconds, and the storage checks no token:\n\n\
          ```console\n{runs}```\n\n{more}## Settings\n\n{}",
         text.trim(),
         settings(&names)
@@ -54,5 +54,5 @@ fn settings(names: &[String]) -> String {
     }
     let rows =
         known.into_iter().map(|((setting, about), of)| [code(&setting), about, of.join(", ")]);
-    table(["setting", "means", "of"], rows)
+    table(["setting", "meaning", "locks"], rows)
 }

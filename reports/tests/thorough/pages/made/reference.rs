@@ -31,7 +31,7 @@ pub(super) fn part(name: &str) -> String {
         "guarantees" => guarantees(),
         "goals" => {
             let rows = Goal::ALL.iter().map(|goal| [code(goal.name()), goal.about().to_owned()]);
-            table(["goal", "means"], rows)
+            table(["goal", "meaning"], rows)
         }
         "verdicts" => words(SCENARIO, "ExpectedVerdict", "verdict"),
         "exit-codes" => exit_codes(),
@@ -48,7 +48,7 @@ fn words(file: &str, item: &str, head: &str) -> String {
         let fields = fields.map(|field| format!(" {}: {}", code(&field.name), field.about));
         [code(&member.name), member.about.clone() + &fields.collect::<String>()]
     });
-    table([head, "means"], rows)
+    table([head, "meaning"], rows)
 }
 
 /// The targets of faults, with the names that files have for them.
@@ -59,7 +59,7 @@ fn targets() -> String {
         assert!(name.starts_with(&target.name), "{name} is not {}", target.name);
         [code(name), target.about]
     });
-    table(["target", "means"], rows)
+    table(["target", "meaning"], rows)
 }
 
 /// The keys of a table of a scenario file.
@@ -87,7 +87,7 @@ fn keys(file: &str, item: &str, within: &str) -> String {
         };
         Some([code(key), member.about.clone(), takes, default])
     });
-    table(["Key", "Meaning", "Values", "Default"], rows)
+    table(["key", "meaning", "values", "default"], rows)
 }
 
 /// The values of a key.
@@ -146,7 +146,7 @@ fn faults() -> String {
             });
             let example = scenarios.iter().find_map(|text| example(text, kind.name));
             let example = example.unwrap_or_else(|| panic!("no scenario has a `{}`", kind.name));
-            let keys = table(["key", "means", "takes"], rows);
+            let keys = table(["key", "meaning", "values"], rows);
             let (name, about) = (kind.name, sentence(kind.about));
             text += &format!("### `{name}`\n\n{about}\n\n{keys}\n```toml\n{example}\n```\n\n");
         }
@@ -199,7 +199,7 @@ fn guarantees() -> String {
         let [about, shared] = [guarantee.about(), guarantee.about_sharing()].map(str::to_owned);
         [code(guarantee.name()), about, shared]
     });
-    table(["guarantee", "means", "with modes or permits"], rows)
+    table(["guarantee", "meaning", "with modes or permits"], rows)
 }
 
 fn exit_codes() -> String {
@@ -209,7 +209,7 @@ fn exit_codes() -> String {
     });
     let mut rows: Vec<(u8, String)> = rows.collect();
     rows.sort_unstable();
-    table(["exit code", "means"], rows.into_iter().map(|(code, means)| [code.to_string(), means]))
+    table(["exit code", "meaning"], rows.into_iter().map(|(code, means)| [code.to_string(), means]))
 }
 
 fn line_protocol() -> String {

@@ -22,11 +22,11 @@ fn described(name: &str, of: &Value) -> String {
     let about = about(of);
     let members = match (&of["properties"], &of["oneOf"]) {
         (Value::Object(properties), _) => table(
-            ["key", "takes", "means"],
+            ["key", "values", "meaning"],
             properties.iter().map(|(key, of)| [code(key), kind(of), self::about(of)]),
         ),
         (_, Value::Array(values)) => table(
-            ["value", "means"],
+            ["value", "meaning"],
             values.iter().map(|of| [of["const"].to_string(), self::about(of)]),
         ),
         _ => String::new(),
