@@ -76,7 +76,7 @@ pub(super) fn redis(site: &Site, (first, runs): (u64, u64), quiet: bool) -> Resu
     );
     if *late > 0 {
         let what = many(*late, "simulated server");
-        let why = "was paused past a lease and expired it only after the next command, whereas Redis \
+        let why = "expired a lease only after the next command because of a pause, whereas Redis \
              checks its clock first; responses were compared up to that point";
         page += &format!("{what} {why}\n");
     }

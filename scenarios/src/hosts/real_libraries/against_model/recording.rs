@@ -8,7 +8,7 @@ use locklab_protocols::id::{ClientId, LockId, Owner, ServerId};
 use locklab_protocols::redis::Redis;
 use locklab_protocols::redis::RedisTimer;
 use locklab_protocols::redis::keys::Keys;
-use locklab_protocols::redis::message::{RedisAnswer, RedisMessage, RedisRequest};
+use locklab_protocols::redis::message::{RedisAnswer, RedisCommand, RedisMessage, RedisRequest};
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -107,10 +107,11 @@ impl Node for RecordingRedis {
     type Disk = Keys;
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
-        let mut now = None;
+        let (mut now, mut deletion) = (None, None);
         match &input {
             Input::Message { body: RedisMessage::Request(request), .. } => {
-                self.request = Some(*request)
+                self.request = Some(*request);
+                deletion = self.request.filter(|request| request.command == RedisCommand::Del);
             }
             Input::Clock(_, reading) => now = Some(*reading),
             _ => {}
@@ -120,7 +121,11 @@ impl Node for RecordingRedis {
         for effect in &fx.as_slice()[before..] {
             match effect {
                 Effect::Notify(Event::Lease(LeaseEvent::Expired { lock, .. })) => {
-                    self.log.add(self.id, ServerStep::Expired { lock: *lock });
+                    // The model reports an operator's `DEL` as the end of the lease, without a reply.
+                    let step = deletion.map_or(ServerStep::Expired { lock: *lock }, |request| {
+                        ServerStep::Command { request, now, answer: RedisAnswer::Deleted(true) }
+                    });
+                    self.log.add(self.id, step);
                 }
                 Effect::Send { body: RedisMessage::Reply(reply), .. } => {
                     if let Some(request) = self.request.take() {
