@@ -7,7 +7,7 @@ use crate::observer::Roles;
 use locklab_core::contract::{Role, ServerView};
 use locklab_core::id::{ClientId, NodeId, ServerId};
 
-/// The position of a node among all of them: servers, clients, storage.
+/// Returns the index of a node in the order servers, clients, storage.
 pub fn slot_of(node: NodeId, servers: usize, clients: usize) -> Option<usize> {
     match node {
         NodeId::Server(ServerId(number)) if number as usize <= servers => Some(number as usize - 1),
@@ -19,7 +19,7 @@ pub fn slot_of(node: NodeId, servers: usize, clients: usize) -> Option<usize> {
     }
 }
 
-/// The moment of a strike, as far as aiming needs to know it.
+/// The state of a run that is needed to resolve a fault's targets.
 #[derive(Debug)]
 pub struct AimContext<'a> {
     servers: usize,
@@ -30,8 +30,8 @@ pub struct AimContext<'a> {
 }
 
 impl<'a> AimContext<'a> {
-    /// Looks at the servers of a lock with so many clients, of which `roles` says who holds and who waits. `subject` is
-    /// the node at which the event happened that triggered the fault.
+    /// Creates a context from the servers, the number of clients, and the current holders and
+    /// waiters. `subject` is the node at which the trigger event occurred.
     pub fn new(
         servers: &dyn ServerView,
         clients: usize,
@@ -46,7 +46,7 @@ impl<'a> AimContext<'a> {
         self.servers + self.clients + 1
     }
 
-    /// The nodes that the targets stand for now.
+    /// Returns the nodes that the targets select now.
     pub fn aim(&self, targets: &Targets) -> NodeSet {
         let mut set = NodeSet::new(std::iter::repeat_n(false, self.nodes()));
         for target in &targets.0 {
@@ -123,7 +123,7 @@ impl<'a> AimContext<'a> {
         }
     }
 
-    /// The pairs of groups among the servers that a shape keeps apart.
+    /// Returns the pairs of server groups that a partition of this shape separates.
     pub fn apart(&self, shape: PartitionShape) -> Vec<(NodeSet, NodeSet)> {
         let servers = self.servers;
         let nodes = self.nodes();

@@ -84,18 +84,18 @@ impl Clocks {
         }
     }
 
-    /// The reading of a clock.
+    /// Returns the reading of a clock.
     pub fn read(&self, clock: Clock, now: Time) -> Reading {
         Reading(self.line(clock).read(now))
     }
 
-    /// The moment at which a clock shows at least `reading`, as it runs now; `None` if it never
-    /// will. Never before the clock was last changed.
+    /// Returns when a clock will reach `reading` at its current rate, or `None` if it never will.
+    /// The result is never before the clock's last change.
     pub fn due(&self, clock: Clock, reading: Reading) -> Option<Time> {
         self.line(clock).due(reading.0)
     }
 
-    /// Both clocks count so many seconds in 100 true seconds from now on.
+    /// Makes both clocks run at this percentage of real time from now on.
     pub fn set_rate(&mut self, now: Time, percent: u32) {
         self.rate_percent = percent;
         let shown = self.monotonic.read(now);
@@ -104,7 +104,7 @@ impl Clocks {
         self.wall.bend(now, shown, if self.frozen { 0 } else { percent });
     }
 
-    /// The wall clock is set forward or back.
+    /// Moves the wall clock forward or back.
     pub fn jump(&mut self, now: Time, by: SignedDuration) {
         let shown = self.wall.read(now);
         let distance = nanos(by.by);
@@ -114,14 +114,14 @@ impl Clocks {
         self.wall.bend(now, shown, rate);
     }
 
-    /// The wall clock stands still.
+    /// Stops the wall clock.
     pub fn freeze(&mut self, now: Time) {
         self.frozen = true;
         let shown = self.wall.read(now);
         self.wall.bend(now, shown, 0);
     }
 
-    /// The wall clock goes on, set forward by the time that it missed.
+    /// Restarts the wall clock, and advances it by the time that it missed.
     pub fn thaw(&mut self, now: Time) {
         self.frozen = false;
         let missed = counted(now.0 - self.wall.since.0, self.rate_percent);

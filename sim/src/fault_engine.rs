@@ -24,70 +24,70 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Something that a host brings back to the engine at its time, see [`come_due`].
+/// An action that the engine schedules, and that the host passes to [`come_due`] on time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ScheduledAction {
-    /// A fault of the plan strikes.
+    /// A planned fault is injected.
     Strike {
         /// Its position in the plan.
         fault: usize,
-        /// The node at which the event happened that it waited for.
+        /// The node at which its trigger event occurred.
         subject: Option<usize>,
     },
-    /// A fault that struck ends, if it has not ended before.
+    /// An injected fault ends, unless it has already ended.
     Relief {
-        /// The number of the strike.
+        /// The number of the injection.
         strike: u64,
     },
-    /// A clock that strobes jumps again.
+    /// A strobing clock jumps again.
     Strobe {
-        /// The number of the strike.
+        /// The number of the injection.
         strike: u64,
     },
     /// All faults end.
     Heal,
 }
 
-/// Carries out what the engine decides. Nodes are known by their positions.
+/// Executes the engine's decisions. Nodes are identified by index.
 pub trait Host {
-    /// The reason why something could not be carried out.
+    /// The reason why an action failed.
     type Error;
 
-    /// The engine of the run.
+    /// Returns the engine of the run.
     fn engine(&self) -> &Engine;
 
-    /// The engine of the run, to be changed.
+    /// Returns the engine of the run, mutably.
     fn engine_mut(&mut self) -> &mut Engine;
 
-    /// True time.
+    /// Returns the current time of the run, not a reading of any node's clock.
     fn now(&self) -> Time;
 
-    /// Brings something back at its time.
+    /// Schedules a call of [`come_due`] at this time.
     fn later(&mut self, at: Time, due: ScheduledAction);
 
-    /// The nodes that the targets stand for now. `subject` is where the event happened that
-    /// triggered the fault.
+    /// Returns the nodes that the targets select now. `subject` is the node at which the trigger
+    /// event occurred.
     fn aim(&self, targets: &Targets, subject: Option<usize>) -> NodeSet;
 
-    /// The pairs of groups among the servers that a shape of a partition keeps apart.
+    /// Returns the pairs of server groups that a partition of this shape separates.
     fn apart(&self, shape: PartitionShape) -> Vec<(NodeSet, NodeSet)>;
 
-    /// Messages get lost or doubled on some link without any fault.
+    /// Returns true if some link loses or duplicates messages without any fault.
     fn is_disturbed(&self) -> bool;
 
-    /// Takes down that a fault strikes these nodes, the ends of its links included.
+    /// Records that a fault is injected on these nodes, including the endpoints of its links.
     fn begins(&mut self, fault: usize, touched: &NodeSet);
 
-    /// Takes down that a fault ends.
+    /// Records that a fault ends.
     fn ends(&mut self, fault: usize);
 
     /// Reports an event of a node that only the host can know.
     fn report(&mut self, slot: usize, event: HostEvent);
 
-    /// Puts a rule on links; a cut takes what is in flight on them.
+    /// Installs a rule on links. A cut also drops the messages in flight on them.
     fn put_rule(&mut self, rule: LinkRule);
 
-    /// Takes the rules of a strike off again.
+    /// Removes the rules of an injection.
     fn lift_rules(&mut self, strike: u64);
 
     /// Something between them closes the connections of these nodes to those, who hear of it. Returns how many there were.
@@ -97,18 +97,18 @@ pub trait Host {
         0
     }
 
-    /// A fault begins at a node. Where clocks are [set](Self::set_clock), that follows.
+    /// Starts a fault on a node. Any [clock change](Self::set_clock) follows this call.
     ///
     /// # Errors
     ///
-    /// If it cannot be carried out.
+    /// Fails if the host cannot inject the fault.
     fn begin_at(&mut self, slot: usize, fault: usize, what: NodeFault) -> Result<(), Self::Error>;
 
-    /// A fault ends at a node. Where a clock is to be set right, it is.
+    /// Ends a fault on a node. Any clock correction has already been made.
     ///
     /// # Errors
     ///
-    /// If it cannot be carried out.
+    /// Fails if the host cannot end the fault.
     fn end_at(&mut self, slot: usize, fault: usize, what: NodeFault) -> Result<(), Self::Error>;
 
     /// Sets the wall clock of a node.
@@ -140,7 +140,7 @@ struct Waiting {
     missing: u32,
 }
 
-/// The faults of a run: those that wait, those that have struck, and what they did.
+/// The faults of a run: the pending ones, the injected ones, and their effects.
 #[derive(Debug)]
 pub struct Engine {
     plan: Arc<Plan>,
@@ -163,7 +163,7 @@ pub struct Engine {
 }
 
 impl Engine {
-    /// The faults of a plan before anything has happened. The last of all nodes is the storage.
+    /// Creates the engine for a run that has not started. The last node is the storage.
     pub fn new(plan: Arc<Plan>, nodes: usize, seed: u64) -> Self {
         let count = plan.faults.len();
         let waiting = plan.faults.iter().enumerate().filter_map(|(fault, Fault { when, .. })| {
@@ -187,25 +187,25 @@ impl Engine {
         }
     }
 
-    /// Some fault waits for an event.
+    /// Returns true if some fault waits for an event.
     #[inline]
     pub fn waits_for_events(&self) -> bool {
         !self.waiting.is_empty()
     }
 
-    /// Some fault waits for what no node reports, and only the states of the servers show.
+    /// Returns true if some fault waits for an event that must be derived from server state.
     #[inline]
     pub fn waits_for_states(&self) -> bool {
         self.waiting.iter().any(|waiting| waiting.trigger.is_seen_in_states())
     }
 
-    /// A fault was felt.
+    /// Records that a fault took effect.
     #[inline]
     pub fn bite(&mut self, fault: usize) {
         self.bite_often(fault, 1);
     }
 
-    /// A fault was felt so many times.
+    /// Records that a fault took effect this many times.
     #[inline]
     pub fn bite_often(&mut self, fault: usize, times: u64) {
         let [all, held, awaited] = &mut self.felt[fault];
@@ -214,7 +214,7 @@ impl Engine {
         *awaited += times * u64::from(self.now.1);
     }
 
-    /// All of these faults were felt.
+    /// Records that all of these faults took effect.
     #[inline]
     pub fn bite_all(&mut self, faults: &[usize]) {
         for fault in faults {
@@ -222,13 +222,13 @@ impl Engine {
         }
     }
 
-    /// From now on a lock is held or not, and one is awaited or not.
+    /// Records whether any lock is now held, and whether any client is waiting.
     #[inline]
     pub fn things_stand(&mut self, held: bool, awaited: bool) {
         self.now = (held, awaited);
     }
 
-    /// Says what was felt of each fault of the plan.
+    /// Returns the effect of each planned fault.
     pub fn bites(&self) -> Vec<Bites> {
         let bites = |(position, fault): (usize, &Fault)| {
             let [count, while_held, while_awaited] = self.felt[position];
@@ -260,7 +260,7 @@ impl Engine {
     }
 }
 
-/// A run begins: what strikes at a known moment is due then, and the heal.
+/// Starts a run: schedules the faults that have a fixed time, and the heal.
 pub fn begin<E>(host: &mut dyn Host<Error = E>) {
     let plan = host.engine().plan.clone();
     for (fault, what) in plan.faults.iter().enumerate() {
@@ -279,11 +279,11 @@ pub fn begin<E>(host: &mut dyn Host<Error = E>) {
     }
 }
 
-/// The time of something has come.
+/// Executes a scheduled action.
 ///
 /// # Errors
 ///
-/// If the host cannot carry it out.
+/// Fails if the host cannot execute it.
 pub fn come_due<E>(host: &mut dyn Host<Error = E>, due: ScheduledAction) -> Result<(), E> {
     match due {
         ScheduledAction::Strike { fault, subject } => strike(host, fault, subject),
@@ -296,11 +296,11 @@ pub fn come_due<E>(host: &mut dyn Host<Error = E>, due: ScheduledAction) -> Resu
     }
 }
 
-/// An event happened at a node; faults that have waited for it strike.
+/// Handles an event at a node, and injects the faults that it triggers.
 ///
 /// # Errors
 ///
-/// If the host cannot carry it out.
+/// Fails if the host cannot inject them.
 pub fn happened<E>(host: &mut dyn Host<Error = E>, trigger: Trigger, slot: usize) -> Result<(), E> {
     if host.engine().healed {
         return Ok(());

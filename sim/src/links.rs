@@ -12,14 +12,13 @@ use locklab_core::id::{NodeId, ServerId};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The arrival of a message, and of a second copy of it, counted from when it was sent; or why it
-/// never comes.
+/// The delay of a message and of its duplicate, if any; or why it is not delivered.
 pub type Fates = Result<(Duration, Option<Duration>), Fate>;
 
 /// A fault's policy on the links between two groups.
 #[derive(Debug)]
 pub struct LinkRule {
-    /// The strike that put it there.
+    /// The injection that installed it.
     pub strike: u64,
     /// The position of the fault in the plan.
     pub fault: usize,
@@ -27,20 +26,20 @@ pub struct LinkRule {
     pub from: NodeSet,
     /// The receivers of the messages.
     pub to: NodeSet,
-    /// The treatment of them.
+    /// What happens to the messages.
     pub policy: LinkFault,
-    /// The chance that it draws from.
+    /// Its random number stream.
     pub chance: Chance,
 }
 
-/// The behaviour of a link by itself.
+/// The behaviour of a link without faults.
 #[derive(Clone, Copy, Debug)]
 pub struct LinkQuality {
-    /// The time that a message takes.
+    /// The one-way message delay.
     pub delay: Delay,
-    /// So many of a hundred messages are lost.
+    /// The percentage of messages that are lost.
     pub loss_percent: u32,
-    /// So many of a hundred messages arrive twice.
+    /// The percentage of messages that are duplicated.
     pub duplicate_percent: u32,
 }
 
@@ -70,18 +69,18 @@ impl Distances {
     }
 }
 
-/// The links: their quality, and the rules that faults have put on them.
+/// All links, with their base settings and the rules that faults have installed.
 #[derive(Debug)]
 pub struct Links {
     usual: LinkQuality,
     distances: Option<Distances>,
     special: Vec<(NodeSet, NodeSet, LinkQuality)>,
-    /// The rules that faults have put on them, in the order in which they struck.
+    /// The rules that faults have installed, in injection order.
     pub rules: Vec<LinkRule>,
 }
 
 impl Links {
-    /// The links between these nodes, without a fault.
+    /// Creates fault-free links between these nodes.
     pub fn new(network: &Network, ids: &[NodeId]) -> Self {
         let usual = LinkQuality {
             delay: network.delay,
@@ -100,7 +99,7 @@ impl Links {
         Self { usual, distances, special: special.collect(), rules: Vec::new() }
     }
 
-    /// Says whether messages get lost or doubled on some link without any fault.
+    /// Returns true if some link loses or duplicates messages without any fault.
     pub fn disturbed(&self) -> bool {
         let qualities = self.special.iter().map(|(.., quality)| quality).chain([&self.usual]);
         qualities
@@ -108,7 +107,7 @@ impl Links {
             .any(|quality| quality.loss_percent > 0 || quality.duplicate_percent > 0)
     }
 
-    /// The behaviour of a link by itself.
+    /// Returns the behaviour of a link without faults.
     #[inline(always)]
     pub fn quality(&self, from: usize, to: usize) -> LinkQuality {
         let fits = |(senders, receivers, _): &&(NodeSet, NodeSet, LinkQuality)| {
@@ -123,7 +122,7 @@ impl Links {
         }
     }
 
-    /// Returns the faults that take away the renewals on a link.
+    /// Returns the faults that drop renewals on a link.
     #[inline]
     pub fn renewal_losses(&self, from: usize, to: usize) -> impl Iterator<Item = usize> + '_ {
         let takes = move |rule: &&LinkRule| {
@@ -134,8 +133,8 @@ impl Links {
         self.rules.iter().filter(takes).map(|rule| rule.fault)
     }
 
-    /// Decides what becomes of a message that is sent now. `chance` is the sender's; `bite` hears of every
-    /// fault that the message feels.
+    /// Decides whether and when a message that is sent now arrives. `chance` is the sender's random
+    /// number stream, and `bite` is called for each fault that affects the message.
     #[inline(always)]
     pub fn fate(
         &mut self,

@@ -26,7 +26,7 @@ use std::time::Duration;
 /// The moment from which an open workload is measured as it goes on for ever.
 const SETTLED: Time = Time(2_000_000_000);
 
-/// The clients that hold and those that wait, in the order in which they came to it.
+/// The current holders and waiters, oldest first.
 #[derive(Debug, Default)]
 pub struct Roles {
     /// Grants are counted, so that the newest is known.
@@ -36,12 +36,13 @@ pub struct Roles {
 }
 
 impl Roles {
-    /// The client that was granted a lock last and still believes in it.
+    /// Returns the client that was most recently granted a lock and still believes that it holds
+    /// it.
     pub fn holder(&self) -> Option<ClientId> {
         self.held.iter().max_by_key(|(_, grant)| **grant).map(|((client, _), _)| *client)
     }
 
-    /// The client that has waited longest.
+    /// Returns the client that has waited longest.
     pub fn next_waiter(&self) -> Option<ClientId> {
         self.waits.iter().min_by_key(|(client, since)| (**since, **client)).map(|(id, _)| *id)
     }
@@ -51,7 +52,7 @@ impl Roles {
         (!self.held.is_empty(), !self.waits.is_empty())
     }
 
-    /// Takes in what was seen at a client.
+    /// Handles an event at a client.
     pub fn observe(&mut self, at: Time, client: ClientId, event: &Event) {
         match event {
             Event::Lock(LockEvent::Granted { lock, .. }) => {
@@ -85,14 +86,14 @@ fn arrivals(plan: &Plan) -> Vec<VecDeque<Time>> {
     }
 }
 
-/// Takes in the stream.
+/// Consumes the observations of a run.
 #[derive(Debug)]
 pub struct Observer {
     /// The trace, if one is recorded.
     trace: Option<Trace>,
-    /// The numbers that were counted.
+    /// The metrics so far.
     pub measures: Measures,
-    /// The clients that hold and wait; followed only where the plan has faults.
+    /// The current holders and waiters; tracked only if the plan has faults.
     pub roles: Roles,
     pub(crate) watched: CoverageRecorder,
     /// Roles cost time on every event; a plan without faults has no use for them.
@@ -118,7 +119,7 @@ pub struct Observer {
 }
 
 impl Observer {
-    /// Has seen nothing yet.
+    /// Creates an observer for a run that has not started.
     pub fn new(semantics: Semantics, plan: &Plan, trace: Option<Trace>) -> Self {
         let settings = MonitorSettings { semantics, progress_bound: plan.progress_bound };
         Self {
@@ -145,21 +146,22 @@ impl Observer {
         }
     }
 
-    /// Is the same, which has seen nothing yet, without a check of the history of the locks.
+    /// Disables the linearizability check. Call this before the first observation.
     #[must_use]
     pub fn without_history(mut self) -> Self {
         self.monitors = self.monitors.without_history();
         self
     }
 
-    /// Takes into the hash that a node is handed an input, and returns the hash, for that input to follow.
+    /// Adds the start of a node's step to the trace hash, and returns the hasher for the step's
+    /// input.
     pub fn hash_of_step(&mut self, at: Time, slot: usize) -> &mut StableHasher {
         self.hash.write_u64(at.0);
         self.hash.write_usize(slot);
         &mut self.hash
     }
 
-    /// Looks at the servers after a step of one of them.
+    /// Checks the servers after one of them takes a step.
     #[inline]
     pub fn look(&mut self, at: Time, servers: &dyn ServerView, stepped: ServerId) {
         self.monitors.look(at, servers, stepped);
@@ -177,14 +179,14 @@ impl Observer {
         }
     }
 
-    /// A node wrote to its disk; that of the storage is no cost of the lock.
+    /// Counts a node's disk write. The storage's writes do not count as a cost of the lock.
     pub fn disk_write(&mut self, node: NodeId) {
         if node != NodeId::Storage {
             self.measures.disk_writes += 1;
         }
     }
 
-    /// A node synced its disk; that of the storage is no cost of the lock.
+    /// Counts a node's disk sync. The storage's syncs do not count as a cost of the lock.
     pub fn sync(&mut self, node: NodeId) {
         if node != NodeId::Storage {
             self.measures.syncs += 1;
@@ -212,7 +214,7 @@ impl Observer {
         Situation { held, awaited, last: self.watched.last() }
     }
 
-    /// Takes in what was seen at a node, in the order of the stream.
+    /// Handles the next event at a node.
     pub fn observe(&mut self, at: Time, node: NodeId, event: Event) {
         let seen = Observation { node, event };
         // These two follow from inputs that are hashed, and recorded hashes do not include them.
@@ -242,7 +244,7 @@ impl Observer {
         self.record(at, || TraceEvent::Seen(seen));
     }
 
-    /// Takes an event into the trace, if one is recorded and somebody still wants it.
+    /// Adds an event to the trace, if one is still being recorded.
     #[inline]
     pub fn record(&mut self, at: Time, what: impl FnOnce() -> TraceEvent) {
         if self.trace.is_some() {
@@ -310,7 +312,7 @@ impl Observer {
         }
     }
 
-    /// The run is over. What would have been held is not exercised if a fault never bit.
+    /// Ends the run. If a fault had no effect, guarantees that held become not exercised.
     pub fn finish(mut self, seed: u64, steps: u64, end: Time, bites: Vec<Bites>) -> RunOutcome {
         let waiting = std::mem::take(&mut self.waiting).into_iter().flatten();
         let arrivals = std::mem::take(&mut self.arrivals).into_iter().flatten();

@@ -15,7 +15,7 @@ const LOOKS_EVERY: u64 = 1024;
 /// thinks of each other one, for each lock.
 const COST_OF_A_STEP: u64 = 64;
 
-/// Follows the account, and says how it changes.
+/// Tracks server-side ownership, and reports its changes.
 #[derive(Debug, Default)]
 pub struct OwnerTracker {
     account: Account,
@@ -24,21 +24,21 @@ pub struct OwnerTracker {
 }
 
 impl OwnerTracker {
-    /// Returns true if all of so many locks are to be looked at after this step of one of so many
-    /// servers: their account may have changed without a word from it.
+    /// Returns true if all locks must be checked after this server step. Their owners may have
+    /// changed without a report.
     pub fn is_due(locks: u32, servers: usize, step: u64) -> bool {
         let cost = u64::from(locks) * (servers * servers) as u64;
         locks <= LOOKS_ALWAYS || step.is_multiple_of(LOOKS_EVERY.max(cost / COST_OF_A_STEP))
     }
 
-    /// A server begins to tell something of a lease, or is done with it (`None`).
+    /// Records the lease event that a server is reporting, or `None` when it has finished.
     pub fn tells(&mut self, told: Option<LeaseEvent>) {
         self.told = told;
     }
 
-    /// Returns the changes of the account of the lock that a server has told of. `is_pending` says
-    /// if some server has yet to tell of an event: it waits for its disk, or stands still in the
-    /// midst of its step.
+    /// Returns the ownership changes of the lock that a server reported on. `is_pending` returns
+    /// whether some server has yet to report an event, because it is waiting for its disk or is
+    /// paused in the middle of a step.
     pub fn hear(
         &mut self,
         servers: &dyn ServerView,
@@ -51,19 +51,20 @@ impl OwnerTracker {
         changes
     }
 
-    /// Returns the changes of the account because a client died.
+    /// Returns the ownership changes caused by a client's crash.
     pub fn client_died(&mut self, servers: &dyn ServerView, client: ClientId) -> Vec<Event> {
         let mut changes = Vec::new();
         self.account.peer_died(servers, client, &mut |event| changes.push(event));
         changes
     }
 
-    /// Returns the account as of the last look. Most steps leave it [up to date](Account::is_up_to_date), and need none.
+    /// Returns the owners as of the last check. Most steps leave them
+    /// [up to date](Account::is_up_to_date).
     pub fn account(&self) -> &Account {
         &self.account
     }
 
-    /// Returns the changes of the account of all locks.
+    /// Checks all locks, and returns their ownership changes.
     pub fn look(
         &mut self,
         servers: &dyn ServerView,

@@ -22,14 +22,14 @@ const BUCKETS: u64 = 64 * 64;
 /// largest of a heap is the next.
 type Key = Reverse<(Time, u64, u32)>;
 
-/// A place in the order of arrival.
+/// A position in insertion order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ArrivalOrder(u64);
 
 /// The end of a bucket's list.
 const END: u32 = u32::MAX;
 
-/// A queue of things that happen at moments.
+/// A queue of events, ordered by time.
 #[derive(Clone, Debug)]
 pub struct Queue<T> {
     order: Wheel,
@@ -45,21 +45,20 @@ impl<T> Default for Queue<T> {
 }
 
 impl<T> Queue<T> {
-    /// Puts something in.
+    /// Adds an event.
     #[inline(always)]
     pub fn push(&mut self, at: Time, what: T) {
         let place = self.take_place();
         self.push_in_place(at, place, what);
     }
 
-    /// A place in the order of arrival, for something that is put in later as if it were put in
-    /// now.
+    /// Reserves a position in insertion order for an event that is added later.
     pub fn take_place(&mut self) -> ArrivalOrder {
         self.sequence += 1;
         ArrivalOrder(self.sequence - 1)
     }
 
-    /// Puts something in at a place that was taken before.
+    /// Adds an event at a reserved position.
     #[inline(always)]
     pub fn push_in_place(&mut self, at: Time, place: ArrivalOrder, what: T) {
         let slot = self.free.pop().unwrap_or_else(|| self.new_slot());
@@ -75,7 +74,7 @@ impl<T> Queue<T> {
         slot
     }
 
-    /// Takes out what happens next, and when.
+    /// Removes and returns the next event, with its time.
     pub fn pop(&mut self) -> Option<(Time, T)> {
         let (at, slot) = self.order.pop()?;
         self.free.push(slot);
@@ -83,17 +82,17 @@ impl<T> Queue<T> {
         Some((at, what))
     }
 
-    /// The number of things that wait.
+    /// Returns the number of queued events.
     pub fn waiting(&self) -> usize {
         self.slots.len() - self.free.len()
     }
 
-    /// Everything that waits, in no meaningful but a fixed order.
+    /// Iterates over the queued events in an arbitrary but deterministic order.
     pub fn iter(&self) -> impl Iterator<Item = &T> {
         self.slots.iter().flatten()
     }
 
-    /// The same, to be changed.
+    /// Iterates mutably over the queued events.
     pub fn waiting_mut(&mut self) -> impl Iterator<Item = &mut T> {
         self.slots.iter_mut().flatten()
     }

@@ -7,13 +7,13 @@ pub(crate) const SECOND: u64 = 1_000_000_000;
 /// The last second that is told from those after it: a simulated hour.
 pub(crate) const LAST_SECOND: u64 = 3_600;
 
-/// The second of a run in which this moment is counted.
+/// Returns the per-second bucket of this time.
 pub fn second_of(moment: Time) -> u64 {
     (moment.0 / SECOND).min(LAST_SECOND)
 }
 
-/// A duration in nanoseconds of which the first six binary digits are kept, rounded up: at most a
-/// thirty-second more than it was. So few values are left that any number of runs stays small.
+/// Rounds nanoseconds up to six significant bits, an error of at most 1/32. This keeps histograms
+/// small for any number of runs.
 pub fn rounded(nanos: u64) -> u64 {
     let spare = (64 - nanos.leading_zeros()).saturating_sub(6);
     let unit = 1_u64 << spare;

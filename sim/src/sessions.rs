@@ -7,7 +7,7 @@ use locklab_core::contract::{Role, ServerView, Trigger};
 use locklab_core::id::{ClientId, NodeId, ServerId};
 use std::collections::BTreeSet;
 
-/// The leaders and sessions that were there at the last look.
+/// The leaders and sessions at the last check.
 #[derive(Debug, Default)]
 pub struct ServerTracker {
     leaders: BTreeSet<ServerId>,
@@ -15,8 +15,8 @@ pub struct ServerTracker {
 }
 
 impl ServerTracker {
-    /// Returns what is new since the last look, each with the node at which it counts as seen. While nobody can name the
-    /// sessions they stand as they were last known.
+    /// Returns the events since the last check, each with the node that it is attributed to. While
+    /// the servers cannot list the sessions, the last known ones remain.
     pub fn look(&mut self, servers: &dyn ServerView) -> Vec<(Trigger, NodeId)> {
         let leaders: BTreeSet<ServerId> = servers.in_role(Role::Leader).into_iter().collect();
         let begins = leaders.difference(&self.leaders);

@@ -45,7 +45,8 @@ pub enum Target {
     OtherMinority,
     /// A minority of the clients: the highest-numbered ones.
     ClientMinority,
-    /// A majority of the clients: the lowest-numbered ones. This is a quorum in a serverless lock.
+    /// A majority of the clients: the lowest-numbered ones. This is a quorum in a peer-to-peer
+    /// lock.
     ClientMajority,
 }
 
@@ -188,6 +189,42 @@ impl Default for Targets {
 impl From<Target> for Targets {
     fn from(target: Target) -> Self {
         Self(vec![target])
+    }
+}
+
+impl Target {
+    /// Describes the target for a sentence, with node names as in stories.
+    fn prose(self) -> String {
+        let text = match self {
+            Self::Server(id) => return id.to_string(),
+            Self::Client(id) => return id.to_string(),
+            Self::Holder => "the holder",
+            Self::NextWaiter => "the next waiter",
+            Self::Subject => "the triggering node",
+            Self::Leader => "the leader",
+            Self::Storage => "the storage",
+            Self::Minority => "a minority of servers",
+            Self::Majority => "a majority of servers",
+            Self::Servers => "all servers",
+            Self::Clients => "all clients",
+            Self::All => "all nodes",
+            Self::Followers => "the followers",
+            Self::LeaderMinority => "a minority with the leader",
+            Self::OtherMajority => "a majority without the leader",
+            Self::LeaderMajority => "a majority with the leader",
+            Self::OtherMinority => "a minority without the leader",
+            Self::ClientMinority => "a minority of clients",
+            Self::ClientMajority => "a majority of clients",
+        };
+        text.to_owned()
+    }
+}
+
+impl Targets {
+    /// Describes the targets for a sentence: `the holder`, or `{s4, s5}`.
+    pub(crate) fn prose(&self) -> String {
+        let all: Vec<String> = self.0.iter().map(|target| target.prose()).collect();
+        if let [one] = all.as_slice() { one.clone() } else { format!("{{{}}}", all.join(", ")) }
     }
 }
 

@@ -13,8 +13,8 @@ const BATCH: usize = 256;
 /// The maximum number of batches queued for a listener; beyond it, the run blocks.
 const WAITING: usize = 4;
 
-/// The field of a message that names its operation, as the program prints it.
-const OPERATION: &str = "operation: ";
+/// The fields that name a message's operation or result, as they appear in debug output.
+const OPERATION_FIELDS: [&str; 4] = ["operation: ", "command: ", "answer: ", "body: "];
 
 /// Maximum length of the gist of a [`wire_message`], in characters.
 const WIRE_GIST_LENGTH: usize = 40;
@@ -23,7 +23,7 @@ const WIRE_GIST_LENGTH: usize = 40;
 /// program's standard error instead of a timer.
 pub const STDERR_PREFIX: &str = "stderr: ";
 
-/// The trace of a run in the making.
+/// The trace of a run in progress.
 #[derive(Debug)]
 pub struct Trace {
     /// The events that are not handed on yet, or all.
@@ -32,7 +32,7 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// One that keeps everything.
+    /// Creates a trace that keeps every event.
     pub fn kept() -> Self {
         Self { events: Vec::new(), listener: None }
     }
@@ -78,7 +78,7 @@ pub fn is_wire_message(message: &str) -> bool {
     message.starts_with('`')
 }
 
-/// Summarizes a message by the distinct leading names of its debug output and its operation, if it
+/// Summarizes a message by the leading variant names of its debug output and its operation, if it
 /// has one. For example, `Storage(Request(Request { operation: Read, .. }))` becomes `Request
 /// Read`. A [`wire_message`] is truncated instead.
 pub fn gist(message: &str) -> String {
@@ -91,19 +91,25 @@ pub fn gist(message: &str) -> String {
         let end = text.char_indices().nth(WIRE_GIST_LENGTH);
         return end.map_or_else(|| text.to_owned(), |(end, _)| format!("{}...", &text[..end]));
     }
-    let mut names: Vec<&str> = Vec::new();
-    let opening = message.split('{').next().unwrap_or_default();
-    for part in opening.split('(').map(name).filter(|name| !name.is_empty()) {
-        let wrapper = names.is_empty() && matches!(part, "Lock" | "Storage");
-        if !wrapper && names.last() != Some(&part) {
-            names.push(part);
-        }
+    let inner = ["Lock(", "Storage("].iter().find_map(|wrapper| message.strip_prefix(wrapper));
+    let opening = inner.unwrap_or(message).split('{').next().unwrap_or_default();
+    let mut names: Vec<&str> = opening.split('(').map(name).filter(|it| !it.is_empty()).collect();
+    let operation = OPERATION_FIELDS.iter().find_map(|field| message.split_once(field));
+    let keep = usize::from(operation.is_none());
+    if let Some(payload) = names.iter().skip(keep).position(|name| is_payload(name)) {
+        names.truncate(keep + payload);
     }
-    // Few messages have one, and to see that is quicker than to look for its place.
-    if message.contains(OPERATION) {
-        names.extend(message.split_once(OPERATION).map(|(_, operation)| name(operation)));
-    }
+    names.extend(operation.map(|(_, operation)| name(operation)));
+    names.dedup();
     names.join(" ")
+}
+
+/// Returns true for a name that by convention is a type or a value, not a message variant.
+fn is_payload(name: &str) -> bool {
+    let has_suffix = |suffix| name.strip_suffix(suffix).is_some_and(|stem| !stem.is_empty());
+    ["Id", "Request", "Reply", "Message"].into_iter().any(has_suffix)
+        || matches!(name, "Incarnation" | "None" | "Some")
+        || name.ends_with(|c: char| c.is_ascii_digit())
 }
 
 #[cfg(test)]
@@ -117,6 +123,11 @@ mod tests {
         let write = "Storage(Request(Request { operation: Write { based_on: Version(3) } }))";
         assert_eq!(gist(write), "Request Write");
         assert_eq!(gist("Ask"), "Ask");
+        let set = "Lock(Request(RedisRequest { lock: LockId(1), command: SetNxPx { px: 1 } }))";
+        assert_eq!(gist(set), "Request SetNxPx");
+        assert_eq!(gist("Lock(Lock(LockId(1), JobRun { number: 1 }))"), "Lock");
+        assert_eq!(gist("Lock(DlmMessage { body: Lookup(LockId(1)) })"), "Lookup");
+        assert_eq!(gist("Lock(VoteRequest { term: 1 })"), "VoteRequest");
         assert_eq!(gist(&wire_message("SET L1 (x)")), "SET L1 (x)");
     }
 }

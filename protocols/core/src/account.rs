@@ -35,7 +35,7 @@ use crate::contract::{Event, LeaseEvent, Mode, ServerView, Sharing};
 use crate::id::{ClientId, LockId, Owner};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The owners of all locks, as of the last look at the servers.
+/// The owners of all locks, as of the last check of the servers.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Account {
     owners: BTreeMap<LockId, Vec<Owner>>,
@@ -48,14 +48,14 @@ pub struct Account {
 }
 
 impl Account {
-    /// Returns the owners of a lock as of the last look at the servers.
+    /// Returns the owners of a lock as of the last check of the servers.
     #[inline]
     pub fn owners(&self, lock: LockId) -> &[Owner] {
         self.owners.get(&lock).map_or(&[], Vec::as_slice)
     }
 
     /// Returns true if [`look_at_all`](Self::look_at_all) would report nothing. Most steps change
-    /// no owner, and this is the quickest way to see it.
+    /// no owner, and this is the fastest way to detect that.
     pub fn is_up_to_date(&self, servers: &(impl ServerView + ?Sized), locks: u32) -> bool {
         if servers.servers() == 0 {
             return true;
@@ -70,8 +70,8 @@ impl Account {
             })
     }
 
-    /// Updates the account of the lock that a server reported on. `ran_out` says whether the lease
-    /// of an owner ran out on a server.
+    /// Updates the owners of the lock that a server reported on. `ran_out` returns whether an
+    /// owner's lease expired on a server.
     pub fn hear(
         &mut self,
         servers: &dyn ServerView,
@@ -93,8 +93,8 @@ impl Account {
         self.look(servers, told.lock(), ran_out, report);
     }
 
-    /// Updates the account of every lock from 1 to `locks`, as a crash or a restart of a server
-    /// requires.
+    /// Updates the owners of every lock from 1 to `locks`. Call it after a server crashes or
+    /// restarts.
     pub fn look_at_all(
         &mut self,
         servers: &dyn ServerView,
@@ -131,7 +131,7 @@ impl Account {
         self.strike_out(lock, owner, report);
     }
 
-    /// Ends what a client held, if it is a peer of a lock without servers: it died.
+    /// Removes a crashed client from the owners of its locks, if the lock has no servers.
     pub fn peer_died(
         &mut self,
         servers: &dyn ServerView,

@@ -99,7 +99,7 @@ pub struct Resource {
     pub newest: Token,
 }
 
-/// The requests of one owner that were executed, remembered so that none takes effect twice.
+/// One owner's executed requests, recorded so that none takes effect twice.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct StorageSession {
     /// The number and the answer of the newest request that was executed.
@@ -147,7 +147,7 @@ pub struct StorageDisk {
     sessions: BTreeMap<Owner, StorageSession>,
 }
 
-/// One atomic write of the storage: a resource with its maximum, and the session of the request.
+/// One atomic storage write: a resource with its highest token, and the requester's session.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct StorageChange {
     lock: LockId,

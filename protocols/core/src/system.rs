@@ -137,7 +137,8 @@ impl<P: Protocol> Default for Buffers<P> {
 }
 
 impl<P: Protocol> System<P> {
-    /// Creates a system with all nodes down and all disks empty, or as old as the workload says.
+    /// Creates a system with all nodes down and all disks empty, or aged if the workload requires
+    /// it.
     pub fn new(setting: &SystemConfig<P>) -> Self {
         let server = |index: usize| match setting.workload.aged {
             true => Machine::with_disk(setting.protocol.aged_disk(ServerId::at(index))),
@@ -157,7 +158,7 @@ impl<P: Protocol> System<P> {
         servers.chain(clients).chain([NodeId::Storage])
     }
 
-    /// Returns the servers, as their own states show them.
+    /// Returns a read-only view of the servers.
     pub fn servers(&self) -> Servers<'_, P> {
         Servers::new(&self.servers)
     }
@@ -176,7 +177,7 @@ impl<P: Protocol> System<P> {
         }
     }
 
-    /// Builds a node that is down from its disk and returns its new incarnation; the host hands it
+    /// Rebuilds a crashed node from its disk and returns its new incarnation. The host must deliver
     /// [`Input::Started`] next.
     pub fn start(&mut self, node: NodeId, setting: &SystemConfig<P>) -> Incarnation {
         let protocol = &setting.protocol;
@@ -199,13 +200,12 @@ impl<P: Protocol> System<P> {
         }
     }
 
-    /// Replaces a node's machine by one that is down, has this content on its disk, and begins
-    /// `next_life` when it is started: for hosts whose nodes come back as processes that remember
-    /// nothing else.
+    /// Resets a node: it is down, has this content on its disk, and starts as incarnation
+    /// `next_life`. For hosts that restart nodes as new processes.
     ///
     /// # Panics
     ///
-    /// If the disk is not one of this node's kind.
+    /// Panics if the disk belongs to another kind of node.
     pub fn restore(&mut self, node: NodeId, disk: DiskOf<P>, next_life: Incarnation) {
         match (node, disk) {
             (NodeId::Server(id), SystemDisk::Server(disk)) => {
@@ -219,8 +219,8 @@ impl<P: Protocol> System<P> {
         }
     }
 
-    /// Returns the messages by which the operating system closes the connections of a node's process, if
-    /// that dies now and its machine runs on. A host asks before it [crashes](Self::crash) the node.
+    /// Returns the messages that close a node's connections if only its process crashes now. A host
+    /// calls this before it [crashes](Self::crash) the node.
     pub fn closed_connections(&self, node: NodeId) -> Vec<(NodeId, PacketOf<P>)> {
         match node {
             NodeId::Server(id) => {
@@ -236,8 +236,8 @@ impl<P: Protocol> System<P> {
         }
     }
 
-    /// Returns the messages by which an operator does this to what the servers keep for a client. None for
-    /// other nodes, and for a client that is down.
+    /// Returns the messages that carry out an operator's action on a client's server-side state.
+    /// Empty for other nodes, and for a client that is down.
     pub fn operated(&self, node: NodeId, act: OperatorAct) -> Vec<(NodeId, PacketOf<P>)> {
         let NodeId::Client(id) = node else { return Vec::new() };
         let client = self.clients[id.index()].node();
@@ -253,7 +253,7 @@ impl<P: Protocol> System<P> {
         }
     }
 
-    /// Loses the writes that a node has not synced, and returns their number.
+    /// Discards a node's unsynced writes, and returns their number.
     pub fn lose_unsynced(&mut self, node: NodeId) -> usize {
         match node {
             NodeId::Server(id) => self.servers[id.index()].lose_unsynced(),
@@ -262,7 +262,7 @@ impl<P: Protocol> System<P> {
         }
     }
 
-    /// Loses everything on a node's disk; returns true if there was anything.
+    /// Wipes a node's disk; returns true if it was not empty.
     pub fn wipe(&mut self, node: NodeId) -> bool {
         match node {
             NodeId::Server(id) => self.servers[id.index()].wipe(),
@@ -298,8 +298,8 @@ impl<P: Protocol> System<P> {
         }
     }
 
-    /// Hands one input to a node, and the effects that follow to `out`, in order. A node that is
-    /// down does nothing, and a node ignores inputs that are not meant for its kind.
+    /// Delivers one input to a node, and passes the resulting effects to `out` in order. A node
+    /// that is down does nothing, and a node ignores inputs meant for another kind of node.
     pub fn step(
         &mut self,
         node: NodeId,

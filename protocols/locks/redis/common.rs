@@ -1,11 +1,10 @@
-//! Redis-like servers, and the code that clients with a lease on them share.
+//! Redis-like servers, and the client code that their locks share.
 //!
-//! A server keeps a key for each lock that has an owner. The key expires after a while, so that a
-//! dead owner does not keep the lock for ever. That is the lease, and the locks on such servers
-//! deal with everything that follows from it.
+//! A server keeps a key for each held lock. The key has a time to live, the lease, so a crashed
+//! owner does not keep the lock forever.
 //!
 //! The server is a [key table](keys) behind atomic [commands](message::RedisCommand). The clients
-//! differ, but most of them keep a [`Claim`] for each lock.
+//! differ, but most keep a [`Claim`] for each lock.
 
 mod backoff;
 mod claims;

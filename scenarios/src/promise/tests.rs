@@ -231,7 +231,7 @@ fn a_storage_that_forgets() {
     broken(
         keeps,
         &crash("storage", "wiped"),
-        "the storage loses no write: the scenario has this fault: crash of storage for 1s, disk \
+        "the storage loses no write: the scenario has this fault: crash of the storage for 1s, disk \
          wiped",
     );
     let found_out = lie("storage") + &crash("storage", "unsynced-lost");
@@ -249,7 +249,7 @@ fn nodes_that_stay_down_for_ever() {
     broken(
         none,
         &gone("server 1"),
-        "no server stays down permanently: the scenario has this fault: crash of server 1 permanently, disk kept",
+        "no server stays down permanently: the scenario has this fault: crash of s1 permanently, disk kept",
     );
     kept(one, &gone("leader"));
     assert!(held_against(one, &(gone("leader") + &gone("server 1"))).is_err());
@@ -337,7 +337,7 @@ fn processes_that_die() {
     broken(
         Assumption::ServersStayUp,
         &crash("minority"),
-        "no server crashes: the scenario has this fault: crash of minority until faults are \
+        "no server crashes: the scenario has this fault: crash of a minority of servers until faults are \
          healed, disk kept",
     );
     assert!(held_against(Assumption::ClientsStayUp, &crash("all")).is_err());

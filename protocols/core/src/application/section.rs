@@ -21,17 +21,17 @@ use std::time::Duration;
 /// The timers of an application, all on its monotonic clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum AppTimer {
-    /// The wait before the next section, or before another try after a refusal.
+    /// The delay before the next critical section, or before a retry after a denial.
     Begin,
     /// The work between read and write.
     Worked,
-    /// The moment between the check and the write.
+    /// The gap between the check and the write.
     Write,
-    /// The wait for an answer of the storage, after which the request is repeated.
+    /// The timeout after which a storage request is retried.
     Repeat,
-    /// The wait for the next section of an open workload.
+    /// The time until the next critical section of an open-loop workload arrives.
     Arrival,
-    /// The end of the time for which it works on after it was told that a lock is lost.
+    /// The end of the time that the application keeps working after it is notified of a lost lock.
     Heeds,
 }
 
@@ -118,7 +118,7 @@ pub struct AppOutput {
     pub effects: AppEffects,
     /// Commands to its client, in order.
     pub commands: Vec<Command>,
-    /// The lock of which its client is to [ask](crate::contract::Node::ask_owner) whether it is still its own.
+    /// The lock whose ownership the client must [verify](crate::contract::Node::ask_owner).
     pub asks: Option<LockId>,
 }
 
@@ -147,25 +147,27 @@ impl Application {
         }
     }
 
-    /// Makes the application ask in modes, if the lock is shared so.
+    /// Makes the application request modes, if the lock has them.
     #[must_use]
     pub fn sharing(self, sharing: Sharing) -> Self {
         Self { sharing, ..self }
     }
 
-    /// Makes the application ask in all six modes, one for each section, where some sections only read.
+    /// Makes the application choose one of all six modes for each critical section, if some are
+    /// read-only.
     #[must_use]
     pub fn in_all_modes(self, all: bool) -> Self {
         Self { six_modes: (all && self.workload.reads > 0).then_some(None), ..self }
     }
 
-    /// Makes some sections that read ask for the lock that they have once more, to write, if it can be converted.
+    /// Makes some read-only critical sections upgrade to write mode, if the lock supports
+    /// conversion.
     #[must_use]
     pub fn converting(self, converts: bool) -> Self {
         Self { upgrades: (converts && self.workload.upgrades > 0).then_some(None), ..self }
     }
 
-    /// Takes one input.
+    /// Handles one input.
     pub fn step(&mut self, input: AppInput, out: &mut AppOutput) {
         match input {
             Input::Started(incarnation) => self.start(incarnation, out),

@@ -160,7 +160,8 @@ pub enum LockOrder {
 const ZIPF_ONE: u32 = 1 << 16;
 
 impl LockDistribution {
-    /// Returns the number of equally likely draws that [`pick`](Self::pick) maps to `locks` locks.
+    /// Returns the number of equally likely random values that [`pick`](Self::pick) maps to `locks`
+    /// locks.
     pub fn draws(self, locks: u32) -> u32 {
         match self {
             Self::Uniform => locks,
@@ -170,7 +171,7 @@ impl LockDistribution {
         }
     }
 
-    /// Returns the lock that a draw below [`draws`](Self::draws) stands for.
+    /// Maps a random value below [`draws`](Self::draws) to a lock.
     pub fn pick(self, locks: u32, mut draw: u32) -> LockId {
         match self {
             Self::Uniform => LockId(draw % locks + 1),

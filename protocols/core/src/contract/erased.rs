@@ -27,7 +27,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A protocol without its types. Single nodes may be [set up differently](Erased::with_node).
+/// A type-erased protocol. Individual nodes may have [different settings](Erased::with_node).
 #[derive(Clone)]
 pub struct Erased {
     usual: Arc<dyn AnyProtocol>,
@@ -207,23 +207,23 @@ impl<P: Portable> AnyProtocol for P {
 }
 
 impl Erased {
-    /// Returns the same protocol without its types.
+    /// Erases the types of a protocol.
     pub fn new<P: Portable>(protocol: P) -> Self {
         Self { usual: Arc::new(protocol), own: BTreeMap::new(), name: None }
     }
 
-    /// Returns the same protocol under another name, such as that of the product that it imitates.
+    /// Renames the protocol, for example after the product that it models.
     #[must_use]
     pub fn named(self, name: &'static str) -> Self {
         Self { name: (name != self.usual.name()).then_some(name), ..self }
     }
 
-    /// Returns the same with one node that has other settings. Such a lock promises nothing, for promises are reckoned
-    /// from the settings that all have.
+    /// Gives one node different settings. The resulting lock promises nothing, because promises
+    /// assume that all nodes have the same settings.
     ///
     /// # Panics
     ///
-    /// If the other is not the same protocol.
+    /// Panics if the two protocols have different types.
     #[must_use]
     pub fn with_node(mut self, node: NodeId, other: Self) -> Self {
         assert_eq!(self.usual.as_ref().type_id(), other.usual.as_ref().type_id(), "two protocols");
@@ -260,7 +260,7 @@ impl Erased {
         self.usual.timer(side, bytes)
     }
 
-    /// Decodes the disk of a server or of a client. No bytes are an empty disk.
+    /// Decodes the disk of a server or of a client. Empty input decodes to an empty disk.
     ///
     /// # Errors
     ///

@@ -3,8 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Passes the list of all guarantees to a macro: the name of each, which is also that of its
-/// monitor, and the file that holds the monitor and all else about it.
+/// Passes the list of all guarantees to a macro: the name of each guarantee and its monitor, and
+/// the module that defines the monitor.
 macro_rules! with_guarantees {
     ($then:ident) => {
         $then! {

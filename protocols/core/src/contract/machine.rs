@@ -25,7 +25,7 @@ impl<N: Node> Default for Machine<N> {
 }
 
 impl<N: Node> Machine<N> {
-    /// Creates a machine that is down, with this content on its disk, durably.
+    /// Creates a machine that is down, with this durable content on its disk.
     pub fn with_disk(disk: N::Disk) -> Self {
         Self { durable: disk, ..Self::default() }
     }
@@ -57,8 +57,8 @@ impl<N: Node> Machine<N> {
         disk
     }
 
-    /// Replaces the machine by one that is down, has this content on its disk, durably, and begins
-    /// `next_life` when it is started.
+    /// Resets the machine: it is down, has this durable content on its disk, and starts as
+    /// incarnation `next_life`.
     pub fn restore(&mut self, disk: N::Disk, next_life: Incarnation) {
         let lives = Incarnation(next_life.0.saturating_sub(1));
         *self = Self { node: None, incarnation: lives, durable: disk, unsynced: Vec::new() };
@@ -81,14 +81,14 @@ impl<N: Node> Machine<N> {
         }
     }
 
-    /// Loses what is not synced, as in a power failure, and returns the number of lost writes.
+    /// Discards unsynced writes, as in a power failure, and returns their number.
     pub fn lose_unsynced(&mut self) -> usize {
         let lost = self.unsynced.len();
         self.unsynced.clear();
         lost
     }
 
-    /// Loses the whole disk; returns true if anything was on it.
+    /// Wipes the disk; returns true if it was not empty.
     pub fn wipe(&mut self) -> bool {
         let anything = self.durable != N::Disk::default() || !self.unsynced.is_empty();
         self.durable = N::Disk::default();

@@ -32,7 +32,7 @@ pub enum Mode {
 }
 
 impl Mode {
-    /// Every mode, in the order of the lock manager's own table.
+    /// All modes, in the order of the VMS compatibility table.
     pub const ALL: [Self; 6] = [
         Self::Null,
         Self::ConcurrentRead,

@@ -6,8 +6,7 @@ use std::fmt::Debug;
 use std::hash::Hash;
 use std::marker::PhantomData;
 
-/// The server of a lock whose clients agree among themselves: there is none, and this one does
-/// nothing. `M` is the type of the lock's messages.
+/// An inert placeholder for the server of a peer-to-peer lock. `M` is the lock's message type.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct NoServer<M = Never>(PhantomData<M>);
 

@@ -23,8 +23,9 @@ impl Promise {
         Self { guarantee, assumes: assumes.to_vec() }
     }
 
-    /// Narrows the promise for a lock that is a stored record. If an operator deletes the record under its holder,
-    /// the servers still have one owner at a time and a fence still works, but the holder is no longer alone.
+    /// Narrows the promise for a lock that is a stored record. If an operator deletes the record of
+    /// a held lock, the servers still have one owner at a time and fencing still works, but two
+    /// clients may act as holders.
     #[must_use]
     pub fn unless_deleted(mut self) -> Self {
         let is_fenced = self.assumes.iter().any(|one| matches!(one, Assumption::FencingAtLeast(_)));

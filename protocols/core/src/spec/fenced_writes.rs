@@ -98,7 +98,7 @@ impl Monitor for FencedWrites {
         let idle = match (self.contended, self.tokens, self.bare_writes) {
             (true, ..) => None,
             (_, true, _) => Some("no resource was accessed with the tokens of two owners"),
-            (_, _, true) => Some("its grants carry no token"),
+            (_, _, true) => Some("this lock issues no fencing tokens"),
             _ => Some("the storage applied no operation with a token"),
         };
         self.broken.verdict_unless(idle)
@@ -158,7 +158,7 @@ mod tests {
         };
         let bare =
             History::new().reads(1, 1, None).writes(1, 1, None, (0, 1)).writes(2, 1, None, (1, 2));
-        assert_eq!(reason(bare), "its grants carry no token");
+        assert_eq!(reason(bare), "this lock issues no fencing tokens");
         let reads = History::new().reads(1, 1, None);
         assert_eq!(reason(reads), "the storage applied no operation with a token");
         let alone =

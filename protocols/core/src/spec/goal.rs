@@ -101,7 +101,7 @@ impl fmt::Display for Goal {
     }
 }
 
-/// The goals that a run has reached so far, and what is needed to recognise the next.
+/// The goals that a run has reached so far, and the state needed to detect the others.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Goals {
     reached: BTreeSet<Goal>,
@@ -118,13 +118,13 @@ impl Goals {
         &self.reached
     }
 
-    /// Removes and returns the goals that were reached since the last call: for a search, in which
-    /// states must not differ by the goals that were reached long before them.
+    /// Removes and returns the goals reached since the last call. A model checker uses this so that
+    /// states do not differ by goals reached earlier.
     pub fn take_reached(&mut self) -> BTreeSet<Goal> {
         std::mem::take(&mut self.reached)
     }
 
-    /// Takes the next observation of the run.
+    /// Handles the next observation of the run.
     pub fn observe(&mut self, seen: &Observation) {
         match (&seen.event, seen.node) {
             (Event::Lock(event), NodeId::Client(client)) => self.hears(client, *event),

@@ -1,19 +1,17 @@
-//! `linearizable`, watched while a run goes on: observations become operations of a history.
+//! `linearizable`, checked during a run: observations become the operations of a history.
 //!
-//! A process is one life of a client. It calls an operation when its application acquires or
-//! releases a lock, and the operation returns when the client reports the result. The end of a
-//! lease is an operation of the servers. A client's report that its lock is lost is only a belief,
-//! and no operation; but if the client then releases the lock on its own, without a command of its
-//! application, the servers' release stands for the end of its lease. If the client acquires the lock
-//! again and the servers merely renew its lease, as with a Kubernetes `Lease`, its hold continues.
+//! A process is one incarnation of a client. It calls an operation when its application acquires or
+//! releases a lock, and the operation returns when the client reports the result. A lease expiry is
+//! an operation of the servers. A client's report of a lost lock is only a belief, not an
+//! operation. If the client then releases the lock without a command from its application, the
+//! servers' release counts as the lease expiry. If the client acquires the lock again and the
+//! servers merely renew its lease, as with a Kubernetes `Lease`, its hold continues.
 //!
-//! The monitor also watches the servers' account for changes that no process called for: a server
-//! that renews a lease after it has ended it, or that grants a lock once more to the owner that has
-//! it, if the lock is not reentrant.
+//! The monitor also checks server-side ownership for changes that no process requested: a server
+//! that renews an expired lease, or that grants a non-reentrant lock to its current owner again.
 //!
-//! An application may ask for a lock again while its client still owes it an answer that it no
-//! longer waits for. Then the outcome of the older operation is unknown, and the second answer is
-//! ignored.
+//! An application may request a lock again while an abandoned request is still outstanding. The
+//! outcome of the older operation is then unknown, and the second response is ignored.
 //!
 //! # Design
 //!

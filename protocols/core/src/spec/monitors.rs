@@ -97,15 +97,15 @@ macro_rules! monitors {
 with_guarantees!(monitors);
 
 impl Monitors {
-    /// Judges the run as a leader election. A standby may then wait for as long as there is a leader,
-    /// and `progress` is about time without a leader and needless loss of leadership.
+    /// Checks the run as a leader election. A standby may then wait for as long as there is a
+    /// leader, and `progress` is about time without a leader and needless loss of leadership.
     #[must_use]
     pub fn for_leader_election(mut self, elects_leaders: bool) -> Self {
         self.run.elects_leaders = elects_leaders;
         self
     }
 
-    /// Judges a run in which a partition never heals. `progress` then requires that some client is
+    /// Checks a run in which a partition never heals. `progress` then requires that some client is
     /// granted a lock within each bound, not that every client is.
     #[must_use]
     pub fn with_permanent_partition(mut self, stays_partitioned: bool) -> Self {

@@ -88,8 +88,7 @@ impl MutualExclusion {
 impl Watches for MutualExclusion {
     const ABOUT: About = About {
         name: "mutual-exclusion",
-        sentence: "two running clients that conflict never believe they hold a lock, or work under it, \
-             at the same time",
+        sentence: "no two running clients act as holders of the same lock at the same time",
         shared: "two clients conflict if their modes are incompatible or no permit is left",
         letter: 'M',
         heading: "mutual-\nexclu-\nsion",

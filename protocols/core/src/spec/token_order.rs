@@ -212,7 +212,7 @@ impl Monitor for TokenOrder {
     fn verdict(&self, _: Time, _: &RunState) -> Verdict {
         self.broken.verdict_unless(match self.grants {
             Grants::None => Some("no lock was granted"),
-            Grants::Bare => Some("its grants carry no token"),
+            Grants::Bare => Some("this lock issues no fencing tokens"),
             Grants::Tokens => Some("no lock was granted twice"),
             Grants::Ordered => None,
         })
@@ -354,7 +354,7 @@ mod tests {
         let bare = History::new().takes(1, 1, None).takes(2, 1, None);
         assert_eq!(
             bare.judge(TokenOrder::default()),
-            Verdict::not_exercised("its grants carry no token")
+            Verdict::not_exercised("this lock issues no fencing tokens")
         );
         let alone = History::new().takes(1, 1, 5).takes(2, 2, 5);
         assert!(is_idle(&alone.judge(TokenOrder::default())));

@@ -22,9 +22,9 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A [`System`] of some protocol, with the messages, timers and writes that its nodes have handed out.
+/// A type-erased [`System`], with the messages, timers and writes that its nodes have produced.
 ///
-/// A node is named by its id and, where it has timers, by its `slot`: its position in [`System::nodes`].
+/// A node is identified by its id and, for timers, by its `slot`: its index in [`System::nodes`].
 pub trait AnySystem: ServerView {
     /// See [`System::start`].
     fn start(&mut self, node: NodeId) -> Incarnation;
@@ -39,7 +39,8 @@ pub trait AnySystem: ServerView {
         pending: &mut PendingEffects,
     );
 
-    /// See [`Account::is_up_to_date`], which is asked after nearly every step of a server: here it needs one call.
+    /// See [`Account::is_up_to_date`]. It runs after nearly every server step, so it takes only one
+    /// virtual call.
     fn is_accounted_for(&self, account: &Account, locks: u32) -> bool;
 
     /// See [`System::write`].
@@ -89,7 +90,7 @@ pub trait AnySystem: ServerView {
     /// Compares two timers of a node by their values.
     fn compare_timers(&self, slot: usize, a: TimerHandle, b: TimerHandle) -> std::cmp::Ordering;
 
-    /// Drops the timers of a node that are not in use any more. Their handles may come to stand for others.
+    /// Drops a node's unused timers. Their handles may be reused.
     fn forget_timers(&mut self, slot: usize, is_used: &dyn Fn(TimerHandle) -> bool);
 
     /// Feeds a message to a hasher.
@@ -105,8 +106,8 @@ pub trait AnySystem: ServerView {
     fn kept(&self) -> usize;
 }
 
-/// A protocol, as far as it builds systems. Generic code is compiled in the crate that names its types, and with that
-/// crate's optimisation: see [`CompiledFamily`](crate::family::CompiledFamily).
+/// Builds systems for a protocol. Generic code is compiled in the crate that names its types, with
+/// that crate's optimisation level: see [`CompiledFamily`](crate::family::CompiledFamily).
 pub trait SystemBuilder: Send + Sync {
     /// Builds a system with all nodes down; see [`SystemConfig`].
     fn build(

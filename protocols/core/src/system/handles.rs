@@ -23,7 +23,7 @@ impl MessageHandle {
 pub struct TimerHandle(u32);
 
 impl TimerHandle {
-    /// Returns its position among the timers of its node: these count from 0, and are used again.
+    /// Returns its index among the timers of its node. Indices start at 0 and are reused.
     pub fn index(self) -> usize {
         self.0 as usize
     }

@@ -30,11 +30,11 @@ impl<P: Protocol> System<P> {
         }
     }
 
-    /// Puts another machine in the place of a node's.
+    /// Replaces the machine of a node.
     ///
     /// # Panics
     ///
-    /// If the machine is not one of this node's kind.
+    /// Panics if the machine belongs to another kind of node.
     pub fn put(&mut self, node: NodeId, part: NodeMachine<P>) {
         match (node, part) {
             (NodeId::Server(id), NodeMachine::Server(machine)) => {

@@ -60,8 +60,8 @@ impl<P: Protocol> Default for Scratch<P> {
 }
 
 impl<P: Protocol> ClientProcess<P> {
-    /// Creates the process of a client, with an application on top of it. `protocol` says
-    /// how it may ask for locks.
+    /// Creates a client process with its application. `protocol` determines how the application may
+    /// request locks.
     pub fn new(id: ClientId, client: P::Client, workload: Arc<Workload>, protocol: &P) -> Self {
         let application = Application::new(id, workload, protocol.takes_sets());
         let semantics @ Semantics { sharing, all_modes, converts, .. } = protocol.semantics();

@@ -114,7 +114,7 @@ impl fmt::Display for Percent {
 ///
 /// # Errors
 ///
-/// Those of the serializer.
+/// Fails if the serializer fails.
 pub fn serialize<S: Serializer>(field: &u32, to: S) -> Result<S::Ok, S::Error> {
     let percent = Percent::from_field(*field);
     if percent.is_whole() || !to.is_human_readable() {

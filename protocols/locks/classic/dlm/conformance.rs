@@ -1,4 +1,4 @@
-//! The text of nodes and messages in transcripts, and the flags with which the lock is tried.
+//! Transcript text for nodes and messages, and the settings that the conformance suite tests.
 
 use super::{Dlm, DlmBody, DlmClaim, DlmMessage, DlmNode, DlmResource, DlmWait, ReportedLock};
 use locklab_conformance::{Conformance, or_nothing};

@@ -1,4 +1,4 @@
-//! The models of the lock manager: two nodes that ask in all six modes, and one that dies and comes back.
+//! Model configurations: two nodes that request all six modes, one of which may crash and restart.
 
 use super::Dlm;
 use locklab_core::application::Workload;

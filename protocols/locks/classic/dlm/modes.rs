@@ -1,4 +1,5 @@
-//! The rules of conversions: what a mode covers, what it gives way to, and where a value block goes.
+//! Conversion rules: which modes include others, which mode a blocking lock converts to, and when
+//! the value block is transferred.
 
 use locklab_core::contract::Mode;
 

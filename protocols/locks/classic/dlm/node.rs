@@ -1,8 +1,8 @@
-//! A node: it asks for locks on behalf of its application, and is the master of some resources.
+//! A node: it requests locks for its application, and is the master of some resources.
 //!
-//! The part that asks stands here, the master in [`master`], who is one in [`directory`], deadlocks in
-//! [`deadlock`], and who is in the cluster in [`members`]. What a node says to itself takes the same way as what it says to others, but for
-//! the network.
+//! This module has the requesting side. See [`master`] for the granting side, [`directory`] for
+//! finding masters, [`deadlock`] for deadlock detection and [`members`] for membership. A node's
+//! messages to itself use the same code path as other messages, but bypass the network.
 
 mod deadlock;
 mod directory;

@@ -1,12 +1,12 @@
-//! A resource at its master: who has a lock on it in which mode, who converts, and who waits.
+//! A resource at its master: the granted locks, the conversion queue and the wait queue.
 //!
-//! The order is that of VMS, as Linux has it (`fs/dlm/lock.c`, `_can_be_granted`):
+//! The grant order is that of VMS, as implemented in Linux (`fs/dlm/lock.c`, `_can_be_granted`):
 //!
-//! - A conversion is granted at once if its mode goes with those of all others, and nobody converts
-//!   before it. Without [`quecvt`](super::Dlm::quecvt) it need not look at those who convert.
-//! - A new request is granted at once if so, and nobody converts or waits.
-//! - Who could not be granted stands in one of two lines. The first who converts is served before the
-//!   first who waits, and nobody else.
+//! - A conversion is granted immediately if its mode is compatible with all other granted locks and
+//!   no conversion is queued. Without [`quecvt`](super::Dlm::quecvt), it may overtake queued
+//!   conversions.
+//! - A new request is granted immediately if its mode is compatible and both queues are empty.
+//! - Otherwise it is queued. Only the head of a queue can be granted, and conversions go first.
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,4 @@
-//! The client: that of a ticket lock, which speaks to its own member and gets no token.
+//! The client: a ticket lock client that talks to one member and receives no token.
 
 use super::MemberMessage;
 use crate::ticket::TicketClient;

@@ -1,4 +1,4 @@
-//! The text of messages in transcripts.
+//! Transcript text for messages.
 
 use super::{ILock, MemberMessage};
 use locklab_conformance::{Conformance, or_nothing};

@@ -1,4 +1,5 @@
-//! A member: takes those that it hears of for the whole cluster, and keeps the locks if it is the oldest of them.
+//! A member: it treats the members that it can reach as the whole cluster, and stores the locks if
+//! it is the oldest.
 
 use super::{HEARTBEATS, ILock, MemberMessage};
 use crate::ticket::{TicketMessage, TicketRequest};

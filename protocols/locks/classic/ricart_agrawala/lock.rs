@@ -1,4 +1,4 @@
-//! The Ricart-Agrawala algorithm: a serverless lock in which each client asks all others for
+//! The Ricart-Agrawala algorithm: a peer-to-peer lock in which each client asks all others for
 //! permission.
 //!
 //! A client sends a request with its logical timestamp to every other client, and holds the lock
@@ -65,7 +65,7 @@ impl Family for Locks {
     type Protocol = RicartAgrawala;
 
     fn locks() -> Vec<ListedLock<RicartAgrawala>> {
-        let about = "serverless: a client needs permission from all peers, ordered by timestamp";
+        let about = "peer-to-peer: a client needs permission from all peers, ordered by timestamp";
         vec![ListedLock { about, usual: RicartAgrawala::default() }]
     }
 

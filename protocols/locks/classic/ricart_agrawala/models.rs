@@ -1,4 +1,4 @@
-//! The models of the lock: clients that contend, and one that dies and comes back.
+//! Model configurations: contending clients, one of which may crash and restart.
 
 use super::RicartAgrawala;
 use locklab_core::contract::Fencing;

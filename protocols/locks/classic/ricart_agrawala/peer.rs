@@ -1,4 +1,4 @@
-//! A client, which is a server to all others.
+//! A peer, which requests locks and responds to the requests of all other peers.
 
 use super::PeerMessage;
 use locklab_core::prelude::*;

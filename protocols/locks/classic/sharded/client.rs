@@ -1,4 +1,4 @@
-//! The client: that of a ticket lock, which learns where the slots are.
+//! The client: a ticket lock client that caches the location of each shard.
 
 use super::{ShardedLock, ShardedMessage, SlotId, SlotPlace};
 use crate::ticket::TicketClient;

@@ -1,4 +1,4 @@
-//! The messages between clients and servers, and between two servers about a slot.
+//! Messages between clients and servers, and between servers that migrate a shard.
 
 use crate::ticket::{Lines, TicketMessage};
 use locklab_core::prelude::*;

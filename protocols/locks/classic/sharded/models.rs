@@ -1,4 +1,4 @@
-//! The models of the lock: clients contend while the slot of their lock moves, and servers die meanwhile.
+//! Model configurations: clients contend while their lock's shard migrates and servers crash.
 
 use super::ShardedLock;
 use locklab_core::contract::{Fencing, Guarantee};

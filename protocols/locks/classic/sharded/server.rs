@@ -1,4 +1,4 @@
-//! The server: for each of its slots that of a ticket lock, and the moves of slots.
+//! The server: a ticket lock server for each of its shards, and shard migration.
 
 use super::{ShardedLock, ShardedMessage, SlotId, SlotMove, SlotPlace};
 use crate::ticket::{Line, Lines, REPEAT, TicketMessage, TicketServer};

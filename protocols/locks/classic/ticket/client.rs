@@ -1,4 +1,4 @@
-//! The client: asks until it is served, and gives back until that is acknowledged.
+//! The client: it retries an acquire until it is granted, and a release until it is acknowledged.
 
 use super::{TicketMessage, TicketRequest};
 use locklab_core::prelude::*;

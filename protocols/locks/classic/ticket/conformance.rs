@@ -1,4 +1,4 @@
-//! The text of messages in transcripts.
+//! Transcript text for messages.
 
 use super::{TicketLock, TicketMessage, TicketRequest};
 use locklab_conformance::Conformance;

@@ -1,4 +1,4 @@
-//! The models of the lock: clients stand in line and repeat their requests, and the server dies meanwhile.
+//! Model configurations: clients queue and retry their requests while the server crashes.
 
 use super::TicketLock;
 use locklab_core::contract::Fencing;

@@ -1,4 +1,4 @@
-//! The server: a line for each lock, on disk before anybody hears of it.
+//! The server: a queue for each lock, persisted before any response is sent.
 
 use super::{TicketMessage, TicketRequest};
 use locklab_core::contract::{AGED, AGED_LOCKS};

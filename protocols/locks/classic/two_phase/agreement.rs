@@ -1,13 +1,13 @@
-//! The invariants that `agreement` means for this family, checked after every step of a server.
+//! The `agreement` invariants of two-phase commit, checked after every server step.
 //!
 //! - No two participants decide differently, and a decision never changes.
 //! - A coordinator commits only attempts that every participant has prepared.
-//! - No participant that voted yes aborts on its own, not even by forgetting.
-//! - No lock of an attempt in doubt is granted to another one.
+//! - A participant that voted yes never aborts unilaterally or forgets its vote.
+//! - A lock of an in-doubt attempt is never granted to another attempt.
 //!
-//! A step is checked before its writes are on disk, and a crash may undo it. So the state of a
-//! server counts only once the server has taken another step in the same life: by then its earlier
-//! effects have happened.
+//! A step is checked before its writes are durable, and a crash may undo it. A server's state
+//! therefore counts only after the same incarnation has taken another step, by which time its
+//! earlier effects have been applied.
 
 #[cfg(test)]
 mod tests;

@@ -1,10 +1,9 @@
-//! The client: asks a coordinator for a set of locks, and renews and releases what it holds.
+//! The client: it requests a lock set from a coordinator, and renews and releases its locks.
 //!
-//! A *claim* is the state of a client for one set, from `Acquire` to the answer. Each retry is a
-//! new request, which is repeated unchanged until it is answered, and keeps the age of the first
-//! one. Locks that a request may have got after it was given up are released. A *holding* is one
-//! lock that the client has; each is renewed and released on its own, at the participants that
-//! guard it.
+//! A *claim* is the client's state for one set, from `Acquire` to the response. Each retry is a new
+//! request that keeps the age of the first, and is retransmitted unchanged until it gets a
+//! response. The client releases any locks that an abandoned request may have acquired. A *holding*
+//! is one held lock. Each is renewed and released separately, at the participants that guard it.
 
 mod holdings;
 #[cfg(test)]

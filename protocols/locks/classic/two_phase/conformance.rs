@@ -1,4 +1,4 @@
-//! The text of nodes in transcripts, and the settings with which the locks are tried.
+//! Transcript text for nodes, and the settings that the conformance suite tests.
 
 use super::participant::Record;
 use super::{ConflictPolicy, Placement, TwoPhase, TwoPhaseServer, TwoPhaseSettings};

@@ -1,9 +1,9 @@
-//! The coordinator: asks for votes, decides, and tells all participants of the decision.
+//! The coordinator: it collects votes, decides, and notifies all participants.
 //!
-//! An attempt is *voting* until every participant has voted yes, or one has voted no, or the
-//! coordinator times out. Then it is *decided*: a commit is forced to the log before any other node
-//! is told, an abort is only sent (presumed abort). A commit is repeated until all participants
-//! have acknowledged it, and then forgotten; the attempt has *ended*.
+//! An attempt is *voting* until every participant has voted yes, one has voted no, or the
+//! coordinator times out. It is then *decided*. A commit is forced to the log before any other node
+//! is notified, and an abort is only sent (presumed abort). A commit is retransmitted until all
+//! participants have acknowledged it. It is then forgotten, and the attempt has *ended*.
 
 mod requests;
 

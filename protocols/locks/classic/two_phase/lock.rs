@@ -1,69 +1,65 @@
-//! Two-phase commit: a lock is taken on every node that guards it, or on none.
+//! Two-phase commit: a lock is acquired on every node that guards it, or on none.
 //!
-//! Gray ("Notes on data base operating systems", 1978) gave the protocol; the variant here is
-//! *presumed abort* (Mohan, Lindsay, Obermarck, "Transaction management in the R* distributed
-//! database management system", 1986). The policies for conflicts are from Rosenkrantz, Stearns and
-//! Lewis ("System level concurrency control for distributed database systems", 1978). The reason
-//! why it blocks, and the termination protocol of the participants, are from Skeen ("Nonblocking
-//! commit protocols", 1981).
+//! The protocol is from Gray ("Notes on data base operating systems", 1978), in its *presumed
+//! abort* variant (Mohan, Lindsay, Obermarck, "Transaction management in the R* distributed
+//! database management system", 1986). The conflict policies are from Rosenkrantz, Stearns and
+//! Lewis ("System level concurrency control for distributed database systems", 1978). The analysis
+//! of blocking and the termination protocol are from Skeen ("Nonblocking commit protocols", 1981).
 //!
 //! # The two phases
 //!
-//! Server 1 is the [coordinator], the others are [participants](participant); with more than one
-//! coordinator, the first servers are. A [client] asks a coordinator for a *set* of locks, and the
-//! coordinator begins an *attempt*, with an id that no other attempt ever has.
+//! The first server is the [coordinator] (or the first few are), and the others are
+//! [participants](participant). A [client] requests a *set* of locks from a coordinator, which
+//! starts an *attempt* with a globally unique id.
 //!
-//! 1. *Voting.* The coordinator sends Prepare to every participant that guards a lock of the set.
-//!    A participant whose locks are free writes down that it has prepared, and votes yes, with a
-//!    fencing token for each lock that is larger than any it ever voted. Otherwise it votes no, or
-//!    lets the attempt wait (see [`ConflictPolicy`]).
-//! 2. *Decision.* If all voted yes, the coordinator forces the commit to its log, repeats it to the
-//!    participants until all have acknowledged, and only then forgets it. The token of a lock is
-//!    the largest that was voted for it. If one participant votes no, or its vote is missing, the
-//!    coordinator sends Abort, and writes nothing.
+//! *Voting.* The coordinator sends Prepare to every participant that guards a lock in the set. If
+//! its locks are free, a participant persists that it has prepared and votes yes, with a fencing
+//! token for each lock that is larger than any in its earlier votes. Otherwise it votes no or
+//! queues the attempt (see [`ConflictPolicy`]).
 //!
-//! An attempt that is not in the log was aborted: a coordinator that restarts knows all commits
-//! that a participant can still ask for, and answers every other inquiry with Abort. A participant
-//! that has not voted may abort alone. One that has voted yes may not: it is *in doubt*, keeps its
-//! locks over restarts, and asks the coordinator, then the other participants ([termination
-//! protocol][term]).
+//! *Decision.* If all voted yes, the coordinator forces the commit to its log, retransmits it until
+//! all participants have acknowledged it, and only then forgets it. A lock's token is the largest
+//! in the votes. If a vote is no or missing, the coordinator sends Abort and writes nothing.
 //!
-//! [term]: participant
+//! An attempt that is not in the log was aborted: a restarted coordinator knows every commit that a
+//! participant can still query, and answers any other query with Abort. A participant that has not
+//! voted may abort unilaterally. One that has voted yes is *in doubt*: it keeps its locks across
+//! restarts, and queries the coordinator and then the other participants (the
+//! [termination protocol](participant)).
 //!
-//! # What it promises
+//! # Promises
 //!
-//! No two participants decide differently, no decision changes, no lock that is in doubt is given
-//! to another client, and tokens grow through aborts and restarts. All this holds on disks that
-//! keep synced writes, under any network, clock or crash.
+//! No two participants decide differently, no decision changes, no in-doubt lock is granted to
+//! another client, and tokens increase across aborts and restarts. This holds under any network
+//! fault, clock error or crash, provided that disks keep synced writes.
 //!
-//! A committed lock carries a *lease*, which its owner renews at the participants. With a lease,
-//! the locks of a dead owner come free, and the belief of a holder is as good as clocks and pauses
-//! allow. Without one ([`TwoPhaseSettings::lease`] is `None`), a holder is never wrong, but a dead owner
-//! keeps its locks for ever: then there is no promise of progress.
+//! A committed lock has a *lease*, which its owner renews at the participants. A crashed owner's
+//! locks are then freed, but mutual exclusion depends on clocks and pauses. Without a lease
+//! ([`TwoPhaseSettings::lease`] is `None`), mutual exclusion always holds, but a crashed owner
+//! keeps its locks forever, so progress is not promised.
 //!
 //! # Known flaws
 //!
-//! - It *blocks*. If the coordinator is gone after all participants voted yes, none of them may
-//!   ever free its locks. No lease helps, because nothing was granted.
-//! - A lock can be taken only while all its guards are up: each further replica makes it less
-//!   available.
-//! - A coordinator that is down grants nothing; a second one ([`TwoPhaseSettings::coordinators`]) goes on
-//!   with the locks that are not in doubt.
-//! - If attempts wait in line, one of a dead coordinator still prepares when its turn comes, and
-//!   then blocks the lock.
-//! - A policy orders attempts, and an attempt is one set. Clients that take their locks one by one,
-//!   each in its own order, can still wait for each other in a circle, because a client that is
-//!   refused keeps the locks that it already has. A set, or one order for all, avoids that.
-//! - Deciding alone after a while (a *heuristic* decision) would avoid the blocking, but break the
-//!   agreement; it is not done here.
+//! - It *blocks*. If the coordinator fails permanently after all participants voted yes, they can
+//!   never free their locks. A lease does not help, because nothing was granted.
+//! - A lock can be acquired only while all its guards are up, so each replica reduces availability.
+//! - A coordinator that is down grants nothing. A second one ([`TwoPhaseSettings::coordinators`])
+//!   can still grant the locks that are not in doubt.
+//! - A queued attempt of a crashed coordinator still prepares when it reaches the head of the
+//!   queue, and then blocks the lock.
+//! - A policy orders attempts, and an attempt is one set. Clients that acquire locks one by one in
+//!   different orders can still deadlock, because a denied client keeps its other locks. Lock sets
+//!   or a global order avoid that.
+//! - A *heuristic* decision after a timeout would avoid blocking but violate agreement, and is not
+//!   implemented.
 //!
-//! | protocol | policy for conflicts |
+//! | Lock | Conflict policy |
 //! | --- | --- |
-//! | `two-phase` | refused at once; the client retries after a random time |
-//! | `two-phase-wait-die` | the older waits, the younger dies |
-//! | `two-phase-wound-wait` | the older wounds, the younger waits |
-//! | `two-phase-wait` | all wait until a timeout; participants are asked in a fixed order |
-//! | `two-phase-bare` | all wait, in no order and without any timeout: it deadlocks and it blocks |
+//! | `two-phase` | denied immediately; the client retries after a random delay |
+//! | `two-phase-wait-die` | an older attempt waits, and a younger one dies |
+//! | `two-phase-wound-wait` | an older attempt wounds, and a younger one waits |
+//! | `two-phase-wait` | all wait, with a timeout; participants are contacted in a fixed order |
+//! | `two-phase-bare` | all wait, with no ordering or timeout; it can deadlock and block |
 
 pub mod client;
 pub mod coordinator;

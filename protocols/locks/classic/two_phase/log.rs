@@ -1,9 +1,8 @@
-//! The log that a coordinator keeps on disk: the commits that some participant has not
-//! acknowledged.
+//! The coordinator's durable log: the commits that some participant has not acknowledged.
 //!
-//! Presumed abort (Mohan, Lindsay, Obermarck 1986): an attempt that is not in the log was aborted,
-//! or it is over. So an abort costs no write, and a commit is forgotten when no participant can ask
-//! for it any more.
+//! With presumed abort (Mohan, Lindsay, Obermarck 1986), an attempt that is not in the log was
+//! aborted or has ended. An abort therefore needs no write, and a commit is forgotten once no
+//! participant can query it.
 
 use super::message::{AttemptId, Tokens, TwoPhaseRequest};
 use locklab_core::contract::Disk;

@@ -1,10 +1,10 @@
-//! A participant: prepares, votes, and carries out the decision.
+//! A participant: it prepares, votes, and applies the decision.
 //!
-//! An attempt *waits* here until its locks are free, if the policy lets it; until then the
-//! participant has not voted and may abort alone. Then it has *prepared*: that is on disk before
-//! the vote is sent, and a restart takes the locks again. Until the participant hears the decision,
-//! it is *in doubt* and gives the locks to no other client, whatever happens. A lock of a
-//! *committed* attempt belongs to the owner until it is released or its lease ends.
+//! If the policy allows, an attempt *waits* until its locks are free. Until then the participant
+//! has not voted and may abort unilaterally. It then *prepares*: this is durable before the vote is
+//! sent, and survives a restart. Until the participant receives the decision, it is *in doubt* and
+//! never grants the locks to another client. A lock of a *committed* attempt belongs to its owner
+//! until it is released or its lease expires.
 
 mod leases;
 mod queue;

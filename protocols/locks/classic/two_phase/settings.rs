@@ -24,34 +24,34 @@ const CONTENDERS: (u32, u32) = (3, 5);
 /// The time that a message may take if several clients stand in line.
 const SWIFT: Duration = Duration::from_millis(30);
 
-/// The policy of a participant for an attempt that wants a lock that another one has.
+/// What a participant does when an attempt requests a lock that another attempt holds.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
 pub enum ConflictPolicy {
-    /// It votes no at once; the client retries after a random time.
+    /// It votes no immediately; the client retries after a random delay.
     #[default]
     Refuse,
     /// An older attempt waits for a younger one; a younger one dies (the participant votes no), and
     /// is retried with the same age (Rosenkrantz, Stearns, Lewis 1978).
     WaitDie,
-    /// An older attempt wounds a younger one that has prepared but is not decided; a younger one
-    /// waits for an older one (the same paper). What is decided cannot be wounded.
+    /// An older attempt wounds a younger one that is prepared but undecided; a younger one waits
+    /// for an older one (the same paper). A decided attempt cannot be wounded.
     WoundWait,
-    /// The attempt waits in line, until a timeout. Participants are asked one after the other, in
-    /// the order of their numbers. This is the same for every attempt, so there are no deadlocks.
+    /// The attempt is queued, with a timeout. The coordinator contacts participants one at a time,
+    /// in a global order, which prevents deadlock.
     Wait,
-    /// The attempt waits in line, without any order and without any timeout, to show the deadlocks.
+    /// The attempt is queued with no ordering and no timeout. This demonstrates deadlock.
     Bare,
 }
 
 /// The placement of locks on participants.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub enum Placement {
-    /// All participants guard every lock: one lock, replicated.
+    /// Every lock is replicated on all participants.
     #[default]
     Everywhere,
-    /// One participant guards each lock, in turn: many locks, spread.
+    /// Each lock is assigned to one participant, round-robin.
     Spread,
 }
 
@@ -149,12 +149,12 @@ mod spread {
 }
 
 impl ConflictPolicy {
-    /// Returns true if nodes give up after a while.
+    /// Returns true if waits have timeouts.
     pub fn has_timeouts(self) -> bool {
         self != Self::Bare
     }
 
-    /// Returns true if participants are asked one after the other.
+    /// Returns true if participants are contacted one at a time.
     pub fn in_order(self) -> bool {
         self == Self::Wait
     }
@@ -171,8 +171,8 @@ impl TwoPhaseSettings {
         server.index() < self.coordinators
     }
 
-    /// Returns the coordinator that a request goes to. A copy goes where the request went, and a
-    /// new request to the next coordinator.
+    /// Returns the coordinator for a request. A retransmission goes to the same coordinator, and a
+    /// new request to the next.
     pub fn coordinator_of(&self, request: TwoPhaseRequest) -> ServerId {
         let turn = request.owner.client.index() + request.number as usize;
         ServerId::at(turn.saturating_sub(1) % self.coordinators)
@@ -201,7 +201,7 @@ impl TwoPhaseSettings {
         locks.iter().flat_map(|lock| self.guards(*lock)).collect()
     }
 
-    /// Returns the time that the coordinator waits for votes; `None` for ever.
+    /// Returns how long the coordinator waits for votes; `None` if there is no timeout.
     pub fn patience(&self) -> Option<Duration> {
         match self.conflict {
             ConflictPolicy::Refuse => Some(self.vote_timeout),
@@ -212,21 +212,21 @@ impl TwoPhaseSettings {
         }
     }
 
-    /// Returns the time for which a client relies on a lease, by its own monotonic clock, from the
-    /// moment at which it sent the request: `lease - lease * drift_percent % - 2 ms`.
+    /// Returns how long a client relies on a lease, on its monotonic clock, from when it sent the
+    /// request: `lease - lease * drift_percent % - 2 ms`.
     pub fn validity(&self) -> Option<Duration> {
         let usable = |lease| percent(lease, 100_u32.saturating_sub(self.drift_percent), 100);
         self.lease.map(|lease| usable(lease).saturating_sub(ROUNDING))
     }
 
-    /// Returns the true time between the end of the validity and the end of the lease if the
-    /// holder's clock is slow and a participant's is fast by `rate` percent; `None` if the lease
-    /// may end first.
+    /// Returns the real time between the end of the validity and the lease expiry, if the holder's
+    /// clock is slow and a participant's is fast by `rate` percent; `None` if the lease may expire
+    /// first.
     pub fn slack(&self, rate: u32) -> Option<Duration> {
         self.margin()?.slack(rate)
     }
 
-    /// Returns the largest error of clock rates, in percent, that the margin covers.
+    /// Returns the largest clock drift, in percent, that the margin covers.
     pub fn rate_bound(&self) -> u32 {
         self.margin().map_or(0, Margin::rate_bound)
     }

@@ -8,8 +8,8 @@
 //! | log matching | an index and a term identify the log up to there
 //! | leader completeness | a leader has all that was committed up to its term; no other can win
 //! | state-machine safety | at each index one entry is committed, and one table follows from it
-//! | monotonic | terms never decrease, nor does the commit index within a life
-//! | reads | an answer reflects everything that was committed when the question came
+//! | monotonic | terms never decrease, nor does the commit index within an incarnation
+//! | reads | a response reflects everything that was committed when the query arrived
 
 #[cfg(test)]
 mod tests;

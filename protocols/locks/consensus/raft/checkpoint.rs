@@ -1,8 +1,9 @@
-//! Checkpoints of leases (etcd-io/etcd, `server/lease/lessor.go`).
+//! Lease checkpoints (etcd-io/etcd, `server/lease/lessor.go`).
 //!
-//! A new leader does not know how old a session is. Without checkpoints it gives each its full time again, and the lock of
-//! a dead owner never comes free while leaders change more often than a lease ends. With them the log says how much is used
-//! up. An interval is counted from when the renewal or the last checkpoint was applied, so no time counts twice.
+//! A new leader does not know the age of a session. Without checkpoints it resets each to its full
+//! TTL, so a crashed owner's lock is never freed while leaders change more often than leases
+//! expire. With checkpoints, the log records how much of a lease has elapsed. Each interval is
+//! measured from when the renewal or the last checkpoint was applied, so no time is counted twice.
 
 use super::lock_table::{Consequence, LeaseCheckpoint, Operation, SessionId};
 use super::log::Proposal;

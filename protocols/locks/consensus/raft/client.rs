@@ -1,11 +1,10 @@
-//! The client: finds the leader, keeps a session, and acquires and releases locks in it.
+//! The client: it finds the leader, maintains a session, and acquires and releases locks in it.
 //!
-//! It asks one server, follows redirections, and tries the next server if there is no answer. A
-//! repeated request keeps its sequence number, so that it takes effect once. The reference client relies on
-//! its session by its own clock only, from when it *sent* the newest renewal that was answered:
-//! whatever a server counts begins later, so the client is the first to know that its time is over.
-//! Then it gives up the whole session, locks and requests with it, reports that once to its
-//! application, and begins with another session.
+//! It contacts one server, follows redirects, and tries the next server after a timeout. A retried
+//! request keeps its sequence number, so it takes effect once. The reference client measures its
+//! session on its own clock, from when it *sent* the latest acknowledged renewal. The servers start
+//! counting later, so the client is the first to notice expiry. It then abandons the session with
+//! all its locks and requests, notifies its application once, and opens a new session.
 
 mod confirm;
 mod connection;

@@ -1,4 +1,4 @@
-//! The text of nodes in transcripts, and the settings with which the lock is tested.
+//! Transcript text for nodes, and the settings that the conformance suite tests.
 
 use super::log::{Index, Log, LogEntry, Proposal, Term};
 use super::message::{Query, RaftMessage};

@@ -1,7 +1,7 @@
-//! Tokens that each lock counts by itself: ZooKeeper's sequence numbers, and Consul's `LockIndex`.
+//! Per-lock token counters: ZooKeeper's sequence numbers, and Consul's `LockIndex`.
 //!
-//! They look as good as an index of the log, and are until the key or the parent node that keeps the count is deleted.
-//! Then they begin anew, and a storage that has seen larger ones refuses the rightful owner.
+//! They work like a log index until the key or parent node that stores the counter is deleted. They
+//! then restart, and a storage that has seen larger tokens rejects the legitimate owner.
 
 use super::lock_table::{Consequence, Operation, RaftRequest};
 use super::log::Proposal;

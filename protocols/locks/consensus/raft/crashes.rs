@@ -1,5 +1,5 @@
-//! The lock service on a replicated log, with elections, a transfer, changes of the configuration
-//! and snapshots in the calm run.
+//! Crash tests of the lock service, in a run with elections, leadership transfer, membership
+//! changes and snapshots.
 
 use super::host::{CrashAt, Host, Hosted};
 use locklab_protocols::contract::Span;

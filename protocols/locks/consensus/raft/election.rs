@@ -1,6 +1,6 @@
 //! Leader election (section 5.2), with pre-votes (dissertation, section 9.6), votes that are
-//! withheld while there is a leader (section 4.2.3), and leaders that step down when they hear from
-//! no majority (section 6.2).
+//! withheld while there is a leader (section 4.2.3), and leaders that step down when they cannot
+//! reach a majority (section 6.2).
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,4 @@
-//! The index of an entry: the log counts by it, and the lock table names sessions and tokens after it.
+//! Log indices, which also serve as session ids and tokens.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

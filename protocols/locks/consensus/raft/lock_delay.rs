@@ -1,9 +1,9 @@
-//! The lock delay: a lock whose owner lost its session is kept from everybody for a while.
+//! The lock delay: after its owner loses its session, a lock cannot be acquired for some time.
 //!
-//! The owner may not have heard yet that its session is over, and what it has sent may still be on its way. Each
-//! server counts the delay by its own clock from when it applied the end of the session, so the log knows nothing of
-//! it, and only the leader asks: before it puts a request into the log. A request that is there already when the
-//! session ends has the lock at once.
+//! The owner may not know yet that its session has expired, and its messages may still be in
+//! flight. Each server measures the delay on its own clock, from when it applied the expiry, so the
+//! delay is not in the log. Only the leader checks it, before appending a request. A request that
+//! is already in the log when the session ends gets the lock immediately.
 
 use super::lock_table::{Consequence, Operation, RaftRequest};
 use super::server::{Outbox, RaftServer, RaftTimer};

@@ -1,23 +1,21 @@
 //! The lock table: the state machine that the log replicates.
 //!
-//! It has no clock. The state of a lock follows from the entries of the log and from nothing else,
-//! so that servers that have applied the same entries have the same table, to the bit. A lease ends
-//! because an entry says so.
+//! It has no clock. Its state depends only on the log, so servers that have applied the same
+//! entries have identical tables. A lease expiry is a log entry too.
 //!
-//! A lock belongs to a *session* of a client (dissertation, section 6.3). The session's id is the
-//! index of the entry that opened it, so it never comes back once it has ended: a command of a
-//! session that is not there fails. Each command has a sequence number in its session and takes
-//! effect once, however often it is in the log; its answer is remembered until the client says that
-//! it has received it.
+//! A lock belongs to a client's *session* (dissertation, section 6.3). The session id is the index
+//! of the entry that opened it, so it is never reused, and a command for an unknown session fails.
+//! Each command has a sequence number in its session and takes effect once, however often it
+//! appears in the log. Its response is cached until the client acknowledges it.
 //!
-//! A request that cannot have its locks at once waits. Each lock has one queue. A request for
-//! several locks stands in all of their queues from the same entry on, and it is granted whole when
-//! it is first in each of them and all its locks are free: first come, first served, and no cycles
-//! among waiters. The token of a grant is the index of the entry that grants: the request itself,
-//! or the release, cancellation or end of a session that made room for it.
+//! A request that cannot be granted immediately waits in the lock's FIFO queue. A request for
+//! several locks joins all their queues in the same entry, and is granted atomically when it heads
+//! each queue and all its locks are free, so waiters cannot form a cycle. The token is the index of
+//! the entry that causes the grant: the request itself, a release, a cancellation or the end of a
+//! session.
 //!
-//! A lock that is asked for to read has room for several sessions. It has the same one queue, so
-//! that who comes after a writer that waits waits too.
+//! Several sessions can hold a lock in read mode. Readers and writers share the queue, so a reader
+//! never overtakes a waiting writer.
 
 mod checkpoints;
 mod command;

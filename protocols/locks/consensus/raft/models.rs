@@ -1,13 +1,12 @@
-//! The replicated log: three servers that elect leaders, take entries and forget nothing.
+//! Model configurations of the replicated log, with three servers.
 //!
-//! Its own state is small and its history endless: terms, entries, broadcasts and messages that
-//! come too late. A search stays finite because it limits how far servers go ([`RaftSize`]), and it
-//! begins where something is at stake: once a first leader leads and the clients have their
-//! sessions, or where figure 8 of the paper begins.
+//! Terms, entries, broadcasts and late messages are unbounded, so a search limits each server's
+//! progress ([`RaftSize`]). It starts in an interesting state: after the first leader is elected
+//! and the clients have sessions, or at the start of figure 8 of the paper.
 //!
-//! The network may lose and delay any message. A link from one node to another has room for one
-//! message: the next one pushes it out, as if it had been lost. So a message never overtakes an
-//! earlier one of the same link, and everything else may happen.
+//! The network may lose or delay any message. Each link holds one message, and the next one
+//! displaces it as if it were lost. Messages on one link are therefore never reordered, but
+//! everything else may happen.
 
 mod elections;
 mod extensions;

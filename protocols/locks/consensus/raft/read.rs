@@ -1,10 +1,9 @@
-//! Reads: the holder of a lock, without an entry in the log (section 8; `ReadIndex` in the
-//! dissertation, section 6.4).
+//! Reads of a lock's holder without a log entry (section 8; `ReadIndex` in the dissertation,
+//! section 6.4).
 //!
-//! A leader answers from its own table, and must be sure of two things: that it knows everything
-//! that was committed before the question came, which it does once an entry of its own term is
-//! committed; and that it was still the leader when the question came, which a majority confirms by
-//! answering a broadcast that was sent after that.
+//! A leader responds from its own table after establishing two facts. It knows everything that was
+//! committed before the query arrived, once an entry of its own term is committed. It was still the
+//! leader when the query arrived, once a majority has acknowledged a later broadcast.
 
 use super::message::{Holder, Query, RaftMessage};
 use super::server::{Outbox, RaftServer};

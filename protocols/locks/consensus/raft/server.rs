@@ -1,9 +1,8 @@
-//! A server: what it consists of, its timers, and the effects of its steps.
+//! A server: its state, its timers, and the effects of its steps.
 //!
-//! The rules are those of figure 2 of the paper; each concern has a file of its own. The effects of
-//! a step have one order: first the events of the entries that are now applied, then the writes
-//! with one sync, and only then timers and messages, so that nothing is said that rests on what a
-//! power failure can still take back.
+//! It follows figure 2 of the paper, with one file per concern. A step's effects have a fixed
+//! order: the events of newly applied entries, then the writes with one sync, and only then timers
+//! and messages. No message therefore depends on a write that a power failure could undo.
 
 use super::disk::{RaftChange, RaftDisk};
 use super::lock_table::{LeaseCheckpoint, LockTable, SessionId};

@@ -1,12 +1,12 @@
-//! The lock services that people run on a replicated log, and what sets them apart.
+//! The session rules that distinguish lock services on a replicated log.
 //!
-//! etcd, ZooKeeper and Consul give a lock to a session, put every decision about it into a replicated log, and
-//! let their leader's clock end sessions that are not renewed: all that is the same here for all of them. To
-//! whoever uses a lock they differ in when a session ends, in how long its holder believes in it, and in who
-//! comes next. These rules say it; each stands in the folder of its lock, with its sources.
+//! etcd, ZooKeeper and Consul all grant a lock to a session, record every decision in a replicated
+//! log, and expire sessions on the leader's clock. That code is shared. They differ in when a
+//! session expires, how long a holder relies on it, and which waiter is next. Each product defines
+//! these rules in its own directory, with their sources.
 //!
-//! One thing is the same here for all and is not the same there. A renewal is an entry in the log, and in these
-//! services it touches the leader's clock alone: it costs less there.
+//! One simplification applies to all: a renewal is a log entry here, whereas the real services only
+//! reset a timer on the leader, which is cheaper.
 
 use crate::{consul, etcd, hazelcast, raft, zookeeper};
 use locklab_core::contract::{Clock, Sharing};

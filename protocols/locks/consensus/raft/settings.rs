@@ -127,8 +127,8 @@ pub struct RaftSettings {
     /// Whether all renewals go through one server until it returns an error or its process dies.
     /// If that server is paused, cut off or loses power, the session expires.
     pub pins_renewals: bool,
-    /// How long a connection listener takes to tell the holder of a loss. With any delay, a holder
-    /// whose work was due during a pause writes before it is told.
+    /// How long a connection listener takes to notify the holder of a loss. With any delay, a holder
+    /// whose work was due during a pause writes before it is notified.
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "1s", "read_by" = "clients"))]
     pub listener_delay: Duration,
@@ -186,9 +186,9 @@ impl RaftSettings {
         self.abandons_after().is_none() && self.reconnect_backoff.is_none() && !self.pins_renewals
     }
 
-    /// Returns the time for which a client relies on its session, by its own monotonic clock. The reference
-    /// counts it from the moment at which it *sent* the renewal: `lease - lease * drift_percent %`. Others have
-    /// [rules](Belief) of their own.
+    /// Returns how long a client relies on its session, on its monotonic clock. The reference
+    /// client measures from when it *sent* the renewal: `lease - lease * drift_percent %`. Other
+    /// clients have [their own rules](Belief).
     pub fn validity(&self) -> Duration {
         let used = match self.belief() {
             Belief::SinceSent => 100_u32.saturating_sub(self.drift_percent),
@@ -198,7 +198,7 @@ impl RaftSettings {
         percent(self.lease, used, 100)
     }
 
-    /// Returns the time that the leader gives a session after each renewal, by its own clock.
+    /// Returns the session lifetime after each renewal, on the leader's clock.
     pub fn session_time(&self) -> Span {
         let rules = self.service.rules();
         let shortest = self.lease * rules.leases;
@@ -226,20 +226,19 @@ impl RaftSettings {
         (self.election_timeout..=self.election_timeout * 2).into()
     }
 
-    /// Returns the longest sync with which the log keeps up with the clients. A follower writes
-    /// [`append_limit`](Self::append_limit) entries with each sync.
+    /// Returns the longest sync time at which the log keeps up with the clients. A follower writes
+    /// [`append_limit`](Self::append_limit) entries per sync.
     ///
-    /// - A hundred entries must get through in the time of a lease (ten for each of ten clients).
-    ///   Where disks are slower, the log falls behind by more than a lease, sessions are over when
-    ///   they are opened, clients open new ones, and what they ask for keeps the log behind.
-    /// - A command and a renewal of each of ten clients must get through in half of a request
-    ///   timeout. Where disks are slower, each asks again before it is answered, and the log takes
-    ///   every request twice.
-    /// - A vote or a heartbeat must not wait for most of an election.
-    /// - A session must be opened and used in half of its lease. Each of the two waits for four syncs: the leader's
-    ///   and a follower's, and those that were under way there.
+    /// - A hundred entries (ten for each of ten clients) must commit within one lease. Otherwise
+    ///   the log lags by more than a lease, sessions expire as they open, and the clients' new
+    ///   sessions keep it behind.
+    /// - A command and a renewal from each of ten clients must commit within half a request
+    ///   timeout. Otherwise every client retries before it gets a response, which doubles the load.
+    /// - A vote or a heartbeat must not wait for most of an election timeout.
+    /// - A session must be opened and used within half its lease. Each of the two steps waits for
+    ///   four syncs: the leader's, a follower's, and one in progress on each.
     ///
-    /// All this is for three renewals in a lease; where there are more, the log has as much more to take.
+    /// These limits assume three renewals per lease, and shrink in proportion if there are more.
     pub fn slowest_sync(&self) -> Duration {
         let batch = u32::try_from(self.append_limit).unwrap_or(u32::MAX).min(ENTRIES);
         let in_a_lease = self.lease * batch / ENTRIES;
@@ -249,24 +248,24 @@ impl RaftSettings {
         in_a_lease.min(in_a_request).min(in_time) / renewals
     }
 
-    /// Returns true if a lease is long enough to be kept through a change of leader: in half of it,
-    /// servers that hear from no leader give up the last one, campaign, and campaign once more
-    /// after a split vote. (etcd makes no lease shorter than one and a half times the election
-    /// timeout.) So must be what is left of the validity when the renewal is sent.
+    /// Returns true if a lease can survive a leader change. Within half a lease, servers must be
+    /// able to time out on the old leader, campaign, and campaign again after a split vote. (etcd's
+    /// minimum lease is one and a half election timeouts.) The validity that remains when a renewal
+    /// is sent must also be that long.
     pub fn outlives_elections(&self) -> bool {
         let left = self.validity().saturating_sub(self.renew_every());
         self.lease / 2 >= self.election_timeout * 4 && left >= self.election_timeout * 3
     }
 
-    /// Returns the true time between the end of the validity and the end of the lease if the
-    /// holder's clock is slow and the leader's is fast by `rate` percent; `None` if the lease may
-    /// end first.
+    /// Returns the real time between the end of the validity and the lease expiry, if the holder's
+    /// clock is slow and the leader's is fast by `rate` percent; `None` if the lease may expire
+    /// first.
     pub fn slack(&self, rate: u32) -> Option<Duration> {
         self.margin().slack(rate)
     }
 
-    /// Returns the largest error of clock rates, in percent, that the margin covers: 11 for the
-    /// default of 20 percent of drift.
+    /// Returns the largest clock drift, in percent, that the margin covers: 11 for the default
+    /// `drift_percent` of 20.
     pub fn rate_bound(&self) -> u32 {
         self.margin().rate_bound()
     }

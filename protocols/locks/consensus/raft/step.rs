@@ -1,4 +1,4 @@
-//! A step of a server: each input goes to the rule of figure 2 that is about it.
+//! A server step: dispatches each input to its rule in figure 2.
 
 use super::disk::RaftDisk;
 use super::message::RaftMessage;

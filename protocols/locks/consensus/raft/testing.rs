@@ -1,4 +1,4 @@
-//! One server out of three, for tests that play the others.
+//! One of three servers, for tests that script the other two.
 
 use super::log::Term;
 use super::message::{RaftMessage, Vote};

@@ -1,4 +1,4 @@
-//! The client: one connection, on which it executes one statement after the other.
+//! The client: one connection, which executes one statement at a time.
 
 use super::{
     ConnectionId, ConnectionRequest, DatabaseLock, DatabaseMessage, Statement, StatementResult,

@@ -1,4 +1,4 @@
-//! The disk of a server: the counters of the locks, and its role in a pair.
+//! A server's disk: the token counters, and its role as primary or standby.
 
 use locklab_core::contract::{AGED, AGED_LOCKS};
 use locklab_core::prelude::*;

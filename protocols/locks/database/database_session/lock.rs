@@ -101,7 +101,7 @@ pub struct DatabaseLock {
     #[schemars(extend("read_by" = "clients"))]
     pub watches_connection: bool,
     /// Whether each grant increments a counter in a table, which is the fencing token. For a row
-    /// lock, the counter stands for data that is written in the locking transaction.
+    /// lock, the counter models data that is written in the locking transaction.
     #[schemars(extend("read_by" = "servers"))]
     pub counter: bool,
     /// The transaction-mode pooler that clients connect through.

@@ -1,7 +1,8 @@
-//! The lock manager of a database: who has each lock, who waits for it, and who waits in a circle.
+//! A database's lock manager: holders, wait queues and deadlock detection.
 //!
-//! Locks belong to sessions of the database. The manager also remembers for which clients a session took them, which a
-//! real one does not know: behind a pooler these may be several, and that is what goes wrong there.
+//! Locks belong to database sessions. Unlike a real lock manager, this one also records the clients
+//! for which a session acquired them. Behind a pooler there may be several, which is the bug that
+//! poolers cause.
 
 use locklab_core::prelude::*;
 

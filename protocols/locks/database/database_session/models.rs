@@ -1,4 +1,4 @@
-//! The configurations of these locks that a model checker searches.
+//! Model configurations of the database locks.
 
 use super::{DatabaseLock, DatabaseLockKind, Standby};
 use locklab_core::contract::{Fencing, Guarantee, Protocol};

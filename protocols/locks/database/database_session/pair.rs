@@ -1,10 +1,11 @@
-//! Two servers: a primary that gives locks, and a standby that follows it and takes over when it is silent.
+//! A primary that grants locks, and a standby that takes over when the primary is unresponsive.
 //!
-//! The primary streams what it writes, which here is the table of counters. Locks are in its memory alone: whoever takes
-//! over knows none. A standby that has heard nothing for a while promotes itself and begins a new timeline; a primary that
-//! hears of a newer one ends all its connections, throws away what it wrote since, and follows. Who decides that in reality
-//! (Patroni by a lease in etcd, repmgr, an operator) waits for longer, and may stop the old primary first. Here nobody does,
-//! so that both may give locks while they do not hear each other.
+//! The primary replicates its writes, which here are the token counters. Locks exist only in its
+//! memory, so a promoted standby has none. After a timeout the standby promotes itself and starts a
+//! new timeline. A primary that learns of a newer timeline closes its connections, discards its
+//! diverging writes, and becomes the standby. A real failover manager (Patroni with a lease in
+//! etcd, repmgr, an operator) waits longer, and may stop the old primary first. There is none here,
+//! so both servers may grant locks during a partition.
 
 use super::disk::{DatabaseRole, TableChange, TokenTable};
 use super::state::{DatabaseServer, PairState, SessionTimer};

@@ -1,4 +1,4 @@
-//! The promises of these locks: those of a session that lasts until its client ends it.
+//! The promises of locks that last as long as their session.
 
 use super::client::MOST_PATIENT_REPEAT;
 use super::pair::SILENCE;

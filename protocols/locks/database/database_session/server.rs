@@ -1,4 +1,4 @@
-//! The server: sessions with their statements, on top of a lock manager that is all in memory.
+//! The server: sessions and their statements, on top of an in-memory lock manager.
 
 use super::disk::{DatabaseDisk, TableChange};
 use super::lock_manager::{Backend, LockManager, LockRequest, SessionWaiter};

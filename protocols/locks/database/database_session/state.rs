@@ -1,4 +1,4 @@
-//! The state of a server in memory: its connections, its locks, its part in a pair, and its timers.
+//! A server's volatile state: its connections, locks, replication role and timers.
 
 use super::DatabaseLock;
 use super::disk::{DatabaseDisk, DatabaseRole, TokenTable};

@@ -1,4 +1,4 @@
-//! The text of nodes and messages in transcripts, and the settings with which the locks are tried.
+//! Transcript text for nodes and messages, and the settings that the conformance suite tests.
 
 use super::{
     ConditionalWrite, LeaseRecord, RecordClient, RecordHolder, RecordLock, RecordMessage,

@@ -1,4 +1,4 @@
-//! The configurations of these locks that a model checker searches.
+//! Model configurations of the lease records.
 
 use super::{LeaseRecipe, RecordLock, RecordTimer};
 use locklab_core::contract::{Fencing, Guarantee};

@@ -1,4 +1,4 @@
-//! The instance of a service: tries to lock the row of a job, runs it, and frees the row.
+//! A service instance: it tries to lock a job's row, runs the job, and frees the row.
 
 use super::{JobMessage, JobRun, ShedLock};
 use locklab_core::prelude::*;

@@ -1,4 +1,4 @@
-//! The kubelet of a node: runs the pod when it is told to, and says so again and again.
+//! A node's kubelet: it runs the pod on request, and reports its status periodically.
 
 use super::{Pod, PodMessage, SingleReplica};
 use locklab_core::prelude::*;

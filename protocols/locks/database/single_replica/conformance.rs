@@ -1,4 +1,4 @@
-//! The text of messages in transcripts, and the settings with which the locks are tried.
+//! Transcript text for messages, and the settings that the conformance suite tests.
 
 use super::{Pod, PodMessage, SingleReplica};
 use locklab_conformance::Conformance;

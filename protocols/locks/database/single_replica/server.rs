@@ -1,4 +1,4 @@
-//! The control plane: which node runs the pod, on disk before any node hears of it.
+//! The control plane: it assigns the pod to a node, and persists that before it notifies the node.
 
 use super::{Pod, PodMessage, ReplicaKind, SingleReplica};
 use locklab_core::prelude::*;

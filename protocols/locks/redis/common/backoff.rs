@@ -1,9 +1,10 @@
-//! The wait of a client before it asks again for a lock that is taken.
+//! Backoff: how long a client waits before it retries a lock that is taken.
 //!
-//! Whoever asks again soon finds the lock free sooner, and costs the server more messages. Clients that are refused
-//! together and wait equally long come back together, again and again; so most ways to wait leave part of the time
-//! to chance (Brooker, "Exponential Backoff And Jitter", AWS Architecture Blog, 2015, which the last three names are
-//! from). All of them begin with the same time and have the same bound, so that they can be compared.
+//! A shorter delay finds the lock free sooner, but costs the server more messages. Clients that are
+//! denied together and wait equally long keep retrying together, so most strategies add jitter
+//! (Brooker, "Exponential Backoff And Jitter", AWS Architecture Blog, 2015, which named the last
+//! three). All strategies have the same initial delay and the same cap, so that they can be
+//! compared.
 
 use locklab_core::contract::Span;
 use schemars::JsonSchema;

@@ -1,18 +1,18 @@
-//! The client's side of a lock with a lease: acquiring it, relying on it, releasing it.
+//! The client side of a leased lock: acquire, validity and release.
 //!
-//! A *claim* is the state of a client for one lock, from `Acquire` until the lock is refused,
-//! released or lost. The rules:
+//! A *claim* is a client's state for one lock, from `Acquire` until the lock is denied, released or
+//! lost. The rules are:
 //!
-//! - Each request for a lock carries a fresh [`RedisValue`]. It is repeated with the same value until it
-//!   is answered. A lost answer thus costs a round trip, but causes no second grant: the server
-//!   recognises the value.
-//! - The validity counts from the moment at which the *first* copy of a request was sent. Whichever
-//!   copy took effect, the server cannot have begun the lease earlier.
-//! - A request that was answered "held" is over, and the next one has a new value. A copy of the
-//!   old one may still be on its way, and may even set the key. So a client that hears of a key of
-//!   its own that it does not wait for deletes that key.
-//! - When the validity ends, the client reports the lock as lost and does nothing else: the lease
-//!   ends by itself. Without [`RedisSettings::reports_loss`], it does not even do that.
+//! - Each request carries a fresh [`RedisValue`], and is retransmitted with that value until it
+//!   gets a response. A lost response costs a round trip but causes no second grant, because the
+//!   server recognises the value.
+//! - Validity is measured from when the *first* copy of a request was sent. Whichever copy took
+//!   effect, the server cannot have started the lease earlier.
+//! - A request ends when the server responds that the lock is held, and the next request has a new
+//!   value. A copy of the old one may still be in flight, and may set the key. A client therefore
+//!   deletes any key of its own that it is not waiting for.
+//! - When the validity ends, the client reports the lock as lost and lets the lease expire. Without
+//!   [`RedisSettings::reports_loss`], it reports nothing.
 
 #[cfg(test)]
 mod tests;

@@ -155,9 +155,9 @@ impl RedisSettings {
         ]
     }
 
-    /// Returns settings for a timed search, with a lease of this many ticks, of which this many
-    /// percent are margin. Leases end by the usual clock, the wall clock. Nothing is written to
-    /// disk, because no server crashes there.
+    /// Returns settings for a timed search, with a lease of this many ticks and a margin of this
+    /// percentage. Leases expire on the wall clock, as by default. Nothing is persisted, because no
+    /// server crashes in a timed search.
     pub fn of_ticks(lease: u32, margin_percent: u32) -> Self {
         Self {
             lease: TICK * lease,
@@ -167,8 +167,8 @@ impl RedisSettings {
         }
     }
 
-    /// Returns the time for which a client relies on a lease, by its own monotonic clock, from the
-    /// moment at which it sent the request: `lease - lease * drift_percent % - 2 ms`.
+    /// Returns how long a client relies on a lease, on its monotonic clock, from when it sent the
+    /// request: `lease - lease * drift_percent % - 2 ms`.
     pub fn validity(&self) -> Duration {
         let usable = percent(self.lease, 100_u32.saturating_sub(self.drift_percent), 100);
         usable.saturating_sub(ROUNDING)
@@ -213,15 +213,15 @@ impl RedisSettings {
         Err((key.to_owned(), "has no effect unless `renews` is true".to_owned()))
     }
 
-    /// Returns the true time between the end of the validity and the end of the lease if the
-    /// holder's clock is slow and the server's is fast by `rate` percent; `None` if the lease may
-    /// end first.
+    /// Returns the real time between the end of the validity and the lease expiry, if the holder's
+    /// clock is slow and the server's is fast by `rate` percent; `None` if the lease may expire
+    /// first.
     pub fn slack(&self, rate: u32) -> Option<Duration> {
         self.margin().slack(rate)
     }
 
-    /// Returns the largest error of clock rates, in percent, that the margin covers: 11 for the
-    /// default of 20 percent of drift, 10 for 19, and 0 for Redlock's own 1 percent.
+    /// Returns the largest clock drift, in percent, that the margin covers: 11 for the default
+    /// `drift_percent` of 20, 10 for 19, and 0 for Redlock's documented 1.
     pub fn rate_bound(&self) -> u32 {
         self.margin().rate_bound()
     }

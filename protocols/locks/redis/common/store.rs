@@ -1,7 +1,7 @@
-//! A key table with its timers and its disk: leases expire, and changes are written down.
+//! A key table with its timers and its disk: leases expire, and changes are persisted.
 //!
-//! With a lock delay ([`RedisSettings::lock_delay`]), an expired lease leaves a block behind, which
-//! expires later. A block is written as a key is, so it is as durable, and runs by the same clock.
+//! With a lock delay ([`RedisSettings::lock_delay`]), an expired lease leaves a block, which
+//! expires later. A block has the same durability and uses the same clock as a key.
 
 use super::keys::{Key, KeyExpiry, Keys, KeysChange, LockDelay};
 use super::message::{RedisAnswer, RedisRequest};

@@ -1,4 +1,4 @@
-//! The client: that of `ttl-watchdog`, whose requests say in which mode they want the lock.
+//! The client: that of `ttl-watchdog`, with a mode in each request.
 
 use super::ReadWriteMessage;
 use crate::common::eviction;

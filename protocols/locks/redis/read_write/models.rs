@@ -1,4 +1,4 @@
-//! The models of the lock: readers and writers that contend, and one that dies and comes back.
+//! Model configurations: contending readers and writers, one of which may crash and restart.
 
 use super::ReadWrite;
 use crate::common::RedisSettings;

@@ -1,4 +1,4 @@
-//! The server: a hash for each lock that somebody has, behind Redisson's scripts.
+//! The server: a hash for each held lock, behind Redisson's scripts.
 
 use super::{ReadWrite, ReadWriteMessage};
 use crate::common::keys::KeyExpiry;

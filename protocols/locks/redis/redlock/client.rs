@@ -1,9 +1,9 @@
-//! The client of Redlock: one ballot after the other.
+//! The Redlock client, which runs one ballot at a time.
 //!
-//! The client looks at its clock twice in each ballot: before the first request leaves, and when it
-//! has a majority. If the validity is over by then, the ballot is lost. The timer that ends the
-//! validity does not do instead: where the client stood still, the votes that wait for it may be
-//! handed to it before that timer.
+//! It reads its clock twice per ballot: before sending the first request, and on reaching a
+//! majority. If the validity has ended by then, the ballot fails. The validity timer cannot replace
+//! this check, because a client that was paused may receive its queued votes before that timer
+//! fires.
 
 mod extension;
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The text of nodes in transcripts, and the settings with which the lock is tried.
+//! Transcript text for nodes, and the settings that the conformance suite tests.
 
 use super::Redlock;
 use crate::common::testing::variants;

@@ -1,4 +1,4 @@
-//! The models of `redlock`: a quorum of servers, each with a lease of its own.
+//! Model configurations of `redlock`: a quorum of servers, each with its own lease.
 
 use crate::common::{RedisSettings, SyncPolicy};
 use crate::redlock::{Redlock, RedlockTimer};

@@ -1,4 +1,5 @@
-//! The client: it looks at its wall clock before it asks, and relies on a permit for less than a lease.
+//! The client: it reads its wall clock before each request, and relies on a permit for less than a
+//! lease.
 
 use super::SemaphoreMessage;
 use crate::common::eviction;

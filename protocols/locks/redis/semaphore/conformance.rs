@@ -1,4 +1,4 @@
-//! The text of nodes and messages in transcripts.
+//! Transcript text for nodes and messages.
 
 use super::{Semaphore, SemaphoreClient, SemaphoreMessage};
 use crate::common::testing::show_claims;

@@ -1,4 +1,4 @@
-//! The client: a program for each policy.
+//! The client, with one implementation per policy.
 
 use super::Policy;
 use super::naive::NaiveClient;

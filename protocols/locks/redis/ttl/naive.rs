@@ -1,7 +1,6 @@
 //! `ttl-naive`: SETNX, then EXPIRE, then DEL.
 //!
-//! The classic pattern from which the Redis documentation of `SETNX` grew, and which is still
-//! copied:
+//! This is the classic pattern behind the Redis documentation of `SETNX`, and it is still copied:
 //!
 //! ```text
 //! if SETNX lock 1 == 1 then
@@ -10,26 +9,26 @@
 //!     DEL lock
 //! ```
 //!
-//! The client runs the code as it is found: blocking calls, one after the other. It waits for the
-//! answer to `EXPIRE` but ignores it, so the section begins when that answer is there. It has no
-//! deadline, and never compares values.
+//! The client makes these blocking calls in order. It waits for the response to `EXPIRE` but
+//! ignores it, and then starts the critical section. It has no deadline, and never compares values.
 //!
-//! # What it promises
+//! # Promises
 //!
-//! Mutual exclusion in calm conditions: sections much shorter than the lease, short pauses, short
-//! delays, no lost and no doubled messages. Progress if, besides, no process dies.
+//! Mutual exclusion holds in benign conditions: critical sections much shorter than the lease,
+//! short pauses and delays, and no lost or duplicated messages. Progress also requires that no
+//! process crashes.
 //!
 //! # Known flaws
 //!
-//! - A client that dies between `SETNX` and `EXPIRE` leaves a key that never expires: the lock is
-//!   not granted again until an operator deletes it (Redis, `SETNX` and "Distributed locks with
+//! - A client that crashes between `SETNX` and `EXPIRE` leaves a key that never expires. The lock
+//!   is not granted again until an operator deletes it (Redis, `SETNX` and "Distributed locks with
 //!   Redis").
-//! - A lost answer to `SETNX` does the same: the next attempt finds the client's own key and takes
-//!   it for another client's.
-//! - `DEL` frees the lock even if another client owns it: after a section longer than the lease,
-//!   that is the next owner, and a third client gets in ("Distributed locks with Redis", on why the
-//!   value must be compared). `EXPIRE` prolongs the lease of another client in the same way.
-//! - The holder never learns that its lease is over, and there is no token for a fence.
+//! - A lost response to `SETNX` has the same effect: the next attempt mistakes the client's own key
+//!   for another client's.
+//! - `DEL` frees the lock even if another client owns it. After a critical section that outlasts
+//!   the lease, it frees the next owner's lock and admits a third client ("Distributed locks with
+//!   Redis", on why the value must be compared). `EXPIRE` likewise extends another client's lease.
+//! - The holder never learns that its lease has expired, and there is no fencing token.
 
 #[cfg(test)]
 mod tests;

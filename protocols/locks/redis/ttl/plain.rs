@@ -1,32 +1,33 @@
 //! `ttl`: an owner value, a lease and a token.
 //!
-//! The standard lock on a single Redis: `SET key value NX PX lease` with a unique value, and a
-//! script that deletes the key only if it still has that value (Redis, "Distributed locks with
-//! Redis", section "Correct implementation with a single instance"). The lock adds two things that
-//! the document recommends and most libraries leave out: a fencing token, counted by the same
-//! script that sets the key and as durable as the key, and a client that stops relying on the lock
-//! before the lease can end, counted from when it *sent* its request.
+//! This is the standard lock on a single Redis: `SET key value NX PX lease` with a unique value,
+//! and a script that deletes the key only if it still has that value (Redis, "Distributed locks
+//! with Redis", section "Correct implementation with a single instance"). It adds two things that
+//! the document recommends and most libraries omit. A fencing token is incremented by the script
+//! that sets the key, and is as durable as the key. The client stops relying on the lock before the
+//! lease can expire, measured from when it *sent* its request.
 //!
-//! # What it promises
+//! # Promises
 //!
-//! The server never has two owners of a lock. Its tokens grow for as long as its disk keeps synced
-//! writes, and so the data is safe behind a fence, whatever clocks, networks and clients do.
+//! The server never has two owners of a lock. Tokens increase as long as its disk keeps synced
+//! writes, so fenced data is safe regardless of clocks, the network and clients.
 //!
-//! Mutual exclusion among clients that *believe* that they hold the lock is another matter: it
-//! rests on clocks and pauses. A holder stops at the end of its validity. A pause across that end
-//! makes it believe for longer, and clocks that differ in rate use up the margin. The promises name
-//! the bounds that follow from the settings ([`RedisSettings::slack`]).
+//! Mutual exclusion among clients that *believe* they hold the lock depends on clocks and pauses. A
+//! holder stops when its validity ends. A pause across that point extends its belief, and clock
+//! drift uses up the margin. The promises state the bounds that follow from the settings
+//! ([`RedisSettings::slack`]).
 //!
 //! # Known flaws
 //!
-//! - The end of a lease is a time of day, as in Redis: a wall clock that jumps forward ends leases
-//!   early (Redis, "Distributed locks": "Redis does not use monotonic clock for TTL expiration").
-//!   [`RedisSettings::expiry`] has the monotonic alternative.
-//! - After a pause longer than the margin, or a write that is delayed for longer, the lock may have
-//!   a new owner (Kleppmann, "How to do distributed locking", 2016). Only a fence helps.
-//! - With [`SyncPolicy::EverySecond`](crate::common::SyncPolicy::EverySecond), Redis' own default for an
-//!   append-only file, a power failure loses the last second: locks vanish, and tokens repeat.
-//! - There is one server: while it is down, no lock is granted.
+//! - As in Redis, a lease expires at a wall-clock time, so a forward clock jump expires it early
+//!   (Redis, "Distributed locks": "Redis does not use monotonic clock for TTL expiration").
+//!   [`RedisSettings::expiry`] selects the monotonic clock instead.
+//! - After a pause or a write delay longer than the margin, the lock may have a new owner
+//!   (Kleppmann, "How to do distributed locking", 2016). Only fencing helps.
+//! - With [`SyncPolicy::EverySecond`](crate::common::SyncPolicy::EverySecond), the Redis default
+//!   for an append-only file, a power failure loses the last second: locks vanish, and tokens
+//!   repeat.
+//! - No lock is granted while the single server is down.
 //! - Clients wait by polling, which is unfair.
 
 use super::TtlClient;

@@ -1,31 +1,29 @@
-//! `ttl-watchdog-silent`: a renewed lease whose holder is not told of its loss, as in Redisson.
+//! `ttl-watchdog-silent`: a renewed lease whose holder is not notified of its loss, as in Redisson.
 //!
-//! Redisson's own watchdog (redisson/redisson, `RedissonLock` with `lockWatchdogTimeout`): the
-//! lease is renewed after each third of it for as long as the owner lives. The holder has no
-//! deadline of its own. When a renewal finds that the key is gone or has another value, the client
-//! stops renewing without a word; when renewals cannot be sent, it retries without a word
-//! (redisson/redisson#3636). Until its release, the owner is told only that it has the lock. The
-//! release then fails: `IllegalMonitorStateException`.
+//! Redisson's watchdog (redisson/redisson, `RedissonLock` with `lockWatchdogTimeout`) renews the
+//! lease every third of its duration while the owner runs. The holder has no deadline. If a renewal
+//! finds that the key is missing or has another value, the client silently stops renewing; if
+//! renewals cannot be sent, it silently retries (redisson/redisson#3636). The owner finds out only
+//! when its release fails with `IllegalMonitorStateException`.
 //!
-//! Its tokens are those of `RFencedLock`. It differs from Redisson in where holds are counted: here
-//! at the client, as in [`ttl-watchdog`](super::watchdog), there in the key. So it is the last
-//! release that fails here, and the first there.
+//! Tokens work as in `RFencedLock`. Unlike Redisson, which counts nested holds in the key, this
+//! lock counts them in the client, as [`ttl-watchdog`](super::watchdog) does. The last release
+//! therefore fails here, and the first in Redisson.
 //!
-//! # What it promises
+//! # Promises
 //!
-//! The server keeps its promises: one owner at a time, and tokens that grow, so the data is safe
-//! behind a fence. But a holder is right about the lock only while its renewals arrive: no link
-//! cut, no message lost, no server down, and no pause or delay of more than a twelfth of the lease.
-//! A renewal that is late by two thirds of the lease, for whatever reason, costs mutual exclusion
-//! for as long as the section goes on.
+//! The server has one owner at a time and issues increasing tokens, so fenced data is safe. Mutual
+//! exclusion holds only while renewals arrive: no cut link, lost message or server crash, and no
+//! pause or delay longer than a twelfth of the lease. A renewal that is late by two thirds of the
+//! lease, for any reason, violates mutual exclusion for the rest of the critical section.
 //!
 //! # Known flaws
 //!
-//! - Those of [`ttl-watchdog`](super::watchdog).
-//! - A holder that is cut off from the server, but not from the data, goes on working beside the
-//!   next owner without limit, even after the link is back.
+//! - All flaws of [`ttl-watchdog`](super::watchdog).
+//! - A holder that is partitioned from the server, but not from the data, keeps working alongside
+//!   the next owner indefinitely, even after the partition heals.
 //! - So does a holder that paused past its lease, or whose server lost the key. If the token
-//!   counter was lost as well, not even a fence can tell it from the next owner.
+//!   counter was lost too, even fencing cannot distinguish it from the next owner.
 
 use crate::common::RedisSettings;
 use locklab_core::prelude::*;

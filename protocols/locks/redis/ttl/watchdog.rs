@@ -1,28 +1,27 @@
-//! `ttl-watchdog`: a lease that is renewed for as long as its owner lives, and reentrant.
+//! `ttl-watchdog`: a reentrant lock whose lease is renewed while its owner runs.
 //!
-//! Like [`ttl`](super::plain), with two additions of Redisson's lock (redisson/redisson,
-//! `RedissonLock` and its lock watchdog). A timer renews the lease after each third of it, by a
-//! script that prolongs the key only if it still has the owner's value, so a section may take any
-//! time. And an owner may take the lock again while it has it: it hears `Granted` with the same
-//! token, and the lock comes free with the last release.
+//! This is [`ttl`](super::plain) with two features of Redisson's lock (redisson/redisson,
+//! `RedissonLock` and its lock watchdog). A timer renews the lease every third of its duration,
+//! with a script that extends the key only if it still has the owner's value, so a critical section
+//! may take any time. An owner may also acquire the lock again: it gets the same token, and the
+//! last release frees the lock.
 //!
-//! # What it promises
+//! # Promises
 //!
-//! The promises of [`ttl`](super::plain). In addition, the holder is told when the lock is lost;
-//! Redisson does not tell it, and neither does [`ttl-watchdog-silent`](super::silent). The lock is
-//! lost once a renewal is answered "not yours", or once the validity that counts from the *sending*
-//! of the last acknowledged renewal is over. The time until the first renewal counts from the
-//! sending of the request, too, so a late grant is renewed at once; a request without an answer for
-//! half a lease is given up for a new one. A renewal without an answer is repeated after
-//! [`RedisSettings::request_timeout`], and a failed renewal does not end the renewing
-//! (redisson/redisson#775). No renewal creates a key that is gone.
+//! All promises of [`ttl`](super::plain). In addition, the holder is notified when the lock is
+//! lost, unlike in Redisson and [`ttl-watchdog-silent`](super::silent). The lock is lost when a
+//! renewal is rejected, or when the validity ends, measured from when the last acknowledged renewal
+//! was *sent*. The first renewal is also timed from when the request was sent, so a late grant is
+//! renewed immediately. A request that gets no response for half a lease is replaced by a new one.
+//! A renewal is retried after [`RedisSettings::request_timeout`], and a failed renewal does not
+//! stop the watchdog (redisson/redisson#775). A renewal never recreates a missing key.
 //!
 //! # Known flaws
 //!
-//! - Those of [`ttl`](super::plain), except that sections need not be short.
-//! - A process that lives but does nothing keeps the lock for ever.
-//! - A holder that is cut off from the server, but not from the data, goes on working until its
-//!   validity ends; one that ignores `Lost` goes on for longer.
+//! - All flaws of [`ttl`](super::plain), except that critical sections may be long.
+//! - A process that is alive but stuck keeps the lock forever.
+//! - A holder that is partitioned from the server, but not from the data, keeps working until its
+//!   validity ends, or longer if it ignores `Lost`.
 
 #[cfg(test)]
 mod tests;

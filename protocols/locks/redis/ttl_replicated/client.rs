@@ -1,4 +1,4 @@
-//! The client: that of `ttl` or `ttl-watchdog`, which also looks for the primary.
+//! The client: that of `ttl` or `ttl-watchdog`, with primary discovery.
 
 #[cfg(test)]
 mod tests;

@@ -88,7 +88,7 @@ impl FaultKind for Cancel {
             None => "acquires and releases",
         };
         let percent = Percent::from_field(self.percent);
-        format!("{calls} of {} cancelled at {percent} % of await points{time}", self.target)
+        format!("{calls} of {} cancelled at {percent} % of await points{time}", self.target.prose())
     }
 
     fn check(&self) -> Result<(), UsageError> {

@@ -38,7 +38,7 @@ impl FaultKind for ClockFreeze {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("wall clock of {} frozen{time}", self.target)
+        format!("wall clock of {} frozen{time}", self.target.prose())
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

@@ -42,7 +42,7 @@ impl FaultKind for ClockJump {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("wall clock of {} shifted by {}{time}", self.target, self.by)
+        format!("wall clock of {} shifted by {}{time}", self.target.prose(), self.by)
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

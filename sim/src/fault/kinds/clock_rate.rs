@@ -44,7 +44,7 @@ impl FaultKind for ClockRate {
 
     fn words(&self, time: &str) -> String {
         let percent = Percent::from_field(self.percent);
-        format!("clocks of {} run at {percent} % speed{time}", self.target)
+        format!("clocks of {} run at {percent} % speed{time}", self.target.prose())
     }
 
     fn check(&self) -> Result<(), UsageError> {

@@ -47,7 +47,8 @@ impl FaultKind for ClockStrobe {
     }
 
     fn words(&self, time: &str) -> String {
-        let (Self { target, by, .. }, every) = (self, humantime::format_duration(self.every));
+        let (target, by) = (self.target.prose(), self.by);
+        let every = humantime::format_duration(self.every);
         format!("wall clock of {target} jumps back and forth by {by} every {every}{time}")
     }
 

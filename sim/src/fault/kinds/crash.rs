@@ -54,14 +54,14 @@ impl FaultKind for Crash {
 
     fn words(&self, time: &str) -> String {
         if self.flush {
-            return format!("all data of {} deleted", self.target);
+            return format!("all data of {} deleted", self.target.prose());
         }
         let disk = match self.disk {
             DiskLoss::Kept => "disk kept",
             DiskLoss::UnsyncedLost => "unsynced writes lost",
             DiskLoss::Wiped => "disk wiped",
         };
-        format!("crash of {}{time}, {disk}", self.target)
+        format!("crash of {}{time}, {disk}", self.target.prose())
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

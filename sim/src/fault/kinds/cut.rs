@@ -82,7 +82,7 @@ impl FaultKind for Cut {
     fn words(&self, time: &str) -> String {
         let (way, link) = if self.one_way { ("from", "to") } else { ("between", "and") };
         let reset = if self.reset.is_some() { " reset and" } else { "" };
-        format!("links {way} {} {link} {}{reset} cut{time}", self.from, self.to)
+        format!("links {way} {} {link} {}{reset} cut{time}", self.from.prose(), self.to.prose())
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

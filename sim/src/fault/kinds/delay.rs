@@ -47,7 +47,11 @@ impl FaultKind for SlowLinks {
 
     fn words(&self, time: &str) -> String {
         let most = humantime::format_duration(self.by.most());
-        format!("messages from {} to {} delayed by up to {most}{time}", self.from, self.to)
+        format!(
+            "messages from {} to {} delayed by up to {most}{time}",
+            self.from.prose(),
+            self.to.prose()
+        )
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

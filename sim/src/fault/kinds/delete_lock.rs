@@ -39,7 +39,7 @@ impl FaultKind for DeleteLock {
     }
 
     fn words(&self, _: &str) -> String {
-        format!("locks of {} deleted by an operator", self.target)
+        format!("locks of {} deleted by an operator", self.target.prose())
     }
 
     fn draw(from: &mut Sampler<'_>, _: FaultDuration, _: bool) -> Self {

@@ -39,7 +39,7 @@ impl FaultKind for DiskLie {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("disk of {} ignores syncs{time}", self.target)
+        format!("disk of {} ignores syncs{time}", self.target.prose())
     }
 
     /// The data must survive the storage, or they say nothing of the lock.

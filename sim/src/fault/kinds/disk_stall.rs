@@ -37,7 +37,7 @@ impl FaultKind for DiskStall {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("disk of {} stalled{time}", self.target)
+        format!("disk of {} stalled{time}", self.target.prose())
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, _: bool) -> Self {

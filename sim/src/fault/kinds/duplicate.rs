@@ -50,6 +50,7 @@ impl FaultKind for Duplicate {
 
     fn words(&self, time: &str) -> String {
         let Self { from, to, percent, .. } = self;
+        let (from, to) = (from.prose(), to.prose());
         let percent = Percent::from_field(*percent);
         format!("{percent} % of messages from {from} to {to} duplicated{time}")
     }

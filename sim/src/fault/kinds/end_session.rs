@@ -40,7 +40,7 @@ impl FaultKind for EndSession {
     }
 
     fn words(&self, _: &str) -> String {
-        format!("session of {} terminated by an operator", self.target)
+        format!("session of {} terminated by an operator", self.target.prose())
     }
 
     fn draw(from: &mut Sampler<'_>, _: FaultDuration, _: bool) -> Self {

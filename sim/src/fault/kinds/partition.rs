@@ -61,9 +61,8 @@ impl FaultKind for Partition {
                 format!("servers partitioned into a ring of majorities{time}")
             }
             None => {
-                let sides: Vec<String> =
-                    self.sides.iter().map(|side| format!("[{side}]")).collect();
-                format!("network partitioned into {}{time}", sides.join(" | "))
+                let sides: Vec<String> = self.sides.iter().map(Targets::prose).collect();
+                format!("network partitioned between {}{time}", sides.join(" and "))
             }
         }
     }

@@ -43,7 +43,7 @@ impl FaultKind for Pause {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("pause of {}{time}", self.target)
+        format!("pause of {}{time}", self.target.prose())
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

@@ -44,7 +44,7 @@ impl FaultKind for RenewalLoss {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("renewals from {} to {} lost{time}", self.from, self.to)
+        format!("renewals from {} to {} lost{time}", self.from.prose(), self.to.prose())
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, _: bool) -> Self {

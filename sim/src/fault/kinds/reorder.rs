@@ -55,6 +55,7 @@ impl FaultKind for Reorder {
 
     fn words(&self, time: &str) -> String {
         let (Self { from, to, percent, .. }, by) = (self, humantime::format_duration(self.by));
+        let (from, to) = (from.prose(), to.prose());
         let percent = Percent::from_field(*percent);
         format!("{percent} % of messages from {from} to {to} reordered by up to {by}{time}")
     }

@@ -8,7 +8,7 @@ use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-/// Bytes in postcard's encoding: a value without its type, as it is sent and kept.
+/// A value in postcard's encoding, as it is sent and stored.
 #[derive(
     Clone,
     PartialEq,
@@ -28,7 +28,8 @@ impl EncodedValue {
     ///
     /// # Panics
     ///
-    /// If the type cannot be encoded: if it contains a sequence of unknown length, say.
+    /// Panics if the type cannot be encoded, for example if it contains a sequence of unknown
+    /// length.
     pub fn of<T: serde::Serialize>(value: &T) -> Self {
         Self(postcard::to_extend(value, Vec::new()).expect("a value of a protocol can be encoded"))
     }
@@ -93,7 +94,7 @@ impl Value {
         value.downcast_ref::<T>().unwrap_or_else(wrong).clone()
     }
 
-    /// Encodes the value, to be sent or kept.
+    /// Encodes the value for transmission or storage.
     pub fn encode(&self) -> EncodedValue {
         self.0.encode()
     }
@@ -151,7 +152,7 @@ impl ErasedChange {
         Self { change: Value::new(change), apply }
     }
 
-    /// Encodes the change, to be sent or kept.
+    /// Encodes the change for transmission or storage.
     pub fn encode(&self) -> EncodedValue {
         self.change.encode()
     }
@@ -189,7 +190,7 @@ impl Debug for ErasedChange {
     }
 }
 
-/// A disk of some protocol; an empty one does not know yet of which protocol.
+/// A type-erased disk. An empty one has no protocol yet.
 #[derive(Default)]
 pub struct ErasedDisk(Option<Box<dyn AnyDisk>>);
 
@@ -246,7 +247,7 @@ impl ErasedDisk {
         self.0.as_deref().filter(|disk| !disk.is_empty())
     }
 
-    /// Encodes the content of the disk: as no bytes if it is empty.
+    /// Encodes the content of the disk. An empty disk encodes to no bytes.
     pub fn encode(&self) -> EncodedValue {
         self.filled().map(AnyDisk::encode).unwrap_or_default()
     }

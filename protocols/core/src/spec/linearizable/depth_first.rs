@@ -1,21 +1,19 @@
-//! The decision for a whole history: depth first, with a look at what comes later.
+//! Checks a complete history by depth-first search with lookahead.
 //!
-//! This is the search of Wing and Gong (1993) with Lowe's (2017) memory of the states that it has
-//! met, as in Knossos and porcupine. At the return of an operation that has not taken effect yet it
-//! tries what can take effect now, one after the other, goes on with the first, and comes back to
-//! the others at a dead end. What keeps the number of dead ends small:
+//! This is the search of Wing and Gong (1993) with Lowe's (2017) cache of visited states, as in
+//! Knossos and Porcupine. When an operation returns without having taken effect, the search tries
+//! each operation that can take effect now, and backtracks at a dead end. Three rules keep dead
+//! ends rare:
 //!
-//! - The history is complete, so the outcome of an operation is known before it returns. What only
-//!   observes the lock (a refusal, a release that failed) is done as soon as it fits, for it changes
-//!   nothing. Tokens are granted in their order.
-//! - Nobody is granted the lock before it must be, unless something can end that hold again before
-//!   the operation whose return is due.
-//! - Of operations with unknown outcomes only the number counts that is left to each process, as
-//!   long as they can matter. A state is a dead end if one was that had as many left, or more.
+//! - The history is complete, so an operation's outcome is known before it returns. An operation
+//!   that only observes the lock (a denial or a failed release) changes nothing, and takes effect
+//!   as soon as it can. Tokens are granted in increasing order.
+//! - A grant takes effect as late as possible, unless its hold can also end before the next return.
+//! - For operations with unknown outcomes, only the number that each process has left matters. A
+//!   state is a dead end if an earlier dead end had at least as many left.
 //!
-//! A step is one look at one operation in one state, or at one entry of a state. All work is
-//! counted in steps, so a budget of them bounds the time, and ends the search at the same place on
-//! every machine.
+//! A step examines one operation in one state, or one entry of a state. All work is counted in
+//! steps, so a step limit bounds the time and stops the search at the same point on every machine.
 
 use super::explain::Cause;
 use super::history::{History, Layout, LockAction, OperationOutcome};

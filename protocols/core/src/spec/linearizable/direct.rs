@@ -1,24 +1,23 @@
-//! The decision without search: one sweep over the events, one moment for each operation.
+//! Checks a history without a search, in one sweep that assigns an instant to each operation.
 //!
-//! The sweep grants at the acquire's return, frees at the release's call (or when the lease's end
-//! begins), and forgets acquires of unknown outcome. The rest of each critical section is its
-//! *core*, the smallest hold that the history allows. So cores that overlap prove that no order
-//! fits, and cores that do not overlap are an order that fits (the lemma in the parent module).
+//! The sweep grants the lock at the acquire's return, frees it at the release's call (or when the
+//! lease expiry starts), and ignores acquires of unknown outcome. This leaves the *core* of each
+//! critical section, the shortest hold that the history allows. Overlapping cores prove that no
+//! linearization exists, and disjoint cores are one (see the lemma in the parent module).
 //!
-//! This is exact as long as the effect of each operation is clear. Where it is ambiguous, the sweep
-//! does not guess: it hands the lock over to the search. It does so when
+//! This is exact if the effect of each operation is unambiguous. Otherwise the sweep leaves the
+//! lock to the search, which happens when:
 //!
-//! - a release may rest on an acquire of unknown outcome, or a later hold may be ended by a
-//!   release of unknown outcome that an earlier one did not need;
-//! - the end of a lease overlaps an acquire of its owner, or a release that it may have preceded;
+//! - a release may depend on an acquire of unknown outcome, or a later hold may be ended by a
+//!   release of unknown outcome that an earlier hold did not need;
+//! - a lease expiry overlaps an acquire by its owner, or a release that it may have preceded;
 //! - a release of unknown outcome is repeated, or belongs to a nested hold;
-//! - an acquire returns at the moment at which its owner's next operation is called, or a grant
-//!   whose token does not grow may be nested in a hold of unknown outcome;
-//! - a failed acquire asserts that the lock was held;
+//! - an acquire returns at the instant of its owner's next call, or a grant whose token does not
+//!   increase may be nested in a hold of unknown outcome;
+//! - a failed acquire implies that the lock was held;
 //! - a holder may acquire the lock in another mode, perhaps by an acquire of unknown outcome.
 //!
-//! Which cores exclude each other depends on who may hold the lock at once, and nothing else here does
-//! ([`cores`]).
+//! Only the rule for which cores conflict depends on how the lock is shared ([`cores`]).
 
 mod cores;
 

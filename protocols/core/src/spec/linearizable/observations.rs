@@ -1,4 +1,4 @@
-//! A history as the stream of observations that monitors take.
+//! Converts a history to a stream of observations for the monitors.
 
 use super::history::{History, LockAction, LockOperation, OperationOutcome};
 use super::semantics::LockSemantics;

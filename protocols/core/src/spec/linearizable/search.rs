@@ -1,11 +1,11 @@
-//! The decision by search, for histories in which the effect of an operation is ambiguous.
+//! Checks a history with ambiguous operations by incremental search.
 //!
 //! The search follows Wing and Gong (1993) with Lowe's (2017) two improvements: operations take
-//! effect just in time, when some operation returns and not before, and configurations that were
-//! met are not searched again. It goes forward, event by event, and keeps *every* configuration
-//! that the events so far allow; when none is left, that event ends the shortest prefix that does
-//! not fit. It never looks ahead, so it can judge a run that is still going on, and at a moment
-//! without open operations little is left of the past: that is the cut between windows.
+//! effect just in time, when some operation returns, and visited configurations are not searched
+//! again. It advances event by event and keeps *every* configuration that the events so far allow.
+//! When none is left, that event ends the shortest prefix that is not linearizable. The search
+//! never looks ahead, so it can check a run in progress, and it retains almost no state while no
+//! operation is open.
 
 use super::explain::Cause;
 use super::history::{LockAction, OperationOutcome};

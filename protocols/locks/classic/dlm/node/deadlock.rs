@@ -1,10 +1,10 @@
-//! Deadlocks between nodes: who waits for a lock while it has another looks for itself among those whom
-//! it waits for.
+//! Distributed deadlock detection: a node that waits while holding a lock follows the wait-for
+//! graph.
 //!
-//! Each master knows who is in the way of whom at its own resources, and each node what it waits for. So a
-//! search goes from a node that waits to the master of the lock, from there to those in its way, and from
-//! each that waits itself to the next master. If it comes back to where it began, its way is a circle. Of
-//! the nodes in it the one with the largest number gives up what it has.
+//! Each master knows which nodes block which on its resources, and each node knows what it waits
+//! for. A probe therefore goes from a waiting node to the lock's master, from there to the blocking
+//! nodes, and from each of those that is waiting to the next master. A probe that returns to its
+//! origin has found a cycle. The highest-numbered node in the cycle gives up its locks.
 
 use super::{DlmNode, DlmTimer};
 use crate::dlm::{DlmBody, DlmWait};

@@ -1,11 +1,12 @@
-//! The directory: which node is the master of a resource.
+//! The directory, which records the master of each resource.
 //!
-//! Without it the master of a resource follows from its name. With it the node that first asks becomes the master, for it
-//! will often ask again. Names are spread over the nodes, and each remembers the masters of its part
-//! (`dlm_master_lookup` of `fs/dlm/lock.c`).
+//! Without it, the master is derived from the resource name. With it, the first node to request a
+//! resource becomes its master, because that node is likely to request it again. Names are
+//! partitioned across the nodes, and each node records the masters of its partition
+//! (`dlm_master_lookup` in `fs/dlm/lock.c`).
 //!
-//! A new view begins with an empty directory. What nodes have they report to the node that has the name in its part,
-//! which is the master from then on.
+//! A new view starts with an empty directory. Nodes report each lock that they hold to the
+//! directory node for its name, which becomes the master.
 
 use super::DlmNode;
 use crate::dlm::DlmBody;

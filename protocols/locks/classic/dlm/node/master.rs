@@ -1,10 +1,10 @@
-//! A node as the master of its resources, and what follows when a node comes back.
+//! The master's side of a node, and recovery after a restart.
 //!
-//! A node that comes back has forgotten what it had, and what others have of it. So it begins a *view*: all nodes
-//! leave the one before, in which they hear nothing any more, and report to each master the locks that
-//! they have. A master grants nothing before it has heard all of them.
+//! A restarted node has lost both its own locks and its record of the locks that it mastered. It
+//! therefore starts a new *view*: all nodes ignore messages from the previous view, and report
+//! their locks to each master. A master grants nothing until all nodes have reported.
 //!
-//! Where nodes do not wait for the dead, a view begins without them, too.
+//! With failure detection, evicting a node also starts a new view.
 
 use super::{DlmNode, DlmTimer, REPEAT};
 use crate::dlm::modes::common;

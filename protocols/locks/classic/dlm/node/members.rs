@@ -1,11 +1,11 @@
-//! The members of the cluster, where nodes do not wait for those that are dead.
+//! Cluster membership, with failure detection.
 //!
-//! Each node sends a beat to all others from time to time, and they answer. Who does not answer for a while is
-//! left out of the next view, if most nodes are in it: its locks are gone then, and others become masters of
-//! its resources. But it may be alive, and cut off. So a node whose beats most others do not answer stops by
-//! itself, as a machine does that its *watchdog* resets, and the others wait for that before they grant
-//! anything: first *fence*, then recover. Pacemaker calls that fencing without a device (`sbd` with a
-//! watchdog only), and has the others wait for twice the time of the watchdog.
+//! Nodes exchange heartbeats. An unresponsive node is excluded from the next view, provided that
+//! the view has a majority. Its locks are then released, and other nodes take over its resources.
+//! The node may only be partitioned, so a node that gets no response from a majority stops itself,
+//! as if a *watchdog* had reset its machine. The others wait for that before they grant anything:
+//! first *fence*, then recover. This is Pacemaker's diskless fencing (`sbd` with only a watchdog),
+//! in which the others wait for twice the watchdog timeout.
 
 use super::{DlmNode, DlmTimer};
 use crate::dlm::{DlmBody, DlmView};

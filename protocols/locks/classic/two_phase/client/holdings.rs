@@ -1,9 +1,9 @@
-//! The locks that a client holds: renewing them, relying on them, releasing them.
+//! A client's held locks: renewal, validity and release.
 //!
-//! The validity of a holding counts from the *sending* of a copy of the request, or of the last
-//! renewal that any guard has acknowledged: as long as one guard keeps the lock, no other client
-//! gets it. The grant names the copy: the newest that the coordinator had when it decided. So a
-//! client that stood in line for long is not granted a lock that is nearly lost.
+//! Validity is measured from when a copy of the request was *sent*, or the last renewal that any
+//! guard acknowledged, because no other client can get the lock while one guard keeps it. The grant
+//! identifies the newest copy that the coordinator had received when it decided. A client that
+//! queued for a long time is therefore not granted a lock that is about to expire.
 
 use super::{Client, Fx, TwoPhaseClaim, TwoPhaseClientTimer};
 use crate::two_phase::message::{TwoPhaseMessage, TwoPhaseRequest};

@@ -1,4 +1,4 @@
-//! The requests that the coordinator remembers, so that a copy of one changes nothing.
+//! The coordinator's record of requests, which makes duplicates harmless.
 
 use crate::two_phase::message::{AttemptId, Tokens, TwoPhaseRequest};
 use locklab_core::id::ClientId;

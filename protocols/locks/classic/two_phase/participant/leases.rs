@@ -1,8 +1,8 @@
-//! The end of a grant: the owner releases the lock, or its lease ends.
+//! Release and lease expiry at a participant.
 //!
-//! A lease runs on the monotonic clock, from the commit or from the last renewal; after a restart
-//! it begins anew, which can only make it longer. A client needs every guard of a lock to take it,
-//! so as long as *one* of them keeps it for its owner, no other client gets it.
+//! A lease runs on the monotonic clock, from the commit or the last renewal. A restart resets it,
+//! which can only make it longer. A client needs every guard of a lock, so no other client can
+//! acquire it while *one* guard keeps it.
 
 use super::{LedgerChange, Participant, ParticipantTimer};
 use crate::two_phase::effects::{Fx, ServerTimer};

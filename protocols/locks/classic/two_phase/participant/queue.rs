@@ -1,4 +1,4 @@
-//! The policies for conflicts: which attempts wait for prepared or committed locks.
+//! Conflict policies: which attempts wait for prepared or committed locks.
 
 use crate::two_phase::ledger::{Ledger, Record};
 use crate::two_phase::message::{Age, AttemptId, Preparation, TwoPhaseRequest};

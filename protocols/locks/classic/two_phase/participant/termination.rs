@@ -1,11 +1,10 @@
-//! The termination protocol, by which a participant in doubt learns the decision.
+//! The termination protocol, by which an in-doubt participant learns the decision.
 //!
-//! A participant that voted yes may not decide alone. It asks the coordinator, and then, with each
-//! further inquiry, the other participants too (cooperative termination; Skeen 1981). One that has
-//! committed says so; one that has not voted renounces, for ever, and answers that the attempt is
-//! aborted. If all of them have voted yes and the coordinator is gone, no node knows the decision,
-//! and all of them wait: two-phase commit *blocks* there, and no protocol with two phases can do
-//! better.
+//! A participant that voted yes may not decide unilaterally. It queries the coordinator, and on
+//! each retry also the other participants (cooperative termination; Skeen 1981). One that has
+//! committed reports that. One that has not voted permanently refuses to vote yes, and reports the
+//! attempt as aborted. If all voted yes and the coordinator has failed permanently, no node knows
+//! the decision and all must wait. Two-phase commit *blocks* here, as any two-phase protocol must.
 
 use super::{LedgerChange, Participant, ParticipantTimer, Record};
 use crate::two_phase::effects::{Fx, ServerTimer};

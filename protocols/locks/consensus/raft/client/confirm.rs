@@ -1,10 +1,10 @@
-//! The question whether a lock is still the client's own, for an application that is about to act: etcd's transaction that
-//! compares the holder's key, `sync` and `exists` on the node in ZooKeeper, a consistent read of Consul's key, and
-//! `isLockedByCurrentThread` of Hazelcast.
+//! Ownership checks, for an application that is about to act: etcd's transaction that compares the
+//! holder's key, `sync` and `exists` in ZooKeeper, a consistent read of Consul's key, and
+//! Hazelcast's `isLockedByCurrentThread`.
 //!
-//! The leader answers when it is sure that it leads, so the answer was true after the question was asked. What it is worth
-//! when it has come, nobody knows. There are two quicker answers, which need not even have been true then: that of the client's
-//! own memory (`owner_cache`), and that of its own server (`stale_reads`).
+//! The leader responds after confirming its leadership, so the response was true at some point
+//! after the query was sent. It may be stale by the time it arrives. Two faster sources may be
+//! stale from the start: the client's cache (`owner_cache`) and its own server (`stale_reads`).
 
 use super::{Fx, RaftClient, RaftClientTimer};
 use crate::raft::message::{Holder, Query, RaftMessage};

@@ -1,4 +1,4 @@
-//! The session of a client: opening it, prolonging it, and knowing when it is over.
+//! A client's session: opening, renewal and expiry.
 
 use super::super::lock_table::{Operation, SessionId};
 use super::super::message::RaftMessage;

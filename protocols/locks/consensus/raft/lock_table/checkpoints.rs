@@ -1,4 +1,4 @@
-//! The checkpoints of sessions, as the table keeps them.
+//! Session checkpoints in the lock table.
 
 use super::{LeaseCheckpoint, LockTable, SessionId};
 

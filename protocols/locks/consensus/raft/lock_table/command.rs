@@ -1,4 +1,4 @@
-//! The operations of the lock table, and their answers.
+//! The operations of the lock table, and their responses.
 
 use locklab_core::contract::LockSet;
 use locklab_core::id::{LockId, Owner, Token};

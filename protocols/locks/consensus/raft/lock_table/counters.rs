@@ -1,4 +1,4 @@
-//! The counters of locks, as the table keeps them. A lock that has one takes its tokens from it.
+//! Per-lock counters in the lock table. A lock that has a counter uses it for its tokens.
 
 use super::LockTable;
 use locklab_core::id::LockId;

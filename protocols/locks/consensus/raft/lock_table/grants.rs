@@ -1,4 +1,4 @@
-//! The order of grants: first come, first served, and a set of locks whole.
+//! The grant order: FIFO, with lock sets granted atomically.
 
 use super::command::{Answer, Operation, Reply, Sequence, SessionId};
 use super::{Consequence, Hold, LockTable};

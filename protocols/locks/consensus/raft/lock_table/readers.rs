@@ -1,9 +1,9 @@
-//! The holds of those who have a lock to read.
+//! Read holds.
 //!
-//! Curator's read-write lock makes a sequential node for each request, under one name. A reader has the lock if
-//! there is no writer's node before its own, and a writer if there is no node at all
-//! (`InterProcessReadWriteLock`). A writer may take the lock to read, too, and keeps that when it stops
-//! writing; a reader that wants to write waits for itself.
+//! Curator's read-write lock creates a sequential node for each request, under one path. A reader
+//! holds the lock if no writer's node precedes its own, and a writer if no node does
+//! (`InterProcessReadWriteLock`). A writer may also acquire the read lock, and keeps it after
+//! releasing the write lock. A reader that requests the write lock deadlocks on itself.
 
 use super::{Answer, Consequence, Hold, LockTable, SessionId};
 use crate::raft::index::Index;

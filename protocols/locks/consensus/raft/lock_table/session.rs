@@ -1,4 +1,4 @@
-//! The session of a client, as the lock table keeps it.
+//! A client's session in the lock table.
 
 use super::command::{Answer, Sequence};
 use locklab_core::contract::LockSet;

@@ -1,8 +1,8 @@
-//! Elections of the replicated log, from the start of all servers on.
+//! Model configurations for elections, starting from empty servers.
 //!
-//! Without clients, a search covers the elections and the entry with which every leader begins, and
-//! says nothing about tokens. The network has room for two messages and may lose any; any server
-//! may stand for election as often as it likes, up to a last term.
+//! There are no clients, so a search covers elections and each leader's first entry, but not
+//! tokens. The network holds two messages and may lose any. Any server may campaign repeatedly, up
+//! to a maximum term.
 
 use super::led;
 use crate::raft::{self, Raft};

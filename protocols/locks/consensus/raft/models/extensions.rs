@@ -1,7 +1,7 @@
-//! Extensions that keep a log going: snapshots, leaders that hand over, and servers that come and go.
+//! Model configurations for snapshots, leadership transfer and membership changes.
 //!
-//! Each search begins in the middle of a run, where one of these is about to begin, and goes as far as
-//! the next leader. What the first leader has done must hold there.
+//! Each search starts just before one of these, and runs until the next leader is elected. That
+//! leader must preserve what the first one committed.
 
 use super::{RaftSize, Script, after_a_grant, raft};
 use crate::raft::log::Index;

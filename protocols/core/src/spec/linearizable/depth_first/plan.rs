@@ -1,5 +1,5 @@
-//! The part of a history at one lock, laid out for the search: the moments in their order, and the
-//! demands of each operation.
+//! One lock's subhistory, prepared for the search: its events in order, and the constraints of each
+//! operation.
 
 use super::{BudgetExceeded, History, Layout, LockSemantics};
 use crate::contract::Mode;

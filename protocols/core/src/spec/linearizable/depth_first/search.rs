@@ -1,4 +1,4 @@
-//! The search through one plan.
+//! The depth-first search of one lock's subhistory.
 
 use super::BudgetExceeded;
 use super::plan::{Demand, Moment, Plan, Task};

@@ -1,4 +1,4 @@
-//! The cores that have begun and not ended at one lock, and which of them exclude each other.
+//! The open cores of one lock, and which of them conflict.
 
 use super::{Cause, MutexSemantics};
 use crate::contract::{Mode, Sharing};

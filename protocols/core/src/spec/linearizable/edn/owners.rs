@@ -1,8 +1,8 @@
-//! The owners of a lock: the clients behind the processes of a history.
+//! Maps the processes of a Jepsen history to lock owners.
 //!
-//! Jepsen gives a thread a new process number after an operation of unknown outcome: the old one
-//! plus the number of threads. Where clients outlive this, both are one owner. A process that never
-//! named its client is known by the others of its thread.
+//! After an operation of unknown outcome, Jepsen gives the thread a new process number: the old one
+//! plus the number of threads. If the client survives this, both processes are one owner. A process
+//! that never names its client takes it from the other processes of its thread.
 
 use super::EdnProblem;
 use super::reader::Form;

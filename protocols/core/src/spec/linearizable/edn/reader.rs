@@ -1,10 +1,10 @@
-//! A small reader of EDN, as far as histories need it.
+//! A minimal EDN reader for histories.
 //!
-//! It reads every form of the EDN specification, and what else Clojure prints: metadata (`^{...}`),
-//! maps with a namespace (`#:jepsen{...}`), patterns, variables, infinities. Forms that a history
-//! cannot use (floats, sets, symbols) are kept as they are written, to be told apart. The tag of a
-//! tagged element is dropped, which turns a record (`#jepsen.history.Op{...}`) into the map that it
-//! is written with; metadata is dropped as well.
+//! It reads every form in the EDN specification, and the other forms that Clojure prints: metadata
+//! (`^{...}`), namespaced maps (`#:jepsen{...}`), regular expressions, vars and infinities. Forms
+//! that a history does not use (floats, sets, symbols) are kept as text, so that they can be
+//! compared. Tags and metadata are dropped, which turns a record (`#jepsen.history.Op{...}`) into a
+//! map.
 
 use std::fmt;
 
