@@ -33,12 +33,14 @@
 //! A trial has one holder and ends as soon as its outcome is decided. Every renewal cycle is like
 //! the first few, so a longer job costs no more to simulate.
 
+mod answer;
 mod cycle;
 mod plan;
 mod search;
 mod trial;
 
-pub use search::{Baseline, Limit, LimitSearch, NotTested, SHORT_JOB, Witness};
+pub use answer::{Baseline, Limit, NotTested, Witness};
+pub use search::{LimitSearch, SHORT_JOB};
 pub use trial::Trial;
 
 use crate::scenario::OwnNumbers;

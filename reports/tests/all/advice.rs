@@ -127,7 +127,7 @@ fn an_unfenced_answer_counts_a_delayed_write_as_a_pause() {
 #[test]
 fn a_first_pick_states_its_assumptions_and_suits_the_workload() {
     let assumption = "Safe only if no job takes over 1 s (an assumption";
-    assert_prints("choose --have shedlock --replicas no --pause 5s", 0, &[assumption]);
+    assert_prints("choose --have redis-py-on-aof --replicas no --pause 5s", 0, &[assumption]);
     let leader = "--workload leader --pause 5s";
     let same_database = format!("{leader} --same-database --replicas no");
     assert_eq!(recommended(&same_database, "select-for-update"), [""; 0]);
@@ -151,10 +151,12 @@ fn a_failover_is_tested_unless_there_is_no_replica() {
     assert_eq!(failover("--replicas no", "redisson"), "not-applicable");
     // The job ends before Sentinel promotes the replica, but later jobs meet two primaries.
     assert_eq!(failover("--hold 4s --lease 25s", "redis-py-on-sentinel"), "unsafe");
-    // ShedLock has no profile with a replica, and an untested fault supports no recommendation.
-    assert_eq!(failover("--replicas yes", "shedlock"), "not-tested");
-    assert_eq!(recommended("--pause 1s --replicas yes", "shedlock"), [""; 0]);
-    assert_eq!(recommended("--pause 1s --replicas no", "shedlock"), ["shedlock"]);
+    // An append-only file is not simulated together with a replica, and an untested fault supports
+    // no recommendation.
+    let synced = "redis-py-on-aof";
+    assert_eq!(failover("--replicas yes", synced), "not-tested");
+    assert_eq!(recommended("--pause 1s --replicas yes", synced), [""; 0]);
+    assert_eq!(recommended("--pause 1s --replicas no", synced), [synced]);
     assert_prints("choose --have elasticache --replicas no", 2, &["has a replica"]);
 }
 

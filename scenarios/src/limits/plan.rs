@@ -24,6 +24,8 @@ const BLIND_PHASES: u32 = 12;
 /// The position of a fault in the holder's critical section.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Position {
+    /// This long after the holder's request, and before its grant.
+    Request(Duration),
     /// Just after the grant, with the whole job ahead.
     Start,
     /// When the lease is oldest, with the rest of the job ahead.
@@ -54,7 +56,7 @@ pub(super) struct Planner {
 impl Planner {
     /// Returns the faults and positions to try for a hazard, the most harmful first.
     pub(super) fn candidates(&self, hazard: Hazard) -> Vec<(Injection, Position)> {
-        let positions = match hazard {
+        let mut positions = match hazard {
             Hazard::Rollout => vec![Position::Start],
             Hazard::Pause => self.pause_positions(),
             // Only a holder that is past its last check can still write with a stale token.
@@ -66,6 +68,9 @@ impl Planner {
             }
             _ => vec![Position::OldestLease, Position::Start],
         };
+        if matches!(hazard, Hazard::Restart | Hazard::Partition) {
+            positions.extend(self.request_positions());
+        }
         let injections = self.injections(hazard);
         let with = |position| injections.iter().map(move |injection| (*injection, position));
         positions.into_iter().flat_map(with).collect()
@@ -91,6 +96,16 @@ impl Planner {
             (Hazard::Partition, _, true) => vec![HolderCut, LeaderSplit],
             (Hazard::Partition, _, false) => vec![HolderCut, MinoritySplit],
         }
+    }
+
+    /// A fault that delays the request or its reply can use up a lease before the job begins. This
+    /// does not apply to a session, which is renewed independently, and a fence makes it harmless.
+    fn request_positions(&self) -> Vec<Position> {
+        if self.conditions.fenced || self.cycle.has_session || self.cycle.lease.is_none() {
+            return Vec::new();
+        }
+        let before_reply = self.acquire_latency().saturating_sub(self.conditions.delays().1 / 2);
+        vec![Position::Request(Duration::ZERO), Position::Request(before_reply)]
     }
 
     fn pause_positions(&self) -> Vec<Position> {
@@ -169,7 +184,13 @@ impl Planner {
 
     /// Returns the trial of a fault of this size at this position.
     pub(super) fn trial(&self, injection: Injection, size: Duration, position: Position) -> Trial {
-        let mut timing = self.place(position, size + self.window());
+        // A new leader restarts the timeouts, so they run only once the servers have recovered.
+        let has_election = self.servers > 1 && self.cycle.has_leader && injection.is_restart();
+        let recovery = if has_election { self.conditions.recovery() } else { Duration::ZERO };
+        let mut timing = self.place(position, size + recovery + self.window());
+        if timing.request.is_some() {
+            return self.rounded(injection, size, timing);
+        }
         let mut granted = self.cycle.granted;
         let into_job = timing.offset.unwrap_or(self.storage_round_trip() + timing.job);
         if let Some((idle, second_grant)) = self.age_session(position, timing.job, into_job) {
@@ -188,14 +209,21 @@ impl Planner {
         let late = match injection {
             Injection::Nothing => (fault + timing.job).saturating_sub(self.waiter_lead()),
             Injection::Pause => (fault + size).saturating_sub(self.waiter_lead()),
-            Injection::LeaderRestart | Injection::QuorumRestart | Injection::FullRestart => {
-                fault + size
-            }
+            _ if injection.is_restart() => fault + size,
             _ => fault,
         };
         // A second waiter would get a new token even if the first got the holder's again.
         timing.late = (!self.conditions.fenced).then_some(late.max(granted) + MILLI);
         self.rounded(injection, size, timing)
+    }
+
+    /// Adds waiters to a trial whose fault delays the holder's grant until `wait` after its request.
+    pub(super) fn after_delayed_grant(&self, trial: &Trial, wait: Duration) -> Trial {
+        let granted = START + wait + MILLI;
+        let write = granted + self.storage_round_trip() + trial.timing.job;
+        let late = write.saturating_sub(self.waiter_lead()).max(granted);
+        let timing = Timing { early: Some(granted), late: Some(late), ..trial.timing };
+        self.rounded(trial.injection, trial.size, timing)
     }
 
     /// Places the fault in a job that continues for at most `exposure` after it.
@@ -209,6 +237,9 @@ impl Planner {
         };
         let before_write = |job: Duration| Timing { job: job.min(self.job), ..Timing::default() };
         match position {
+            Position::Request(offset) => {
+                Timing { request: Some(offset), ..before_write(self.window()) }
+            }
             Position::OldestLease if job_until_oldest.is_some_and(|job| job < self.job) => {
                 during(oldest.unwrap_or_default().saturating_sub(self.cycle.granted))
             }
@@ -258,20 +289,33 @@ impl Planner {
 
     /// Rounds all times to what a trial's name can encode.
     fn rounded(&self, injection: Injection, size: Duration, timing: Timing) -> Trial {
-        let Timing { job, offset, idle, stall, early, crowd, late } = timing;
-        let [offset, idle, stall, early, late] =
-            [offset, idle, stall, early, late].map(|time| time.map(whole_millis));
-        let timing = Timing { job: whole_millis(job), offset, idle, stall, early, crowd, late };
+        let Timing { job, offset, request, idle, stall, early, crowd, late } = timing;
+        let [offset, request, idle, stall, early, late] =
+            [offset, request, idle, stall, early, late].map(|time| time.map(whole_millis));
+        let job = whole_millis(job);
+        let timing = Timing { job, offset, request, idle, stall, early, crowd, late };
         let conditions = Conditions { job: None, ..self.conditions.clone() };
         Trial { injection, size: whole_millis(size), timing, conditions }
     }
 
     /// Returns the sizes at which to look for any violation: a brief fault and one that outlasts
     /// every timeout. A permanent fault has only the time for which it is observed.
-    pub(super) fn sizes(&self, injection: Injection) -> Vec<Duration> {
+    ///
+    /// A longer fault is not always worse. A client may give up instead of accepting a late grant,
+    /// and a job may end during an outage. In those cases, sizes in between are tried too.
+    pub(super) fn sizes(&self, injection: Injection, position: Position) -> Vec<Duration> {
         use Injection::*;
+        let lease = self.cycle.lease.unwrap_or(self.window());
+        let between = [1, 2, 3, 4].map(|quarters| lease * quarters / 4);
         match injection {
-            LeaderRestart | QuorumRestart | FullRestart => vec![MILLI, SECOND, self.window()],
+            _ if matches!(position, Position::Request(_)) => {
+                [SECOND, self.window()].into_iter().chain(between).collect()
+            }
+            LeaderRestart | QuorumRestart | FullRestart => {
+                let may_end_early = !self.conditions.fenced && self.job < self.window() * 3;
+                let between = between.into_iter().filter(|size| may_end_early && *size < self.job);
+                [MILLI, SECOND, self.window()].into_iter().chain(between).collect()
+            }
             LeaderLoss | ServerLoss | UnreplicatedLoss | SplitBrain => vec![self.window()],
             Rollout => vec![SECOND * 20],
             HolderCut if !self.conditions.fenced => {

@@ -1,5 +1,6 @@
 //! Runs trials, and bisects between the sizes that are tolerated and those that are not.
 
+use super::answer::{Baseline, Limit, NotTested, Witness};
 use super::cycle::Cycle;
 use super::plan::{Planner, Position, whole_millis};
 use super::trial::{Injection, MAX_TIME, ROLLOUT_EVERY, Timing, Trial};
@@ -14,7 +15,6 @@ use locklab_protocols::text::parse_duration;
 use locklab_protocols::time::Time;
 use locklab_sim::{Recording, RunOutcome};
 use serde_json::{Map, Value};
-use std::fmt;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -37,51 +37,6 @@ const FAST_ROUND_TRIP: Duration = Duration::from_millis(10);
 
 /// The pauses, in seconds, to which that of a counterexample is shortened.
 const STALLS: [u32; 5] = [1, 5, 10, 15, 45];
-
-/// The reason why a search has no answer.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct NotTested(pub String);
-
-impl fmt::Display for NotTested {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for NotTested {}
-
-/// A run that violates a guarantee.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Witness {
-    /// The fault and its timing.
-    pub trial: Trial,
-    /// The seed of the run.
-    pub seed: u64,
-    /// `no-lost-update` if the run loses an update, and `mutual-exclusion` otherwise.
-    pub guarantee: Guarantee,
-}
-
-/// How much of a fault a lock tolerates.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Limit {
-    /// The largest size that is tolerated at every timing. `None` if no size causes a violation
-    /// and the lock also promises that.
-    pub tolerated: Option<Duration>,
-    /// The smallest fault that caused a violation. Without one, `tolerated` is the largest size
-    /// that was tried.
-    pub witness: Option<Witness>,
-}
-
-/// What happens to the longest job without any fault.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Baseline {
-    /// It finishes, and the waiters get the lock afterwards.
-    Completes,
-    /// It is aborted because its lease runs out.
-    Aborts,
-    /// It is still running when another client is granted the lock.
-    Overlaps(Box<Witness>),
-}
 
 /// The search for the limits of one lock under given conditions.
 ///
@@ -201,7 +156,8 @@ impl<'a> LimitSearch<'a> {
             for seed in self.seeds.clone() {
                 let run = self.run(&trial, seed)?;
                 let waits = &run.measures.acquire_latencies;
-                let failed = run.bites[0].struck.unwrap_or(Time::ZERO).since(Time::ZERO);
+                let failed = run.bites[0].struck.ok_or_else(|| never_injected(&trial))?;
+                let failed = failed.since(Time::ZERO);
                 let wait = waits.longest().filter(|_| waits.count() > 1);
                 let takeover = wait.map(|wait| (arrival + wait).saturating_sub(failed));
                 slowest = slowest.zip(takeover).map(|(slowest, time)| slowest.max(time));
@@ -365,7 +321,7 @@ impl<'a> LimitSearch<'a> {
         }
         let mut trials = Vec::new();
         for (injection, position) in self.planner.candidates(hazard) {
-            for size in self.planner.sizes(injection) {
+            for size in self.planner.sizes(injection, position) {
                 let trial = self.planner.trial(injection, size, position);
                 if !trials.contains(&trial) {
                     trials.push(trial);
@@ -379,6 +335,7 @@ impl<'a> LimitSearch<'a> {
     /// Runs a trial on every seed, until one violates the guarantee.
     fn attempt(&self, trial: &Trial) -> Result<Option<Witness>, NotTested> {
         for seed in self.seeds.clone() {
+            let trial = &self.with_waiters(trial, seed)?;
             let run = self.run(trial, seed)?;
             if let Some(witness) = witness(trial, &run) {
                 return Ok(Some(witness));
@@ -386,10 +343,19 @@ impl<'a> LimitSearch<'a> {
             // A primary that waits for its replica never makes an unreplicated grant.
             let may_be_prevented = trial.injection == Injection::UnreplicatedLoss;
             if run.bites.first().is_some_and(|fault| fault.struck.is_none()) && !may_be_prevented {
-                return Err(NotTested(format!("no run in which {}", trial.describe())));
+                return Err(never_injected(trial));
             }
         }
         Ok(None)
+    }
+
+    /// The time of a delayed grant depends on the lock's retries, so a run without waiters finds it.
+    fn with_waiters(&self, trial: &Trial, seed: u64) -> Result<Trial, NotTested> {
+        if trial.timing.request.is_none() {
+            return Ok(trial.clone());
+        }
+        let wait = self.run(trial, seed)?.measures.acquire_latencies.longest();
+        Ok(wait.map_or_else(|| trial.clone(), |wait| self.planner.after_delayed_grant(trial, wait)))
     }
 
     fn run(&self, trial: &Trial, seed: u64) -> Result<RunOutcome, NotTested> {
@@ -405,6 +371,10 @@ impl<'a> LimitSearch<'a> {
             _ => Ok(run),
         }
     }
+}
+
+fn never_injected(trial: &Trial) -> NotTested {
+    NotTested(format!("no run in which {}", trial.describe()))
 }
 
 fn witness(trial: &Trial, run: &RunOutcome) -> Option<Witness> {

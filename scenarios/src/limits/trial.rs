@@ -56,6 +56,12 @@ pub(super) enum Injection {
     Rollout,
 }
 
+impl Injection {
+    pub(super) fn is_restart(self) -> bool {
+        matches!(self, Self::LeaderRestart | Self::QuorumRestart | Self::FullRestart)
+    }
+}
+
 /// The name and description of each injection. `{}` stands for its size.
 const INJECTIONS: [(Injection, &str, &str); 16] = [
     (Injection::Nothing, "calm", "runs without any fault"),
@@ -83,6 +89,8 @@ pub(super) struct Timing {
     pub(super) job: Duration,
     /// The time from the grant to the fault; `None` for the holder's last check before its write.
     pub(super) offset: Option<Duration>,
+    /// If set, the fault begins this long after the holder's request instead, and delays its grant.
+    pub(super) request: Option<Duration>,
     /// If set, the holder runs two critical sections, each after this idle time, and the fault
     /// falls in the second. This ages a session without making the job longer.
     pub(super) idle: Option<Duration>,
@@ -121,6 +129,7 @@ impl Trial {
         let timing = Timing {
             job: time("job")?,
             offset: time("at"),
+            request: time("request"),
             idle: time("idle"),
             stall: time("stall"),
             early: time("early"),
@@ -142,12 +151,13 @@ impl Trial {
 
     /// Returns the name of its scenario, which encodes all its parameters.
     pub fn name(&self) -> String {
-        let Timing { job, offset, idle, stall, early, crowd, late } = self.timing;
+        let Timing { job, offset, request, idle, stall, early, crowd, late } = self.timing;
         let Conditions { lease, round_trip, clock_rate, product_timeouts, fenced, .. } =
             self.conditions;
         let times = [
             ("job", Some(job)),
             ("at", offset),
+            ("request", request),
             ("idle", idle),
             ("stall", stall),
             ("early", early),
@@ -191,6 +201,7 @@ impl Trial {
                 format!("a job of {} {fault}", span(self.timing.job))
             }
             Some(stall) => format!("{fault} while the holder is paused for {}", span(stall)),
+            None if self.timing.request.is_some() => format!("{fault} during an acquire"),
             None => fault,
         }
     }
@@ -223,9 +234,10 @@ impl Trial {
 
     /// Returns a time by which the fault and the holder's job have both ended.
     fn end(&self) -> Duration {
-        let Timing { job, offset, idle, stall, early, late, .. } = self.timing;
+        let Timing { job, offset, request, idle, stall, early, late, .. } = self.timing;
         let begin = idle.map_or(START, |idle| idle * 2 + job);
-        let fault_end = offset.unwrap_or(job) + self.size;
+        let delayed_job = request.map(|request| request + self.conditions.recovery() + job);
+        let fault_end = delayed_job.or(offset).unwrap_or(job) + self.size;
         let busy = begin + fault_end.max(job + stall.unwrap_or_default());
         let arrivals = early.max(late).unwrap_or_default();
         busy.max(arrivals) + SECOND + self.conditions.delays().1 * 50
@@ -303,7 +315,8 @@ impl Trial {
             Injection::ServerClockJump => jump(Target::Servers),
             Injection::ClientClockJump => jump(Target::Clients),
         };
-        let when = self.timing.offset.map(|offset| self.after(Trigger::Granted, offset));
+        let when = self.timing.request.map(|offset| self.after(Trigger::Acquires, offset));
+        let when = when.or(self.timing.offset.map(|offset| self.after(Trigger::Granted, offset)));
         let preparation = match self.injection {
             Injection::QuorumRestart => {
                 Some(cut(holder, Target::Minority, FaultDuration::UntilHeal))
@@ -337,6 +350,11 @@ impl Conditions {
     pub(super) fn delays(&self) -> (Duration, Duration) {
         let default = (Duration::from_millis(1), Duration::from_millis(10));
         self.round_trip.map_or(default, |round_trip| (round_trip / 2, round_trip / 2))
+    }
+
+    /// Returns a time within which restarted servers elect a leader and clients reconnect.
+    pub(super) fn recovery(&self) -> Duration {
+        SECOND * 10 + self.delays().1 * 50
     }
 
     /// Returns the clock drift as a fraction.

@@ -119,3 +119,29 @@ fn the_timed_model_agrees_on_both_sides_of_the_limit() {
         assert!(fails_at - tolerated < 0.1, "{drift} %: {tolerated}..{fails_at}");
     }
 }
+
+fn violation(lock: &str, hazard: Hazard, lease: f64, job: f64, round_trip: f64) -> Option<String> {
+    let [lease, job, round_trip] =
+        [lease, job, round_trip].map(|time| Some(Duration::from_secs_f64(time)));
+    let conditions =
+        Conditions { lease, job, round_trip, product_timeouts: true, ..Conditions::default() };
+    let entry = program::locks().entry(lock).expect("a known lock");
+    let search = LimitSearch::new(entry, &conditions, 1..2).expect("it can be tested");
+    search.violation(hazard).expect("it can be tested").map(|witness| witness.trial.describe())
+}
+
+/// ShedLock computes the expiry before it sends its statement, and waits indefinitely for a reply.
+#[test]
+fn a_fault_that_delays_a_grant_can_use_up_the_lease() {
+    for hazard in [Hazard::Restart, Hazard::Partition] {
+        let found = violation("shedlock", hazard, 60.0, 0.05, 0.01).expect("a violation");
+        assert!(found.ends_with("during an acquire"), "{found}");
+    }
+    // The reference lock measures its validity from the request.
+    assert_eq!(violation("ttl", Hazard::Partition, 60.0, 0.05, 0.01), None);
+}
+
+#[test]
+fn a_restart_is_observed_until_the_new_leader_expires_the_session() {
+    assert!(violation("hazelcast", Hazard::Restart, 5.46, 23.0, 0.353).is_some());
+}
