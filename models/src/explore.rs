@@ -21,7 +21,7 @@ const WIDTH: usize = 90;
 /// Fields that never change in a run: they would only hide those that do.
 const FIXED: [&str; 2] = ["settings: ", "workload: "];
 
-/// A model for people to walk through.
+/// An interactive explorer of a model.
 #[derive(Debug)]
 pub struct Explorer {
     model: LockModel<Erased>,
@@ -29,29 +29,29 @@ pub struct Explorer {
     searched: ModelConfig<Erased>,
 }
 
-/// A step as somebody sees it who looks around.
+/// One step, as the explorer shows it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ExploredStep {
     /// The step.
     pub story: StoryStep,
     /// The servers that lead after it, by their own belief.
     pub leaders: Vec<ServerId>,
-    /// The guarantees that it breaks, with the reason in the words of their monitors.
+    /// The guarantees that it violates, with their monitors' reasons.
     pub breaks: Vec<(Guarantee, String)>,
 }
 
-/// A state, the way there, and everything that can happen next.
+/// A state, the path to it, and its enabled steps.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ExploredState {
     /// The steps that led to it, from the start of all nodes on.
     pub steps: Vec<ExploredStep>,
     /// The servers that lead from the start on.
     pub first_leaders: Vec<ServerId>,
-    /// The number of steps at the beginning that nobody chose, because the search begins after them.
+    /// The number of initial steps that belong to the prelude and were not chosen.
     pub given: usize,
     /// Each node, as the program prints it.
     pub nodes: Vec<(NodeId, String)>,
-    /// Everything that can happen next.
+    /// The enabled steps.
     pub next: Vec<ExploredStep>,
 }
 
@@ -68,8 +68,8 @@ impl Explorer {
         self.model.nodes()
     }
 
-    /// The state to which these choices lead, each the position of a step among those that could happen
-    /// next. None if there was no such step.
+    /// Returns the state that these choices lead to. Each choice is an index into the enabled
+    /// steps. `None` if an index is out of range.
     pub fn look(&self, choices: &[usize]) -> Option<ExploredState> {
         let mut state = self.model.started();
         let first_leaders = self.leaders(&state);
@@ -94,8 +94,7 @@ impl Explorer {
         Some(ExploredState { steps, first_leaders, given, nodes, next })
     }
 
-    /// A shortest way to a state in which this guarantee is broken, among so many states; none if there is
-    /// none.
+    /// Returns a shortest path to a violation of this guarantee, within the given number of states.
     pub fn way_to_break(&self, guarantee: Guarantee, most: usize) -> Option<Vec<usize>> {
         let other = ModelConfig { watch: vec![guarantee], ..self.searched.clone() };
         let other = LockModel::new(other);

@@ -18,21 +18,21 @@ use locklab_core::id::NodeId;
 use locklab_core::model::{MOST_IN_FLIGHT, ModelConfig};
 use locklab_core::text::UsageError;
 
-/// A step of a trace, as a host saw it.
+/// A step of a trace, as a host observed it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TraceStep {
     /// The node that took it.
     pub node: NodeId,
     /// The cause.
     pub cause: RouteCause,
-    /// The messages that it sent: the receiver, and what, as the program prints it.
+    /// The messages that it sent, each as its receiver and its debug representation.
     pub sent: Vec<(NodeId, String)>,
     /// The messages by which its machine closed its connections, if it died.
     pub closed: Vec<(NodeId, String)>,
     /// The events that it reported, in order.
     pub seen: Vec<Event>,
-    /// The death of the process in or right after it, if it died. It cannot be seen if the step was
-    /// whole.
+    /// The crash of the process during or right after the step, if any. A host cannot observe
+    /// whether the step completed.
     pub crash: Option<CrashPoint>,
 }
 
@@ -44,7 +44,7 @@ pub struct TraceValidator {
 }
 
 impl TraceValidator {
-    /// At the beginning, when all nodes have just started.
+    /// Starts in the state in which all nodes have just started.
     pub fn new(configuration: ModelConfig<Erased>) -> Self {
         let model = LockModel::new(configuration);
         Self { states: vec![model.plain_begin()], model }
@@ -55,7 +55,7 @@ impl TraceValidator {
         &self.states
     }
 
-    /// Says if a state has room for all messages that are on their way after this step.
+    /// Returns true if a state can hold all messages that are in flight after this step.
     pub fn has_room_for(&self, step: &TraceStep) -> bool {
         let taken = matches!(step.cause, RouteCause::Delivered { again: false, .. });
         let more = (step.sent.len() + step.closed.len()).saturating_sub(usize::from(taken));
@@ -66,7 +66,7 @@ impl TraceValidator {
     ///
     /// # Errors
     ///
-    /// The steps of the model instead, if it has no step that looks like this one.
+    /// Returns the model's enabled steps if none of them matches.
     pub fn step(&mut self, step: &TraceStep) -> Result<(), UsageError> {
         let mut next: Vec<SystemState> = Vec::new();
         for state in &self.states {
@@ -81,11 +81,11 @@ impl TraceValidator {
         Ok(())
     }
 
-    /// A message is lost on its way.
+    /// Drops a message in flight.
     ///
     /// # Errors
     ///
-    /// If it is not on its way.
+    /// Fails if there is no such message.
     pub fn lose(&mut self, from: NodeId, to: NodeId, message: &str) -> Result<(), UsageError> {
         let lost = |state: &SystemState| self.model.without(state, (from, to, message));
         let next: Vec<SystemState> = self.states.iter().filter_map(lost).collect();

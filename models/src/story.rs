@@ -19,7 +19,7 @@ pub struct StoryStep {
     pub kind: StepKind,
     /// The observations of it, in order.
     pub seen: Vec<Observation>,
-    /// The messages that it sent, in order: the receiver, and what.
+    /// The messages that it sent, in order, each with its receiver.
     pub sent: Vec<(NodeId, String)>,
 }
 
@@ -34,7 +34,7 @@ pub enum StepKind {
         to: NodeId,
         /// The message in words.
         message: String,
-        /// Set, if a copy of it stayed in the network.
+        /// True if a duplicate stayed in flight.
         again: bool,
     },
     /// A message was lost.
@@ -53,28 +53,28 @@ pub enum StepKind {
         /// The timer in words.
         timer: String,
     },
-    /// A process died, between two steps or after so many effects of this one.
+    /// A process crashed, between two steps or in the middle of one.
     Died {
         /// The process.
         node: NodeId,
-        /// The step in the middle of which it died, and after how many effects.
+        /// The interrupted step, and the number of its effects that were applied.
         during: Option<(Box<StepKind>, usize)>,
-        /// Set, if unsynced writes were lost.
+        /// True if unsynced writes were lost.
         power: bool,
     },
-    /// A process began to stand still (only where time passes).
+    /// A process was paused (timed model only).
     Paused {
         /// The process.
         node: NodeId,
     },
-    /// A process went on.
+    /// A process resumed.
     Resumed {
         /// The process.
         node: NodeId,
     },
-    /// Half a tick passed (only where time passes).
+    /// Half a tick passed (timed model only).
     TimePassed,
-    /// A process started again.
+    /// A process restarted.
     Restarted {
         /// The process.
         node: NodeId,
@@ -107,11 +107,11 @@ impl fmt::Display for StepKind {
     }
 }
 
-/// Tells the way that these actions take from the beginning, and what has happened before it.
+/// Describes the path that these actions take from the initial state, and the steps before it.
 ///
 /// # Panics
 ///
-/// If one of them cannot happen where it stands.
+/// Panics if an action is not enabled in its state.
 pub fn tell<P: Protocol, T: Timing<P>>(
     model: &StateSpace<P, T>,
     way: &[SystemAction],
@@ -220,11 +220,11 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         }
     }
 
-    /// The verdict of a guarantee's monitor at the end of this way.
+    /// Returns the verdict on a guarantee at the end of this path.
     ///
     /// # Panics
     ///
-    /// If one of the actions cannot happen where it stands.
+    /// Panics if an action is not enabled in its state.
     pub fn verdict(&self, way: &[SystemAction], guarantee: Guarantee) -> Verdict {
         let state = self.plain_way(way).1;
         let observer = self.observer(&state);
@@ -242,11 +242,11 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         observer.verdict(guarantee)
     }
 
-    /// Tells one step.
+    /// Describes one step.
     ///
     /// # Panics
     ///
-    /// If it cannot happen in this state.
+    /// Panics if it is not enabled in this state.
     pub fn tell_step(&self, state: &SystemState<T::Slot>, action: SystemAction) -> StoryStep {
         let mut kind = self.kind_of(action);
         let SystemAction::Step { node, cause, transition, .. } = action else {

@@ -16,17 +16,17 @@ use locklab_core::model::ModelConfig;
 use locklab_core::spec::{Goal, Verdict};
 use locklab_core::stable_hash::StableHasher;
 
-/// After so many walks the parts that they met are forgotten, so that memory does not grow.
+/// The number of walks after which interned components are discarded, to bound memory use.
 const FORGET_EVERY: u64 = 1 << 12;
 
 /// The limits of walks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct WalkLimits {
-    /// The seed that all chance is drawn from.
+    /// The seed of all random choices.
     pub seed: u64,
-    /// The largest number of walks.
+    /// The maximum number of walks.
     pub most: u64,
-    /// The largest number of moves of one walk.
+    /// The maximum number of steps in one walk.
     pub longest: usize,
 }
 
@@ -35,9 +35,9 @@ pub struct WalkLimits {
 pub struct WalkViolation {
     /// The number of the walk, counted from 1.
     pub walk: u64,
-    /// The guarantee that broke.
+    /// The violated guarantee.
     pub guarantee: Guarantee,
-    /// The reason, in the words of its monitor.
+    /// The monitor's reason.
     pub reason: String,
     /// The walk.
     pub story: Vec<StoryStep>,
@@ -48,22 +48,22 @@ pub struct WalkViolation {
 pub struct WalkReport {
     /// The number of walks.
     pub walks: u64,
-    /// The number of moves in all of them.
+    /// The total number of steps.
     pub moves: u64,
-    /// The number of moves in the longest.
+    /// The number of steps in the longest walk.
     pub longest: usize,
-    /// The number of moves that could have been next and that a bound forbade.
+    /// The number of steps that the bounds pruned.
     pub cuts: u64,
     /// The goals that none of them reached.
     pub missed: Vec<Goal>,
-    /// The guarantees that none of them put to the test.
+    /// The guarantees that no walk exercised.
     pub not_exercised: Vec<Guarantee>,
     /// The first violation.
     pub broken: Option<WalkViolation>,
 }
 
-/// The same configuration with wider bounds, without what is known to break: what is left must hold
-/// however far a walk goes.
+/// Returns the configuration with wider bounds, and without the guarantees that are expected to be
+/// violated. The others must hold on a walk of any length.
 #[must_use]
 pub fn beyond<P: Protocol>(configuration: &ModelConfig<P>) -> ModelConfig<P> {
     let ModelConfig { bounds, breaks, .. } = configuration;
@@ -94,8 +94,8 @@ pub fn beyond<P: Protocol>(configuration: &ModelConfig<P>) -> ModelConfig<P> {
     beyond
 }
 
-/// Walks until something breaks, the walks are done, or `go_on` says no; it is asked before each
-/// walk.
+/// Walks until a guarantee is violated, all walks are done, or `go_on` returns false. It is called
+/// before each walk.
 pub fn walk<P: Protocol>(
     configuration: &ModelConfig<P>,
     walks: WalkLimits,

@@ -34,10 +34,10 @@ pub trait AnyLock: Debug + Send + Sync {
     /// The guarantees that it promises, each with its assumptions.
     fn promises(&self) -> Vec<Promise>;
 
-    /// The sequential lock that its histories are held against.
+    /// The sequential lock against which its histories are checked.
     fn semantics(&self) -> Semantics;
 
-    /// Plays the scenario once; the same seed gives the same run.
+    /// Runs the scenario once. The same seed gives the same run.
     fn run(&self, scenario: &Scenario, seed: u64, record: Recording<'_>) -> RunOutcome;
 
     /// As [`run`](Self::run), and records what chance decided.
@@ -48,7 +48,7 @@ pub trait AnyLock: Debug + Send + Sync {
         record: Recording<'_>,
     ) -> (RunOutcome, Schedule);
 
-    /// Plays the scenario as a schedule has it, without a seed.
+    /// Replays the scenario from a schedule, without a seed.
     fn play(&self, scenario: &Scenario, schedule: &Schedule, record: Recording<'_>) -> RunOutcome;
 
     /// Returns the kinds of steps that [`run`](Self::run) takes in this period, or `None` if the
@@ -125,7 +125,7 @@ impl<P: Protocol> AnyLock for P {
 
 /// Which locks a scenario is for.
 impl Scenario {
-    /// Returns true if it is for this lock.
+    /// Returns true if the scenario applies to this lock.
     pub fn is_for(&self, lock: &dyn AnyLock) -> bool {
         self.why_not_for(lock).is_none()
     }

@@ -37,7 +37,7 @@ use std::path::Path;
 /// The schema of an artifact.
 const SCHEMA: &str = "locklab/artifact/1";
 
-/// The facts about a failure.
+/// The description of a failure.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FailureRecord {
@@ -47,54 +47,54 @@ pub struct FailureRecord {
     pub version: String,
     /// The lock.
     pub protocol: String,
-    /// The guarantee that broke.
+    /// The violated guarantee.
     pub guarantee: Guarantee,
-    /// The expected result of playing it: `broken`, or `held` once it is mended.
+    /// The expected result of a replay: `broken`, or `held` once the bug is fixed.
     pub verdict: ReplayExpectation,
-    /// True if the lock promises it there.
+    /// True if the lock promises the guarantee in this scenario.
     pub promised: bool,
-    /// The way in which it broke.
+    /// A description of the violation.
     pub reason: String,
     /// The hash of the run.
     pub hash: String,
-    /// The number of times that a search came by it, if one did.
+    /// How often a search hit the failure, if a search found it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub found: Option<FailureRate>,
 }
 
-/// In how many of how many runs something broke.
+/// How many runs showed a failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FailureRate {
-    /// So many.
+    /// The number of failing runs.
     pub times: u64,
-    /// Of so many.
+    /// The total number of runs.
     pub runs: u64,
 }
 
-/// The expected result of playing an artifact.
+/// The expected result of replaying an artifact.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ReplayExpectation {
-    /// The guarantee breaks.
+    /// The guarantee is violated.
     Broken,
-    /// It does not break any more.
+    /// The guarantee is no longer violated.
     Held,
 }
 
-/// A failure with everything that is needed to play it.
+/// A failure, with everything that is needed to replay it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Artifact {
-    /// The facts about it.
+    /// The description of the failure.
     pub finding: FailureRecord,
     /// The scenario.
     pub scenario: Scenario,
-    /// The decisions of chance in it.
+    /// The run's random decisions.
     pub schedule: Schedule,
 }
 
 impl Artifact {
-    /// The artifact of a run of this scenario and schedule that broke a guarantee.
+    /// Creates the artifact of a run that violated a guarantee.
     pub fn new(
         entry: &RegisteredLock,
         scenario: Scenario,
@@ -122,12 +122,12 @@ impl Artifact {
         Self { finding, scenario, schedule }
     }
 
-    /// Plays it.
+    /// Replays the run.
     pub fn play(&self, entry: &RegisteredLock, record: Recording<'_>) -> RunOutcome {
         entry.build(&self.scenario).play(&self.scenario, &self.schedule, record)
     }
 
-    /// Plays it so that it can be told.
+    /// Replays the run, and records it for a story or a trace.
     pub fn recorded<'a>(&'a self, entry: &'a RegisteredLock) -> RepeatableRun<'a> {
         RepeatableRun::new(|record| self.play(entry, record))
     }
@@ -136,7 +136,7 @@ impl Artifact {
     ///
     /// # Errors
     ///
-    /// One sentence: which file is wrong, and how.
+    /// Returns a message that names the invalid file and the problem.
     pub fn load(folder: &Path, locks: &KnownLocks<'_>) -> Result<Self, UsageError> {
         let finding: FailureRecord = read_json(folder, "finding.json")?;
         if finding.schema != SCHEMA {
@@ -152,12 +152,12 @@ impl Artifact {
         Ok(Self { finding, scenario, schedule })
     }
 
-    /// Writes it into a folder, which is made if there is none, with the trace and the story of
-    /// its run, for which it is played with this lock.
+    /// Writes the artifact to a directory, which is created if necessary. The run is replayed with
+    /// this lock to produce its trace and story.
     ///
     /// # Errors
     ///
-    /// Those of the file system.
+    /// Fails if a file cannot be written.
     pub fn save(&self, folder: &Path, entry: &RegisteredLock) -> io::Result<()> {
         let run = self.recorded(entry);
         std::fs::create_dir_all(folder)?;
@@ -173,7 +173,7 @@ impl Artifact {
     }
 }
 
-/// The story of a run as text, and of a very long one an [excerpt](story::excerpt).
+/// Returns the story of a run as text, or an [excerpt](story::excerpt) if it is very long.
 pub fn story(run: &dyn RecordedRun) -> String {
     let lines = story::excerpt(run, ALL_TIME);
     lines.iter().map(|line| format!("{line}\n")).collect()

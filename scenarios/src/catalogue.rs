@@ -6,13 +6,13 @@ use locklab_protocols::locks;
 use locklab_protocols::text::UsageError;
 use locklab_sim::names::unknown;
 
-/// The name of the file, in the folder of a family of locks, that says what is known of them.
+/// The file in a family's directory that lists its expected results in other scenarios.
 const EXCEPTIONS: &str = "exceptions.toml";
 
 /// A file of the catalogue.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CatalogueFile {
-    /// The name of the scenario: that of the file, without its ending.
+    /// The name of the scenario, which is the file name without its extension.
     pub name: &'static str,
     /// The path in the repository.
     pub path: String,
@@ -121,13 +121,12 @@ pub(crate) fn for_async_locks() -> Vec<Scenario> {
     ASYNC.map(|file| read(file).unwrap_or_else(|error| panic!("{error}"))).into()
 }
 
-/// All scenarios, in the order of reports, with what is known of single locks in them: their own
-/// word and that of the locks' files of [exceptions](add_exceptions).
+/// Returns all scenarios in report order, with the expectations from their own files and from the
+/// locks' [exceptions](add_exceptions).
 ///
 /// # Panics
 ///
-/// If a file of the catalogue is no scenario, or a file of exceptions is none. A test reads them
-/// all.
+/// Panics if an embedded file is invalid. A test parses all of them.
 pub fn all() -> Vec<Scenario> {
     let known = known();
     let read = |file: &CatalogueFile| match Scenario::from_toml_for(&file.path, file.text, &known) {
@@ -168,7 +167,7 @@ fn for_those_it_fits(mut scenario: Scenario) -> Scenario {
     scenario
 }
 
-/// The files of exceptions of the locks: their paths in the repository, and their text.
+/// Returns the repository path and the text of each `exceptions.toml`.
 pub fn exceptions() -> Vec<(String, &'static str)> {
     let text = |family: &&'static str| {
         let text = locks::file(family, EXCEPTIONS)?;
@@ -177,11 +176,11 @@ pub fn exceptions() -> Vec<(String, &'static str)> {
     locks::FAMILIES.iter().filter_map(text).collect()
 }
 
-/// The scenario with this name.
+/// Returns the scenario with this name.
 ///
 /// # Errors
 ///
-/// If the name is not known: a sentence with what may have been meant.
+/// Fails with a suggestion if the name is unknown.
 ///
 /// # Panics
 ///

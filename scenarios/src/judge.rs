@@ -48,41 +48,41 @@ pub struct Cell {
     pub guarantee: Guarantee,
     /// The verdict of all runs together.
     pub verdict: Judgement,
-    /// The expected verdict: held, if it is promised and must be tried, or what an exception names.
+    /// The expected verdict: `held` if the guarantee is promised and must be exercised, or the
+    /// verdict in an exception.
     pub expected: Option<ExpectedVerdict>,
-    /// True if the protocol promises it under assumptions that the scenario keeps.
+    /// True if the lock promises it and the scenario satisfies the assumptions.
     pub promised: bool,
     /// The number of runs, including that of a [`Witness`].
     pub runs: u64,
-    /// In how many of them it broke.
+    /// The number of runs that violated it.
     pub broken_runs: u64,
-    /// In how many of them the check could not decide.
+    /// The number of inconclusive runs.
     pub unknown_runs: u64,
-    /// In how many of them it was not put to the test.
+    /// The number of runs that did not exercise it.
     pub not_exercised_runs: u64,
-    /// The number of runs that were asked for and not made, because somebody stopped the suite.
+    /// The number of requested runs that were not executed because the suite was interrupted.
     pub missing_runs: u64,
     /// The number of runs with each verdict on it.
     pub counts: VerdictCounts,
-    /// The smallest seed with which it broke.
+    /// The smallest seed that violated it.
     pub first_broken_seed: Option<u64>,
-    /// The way in which it broke with that seed, why it is unknown, or what did not happen; empty
-    /// if held.
+    /// The violation with that seed, or why the verdict is unknown or not exercised; empty if held.
     pub reason: String,
-    /// The share of runs that break it: with 95 % confidence it is in here.
+    /// The 95 % confidence interval of the violation rate.
     pub break_rate: Interval,
     /// The comparison of the verdict with what is promised and expected.
     pub assessment: Assessment,
 }
 
 impl Cell {
-    /// Returns true if more runs could not change the verdict, or would only confirm it: it is as it should be, and no
-    /// run left it open.
+    /// Returns true if more runs could not change the verdict, or would only confirm it: it is as
+    /// expected, and no run was inconclusive.
     pub fn is_clear(&self) -> bool {
         self.unknown_runs == 0 && self.assessment.is_fine()
     }
 
-    /// The command that shows it: the run that broke it first, or all runs.
+    /// Returns the command that reproduces the verdict: the first violating run, or all runs.
     pub fn replay(&self) -> String {
         let Self { protocol, scenario, runs, .. } = self;
         let which = match self.first_broken_seed {
@@ -96,11 +96,11 @@ impl Cell {
 /// The verdict of many runs on a guarantee.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Judgement {
-    /// Some run put it to the test, and no run broke it or left it open.
+    /// Some run exercised it, and none violated it or was inconclusive.
     Held,
-    /// A run broke it.
+    /// A run violated it.
     Broken,
-    /// No run broke it, and some run could not decide.
+    /// No run violated it, and some run was inconclusive.
     Unknown,
     /// No run exercised it.
     NotExercised,
@@ -130,8 +130,8 @@ impl From<Judgement> for ExpectedVerdict {
     }
 }
 
-/// Judges many runs of a lock in a scenario: one cell for each guarantee that any run speaks of or
-/// anything is expected of, in the order of [`Guarantee::ALL`].
+/// Aggregates the runs of a lock in a scenario into one cell for each guarantee that has a verdict
+/// or an expectation, in the order of [`Guarantee::ALL`].
 pub fn judge(expectations: &Expectations, totals: &Totals) -> Vec<Cell> {
     let missed = totals.missed(&expectations.goals);
     let of_guarantee = expectations.guarantees.iter();

@@ -34,11 +34,11 @@ pub use reach::is_for_servers;
 use reach::{NodeKind, reaches, standstill, with_each_strike};
 use std::time::Duration;
 
-/// Returns true if the scenario keeps every assumption of the promise.
+/// Checks that the scenario satisfies every assumption of the promise.
 ///
 /// # Errors
 ///
-/// Says which assumption is broken, and by what.
+/// Returns the violated assumption and the cause.
 pub fn inside(promise: &Promise, scenario: &Scenario) -> Result<(), UsageError> {
     scenario.as_if_all_were_alike().iter().try_for_each(|scenario| {
         let scenario = &*with_each_strike(scenario);
@@ -94,8 +94,8 @@ pub fn promised(lock: &dyn AnyLock, scenario: &Scenario) -> Vec<Guarantee> {
     guarantees
 }
 
-/// The parts of the system that a fault of nodes can strike: `clients`, `servers`, `storage`. None
-/// for a fault of links.
+/// Returns the parts of the system that a node fault can affect: `clients`, `servers`, `storage`.
+/// Empty for a link fault.
 pub fn strikes(fault: &Fault) -> Vec<&'static str> {
     let parts = [
         (NodeKind::Clients, "clients"),

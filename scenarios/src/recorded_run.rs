@@ -8,20 +8,20 @@ use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use locklab_sim::{Recording, RunOutcome};
 use std::ops::ControlFlow;
 
-/// The memory that is used to tell a run, in bytes: for its trace, and for the lines of its story of
-/// which it is not known yet whether they matter. It is enough for every scenario of the catalogue.
+/// The memory limit, in bytes, for a run's stored trace and for its undecided story lines. It is
+/// enough for every built-in scenario.
 pub const MOST_KEPT: usize = 24 << 20;
 
-/// A run whose events can be heard in order, as often as one likes.
+/// A run whose events can be streamed in order, any number of times.
 pub trait RecordedRun {
     /// Returns its outcome.
     fn outcome(&self) -> &RunOutcome;
 
-    /// Tells everything that happened in it.
+    /// Passes every event to the listener.
     fn hear(&self, listener: &mut dyn FnMut(&TraceEntry));
 
-    /// Returns true if its trace is in memory. Of a run that is too long for that nothing should be
-    /// made whose size grows with it.
+    /// Returns true if its trace is in memory. Otherwise, build nothing whose size grows with the
+    /// run.
     fn is_kept(&self) -> bool;
 }
 
@@ -40,7 +40,7 @@ impl RecordedRun for RunOutcome {
     }
 }
 
-/// A run that is played again to be heard, if it is too long for its trace to be kept.
+/// A run that is executed again for each listener, if its trace is too long to store.
 pub struct RepeatableRun<'a> {
     /// Without the trace.
     outcome: RunOutcome,
@@ -50,7 +50,7 @@ pub struct RepeatableRun<'a> {
 }
 
 impl<'a> RepeatableRun<'a> {
-    /// Plays a run, which comes out the same each time that it is played.
+    /// Executes a run. `play` must give the same result each time.
     pub fn new(play: impl Fn(Recording<'_>) -> RunOutcome + 'a) -> Self {
         let (mut trace, mut size) = (Vec::new(), 0);
         let outcome = play(Recording::Told(&mut |event| {

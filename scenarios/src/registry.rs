@@ -14,13 +14,13 @@ use std::fmt;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-/// Sets a lock up for a scenario.
+/// Builds a lock for a scenario.
 type Build = dyn Fn(&Scenario) -> Box<dyn AnyLock> + Send + Sync;
 
-/// Sets a lock up for a scenario, without its types.
+/// Builds a type-erased lock for a scenario.
 type BuildErased = dyn Fn(&Scenario) -> Erased + Send + Sync;
 
-/// A lock of the registry, not yet set up.
+/// A registered lock, before it is built for a scenario.
 #[derive(Clone)]
 pub struct RegisteredLock {
     description: Description,
@@ -53,22 +53,22 @@ impl RegisteredLock {
         self.description.name
     }
 
-    /// The lock in one line.
+    /// Returns a one-line description.
     pub fn about(&self) -> &str {
         self.description.about
     }
 
-    /// The facts that are known of the lock without building it.
+    /// Returns the lock's description, without building it.
     pub fn description(&self) -> &Description {
         &self.description
     }
 
-    /// The lock with the settings of this scenario; with its usual ones if the scenario is not for
-    /// it.
+    /// Builds the lock with this scenario's settings, or with its defaults if the scenario does not
+    /// apply to it.
     ///
     /// # Panics
     ///
-    /// If the scenario was not checked for this lock: a setting is wrong.
+    /// Panics on an invalid setting, which means that the scenario was not checked for this lock.
     pub fn build(&self, scenario: &Scenario) -> Box<dyn AnyLock> {
         (self.build)(scenario)
     }
@@ -146,7 +146,7 @@ impl Registry {
         Self::default()
     }
 
-    /// All the locks on the shelf.
+    /// Returns all built-in locks.
     pub fn shelf() -> Self {
         Self::empty().with_described(profiles::builtin_locks(), |lock| {
             locks::system_builder(lock)
@@ -154,8 +154,8 @@ impl Registry {
         })
     }
 
-    /// Adds the locks of this family: with settings, models and whatever else it says of them. A lock
-    /// takes the place of one of the same name.
+    /// Adds the locks of a family, with their settings and models. Each replaces any lock with the
+    /// same name.
     #[must_use]
     pub fn with_family<F: Family>(self) -> Self {
         let first = F::locks().into_iter().next();
@@ -228,16 +228,15 @@ impl Registry {
         }
     }
 
-    /// Adds this lock, the same in every scenario. It takes the place of one of the same name.
+    /// Adds a lock that is the same in every scenario. It replaces any lock with the same name.
     #[must_use]
     pub fn with<P: Protocol>(self, protocol: P) -> Self {
         let description = Description::of_one(&protocol, "a custom lock");
         self.with_setup(description, move |_| protocol.clone())
     }
 
-    /// Adds this lock, the same in every scenario, which can also be run live. It takes the place of
-    /// one of the same name. The program that runs its nodes must know it too: see
-    /// [`live::node_main`](crate::live::node_main).
+    /// Like [`with`](Self::with), for a lock that can also run as processes. The program that runs
+    /// its nodes must register it too: see [`live::node_main`](crate::live::node_main).
     #[must_use]
     pub fn with_live<P: Portable>(self, protocol: P) -> Self {
         let name = Protocol::name(&protocol);
@@ -249,7 +248,7 @@ impl Registry {
         all
     }
 
-    /// Adds this lock, set up for each scenario. It takes the place of one of the same name.
+    /// Adds a lock that is built for each scenario. It replaces any lock with the same name.
     #[must_use]
     pub fn with_setup<C: AnyLock + 'static>(
         mut self,
@@ -261,8 +260,7 @@ impl Registry {
         self
     }
 
-    /// The same locks. Where the check of a history could not decide within its usual steps, it is
-    /// made again with so many times as many.
+    /// Retries inconclusive linearizability checks with the step limit multiplied by `times`.
     #[must_use]
     pub fn with_budget(mut self, times: u32) -> Self {
         if times > 1 {
@@ -275,43 +273,42 @@ impl Registry {
         self
     }
 
-    /// The same locks, in runs with this budget, whatever their scenarios say.
+    /// Overrides the event and memory limits of every scenario.
     #[must_use]
     pub fn within(self, budget: RunBudget) -> Self {
         Self { budget, ..self }
     }
 
-    /// The budget that goes before that of a scenario.
+    /// Returns the limits that override those of a scenario.
     pub fn budget(&self) -> RunBudget {
         self.budget
     }
 
-    /// Only those with these names, in this order.
+    /// Keeps only the locks with these names, in this order.
     ///
     /// # Errors
     ///
-    /// If a name is not known: a sentence with what may have been meant.
+    /// Fails with a suggestion if a name is unknown.
     pub fn only<N: AsRef<str>>(&self, names: &[N]) -> Result<Self, UsageError> {
         let entries = names.iter().map(|name| self.entry(name.as_ref()).cloned());
         Ok(Self { entries: entries.collect::<Result<_, _>>()?, budget: self.budget })
     }
 
-    /// The lock with this name, set up for this scenario.
+    /// Builds the named lock for this scenario.
     ///
     /// # Errors
     ///
-    /// If the name is not known: a sentence with what may have been meant.
+    /// Fails with a suggestion if the name is unknown.
     pub fn build(&self, name: &str, scenario: &Scenario) -> Result<Box<dyn AnyLock>, UsageError> {
         self.entry(name).map(|entry| entry.build(scenario))
     }
 
-    /// The lock with this name, set up for this scenario, without its types: to be run live, and
-    /// for whatever else need not be fast.
+    /// Builds the named lock for this scenario, type-erased, for live runs and other uses that need
+    /// not be fast.
     ///
     /// # Errors
     ///
-    /// If the name is not known, or the messages, timers and disks of the lock cannot be encoded as
-    /// far as the registry knows.
+    /// Fails if the name is unknown, or the lock was not registered as serializable.
     pub fn erased(&self, name: &str, scenario: &Scenario) -> Result<Erased, UsageError> {
         let erased = self.entry(name)?.erased.as_ref();
         let erased = erased
@@ -319,12 +316,12 @@ impl Registry {
         Ok(erased(scenario))
     }
 
-    /// The entry with this name or alias. A product's name resolves to its profile, provided that
-    /// the registry has the product's algorithm.
+    /// Returns the entry with this name or alias. A product's name resolves to its profile,
+    /// provided that the registry has the product's algorithm.
     ///
     /// # Errors
     ///
-    /// If the name is not known: a sentence with what may have been meant.
+    /// Fails with a suggestion if the name is unknown.
     pub fn entry(&self, name: &str) -> Result<&RegisteredLock, UsageError> {
         let mut entries = self.entries.iter();
         if let Some(found) = entries.clone().find(|entry| entry.name() == name) {
@@ -344,7 +341,7 @@ impl Registry {
             match nearest(&typed, aliases.copied())
                 .filter(|_| nearest(&typed, self.names()).is_none())
             {
-                Some(alias) => unknown("protocol", name, [alias]).into(),
+                Some(alias) => unknown("lock", name, [alias]).into(),
                 None => unknown_lock(name, self.names()).into(),
             }
         })
@@ -368,7 +365,7 @@ impl Registry {
         self.entries.iter().map(RegisteredLock::name).collect()
     }
 
-    /// The locks that a scenario file for them may speak of.
+    /// Returns the locks that a scenario file may name.
     pub fn known(&self) -> KnownLocks<'static> {
         KnownLocks::of(self.descriptions())
     }
@@ -387,8 +384,8 @@ pub(crate) fn unknown_lock<'a>(name: &str, locks: impl IntoIterator<Item = &'a s
         let mut all = known.clone();
         products.for_each(|product| all.push(product));
         match nearest(&profiles::normalize(name), all) {
-            Some(near) => format!("unknown protocol `{name}`; did you mean `{near}`?"),
-            None => unknown("protocol", name, known),
+            Some(near) => format!("unknown lock `{name}`; did you mean `{near}`?"),
+            None => unknown("lock", name, known),
         }
     })
 }

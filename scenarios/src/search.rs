@@ -45,25 +45,25 @@ use locklab_sim::{Recording, RunOutcome, runs_are_stopped};
 use rayon::prelude::*;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// So many runs are spread over the threads at once.
+/// The number of runs that are distributed to the threads at once.
 const BLOCK: u64 = 64;
 
-/// A promise that did not hold.
+/// A violated promise.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokenPromise {
     /// The lock.
     pub protocol: String,
-    /// The guarantee that broke.
+    /// The violated guarantee.
     pub guarantee: Guarantee,
-    /// The way in which it broke, without the names and numbers of the one run.
+    /// The reason with its names and numbers removed, which identifies duplicates.
     pub shape: String,
-    /// The way in which it broke, in the first run that showed it.
+    /// The reason in the first run that showed the violation.
     pub reason: String,
     /// The seed of that run, which is also the number of its scenario.
     pub seed: u64,
     /// Its scenario.
     pub scenario: Scenario,
-    /// The how many-th run of the search it was, counted from 1.
+    /// The index of that run in the search, from 1.
     pub run: u64,
     /// The number of runs that showed it.
     pub times: u64,
@@ -74,38 +74,37 @@ pub struct BrokenPromise {
 pub struct SearchFindings {
     /// The number of runs.
     pub runs: u64,
-    /// The number of runs that were left out before them.
+    /// The number of earlier runs that were skipped.
     pub skipped: u64,
-    /// The first of each sort, in the order in which they were found.
+    /// The first finding of each kind, in the order of discovery.
     pub findings: Vec<BrokenPromise>,
     /// The coverage.
     pub coverage: SearchCoverage,
 }
 
-/// The subject and the limits of a search.
+/// The locks and the limits of a search.
 #[derive(Debug)]
 pub struct SearchTask<'a> {
     /// The locks, which take turns.
     pub registry: &'a Registry,
-    /// Each meets the scenarios from this number on.
+    /// The number of each lock's first scenario.
     pub first_seed: u64,
-    /// So many runs are left out at its beginning: others make them.
+    /// The number of initial runs to skip, because other shards execute them.
     pub skip: u64,
-    /// It ends after so many runs, those left out among them.
+    /// The number of runs after which the search ends, including the skipped ones.
     pub runs: u64,
-    /// Plans that are kept because they reached something, if any are; half of the scenarios are
-    /// then mutations of them.
+    /// The corpus, if any. Half of the scenarios are then derived from it.
     pub corpus: Option<Corpus>,
 }
 
-/// Searches.
+/// Runs a search.
 ///
-/// It ends when its runs are made, or once `go_on` says no; runs that have begun are finished and
-/// count, unless [all are stopped](locklab_sim::stop_all_runs). `on_block` is told after each block of
-/// runs what was found so far, and which plans were added to the corpus by the block. The plans of the
-/// corpus are played first.
+/// It ends when all runs are done or `go_on` returns false. Runs in progress finish and count,
+/// unless [all runs are interrupted](locklab_sim::stop_all_runs). After each block of runs,
+/// `on_block` receives the findings so far and the scenarios that the block added to the corpus.
+/// The scenarios of the corpus run first.
 ///
-/// What a search finds depends on its task alone, and not on the number of threads.
+/// The findings depend only on the task, not on the number of threads.
 pub fn search(
     task: SearchTask<'_>,
     go_on: &(dyn Fn() -> bool + Sync),
@@ -289,8 +288,8 @@ impl SearchFindings {
     }
 }
 
-/// The way in which something broke, without the names and numbers of the one run: the beginning of
-/// the reason with every number as `#`.
+/// Returns the start of a reason with every number replaced by `#`, which identifies duplicate
+/// findings.
 pub fn shape(reason: &str) -> String {
     const LONGEST: usize = 60;
     let mut shape = String::new();

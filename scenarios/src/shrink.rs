@@ -33,13 +33,13 @@ use locklab_sim::{Recording, RunOutcome};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-/// More runs than this are seldom of use.
+/// The default run limit; more runs rarely help.
 pub const USUAL_RUNS: u64 = 4_000;
 
-/// Seeds that are tried beside that of the failure.
+/// The number of seeds that are tried in addition to the failure's own.
 const OTHER_SEEDS: u64 = 3;
 
-/// The source of chance of a run.
+/// The source of a run's random decisions.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ChanceSource {
     /// A seed.
@@ -48,18 +48,18 @@ pub enum ChanceSource {
     Schedule(Schedule),
 }
 
-/// A failing run, made small.
+/// A minimized failing run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ShrinkResult {
     /// The scenario.
     pub scenario: Scenario,
-    /// The decisions of chance for which it fails.
+    /// The random decisions with which it fails.
     pub schedule: Schedule,
     /// The run, recorded.
     pub outcome: RunOutcome,
-    /// The size of the failing run before.
+    /// The size of the original failure.
     pub before: FailureSize,
-    /// The size of the failing run now.
+    /// The size of the minimized failure.
     pub after: FailureSize,
     /// The number of runs that it took.
     pub runs: u64,
@@ -78,7 +78,7 @@ pub struct FailureSize {
     pub locks: u32,
     /// The number of steps that the nodes take.
     pub steps: u64,
-    /// The number of decisions of chance that it needs.
+    /// The number of random decisions that it needs.
     pub decisions: usize,
 }
 
@@ -91,12 +91,11 @@ pub struct ShrinkProgress {
     pub size: FailureSize,
 }
 
-/// Makes a failing run small; at most about `most_runs` runs are made, and no more once `on_progress`
-/// breaks off.
+/// Minimizes a failing run. It stops after about `most_runs` runs, or when `on_progress` breaks.
 ///
 /// # Errors
 ///
-/// If the run does not break the guarantee.
+/// Fails if the run does not violate the guarantee.
 pub fn shrink(
     entry: &RegisteredLock,
     scenario: &Scenario,
@@ -151,7 +150,7 @@ pub fn shrink(
     Ok(ShrinkResult { scenario, schedule, outcome, before, after, runs: runs + 1 })
 }
 
-/// Plays a scenario with this chance.
+/// Runs a scenario with these random decisions.
 pub fn run(
     entry: &RegisteredLock,
     scenario: &Scenario,
@@ -165,7 +164,7 @@ pub fn run(
     }
 }
 
-/// Returns true if a run broke a guarantee.
+/// Returns true if a run violated a guarantee.
 pub fn breaks(outcome: &RunOutcome, guarantee: Guarantee) -> bool {
     outcome.verdicts.get(&guarantee).is_some_and(Verdict::is_broken)
 }

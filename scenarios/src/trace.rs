@@ -13,9 +13,9 @@ use std::ops::RangeInclusive;
 /// One line of a trace.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct TraceLine {
-    /// The moment at which it happened, in nanoseconds of simulated time.
+    /// The time of the event, in simulated nanoseconds.
     pub at: u64,
-    /// At which node, as reports call it; `None` for what concerns several or none.
+    /// The name of its node; `None` if it concerns several nodes or none.
     pub node: Option<String>,
     /// The kind of event.
     pub kind: &'static str,
@@ -23,11 +23,11 @@ pub struct TraceLine {
     pub text: String,
 }
 
-/// Writes the trace of a run, as far as it happens within this time.
+/// Writes the events of a run that fall within this period.
 ///
 /// # Errors
 ///
-/// Those of the writer.
+/// Fails if the writer fails.
 pub fn write(
     run: &dyn RecordedRun,
     within: &RangeInclusive<Time>,

@@ -12,14 +12,14 @@ use locklab_core::family::{Description, of_families};
 use locklab_core::model::{BorderAxes, Bounds, ErasedBorder, TICK};
 use std::time::Duration;
 
-/// A side of the border.
+/// The result for one combination.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum BorderSide {
-    /// Every run within the bounds excludes.
+    /// Mutual exclusion holds in every run within the bounds.
     Holds,
-    /// Some run does not.
+    /// Some run violates it.
     Breaks,
-    /// The search stopped before its end, or has not looked.
+    /// The search stopped early, or did not exercise the guarantee.
     Unknown,
 }
 
@@ -28,7 +28,7 @@ pub enum BorderSide {
 pub struct BorderCell {
     /// The margin, in percent of the lease.
     pub margin_percent: u32,
-    /// The error of clock rates, in percent: clocks may run fast or slow by so much.
+    /// The clock drift, in percent: clocks may run fast or slow by this much.
     pub rate_percent: u32,
     /// The longest pause of a client, in ticks.
     pub pause: u16,
@@ -39,12 +39,12 @@ pub struct BorderCell {
 }
 
 impl BorderCell {
-    /// Says if the settings cover it.
+    /// Returns true if the lock's settings cover this combination.
     pub fn is_covered(&self) -> bool {
         self.slack.is_some_and(|slack| TICK * u32::from(self.pause) <= slack)
     }
 
-    /// The side of the border on which the search finds it.
+    /// Returns the result that the search found.
     pub fn side(&self) -> BorderSide {
         match &self.report.broken {
             Some(_) => BorderSide::Breaks,
@@ -53,13 +53,13 @@ impl BorderCell {
         }
     }
 
-    /// The side on which it should be.
+    /// Returns the expected result.
     pub fn expected(&self) -> BorderSide {
         if self.is_covered() { BorderSide::Holds } else { BorderSide::Breaks }
     }
 }
 
-/// The border of a lock.
+/// The safety boundary of a lease-based lock.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeaseBorder {
     /// The lock.
@@ -68,7 +68,7 @@ pub struct LeaseBorder {
     pub axes: BorderAxes,
     /// The number of clients.
     pub clients: usize,
-    /// The limits on how often everything else may happen.
+    /// The other bounds of the search.
     pub bounds: Bounds,
     /// One for each combination that was searched: margins, then rates, then pauses.
     pub cells: Vec<BorderCell>,
@@ -83,26 +83,26 @@ impl LeaseBorder {
         })
     }
 
-    /// The combinations that are not on the side on which they should be.
+    /// Returns the combinations with an unexpected result.
     pub fn wrong(&self) -> impl Iterator<Item = &BorderCell> {
         self.cells.iter().filter(|cell| cell.side() != cell.expected())
     }
 
-    /// Says if all was searched and is as it should be.
+    /// Returns true if every combination was searched and had the expected result.
     pub fn is_as_promised(&self) -> bool {
         self.cells.len() == self.axes.cells() && self.wrong().next().is_none()
     }
 }
 
-/// The borders of these locks that can be drawn, in the order of reports.
+/// Returns the timed search configurations of these locks, in report order.
 pub fn borders(locks: &[Description]) -> Vec<Box<dyn ErasedBorder>> {
     let mut all = of_families(locks, |lock| (lock.borders)());
     all.retain(|border| locks.iter().any(|lock| lock.name == border.protocol()));
     all
 }
 
-/// Draws the border of a lock. A search stops after `most` states. `watch` hears the number of the
-/// combination that is being searched and the progress of that, and says whether to go on.
+/// Finds the safety boundary of a lock. Each search stops after `most` states. `watch` receives the
+/// number of the current combination and its progress, and returns whether to continue.
 pub fn draw(
     lock: &dyn ErasedBorder,
     most: usize,

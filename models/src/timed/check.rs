@@ -9,53 +9,53 @@ use locklab_core::contract::{Erased, Guarantee};
 use locklab_core::model::TimedConfig;
 use locklab_core::spec::{Goal, Verdict};
 
-/// A guarantee that breaks, and how.
+/// A violation of a guarantee.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Violation {
     /// The guarantee.
     pub guarantee: Guarantee,
-    /// The reason, in the words of its monitor.
+    /// The monitor's reason.
     pub reason: String,
-    /// A shortest run that breaks it.
+    /// A shortest counterexample.
     pub story: Vec<TimedStep>,
-    /// The same for another host.
+    /// The same counterexample, in a form that another host can replay.
     pub route: Vec<RouteStep>,
 }
 
 /// The results of a search.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TimedReport {
-    /// The number of different states that it has seen.
+    /// The number of distinct states.
     pub unique: usize,
-    /// The number of states that it has made.
+    /// The number of generated states.
     pub generated: usize,
     /// The number of actions in its longest run.
     pub depth: usize,
-    /// The number of moves that each bound forbade.
+    /// The number of steps that each bound pruned.
     pub cuts: Vec<(Bound, u64)>,
-    /// The goals that it did not reach. A search that has not broken anything and has missed one of
-    /// these has not looked.
+    /// The goals that were not reached. If there are any, a passing result may be vacuous.
     pub missed: Vec<Goal>,
-    /// The guarantees that no run put to the test, if it has seen all states. The same is true of
-    /// these.
+    /// The guarantees that a complete search never exercised. These also make a passing result
+    /// vacuous.
     pub not_exercised: Vec<Guarantee>,
     /// The first violation.
     pub broken: Option<Violation>,
-    /// Set, if it has seen all states; else it stopped at a break, or at so many states as it was
-    /// allowed.
+    /// True if the search visited all states. Otherwise it stopped at a violation or at the state
+    /// limit.
     pub exhausted: bool,
 }
 
 impl TimedReport {
-    /// Says if it has seen everything, has looked, and nothing broke.
+    /// Returns true if the search was complete, was not vacuous, and found no violation.
     pub fn holds(&self) -> bool {
         let has_looked = self.missed.is_empty() && self.not_exercised.is_empty();
         self.exhausted && self.broken.is_none() && has_looked
     }
 }
 
-/// Searches breadth first until something that is watched breaks, or all states are seen, or `most`
-/// of them. `watch` hears from time to time how far it has come, and says whether it shall go on.
+/// Searches breadth-first until a monitored guarantee is violated, or all states or `most` states
+/// have been visited. `watch` is called periodically with the progress, and returns whether to
+/// continue.
 pub fn check(
     configuration: &TimedConfig<Erased>,
     most: usize,

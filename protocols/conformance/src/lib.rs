@@ -20,8 +20,8 @@ use locklab_core::id::LockId;
 use std::fmt::Display;
 use std::path::Path;
 
-/// A protocol with what the suite needs beyond the public interface: the text of its nodes in
-/// transcripts, and the settings with which it is tried besides the usual ones.
+/// What the suite needs beyond the public interface: the text of a protocol's nodes in transcripts,
+/// and the settings to test in addition to the defaults.
 pub trait Conformance: Portable<Message: Display> + Configurable {
     /// Returns the state of a server, in a line.
     fn show_server(server: &Self::Server) -> String {

@@ -1,11 +1,11 @@
-//! Small runs of every lock, watched by all monitors: everything that is sent, written and judged
-//! must be the same as before.
+//! Small runs of every lock under all monitors, whose messages, writes and verdicts must not
+//! change.
 //!
 //! Each line of `golden/worlds.txt` is a run of a small `World`: lock, seed, number of
-//! observations, a hash of everything that was sent, observed, written and judged, and the broken
-//! guarantees. A change of a lock, of an application, of the storage or of a monitor changes
-//! hashes. Look at what else changed, in the transcripts and in the catalogue; then
-//! `LOCKLAB_REWRITE=1 cargo test --lib worlds` rewrites the file.
+//! observations, a hash of all messages, observations, writes and verdicts, and the violated
+//! guarantees. A change to a lock, the application, the storage or a monitor changes the hashes.
+//! Review the other differences, in the transcripts and in the catalogue; then `LOCKLAB_REWRITE=1
+//! cargo test --lib worlds` rewrites the file.
 
 mod world;
 

@@ -29,10 +29,10 @@ const MAX_BREADTH: usize = 20_000_000;
 #[command(group = ArgGroup::new("walking").args(["walk", "walks"]).multiple(true))]
 pub(super) struct Check {
     /// Locks to check, or `theorem` for the fencing theorem [default: all]
-    #[arg(value_name = "PROTOCOL")]
+    #[arg(value_name = "LOCK")]
     protocols: Vec<String>,
-    /// Same as the PROTOCOL argument (repeatable)
-    #[arg(long, value_name = "PROTOCOL")]
+    /// Same as the LOCK argument (repeatable)
+    #[arg(long, value_name = "LOCK")]
     protocol: Vec<String>,
     #[command(flatten)]
     size: SizeArguments,
@@ -40,11 +40,12 @@ pub(super) struct Check {
     /// unknown
     #[arg(long, value_name = "N", default_value_t = 60, value_parser = value_parser!(u16).range(1..))]
     million_states: u16,
-    /// Use the timed model to find which combinations of clock drift, pause and margin a lease
-    /// tolerates
+    /// Use the timed model to find which combinations of clock drift, pause length and lease safety
+    /// margin are safe
     #[arg(long, conflicts_with_all = ["walk", "walks", "clients", "out"])]
     timed: bool,
-    /// Run random walks beyond the bounds for this long per configuration, such as 30s
+    /// Run random walks past the model checker's bounds, for this long per configuration, such as
+    /// 30s
     #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with = "out")]
     walk: Option<Duration>,
     /// Run N random walks per configuration, with no time limit

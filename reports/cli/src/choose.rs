@@ -39,8 +39,8 @@ pub(super) struct Choose {
     /// The data is in the same database as the lock, and is written in the locking transaction
     #[arg(long)]
     same_database: bool,
-    /// Whether a replica takes over from a failed Redis or database server [default: a lock must be
-    /// safe either way]
+    /// Whether a replica takes over from a failed Redis or database server [default: consider both
+    /// cases]
     #[arg(long, value_name = "yes|no", value_parser = BoolishValueParser::new(), hide_possible_values = true, num_args = 0..=1, default_missing_value = "yes")]
     replicas: Option<bool>,
     /// Longest process pause, such as a garbage collection or a VM migration [default: 15s]

@@ -31,7 +31,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 #[derive(Args, Debug)]
 pub(super) struct Compare {
     /// Lock to test (repeatable) [default: all]
-    #[arg(long = "protocol", value_name = "PROTOCOL")]
+    #[arg(long = "protocol", value_name = "LOCK")]
     protocols: Vec<String>,
     #[command(flatten)]
     library: LibraryOptions,

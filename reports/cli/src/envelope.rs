@@ -38,10 +38,10 @@ fn max_probes(measures: usize) -> u64 {
 #[derive(Args, Debug)]
 pub(super) struct Envelope {
     /// Locks to measure [default: all]
-    #[arg(value_name = "PROTOCOL")]
+    #[arg(value_name = "LOCK")]
     protocols: Vec<String>,
-    /// Same as the PROTOCOL argument (repeatable)
-    #[arg(long, value_name = "PROTOCOL")]
+    /// Same as the LOCK argument (repeatable)
+    #[arg(long, value_name = "LOCK")]
     protocol: Vec<String>,
     #[command(flatten)]
     library: LibraryOptions,
@@ -52,8 +52,8 @@ pub(super) struct Envelope {
     /// Kind of fault to vary (repeatable) [default: all]
     #[arg(long, value_name = "FAULT", value_parser = fault_names())]
     over: Vec<String>,
-    /// Minimum availability, in percent. Availability is the share of clients' waiting time that
-    /// ends in a grant within the progress bound
+    /// Minimum availability, in percent. Availability is the fraction of total wait time spent on
+    /// requests that are granted within the scenario's liveness timeout
     #[arg(long, value_name = "PERCENT", default_value_t = 90, value_parser = availability)]
     availability: u32,
     /// Number of seeds per fault magnitude; with --adapter, the default is 3

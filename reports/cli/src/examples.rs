@@ -21,8 +21,8 @@ pub(super) const CHOOSE: &str = "Examples:
       No update may be lost, the storage checks fencing tokens, and pauses last up to 30 s
   locklab choose --harm damage --workload long --hold 20m --have postgres --same-database --replicas no
       A job of 20 minutes writes to a single PostgreSQL server
-  locklab choose --harm damage --scenarios dangers
-      Also save the scenarios; run one with `locklab run dangers/pause.toml --protocol ttl`";
+  locklab choose --harm damage --scenarios out
+      Also save the scenarios; run one with `locklab run out/pause.toml --protocol ttl`";
 
 pub(super) const RUN: &str = "Examples:
   locklab run gc-pause-past-lease ttl
@@ -48,16 +48,16 @@ pub(super) const REPORT: &str = "Examples:
 
 pub(super) const SEARCH: &str = "Examples:
   locklab search --time 60s
-      Search all locks for violations of their promised guarantees
+      Test all locks for violations of their promised guarantees
   locklab search --adapter ./my-lock --time 10m
-      Search your own library, on real servers in virtual time
+      Test your own library with random scenarios, on real servers in virtual time
   locklab search --protocol raft --runs 2000 --out findings
-      Search one lock and save the failures
+      Search for violations in one lock and save the failures
 
 Exit codes:
   0  No promised guarantee was violated, and coverage was complete
   1  A promised guarantee was violated
-  3  A goal, fault or promise was not exercised, or a check was inconclusive; the output names it
+  3  Coverage was incomplete, or a check was inconclusive; the output has the details
 
 Individual inconclusive runs are reported but do not affect the exit code. Use `--budget` to give the linearizability checker more steps.";
 
@@ -129,7 +129,7 @@ pub(super) const CHECK: &str = "Examples:
   locklab check ttl
       Check the configurations of one lock
   locklab check theorem --details
-      Check the fencing theorem, and show by a counterexample why each premise is needed
+      Check the fencing theorem, and print a counterexample for each premise that is removed
   locklab check ttl --json check.json
       Save the results for `locklab report report.json --check check.json`";
 
@@ -191,7 +191,7 @@ pub(super) const ADAPTER: &str = "Examples:
   locklab adapter schema
       Print the JSON Schema of the line protocol
   locklab adapter servers redis
-      Print a server definition to edit
+      Print a server recipe to edit
 
 An adapter is a program that wraps one lock client. It reads requests (initialize, acquire, check, release) from stdin and writes responses to stdout, one JSON object per line.";
 
@@ -234,7 +234,7 @@ pub(super) const ABOUT: &str = "Examples:
 
 pub(super) const LIST: &str = "\
 Examples:
-  locklab list protocols
+  locklab list locks
   locklab list scenarios
   locklab list guarantees --json";
 

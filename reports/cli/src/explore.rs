@@ -13,6 +13,7 @@ use tiny_http::{Header, Method, Request, Response, Server};
 #[derive(Args, Debug)]
 pub(super) struct Explore {
     /// Lock to explore
+    #[arg(value_name = "LOCK")]
     protocol: String,
     /// Configuration number, in the order printed by `locklab check`
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u16).range(1..))]

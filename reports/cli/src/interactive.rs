@@ -18,6 +18,7 @@ use tokio::sync::mpsc;
 #[derive(Args, Debug)]
 struct Service {
     /// Lock to run
+    #[arg(value_name = "LOCK")]
     protocol: String,
     /// Number of servers, for locks with a configurable cluster size
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=15))]

@@ -25,7 +25,7 @@ use std::time::Duration;
 #[derive(Args, Debug)]
 pub(super) struct Lease {
     /// Locks to measure
-    #[arg(value_name = "PROTOCOL", default_value = "ttl")]
+    #[arg(value_name = "LOCK", default_value = "ttl")]
     protocols: Vec<String>,
     /// Lease durations to compare
     #[arg(long, value_name = "TIME", value_delimiter = ',', value_parser = parse_duration, default_value = "2s,5s,10s,20s,30s,60s")]

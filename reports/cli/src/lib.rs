@@ -147,7 +147,7 @@ enum Command {
     #[cfg(unix)]
     #[command(after_help = examples::LIVE)]
     Live(Box<live::Live>),
-    /// Find bugs in a lock library, written in any language, in virtual time
+    /// Find bugs in a lock library in any language, by running it deterministically on real servers
     #[cfg(unix)]
     #[command(after_help = examples::TEST)]
     Test(Box<test::Test>),

@@ -31,7 +31,7 @@ pub(super) struct List {
 #[derive(Clone, Copy, ValueEnum, Debug)]
 enum ListKind {
     /// Available locks
-    #[value(aliases = ["protocol", "locks", "lock"])]
+    #[value(name = "locks", aliases = ["protocol", "protocols", "lock"])]
     Protocols,
     /// The products that have a profile
     #[value(aliases = ["product", "profiles"])]

@@ -32,7 +32,7 @@ const LONGEST_SOAK: Duration = Duration::from_secs(24 * 3600);
 #[derive(Args, Debug)]
 pub(super) struct Live {
     /// Lock to run [default with --all or --bench: every lock]
-    #[arg(required_unless_present_any = ["all", "bench"])]
+    #[arg(value_name = "LOCK", required_unless_present_any = ["all", "bench"])]
     protocol: Option<String>,
     /// Built-in scenario name or path to a scenario file [default: `calm`; with --all, every
     /// built-in scenario]

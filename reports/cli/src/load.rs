@@ -29,7 +29,7 @@ const LIGHTEST: u32 = 10;
 #[derive(Args, Debug)]
 pub(super) struct Load {
     /// Locks to measure [default: all]
-    #[arg(value_name = "PROTOCOL")]
+    #[arg(value_name = "LOCK")]
     protocols: Vec<String>,
     /// Scenario (name or file) that defines the clients, locks, network and servers; its faults are
     /// ignored [default: 200 clients in one zone, 10,000 locks, 0.1 ms per message and 1 ms per

@@ -170,7 +170,10 @@ pub(super) fn fits_envelopes(
 }
 
 fn no_lease() -> CliError {
-    CliError::Asked("`--lease` has no effect: none of these locks has a lease here".to_owned())
+    CliError::Asked(
+        "`--lease` has no effect: the selected locks do not use a lease in the selected scenarios"
+            .to_owned(),
+    )
 }
 
 /// Numbers that no scenario can have: what is wrong with them stands in no file.

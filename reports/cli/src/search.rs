@@ -37,7 +37,7 @@ const USUAL_TIME: Duration = Duration::from_secs(60);
 #[derive(Args, Debug)]
 pub(super) struct Search {
     /// Lock to test (repeatable) [default: all]
-    #[arg(long = "protocol", value_name = "PROTOCOL")]
+    #[arg(long = "protocol", value_name = "LOCK")]
     protocols: Vec<String>,
     #[command(flatten)]
     library: LibraryOptions,

@@ -39,9 +39,7 @@ fn with_names(command: clap::Command) -> clap::Command {
         command.mut_args(|argument| {
             let called = argument.get_value_names().and_then(<[_]>::first);
             match called.map(|name| name.to_string()).as_deref() {
-                Some("PROTOCOL" | "LOCK" | "NAMES") => {
-                    argument.value_parser(PossibleValuesParser::new(&locks))
-                }
+                Some("LOCK" | "NAMES") => argument.value_parser(PossibleValuesParser::new(&locks)),
                 Some("SCENARIO") => argument.value_parser(PossibleValuesParser::new(&scenarios)),
                 _ => argument,
             }

@@ -33,7 +33,8 @@ const LOG_INTERVAL_SECONDS: u64 = 30;
 pub(super) struct Test {
     /// A shipped adapter (see `real --list`), or the path of an adapter directory or executable
     adapter: String,
-    /// A shipped server recipe, or the path of one [default: the adapter's first]
+    /// How to start the servers: the name of a shipped recipe, or a path [default: the first recipe
+    /// that the adapter lists]
     #[arg(long, value_name = "RECIPE")]
     server: Option<String>,
     /// How long to test, such as `60s` or `5m`

@@ -152,13 +152,13 @@ fn bad_input_gets_one_clear_message() {
     let broken = path(&folder, "broken.toml");
     std::fs::write(&broken, "name = \"x\"\nclintes = 3\n").expect("written");
     let missing = path(&folder, "missing.toml");
-    let no_lease = "error: `--lease` has no effect: none of these locks has a lease here\n";
+    let no_lease = "error: `--lease` has no effect: the selected locks do not use a lease in the selected scenarios\n";
     let cases: [(&[&str], String); 12] = [
         (&["run", "calm", "--protocol", "postgres", "--lease", "3s"], no_lease.to_owned()),
         (&["envelope", "ticket", "--over", "pause", "--lease", "3s"], no_lease.to_owned()),
         (
             &["compare", "--protocol", "tttl"],
-            "error: unknown protocol `tttl`; did you mean `ttl`?\n".to_owned(),
+            "error: unknown lock `tttl`; did you mean `ttl`?\n".to_owned(),
         ),
         (
             &["run", "clam", "--protocol", "ttl"],
@@ -166,7 +166,7 @@ fn bad_input_gets_one_clear_message() {
         ),
         (
             &["run", "calm", "--protocol", "zookeeper-quorum-xyz"],
-            "error: unknown protocol `zookeeper-quorum-xyz`; expected one of: ".to_owned(),
+            "error: unknown lock `zookeeper-quorum-xyz`; expected one of: ".to_owned(),
         ),
         (
             &["run", &missing, "--protocol", "ttl"],
@@ -211,7 +211,7 @@ fn a_comparison_says_what_holds_and_what_breaks() {
         "gc-pause-past-lease   mutual-exclusion",
         "No violations in: calm.",
         "cargo run --release -- run gc-pause-past-lease --protocol ttl --seed 1",
-        "4 runs: 1 protocol, 2 scenarios, seeds 1 to 2.",
+        "4 runs: 1 lock, 2 scenarios, seeds 1 to 2.",
         "no unexpected results.\n1 expected violation;",
     ] {
         assert!(text.contains(part), "no `{part}` in:\n{text}");
@@ -408,35 +408,37 @@ fn a_run_tells_its_story() {
       11.093 s  c1       checks that it still holds L1 before writing
       11.102 s  storage  accepts c1's write to L1 with token 2 as version 1
       11.108 s  c1       releases L1
-                ...      9 critical sections with similar events by c1 and c3 until 15.666 s
+                ...      9 critical sections by c1 and c3 until 15.666 s, with events like those above
       16.072 s  c2       resumes after 15 s and still believes it holds L1 with token 1; its lease
                          expired 5.5 s ago, and it is now owned by c1
       16.072 s  c2       learns that it has lost L1
       16.076 s  storage  rejects c2's write on L1 (stale token 1, highest seen 12)
-                ...      1 critical section with similar events and 31 uneventful by c1, c2 and c3 until
-                         29.905 s
+                ...      32 critical sections by c1, c2 and c3 until 29.905 s, 1 with events like those
+                         above
       30.000 s           all faults are healed
                 ...      101 uneventful critical sections by c1, c2 and c3 until 74.545 s
 
     guarantee          verdict         expected
-    ─────────────────────────────────────────────────────────────────────────────────────────────────
+    ─────────────────────────────────────────────────────────────────────────────────────────────
     grant-exclusion    held            promised
-    mutual-exclusion   broken          broken     at 10.826 s
+    mutual-exclusion   broken          broken         at 10.826 s
     token-order        held            promised
     fenced-writes      held            promised
     owner-served       held            promised
     no-lost-update     held            promised
     lease-kept         held            promised
     progress           held            promised
-    deadlock-free      not-exercised              no client waited for a lock while holding another
-    agreement          not-exercised              the servers had nothing to agree on
+    deadlock-free      not-exercised   not promised   no client waited for a lock while holding
+                                                      another
+    agreement          not-exercised   not promised   the servers had nothing to agree on
     linearizable       held            promised
 
     goal contention: reached
     goal lease-expired-under-holder: reached
     goal stale-write-rejected: reached
     goal holder-paused: reached
-    fault 1 (pause): injected at 1.072 s, took effect 2 times (2 with the lock held, 2 with a waiter)
+    fault 1 (pause): injected at 1.072 s, took effect 2 times (2 while a lock was held, 2 while a client
+        waited)
     ");
 }
 
@@ -540,7 +542,7 @@ fn a_check_of_what_has_no_model_says_so() {
             "error: 5 servers, 3 clients and the storage make 9 nodes, but a model supports at \
              most 8",
         ),
-        (&["check", "tttl"], "error: unknown protocol `tttl`; did you mean `ttl`?\n"),
+        (&["check", "tttl"], "error: unknown lock `tttl`; did you mean `ttl`?\n"),
         (&["check", "theorem", "--clients", "3"], "error: `theorem` has fixed sizes; "),
         (
             &["check", "redisson", "--servers", "3"],
@@ -586,4 +588,12 @@ fn the_explorer_answers_a_browser() {
     running.kill().expect("it runs");
     running.wait().expect("it ends");
     assert!(answer.contains("c1 requests L1"), "{answer}");
+}
+
+#[test]
+fn story_shows_that_a_grant_survives_a_server_restart() {
+    let output = locklab(&["run", "server-crash", "ttl", "--hold", "3s"]);
+    let story = stdout(&output);
+    assert!(story.contains("is down, so the running servers no longer list c2"), "{story}");
+    assert!(story.contains("lists c2 as the owner of L1 again"), "{story}");
 }

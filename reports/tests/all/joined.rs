@@ -50,7 +50,7 @@ fn a_check_joins_a_report_and_every_face_shows_it() {
         "  mutual-exclusion  broken after 11 steps: c2 was granted L1 while c1 still believed",
         "  bounds: 1 acquire per client, ",
         "      cargo run --release -- check ttl-naive --details\n",
-        "\n6 runs: 1 protocol, 2 scenarios, seeds 1 to 3.\n",
+        "\n6 runs: 1 lock, 2 scenarios, seeds 1 to 3.\n",
         "\nModel checking: 1 configuration, 5440 states; all results are as expected.\n",
     ] {
         assert!(said.contains(part), "no `{part}` in:\n{said}");

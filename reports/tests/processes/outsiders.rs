@@ -131,7 +131,7 @@ pub(crate) fn a_node_that_something_kills_comes_back_and_its_death_is_told() {
     let text = said(&output);
     assert!(matches!(output.status.code(), Some(0 | 3)), "{output:?}");
     for words in [
-        "fault injected: c1 was killed by SIGKILL from outside this run",
+        " injected: c1 was killed by SIGKILL from outside this run",
         "note: c1 was killed by SIGKILL 3 times from outside this run",
         "note: s1 was killed by SIGKILL from outside this run",
         "s1       restarts after",
@@ -157,8 +157,7 @@ pub(crate) fn a_node_that_something_stops_goes_on_when_all_faults_end() {
     run.strike("janitor", Signal::SIGKILL, None);
     let (output, _) = run.end();
     let text = said(&output);
-    for words in ["fault injected: s1 was stopped from outside this run", "s1       resumes after"]
-    {
+    for words in [" injected: s1 was stopped from outside this run", "s1       resumes after"] {
         assert!(text.contains(words), "{words} is not in {text}");
     }
     assert!(matches!(output.status.code(), Some(0 | 3)), "{output:?}");

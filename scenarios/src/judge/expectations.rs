@@ -17,23 +17,23 @@ pub struct Expectations {
     pub scenario: String,
     /// The goals that some run must reach.
     pub goals: BTreeSet<Goal>,
-    /// The expectation of each guarantee. One that is left out is not judged.
+    /// The expectation for each guarantee. Any verdict is accepted for one that is omitted.
     pub guarantees: BTreeMap<Guarantee, Expectation>,
 }
 
 /// The expectation of one guarantee.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Expectation {
-    /// The expected verdict: what an [exception](crate::scenario::Exceptions) names, or else, of
-    /// what the lock promises here, `held` if the scenario [must try](exercise) it and
-    /// `not-exercised` if its faults are none to this lock; `None` if nothing is asked.
+    /// The expected verdict, if any. An [exception](crate::scenario::Exceptions) takes precedence.
+    /// Otherwise a promised guarantee is expected to be `held` if the scenario
+    /// [must exercise](exercise) it, and `not-exercised` if its faults cannot affect this lock.
     pub expected: Option<ExpectedVerdict>,
-    /// True if the lock promises it under assumptions that the scenario keeps.
+    /// True if the lock promises it and the scenario satisfies the assumptions.
     pub promised: bool,
 }
 
 impl Expectations {
-    /// The expectations of this scenario of this lock.
+    /// Returns the expectations of this lock in this scenario.
     pub fn of(lock: &dyn AnyLock, scenario: &Scenario) -> Self {
         let promises = lock.promises();
         let expectation = |guarantee: Guarantee| {

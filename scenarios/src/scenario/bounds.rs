@@ -60,8 +60,7 @@ const OWN: [NumberBounds; 10] = [
     SECTIONS,
 ];
 
-/// The bounds of all numbers of a scenario file, but for those of locks, which are among their
-/// settings.
+/// Returns the bounds of all numbers in a scenario file, except lock settings.
 pub fn numbers() -> impl Iterator<Item = NumberBounds> {
     OWN.into_iter().chain(NETWORK_AND_FAULTS)
 }
@@ -69,9 +68,9 @@ pub fn numbers() -> impl Iterator<Item = NumberBounds> {
 /// A duration in a scenario file, and its bounds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct DurationBounds {
-    /// The key, after the tables in which it stands.
+    /// The dotted path of the key.
     pub path: &'static str,
-    /// The meaning, in a sentence.
+    /// A one-sentence description.
     pub about: &'static str,
     /// The shortest value.
     pub least: &'static str,
@@ -83,7 +82,7 @@ const fn lasts(path: &'static str, least: &'static str, about: &'static str) -> 
     DurationBounds { path, about, least, most: "36500days" }
 }
 
-/// The bounds of all durations of a scenario file, but for those of locks.
+/// The bounds of all durations in a scenario file, except lock settings.
 pub const DURATIONS: [DurationBounds; 23] = [
     lasts("heal_at", "1ns", "Time at which all faults are healed."),
     lasts("settle", "1ns", "How long the run continues after faults are healed."),

@@ -2,17 +2,17 @@
 
 use super::Scenario;
 
-/// A budget for runs, in place of what their scenarios say.
+/// Run limits that override those of a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct RunBudget {
-    /// The number of events after which a run is given up, if it is not for the scenario to say.
+    /// The event limit; `None` to use the scenario's.
     pub most_events: Option<u64>,
-    /// The memory in MiB after which a run is given up, if it is not for the scenario to say.
+    /// The memory limit in MiB; `None` to use the scenario's.
     pub most_memory: Option<u64>,
 }
 
 impl RunBudget {
-    /// Puts it in the place of what a scenario says.
+    /// Applies these limits to a scenario.
     pub fn given_to(self, scenario: Scenario) -> Scenario {
         Scenario {
             most_events: self.most_events.unwrap_or(scenario.most_events),

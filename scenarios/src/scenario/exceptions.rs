@@ -47,12 +47,12 @@ struct ExceptionsEntry {
     goals: BTreeSet<Goal>,
 }
 
-/// Adds what the file of a lock says to the scenarios that it is about.
+/// Adds the expectations in a lock's `exceptions.toml` to the scenarios that it names.
 ///
 /// # Errors
 ///
-/// If it is no such file, if it names something that there is not, or if it says once more what
-/// the scenario says itself.
+/// Fails if the file is invalid, contains an unknown name, or repeats an expectation that the
+/// scenario already has.
 pub fn add_exceptions<N: AsRef<str>>(
     scenarios: &mut [Scenario],
     (file, text): (&str, &str),
@@ -149,13 +149,13 @@ impl Exceptions {
         Ok(())
     }
 
-    /// The guarantees that are known to break.
+    /// Returns the guarantees that are expected to be violated.
     pub fn breaks(&self) -> impl Iterator<Item = Guarantee> + '_ {
         let broken = self.guarantees.iter().filter(|(_, known)| **known == ExpectedVerdict::Broken);
         broken.map(|(guarantee, _)| *guarantee)
     }
 
-    /// The exception for a guarantee, which the lock may promise.
+    /// Returns the exception for a guarantee, given whether the lock promises it.
     pub fn of(&self, guarantee: Guarantee, promised: bool) -> Option<ExpectedVerdict> {
         let own = self.guarantees.get(&guarantee).copied();
         own.or(self.promised.filter(|_| promised))

@@ -95,7 +95,7 @@ impl<'de> Deserialize<'de> for Sometimes {
             type Value = Sometimes;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("`true` for a goal, or a table of goals for a protocol")
+                f.write_str("`true` for a goal, or a table of goals for a lock")
             }
 
             fn visit_bool<E: serde::de::Error>(self, wanted: bool) -> Result<Sometimes, E> {

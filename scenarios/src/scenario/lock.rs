@@ -29,21 +29,21 @@ use std::sync::{LazyLock, PoisonError, RwLock};
 use std::time::Duration;
 use toml::Spanned;
 
-/// The settings that nearly every lock has: a scenario may set them for all locks, and one that has
-/// no such thing goes without.
+/// The settings that nearly every lock has. A scenario may set them for all locks, even if some
+/// lack them.
 pub const COMMON: [&str; 3] = ["lease", "drift_percent", "acquire_timeout"];
 
-/// The suffix of the name of a family, where its locks are meant and not the one of that name.
+/// The suffix that distinguishes a family from the lock of the same name.
 const FAMILY: &str = "-family";
 
-/// The name of the table whose settings are for each lock that has them and takes their values. It goes before `[lock]`,
-/// and after the tables of families and locks.
+/// The table whose settings apply to each lock that accepts them. It overrides `[lock]`, and the
+/// tables of families and locks override it.
 pub(super) const WHERE_POSSIBLE: &str = "where-possible";
 
 /// Settings by their keys.
 pub type SettingsTable = Map<String, Value>;
 
-/// The settings of locks in a scenario: for all of them, and for some.
+/// The lock settings of a scenario, for all locks and for specific ones.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct LockSettings {
     /// For every lock.
@@ -64,7 +64,7 @@ impl LockSettings {
         self.set(key, value);
     }
 
-    /// Takes a setting back, of whichever locks it was said.
+    /// Removes a setting from all tables.
     pub fn unset_everywhere(&mut self, key: &str) {
         self.all.retain(|known, _| known != key);
         self.of.values_mut().for_each(|table| table.retain(|known, _| known != key));
@@ -145,7 +145,7 @@ impl LockSettings {
         table
     }
 
-    /// The same with one setting less, for each of them.
+    /// Returns one copy for each setting, with that setting removed.
     pub fn with_one_less(&self) -> Vec<Self> {
         let of_all = self.all.keys().map(|key| {
             let mut less = self.clone();
@@ -164,7 +164,7 @@ impl LockSettings {
         of_all.chain(of_some).collect()
     }
 
-    /// The lease alone.
+    /// Returns a copy with only the lease.
     #[must_use]
     pub fn lease_alone(&self) -> Self {
         let mut alone = self.clone();
@@ -206,7 +206,7 @@ fn without_voided<'a>(
     table.retain(|key, _| !voided.contains(&key.as_str()));
 }
 
-/// The locks that a scenario may speak of, those that it is read for, and with which budget.
+/// The locks that a scenario may name, the locks for which it is read, and their run limits.
 #[derive(Clone, Debug)]
 pub struct KnownLocks<'a> {
     all: Cow<'a, [Description]>,
@@ -223,12 +223,13 @@ static SHELF: LazyLock<Vec<Description>> = LazyLock::new(profiles::builtin_locks
 static OF_PROGRAM: RwLock<Option<&'static [Description]>> = RwLock::new(None);
 
 impl KnownLocks<'static> {
-    /// The locks on the shelf.
+    /// Returns the built-in locks.
     pub fn shelf() -> Self {
         Self::borrowed(&SHELF)
     }
 
-    /// The locks that scenario files may name: the program's own, and those on the shelf, which the catalogue names.
+    /// Returns the locks that scenario files may name: the program's own, and the built-in ones
+    /// that the catalogue names.
     pub fn of_program() -> Self {
         let known = *OF_PROGRAM.read().unwrap_or_else(PoisonError::into_inner);
         Self::borrowed(known.unwrap_or(&SHELF))
@@ -257,14 +258,14 @@ impl<'a> KnownLocks<'a> {
         Self { all: Cow::Owned(all), chosen: None, among_others: false, budget }
     }
 
-    /// These of them alone: others are not known.
+    /// Keeps only these locks; any other name is unknown.
     #[must_use]
     pub fn only(&self, names: &[&str]) -> KnownLocks<'static> {
         let all = self.all.iter().filter(|lock| names.contains(&lock.name));
         KnownLocks::of(all.cloned().collect())
     }
 
-    /// Read for these of them alone: what other locks do not have is nobody's loss.
+    /// Reads scenarios for these locks only, so that settings that other locks lack are ignored.
     #[must_use]
     pub fn for_these(self, names: &[&'a str]) -> Self {
         Self { chosen: Some(names.iter().copied().collect()), ..self }
@@ -311,7 +312,7 @@ impl<'a> KnownLocks<'a> {
         self.among_others
     }
 
-    /// The same for runs with this budget, whatever their scenarios say.
+    /// Overrides the run limits of the scenarios.
     #[must_use]
     pub fn within(self, budget: RunBudget) -> Self {
         Self { budget, ..self }

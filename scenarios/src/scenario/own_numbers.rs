@@ -12,40 +12,41 @@ use locklab_sim::fault::{ClockRate, FaultDuration, FaultSpec, StrikeTime, Target
 use locklab_sim::network::Delay;
 use std::time::Duration;
 
-/// The lease of most locks, if nobody sets one: the times of the catalogue are made for it.
+/// The default lease of most locks, for which the built-in scenarios are designed.
 const USUAL_LEASE: Duration = Duration::from_secs(10);
 
-/// So many sections may go by until a fault strikes.
+/// The number of critical sections that may pass before a fault is injected.
 const SECTIONS: u32 = 5;
 
-/// So many sections of others may go by until somebody has a turn who asks again and again.
+/// The number of other clients' critical sections that may pass before a polling client is granted
+/// the lock.
 const TURNS: u32 = 15;
 
-/// Somebody's own numbers; what is left out stays as a scenario has it.
+/// Overrides for a scenario. Unset values keep the scenario's own.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct OwnNumbers {
     /// The lease of all locks that have one.
     pub lease: Option<Duration>,
-    /// The duration of the work of an owner.
+    /// The duration of the work in a critical section.
     pub hold: Option<Duration>,
-    /// The time of a message there and back.
+    /// The network round-trip time.
     pub round_trip: Option<Duration>,
-    /// The duration of every pause of a process.
+    /// The duration of every process pause.
     pub pause: Option<Duration>,
-    /// By how many percent clocks of servers are fast and those of clients slow.
-    /// Read it with [`Percent::from_field`].
+    /// The clock drift: server clocks run fast and client clocks slow by this percentage. Read it
+    /// with [`Percent::from_field`].
     pub clock_rate: Option<u32>,
 }
 
 impl OwnNumbers {
-    /// Returns true if there is none.
+    /// Returns true if nothing is overridden.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    /// Puts them into a scenario that asks for the worst case, as those of an envelope do. It was made for the usual
-    /// numbers, and stays as hard: work that outlasted the usual lease outlasts this one, and a pause may fall anywhere
-    /// between two renewals.
+    /// Applies the overrides to a worst-case scenario, such as an envelope's, without making it
+    /// easier: work that outlasted the default lease outlasts the new one, and a pause may fall
+    /// anywhere between two renewals.
     #[must_use]
     pub fn put_into_worst_case(&self, scenario: Scenario) -> Scenario {
         let mut scenario = self.put_into(scenario);
@@ -69,7 +70,7 @@ impl OwnNumbers {
         scenario
     }
 
-    /// Puts them into a scenario, which keeps its name.
+    /// Applies the overrides to a scenario, which keeps its name.
     #[must_use]
     pub fn put_into(&self, mut scenario: Scenario) -> Scenario {
         if self.is_empty() {

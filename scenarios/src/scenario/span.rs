@@ -1,6 +1,7 @@
-//! A span of durations in a file: `"200ms"`, or `{ min = "100ms", max = "500ms" }`.
+//! A range of durations in a file: `"200ms"`, or `{ min = "100ms", max = "500ms" }`.
 //!
-//! Ranges are written back as `least` and `most`: the scenario hash in stored reports covers that text.
+//! Ranges are written back as `least` and `most`: the scenario hash in stored reports covers that
+//! text.
 
 use locklab_protocols::contract::Span;
 use locklab_sim::text::{duration, parse_duration};

@@ -16,26 +16,26 @@ pub struct SearchCoverage {
     pub runs: BTreeMap<String, u64>,
     /// The number of runs without faults.
     pub controls: u64,
-    /// In how many runs each guarantee of each lock was promised.
+    /// The number of runs in which each guarantee of each lock was promised.
     pub promised: BTreeMap<(String, Guarantee), u64>,
-    /// In how many runs each guarantee of each lock was promised and held or broken.
+    /// The number of runs in which each guarantee of each lock was promised and exercised.
     pub tested: BTreeMap<(String, Guarantee), u64>,
-    /// In how many runs a check of something promised could not decide, and why in the first.
+    /// The number of runs in which a promised guarantee was inconclusive, with the first reason.
     pub unknown: BTreeMap<(String, Guarantee), (u64, String)>,
-    /// Everything by which one run can be told from another.
+    /// The coverage features that any run reached.
     pub features: BTreeSet<Feature>,
 }
 
 /// The effects of the faults of one kind, in numbers of runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct FaultCoverage {
-    /// They were part of the plan.
+    /// Runs whose plan had such a fault.
     pub drawn: u64,
-    /// One was felt.
+    /// Runs in which one took effect.
     pub bit: u64,
-    /// One was felt while somebody held a lock.
+    /// Runs in which one took effect while a client held a lock.
     pub while_held: u64,
-    /// One was felt while somebody waited for a lock.
+    /// Runs in which one took effect while a client waited for a lock.
     pub while_awaited: u64,
 }
 
@@ -75,7 +75,7 @@ impl SearchCoverage {
         }
     }
 
-    /// The guarantees that were promised in some run and put to the test in none.
+    /// Returns the guarantees that were promised in some run but never exercised.
     pub fn never_tested(&self) -> impl Iterator<Item = &(String, Guarantee)> {
         self.promised.keys().filter(|key| !self.tested.contains_key(*key))
     }

@@ -1,4 +1,4 @@
-//! The number of runs until a search finds something.
+//! The number of runs until a search's first finding.
 
 use super::{BrokenPromise, SearchFindings, generate, look, turn};
 use crate::registry::Registry;

@@ -258,7 +258,9 @@ impl StoryWriter<'_> {
                 text += &match how {
                     LeaseEnd::Expired => format!("; its lease expired {ago} ago"),
                     LeaseEnd::Released => format!("; the lock was released {ago} ago"),
-                    LeaseEnd::Forgotten => format!("; the servers lost the grant {ago} ago"),
+                    LeaseEnd::Forgotten => {
+                        format!("; the servers stopped listing it as the owner {ago} ago")
+                    }
                 };
                 let others = self.state.other_owners(me, *lock);
                 if !others.is_empty() {

@@ -103,13 +103,14 @@ impl Folded {
         let sections = match (calm, alike) {
             (0, 0) => return None,
             (calm, 0) => count(calm, "uneventful critical section"),
-            (0, alike) => count(alike, "critical section") + " with similar events",
-            (calm, alike) => {
-                let alike = count(alike, "critical section");
-                format!("{alike} with similar events and {calm} uneventful")
-            }
+            (calm, alike) => count(calm + alike, "critical section"),
         };
-        let text = format!("{sections} by {} until {last}", list(clients));
+        let repeats = match (calm, alike) {
+            (_, 0) => String::new(),
+            (0, _) => ", with events like those above".to_owned(),
+            (_, alike) => format!(", {alike} with events like those above"),
+        };
+        let text = format!("{sections} by {} until {last}{repeats}", list(clients));
         Some(StoryLine { at: last, node: None, text, mark: LineKind::Fold })
     }
 }

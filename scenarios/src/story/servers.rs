@@ -88,14 +88,21 @@ impl StoryWriter<'_> {
     pub(super) fn owned(&mut self, at: Time, node: NodeId, lock: LockId, owners: &[Owner]) {
         self.state.sees_servers = true;
         let before = std::mem::replace(&mut self.state.lock(lock).owners, owners.to_vec());
+        for returned in owners.iter().filter(|owner| !before.contains(owner)) {
+            self.restore_lease(at, node, lock, *returned);
+        }
         for gone in before.into_iter().filter(|owner| !owners.contains(owner)) {
             let lease = self.state.lease(lock, gone);
             if lease.end.is_none() {
                 lease.end = Some((at, LeaseEnd::Forgotten));
                 if self.state.believes(gone, lock) {
+                    // A server that is down may still have the grant on its disk.
+                    let dropped = match self.state.down.contains_key(&node) {
+                        true => "is down, so the running servers no longer list",
+                        false => "no longer lists",
+                    };
                     let text = format!(
-                        "loses the grant of {lock} to {gone}; {gone} still believes it holds \
-                             the lock"
+                        "{dropped} {gone} as the owner of {lock}; {gone} still believes it holds it"
                     );
                     let kinds = [Consequence::AccountForgets];
                     self.consequence(&kinds, &[gone.client], (at, node), text);
@@ -109,6 +116,19 @@ impl StoryWriter<'_> {
             self.consequence(&[Consequence::AccountOverlap], &concerned, (at, node), text);
         } else {
             self.trifle(at, node, || format!("{lock} is now owned by {}", list(owners)));
+        }
+    }
+
+    /// Undoes the loss of a grant that the servers list again, as after a restart from disk.
+    fn restore_lease(&mut self, at: Time, node: NodeId, lock: LockId, owner: Owner) {
+        let end = &mut self.state.lease(lock, owner).end;
+        if end.take_if(|(_, how)| matches!(how, LeaseEnd::Forgotten)).is_none() {
+            return;
+        }
+        self.state.lock(lock).lost_by.take_if(|lost_by| *lost_by == owner);
+        if self.state.believes(owner, lock) {
+            let text = format!("lists {owner} as the owner of {lock} again");
+            self.routine(at, node, owner.client, text);
         }
     }
 

@@ -156,7 +156,7 @@ impl StoryWriter<'_> {
         let messages = if more == 1 { "message" } else { "messages" };
         let client = self.sections.clients[&section];
         draft.line.text =
-            format!("and {more} more {messages} from or to {client} until {}", lost.last);
+            format!("{more} more lost {messages} to or from {client} until {}", lost.last);
         draft.awaits = None;
     }
 

@@ -3,7 +3,7 @@
 use super::LineKind;
 use super::StoryDetail;
 use super::run_state::Phase;
-use super::words::{count, list, span};
+use super::words::{list, span};
 use super::writer::{Awaited, Consequence, Importance, LOST_TOLD, StoryWriter};
 use locklab_protocols::contract::HostEvent;
 use locklab_protocols::id::{ClientId, NodeId};
@@ -12,7 +12,7 @@ use locklab_sim::outcome::{Bites, Fate};
 use locklab_sim::trace::gist;
 use std::time::Duration;
 
-/// A message that was on its way for longer than this is late.
+/// A message that was in flight for longer than this is late.
 pub(super) const LATE: Duration = Duration::from_secs(1);
 
 impl StoryWriter<'_> {
@@ -105,14 +105,14 @@ impl StoryWriter<'_> {
     }
 
     pub(super) fn fault_begins(&mut self, at: Time, fault: usize, nodes: &[NodeId], what: &str) {
-        self.faults.insert(fault, what.to_owned());
         if !self.told_by_its_nodes(fault) {
             let node = if let [node] = nodes { Some(*node) } else { None };
             let named = match nodes {
                 [] | [_] | [_, _, _, _, _, ..] => String::new(),
-                few => format!(" ({})", list(few)),
+                few => format!("; affects {}", list(few)),
             };
-            self.always(at, node, format!("fault injected: {what}{named}"), LineKind::Fault);
+            let text = format!("fault {} injected: {what}{named}", fault + 1);
+            self.always(at, node, text, LineKind::Fault);
         }
     }
 
@@ -120,19 +120,22 @@ impl StoryWriter<'_> {
         if self.told_by_its_nodes(fault) {
             return;
         }
-        let what = self.faults.get(&fault).map_or("fault", String::as_str);
-        let felt = self.bites.get(fault).map_or(0, |bites| bites.count);
-        let felt = match felt {
-            0 => "no effect".to_owned(),
-            felt => format!(
-                "took effect {}",
-                count(usize::try_from(felt).unwrap_or(usize::MAX), "time")
-            ),
+        let effect = self.bites.get(fault);
+        let kind = effect.map_or_else(String::new, |effect| format!(" ({})", effect.kind));
+        let effect = match effect.map_or(0, |effect| effect.count) {
+            0 => "had no effect".to_owned(),
+            1 => "took effect once".to_owned(),
+            times => format!("took effect {times} times"),
         };
-        self.always(at, None, format!("fault ended: {what} ({felt})"), LineKind::Fault);
+        self.always(
+            at,
+            None,
+            format!("fault {}{kind} ends; it {effect}", fault + 1),
+            LineKind::Fault,
+        );
     }
 
-    /// Pauses, crashes and the like are told where they happen.
+    /// Returns true for a fault whose nodes get their own lines, such as a pause or a crash.
     fn told_by_its_nodes(&self, fault: usize) -> bool {
         self.bites.get(fault).is_some_and(Bites::is_reported_by_nodes)
     }
@@ -144,7 +147,7 @@ impl StoryWriter<'_> {
                 return;
             }
             Fate::Lost => "is lost",
-            Fate::Cut => "is dropped by a cut link",
+            Fate::Cut => "is dropped by the partition",
         };
         let concerned = [from, to].into_iter().find_map(client_of);
         let section = concerned.and_then(|client| self.state.section(client));
@@ -156,12 +159,12 @@ impl StoryWriter<'_> {
         lost.count += 1;
         lost.last = at;
         if lost.count <= LOST_TOLD {
-            let text = format!("message to {to} {why}: {}", gist(message));
+            let text = format!("message to {to} ({}) {why}", gist(message));
             self.routine(at, from, client, text);
         } else if self.detail == StoryDetail::Everything {
             self.trifle(at, from, || format!("message to {to} {why}: {message}"));
         } else if !lost.counted {
-            // Their number is known at the end.
+            // The count is filled in when the critical section ends.
             lost.counted = true;
             let (weight, section) = (Importance::Section, Some(section));
             self.draft(at, None, String::new(), LineKind::Fold, weight, section);
@@ -182,9 +185,9 @@ impl StoryWriter<'_> {
         match concerned {
             Some(client) if at.since(sent) >= LATE && !waited_in_mailbox => {
                 let text = format!(
-                    "receives a message from {from} after a delay of {}: {}",
-                    span(at.since(sent)),
-                    gist(message)
+                    "receives a message from {from} ({}) after a delay of {}",
+                    gist(message),
+                    span(at.since(sent))
                 );
                 self.consequence(&[Consequence::Late], &[client], (at, to), text);
             }

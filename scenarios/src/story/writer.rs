@@ -160,7 +160,6 @@ pub(super) struct StorySections {
 pub(super) struct StoryWriter<'a> {
     pub(super) state: RunState,
     pub(super) bites: &'a [Bites],
-    pub(super) faults: BTreeMap<usize, String>,
     /// The messages of each section that did not get through.
     pub(super) lost: BTreeMap<usize, LostMessages>,
     pub(super) shown_output: ShownOutput,
@@ -193,7 +192,7 @@ impl<'a> StoryWriter<'a> {
         Self {
             state: RunState::default(),
             bites: &outcome.bites,
-            faults: BTreeMap::new(),
+
             lost: BTreeMap::new(),
             shown_output: ShownOutput::default(),
             detail,

@@ -180,7 +180,7 @@ fn what_is_wrong_with_a_file_of_exceptions_is_said_with_its_line() {
     let said = |text: &str| added(text).expect_err("it is none");
     assert_eq!(
         said("locks = [\"redlok\"]"),
-        "exceptions.toml:1: unknown protocol `redlok`; did you mean `redlock`?"
+        "exceptions.toml:1: unknown lock `redlok`; did you mean `redlock`?"
     );
     assert_eq!(
         said("\n[clam.raft]\nprogress = \"broken\""),

@@ -19,7 +19,7 @@ fn a_setting_that_a_lock_does_not_have_is_an_error() {
             "[lock.ttl]\nretry = \"1s\"",
             "some.toml:3: unknown key `retry`; did you mean `retry_every`?",
         ),
-        ("[lock.raft]\nlease = \"1s\"", "some.toml:2: unknown protocol `raft`; expected one of:"),
+        ("[lock.raft]\nlease = \"1s\"", "some.toml:2: unknown lock `raft`; expected one of:"),
         ("[lock.redlock]\nservers = 65", "some.toml:3: `servers` is 65, but must be an integer"),
         (
             "servers = 3",
@@ -73,7 +73,7 @@ fn what_is_said_of_fewer_locks_goes_before() {
     assert_eq!(lease("ttl").as_deref(), Some("3s"));
     assert_eq!(lease("two-phase"), None, "the lease of all locks is none for one without");
     let unknown = complaint_on_the_shelf("[lock.tll-family]\nlease = \"1s\"");
-    let meant = "some.toml:2: unknown protocol `tll-family`; did you mean `ttl-family`?";
+    let meant = "some.toml:2: unknown lock `tll-family`; did you mean `ttl-family`?";
     assert_eq!(unknown, meant);
 }
 

@@ -426,13 +426,10 @@ fn values_come_from_their_list() {
 #[test]
 fn names_are_known() {
     let complaints = [
-        (
-            "protocols = [\"redlok\"]",
-            "some.toml:2: unknown protocol `redlok`; did you mean `redlock`?",
-        ),
+        ("protocols = [\"redlok\"]", "some.toml:2: unknown lock `redlok`; did you mean `redlock`?"),
         (
             "[expect.raft]\nprogress = \"held\"",
-            "some.toml:2: unknown protocol `raft`; expected one of: ttl, redlock",
+            "some.toml:2: unknown lock `raft`; expected one of: ttl, redlock",
         ),
         (
             "[expect.ttl]\nmutual-exclusoin = \"held\"",
@@ -453,7 +450,7 @@ fn names_are_known() {
         ),
         (
             "[sometimes.raft]\ncontention = true",
-            "some.toml:2: unknown protocol `raft`; expected one of: ttl, redlock",
+            "some.toml:2: unknown lock `raft`; expected one of: ttl, redlock",
         ),
         (
             "[sometimes]\ncontention = false",
@@ -462,7 +459,7 @@ fn names_are_known() {
         (
             "[sometimes]\ncontention = \"yes\"",
             "some.toml:3: invalid type: string \"yes\", \
-             expected `true` for a goal, or a table of goals for a protocol",
+             expected `true` for a goal, or a table of goals for a lock",
         ),
     ];
     for (rest, expected) in complaints {

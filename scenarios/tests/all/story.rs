@@ -187,7 +187,7 @@ fn a_pause_past_the_lease_with_a_fence() {
     11.150 s  c2       checks that it still holds L1 before writing
     11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
     11.153 s  c2       releases L1
-              ...      2 critical sections with similar events by c2 until 13.103 s
+              ...      2 critical sections by c2 until 13.103 s, with events like those above
     16.100 s  c1       resumes after 15 s and still believes it holds L1 with token 3; its lease expired 5.1 s ago
     16.101 s  storage  rejects c1's write on L1 (stale token 3, highest seen 6)
     16.102 s  c1       releases L1
@@ -212,7 +212,7 @@ fn a_pause_past_the_lease_without_a_fence() {
     11.150 s  c2       checks that it still holds L1 before writing
     11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
     11.153 s  c2       releases L1
-              ...      1 critical section with similar events by c2 until 12.103 s
+              ...      1 critical section by c2 until 12.103 s, with events like those above
     13.000 s  c2       requests L1
     13.002 s  c2       is granted L1 with token 6 (lease 10 s) while c1 still believes it holds the lock (c1 paused since 1.100 s)
     13.003 s  storage  serves c2's read of L1: version 4
@@ -260,7 +260,7 @@ fn a_write_that_comes_late() {
      1.000 s  c1       requests L1
      1.002 s  c1       is granted L1 with token 1 (lease 10 s)
      1.003 s  storage  serves c1's read of L1: version 0
-     1.050 s           fault injected: c1 to storage takes 60s longer (c1 and storage)
+     1.050 s           fault 1 injected: c1 to storage takes 60s longer; affects c1 and storage
      1.100 s  c1       checks that it still holds L1 before writing
     11.001 s  s1       expires c1's lease on L1; c1 still believes it holds L1
     11.010 s  c1       learns that it has lost L1
@@ -270,9 +270,9 @@ fn a_write_that_comes_late() {
     11.200 s  c2       checks that it still holds L1 before writing
     11.201 s  storage  accepts c2's write to L1 with token 2 as version 1
     11.203 s  c2       releases L1
-    30.000 s           fault ended: c1 to storage takes 60s longer (took effect 3 times)
+    30.000 s           fault 1 (delay) ends; it took effect 3 times
     30.000 s           all faults are healed
-    61.100 s  storage  receives a message from c1 after a delay of 60 s: Write
+    61.100 s  storage  receives a message from c1 (Write) after a delay of 60 s
     61.100 s  storage  accepts c1's write to L1 with token 1 as version 2; c2's write at 11.201 s is lost; the token is stale (highest seen 2)
               ^^^      no-lost-update violated: c1 overwrote version 1 and had read 0
     ");
@@ -300,9 +300,9 @@ fn a_failover_that_forgets() {
     1.000 s  c1       requests L1
     1.002 s  c1       is granted L1 with token 34 (lease 10 s)
     2.000 s  s1       crashes
-    2.000 s  s1       loses the grant of L1 to c1; c1 still believes it holds the lock
+    2.000 s  s1       is down, so the running servers no longer list c1 as the owner of L1; c1 still believes it holds it
     2.500 s  c2       requests L1
-    2.500 s  c2       message to s1 is dropped by a cut link: Ask L1
+    2.500 s  c2       message to s1 (Ask) is dropped by the partition
     3.000 s  s1       restarts after 1 s
     3.101 s  c2       is granted L1 with token 34 (lease 10 s) while c1 still believes it holds the lock (c1 acquired it at 1.002 s); token 34 was already granted to c1
              ^^^      mutual-exclusion violated: c2 was granted L1 while c1 held it
@@ -437,9 +437,9 @@ fn messages_that_are_not_told_one_by_one_are_counted() {
     run.see(3500, client(1), LockEvent::Refused { lock: LOCK, definite: false });
     insta::assert_snapshot!(told(&run.outcome("cut", &[]), StoryDetail::Brief), @r"
     1.000 s  c1       requests L1
-    1.000 s  c1       message to s1 is dropped by a cut link: Ask L1
-    1.500 s  c1       message to s1 is dropped by a cut link: Ask L1
-             ...      and 3 more messages from or to c1 until 3.000 s
+    1.000 s  c1       message to s1 (Ask) is dropped by the partition
+    1.500 s  c1       message to s1 (Ask) is dropped by the partition
+             ...      3 more lost messages to or from c1 until 3.000 s
     3.500 s  c1       gives up its request for L1; the outcome is unknown
     ");
 }

@@ -138,5 +138,5 @@ fn a_suite_that_never_ran_found_nothing() {
 #[test]
 fn a_slip_of_the_finger_finds_its_lock() {
     let error = Registry::shelf().only(&["redlok"]).expect_err("there is none");
-    assert_eq!(error.to_string(), "unknown protocol `redlok`; did you mean `redlock`?");
+    assert_eq!(error.to_string(), "unknown lock `redlok`; did you mean `redlock`?");
 }

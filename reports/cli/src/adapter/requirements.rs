@@ -26,10 +26,10 @@ const INSTALLERS: [&str; 7] = ["pip", "npm", "go", "cargo", "mvn", "gem", "uv"];
 /// Prints the commands that install what adapters need.
 #[derive(Args, Debug)]
 pub(super) struct Requirements {
-    /// Built-in adapters, or paths of your own [default: all built-in adapters]
+    /// Shipped adapters, or paths of your own [default: all shipped adapters]
     #[arg(value_name = "ADAPTER")]
     adapters: Vec<String>,
-    /// Install these servers instead of the adapters' own; may be given several times
+    /// Install these servers instead of the adapters' own (repeatable)
     #[arg(long = "server", value_name = "RECIPE")]
     servers: Vec<String>,
     /// The package manager for servers [default: apt or brew if installed, otherwise conda]

@@ -16,8 +16,7 @@ use locklab_scenarios::program;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-const LEGEND: &str = "Safe means that no update is lost behind a full fence, within bounds. Each \
-    row shows the bounds of one configuration and the states of all; `--details` prints each \
+const LEGEND: &str = "Safe means that no update is lost when reads and writes are fenced, within bounds. Each row shows the bounds of one configuration and the total number of states; `--details` prints each \
     configuration, with its other guarantees and its counterexamples.";
 
 /// Returns the instances of the theorem: two with all premises, and one without each.

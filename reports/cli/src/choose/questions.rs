@@ -33,7 +33,7 @@ impl<R: BufRead, W: Write> Interview<'_, R, W> {
         has_pause: bool,
         have: &mut Vec<String>,
     ) -> Result<(), CliError> {
-        let question = "If two clients hold the lock at once, is that damage or only waste?";
+        let question = "If two clients hold the lock at once, can that damage data, or does it only waste work?";
         let harms = [("damage", true), ("waste", false)];
         needs.correctness = self.ask(question, "damage", |text| one_of(text, &harms))?;
         let question = "What does the lock guard: short critical sections, a long job, a scheduled \

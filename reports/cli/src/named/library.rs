@@ -47,11 +47,12 @@ pub(crate) const STANDARD_SCENARIOS: [&str; 9] = [
 /// Selects real lock libraries.
 #[derive(Args, Debug)]
 pub(crate) struct LibraryOptions {
-    /// Run a real lock library on real servers, in virtual time: a shipped adapter (`real --list`)
-    /// or the path of one
+    /// Run a real lock library on real servers, deterministically and in virtual time. Takes the
+    /// name of a shipped adapter (see `real --list`) or a path
     #[arg(long, value_name = "NAME_OR_PATH")]
     adapter: Vec<String>,
-    /// The servers for --adapter: a shipped recipe or the path of one [default: the adapter's first]
+    /// How to start the servers for --adapter: the name of a shipped recipe, or a path [default:
+    /// the first recipe that the adapter lists]
     #[arg(long, value_name = "RECIPE", requires = "adapter")]
     server: Option<String>,
 }

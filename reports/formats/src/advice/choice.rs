@@ -310,7 +310,7 @@ fn fitted_lease(entry: &RegisteredLock, needs: &Requirements) -> Option<Duration
 fn describe(needs: &Requirements) -> String {
     let time = |time: Duration| duration(millis(time));
     let goal =
-        if needs.correctness { "No update may be lost" } else { "Duplicate work is only waste" };
+        if needs.correctness { "No update may be lost" } else { "Duplicate work is harmless" };
     let workload = needs.workload.map(|workload| match workload {
         WorkloadKind::Short => "The lock guards short critical sections",
         WorkloadKind::Long => "The lock guards a long job",
@@ -326,7 +326,7 @@ fn describe(needs: &Requirements) -> String {
         (true, true) => "The data is in the lock's database, which also checks tokens",
         (true, false) => "The data is in the lock's database",
         (false, true) => "The storage checks fencing tokens",
-        (false, false) => "The storage checks no token",
+        (false, false) => "The storage does not check fencing tokens",
     };
     let sentences = [
         Some(goal.to_owned()),

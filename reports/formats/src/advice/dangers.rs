@@ -85,7 +85,7 @@ pub fn dangers(needs: Needs) -> Vec<Danger> {
     let mut lossy = danger(Tier::Everyday, "messages are lost", "loss", None);
     lossy.scenario.network = Network { loss_percent: 5, ..lossy.scenario.network };
     let pauses = (at(Trigger::Checked, 2, 0), pause(Target::Subject, needs.pause));
-    let late = "a server dies before its replica has heard";
+    let late = "a server crashes before replicating a grant";
     let late_replica = late_replica(danger(Tier::Rare, late, LATE_REPLICA, None));
     let all = [
         danger(Tier::Calm, "nothing goes wrong", "calm", None),
@@ -99,19 +99,19 @@ pub fn dangers(needs: Needs) -> Vec<Danger> {
         ),
         danger(
             Tier::Rare,
-            "the holder's machine is gone",
+            "the holder's machine fails permanently",
             "machine-gone",
             Some((at(Trigger::Granted, 3, 200), machine.into())),
         ),
         danger(
             Tier::Rare,
-            "clocks of servers jump a minute ahead",
+            "server clocks jump a minute ahead",
             "clock-jump",
             Some((at(Trigger::Granted, 3, 200), jump.into())),
         ),
         danger(
             Tier::Rare,
-            "a server is gone for good",
+            "a server fails permanently",
             "server-gone",
             Some((at(Trigger::LeaseGranted, GRANTS, 200), gone.into())),
         ),

@@ -93,7 +93,7 @@ impl LimitTable {
     /// sets the limits.
     pub fn takeaways(&self) -> [Takeaway; 3] {
         let timeouts = Takeaway {
-            headline: "If duplicate work is only waste, choose by timeout.".to_owned(),
+            headline: "If duplicate work is harmless, choose by timeout.".to_owned(),
             detail:
                 "The pause limit follows from a lock's lease and renewal interval, not from its \
                      design. A longer lease tolerates longer pauses and delays takeover."

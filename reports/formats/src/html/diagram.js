@@ -1,7 +1,7 @@
 // Draws a run as a space-time diagram: lanes across, time down, the story beside it.
 
 const MARKS = ["event", "consequence", "fault", "break", "fold"];
-const FATES = ["arrived", "arrived as a duplicate", "was lost", "was dropped by a cut link",
+const FATES = ["arrived", "arrived as a duplicate", "was lost", "was dropped by a partition",
   "was never delivered"];
 /** The width of the column of times, with and without room for the story next to the lanes. */
 const [GUTTER, NARROW_GUTTER] = [92, 66];

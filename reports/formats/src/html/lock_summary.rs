@@ -71,18 +71,18 @@ impl<'a> Seen<'a> {
         }
         if calm.is_empty() {
             let text = "No fault-free scenario exercised mutual exclusion.".to_owned();
-            let headline = "Not tested without faults;".to_owned();
+            let headline = "Efficiency was not tested;".to_owned();
             return (headline, SummaryPoint { tone: Rating::Dim, text, scenarios: Vec::new() });
         }
         if broken.is_empty() {
             let text = format!(
-                "Without faults, two clients never held it at once ({}).",
+                "Without faults, two clients never held the lock at once ({}).",
                 many(calm.len(), "scenario")
             );
             let point = SummaryPoint { tone: Rating::Good, text, scenarios: Vec::new() };
             ("Suitable for efficiency;".to_owned(), point)
         } else {
-            let text = "Two clients held it at once even without faults.".to_owned();
+            let text = "Two clients held the lock at once even without faults.".to_owned();
             let point = SummaryPoint { tone: Rating::Bad, text, scenarios: broken };
             (
                 "Usable for efficiency, but two clients can hold it without any fault;".to_owned(),
@@ -137,8 +137,7 @@ impl<'a> Seen<'a> {
             (tone, headline, text, full)
         } else if !writes.is_empty() {
             let text =
-                "Fencing only writes lost updates, because a stale holder can write back what it \
-                 read earlier. Fencing reads as well lost none."
+                "Updates were lost when only writes were fenced, because a stale holder can write between the next holder's read and write. None were lost when reads were fenced too."
                     .to_owned();
             let headline = "suitable for correctness only if both reads and writes are fenced.";
             (Rating::Notable, headline, text, writes)
@@ -215,18 +214,21 @@ impl<'a> Seen<'a> {
         let said = |nanos: u64| span(Duration::from_nanos(nanos));
         let promised = self.limit("mutual-exclusion", "client-pause-at-most");
         let promise = promised.map_or_else(String::new, |most| {
-            format!(" It promises to tolerate pauses of up to {}.", said(most))
+            format!(" Only pauses of up to {} are guaranteed to be safe.", said(most))
         });
         let (tone, text, scenarios) = match (survived, fatal) {
             (None, None) => return None,
             (Some((_, long, at)), None) => {
-                let text = format!("Tolerates a holder pause of {}.{promise}", said(*long));
+                let text = format!(
+                    "A holder pause of {} caused no violation in these runs.{promise}",
+                    said(*long)
+                );
                 (Rating::Good, text, vec![(*at).to_owned()])
             }
             (survived, Some((_, long, at))) => {
                 let good = survived.filter(|(_, survived, _)| survived < long);
                 let good = good.map_or_else(String::new, |(_, long, _)| {
-                    format!("Tolerates a holder pause of {}. ", said(*long))
+                    format!("A holder pause of {} caused no violation in these runs. ", said(*long))
                 });
                 let text = format!(
                     "{good}After a pause of {}, the holder resumes and acts as the owner while \
@@ -253,14 +255,14 @@ impl<'a> Seen<'a> {
             (0, _) => return None,
             (total, 0) => {
                 let text = format!(
-                    "Its servers never granted it to two clients at once ({}).",
+                    "Its servers never granted the lock to two clients at once ({}).",
                     many(total, "scenario")
                 );
                 (Rating::Good, text)
             }
             (total, count) => {
                 let text = format!(
-                    "Its servers granted it to two clients at once in {count} of {}.",
+                    "Its servers granted the lock to two clients at once in {count} of {}.",
                     many(total, "scenario")
                 );
                 (Rating::Bad, text)
@@ -277,14 +279,14 @@ impl<'a> Seen<'a> {
             (0, _) => return None,
             (total, 0) => {
                 let text = format!(
-                    "Waiting clients are served after faults are healed ({}).",
+                    "Waiting clients were granted the lock after faults were healed ({}).",
                     many(total, "scenario")
                 );
                 (Rating::Good, text)
             }
             (total, count) => {
                 let text = format!(
-                    "Waiting clients were not served in time after faults were healed in {count} \
+                    "Waiting clients were not granted the lock in time after faults were healed in {count} \
                      of {}.",
                     many(total, "scenario")
                 );

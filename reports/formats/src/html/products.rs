@@ -10,7 +10,7 @@ pub(super) fn products(report: &Report) -> Markup {
     let known: BTreeSet<&String> = known.collect();
     html! {
         @if known.len() > 1 {
-            label { "Locks on " select class="products" {
+            label { "Filter by product: " select class="products" {
                 option value="" { "all products" }
                 @for product in known { option value=(product) { (product) } }
             } }

@@ -194,7 +194,7 @@ fn summary(table: &SummaryTable<'_>) -> String {
     let mut text = format!(
         "{}: {}, {}, {seeds}.\n{found} of {cells} verdicts are violations; {outcome}.",
         many(runs, "run"),
-        many(table.protocols.len(), "protocol"),
+        many(table.protocols.len(), "lock"),
         many(table.scenarios.len(), "scenario")
     );
     if let Some(violations) = violations {

@@ -1,4 +1,4 @@
-//! One protocol in one scenario: the verdicts, the goals, the faults.
+//! The results of one lock in one scenario: verdicts, goals and faults.
 
 use super::comparison::cut_short;
 use super::harms::harms;
@@ -14,8 +14,8 @@ use locklab_scenarios::sim::load::ServerLoad;
 use locklab_scenarios::sim::outcome::Bites;
 use locklab_scenarios::story::span;
 
-/// The verdicts of one run, the goals that it should reach, and what its faults did. How a
-/// guarantee broke is left out where the story has told it.
+/// Formats the verdicts, goals and fault effects of one run. The reason for a violation is omitted
+/// if the story already shows it.
 pub fn once(
     outcome: &RunOutcome,
     report: &Report,
@@ -34,7 +34,7 @@ pub fn once(
     let mut page = text(table, 2);
     page.push('\n');
     page += &goals(report, terminal);
-    // A live run does not know how things stood then.
+    // A live run does not record holders and waiters at the time of a fault.
     let knows = !outcome.coverage.struck.is_empty();
     for (position, bites) in outcome.bites.iter().enumerate() {
         let said = match bites.struck {
@@ -43,7 +43,8 @@ pub fn once(
             Some(at) => format!("injected at {at}, took effect {}", felt(bites, knows)),
         };
         let cut_short = bites.cut_short.map_or_else(String::new, |cut| format!(", {cut}"));
-        page += &format!("fault {} ({}): {said}{cut_short}\n", position + 1, bites.kind);
+        let line = format!("fault {} ({}): {said}{cut_short}", position + 1, bites.kind);
+        page += &format!("{}\n", terminal.wrap(&line, 4));
     }
     for (position, load) in outcome.measures.servers.iter().enumerate() {
         page += &format!("server {}: {}\n", position + 1, loaded(load, outcome.end));
@@ -78,19 +79,19 @@ fn goals(report: &Report, terminal: &Terminal) -> String {
     page
 }
 
-/// The number of times that a fault was felt, and its circumstances: one that nobody held a lock
-/// under, and nobody waited under, has tested little.
+/// Describes how often a fault took effect. A fault tests little unless a client held or waited
+/// for a lock at the time.
 fn felt(bites: &Bites, knows: bool) -> String {
     let Bites { count, while_held, while_awaited, .. } = bites;
     let often = if *count == 1 { "once".to_owned() } else { format!("{count} times") };
     if !knows {
         return often;
     }
-    format!("{often} ({while_held} with the lock held, {while_awaited} with a waiter)")
+    format!("{often} ({while_held} while a lock was held, {while_awaited} while a client waited)")
 }
 
-/// The verdicts of several runs, the goals that some of them should reach, and what kept runs from
-/// putting a guarantee to the test or from deciding it.
+/// Formats the verdicts and goals of several runs, and the reasons why some runs were inconclusive
+/// or did not exercise a guarantee.
 pub fn several(report: &Report, terminal: &Terminal) -> String {
     let heads = ["guarantee", "verdict", "expected", "held", "broken", "unknown", "not exercised"];
     let mut table = sheet(terminal, heads.map(str::to_owned));
@@ -169,14 +170,18 @@ fn row(one: &ReportCell, last: String) -> Vec<comfy_table::Cell> {
         ReportVerdict::NotExercised => TextStyle::Dim,
     };
     let alarm = if one.is_alarm() { "!" } else { "" };
-    let promised = if one.promised { "promised" } else { "" };
+
     let by_rule = one.promised && one.expected == Some(ReportVerdict::Held);
     // The lock is known to miss a goal of the scenario, which says nothing about this verdict.
     let by_goal = one.verdict == ReportVerdict::Held
         && one.expected == Some(ReportVerdict::NotExercised)
         && one.standing == CellAssessment::AsExpected;
-    let expected = one.expected.filter(|_| !by_rule && !by_goal).map_or("", ReportVerdict::name);
-    let both = [promised, expected].into_iter().filter(|said| !said.is_empty());
+    let expected = match (one.expected.filter(|_| !by_rule && !by_goal), one.promised) {
+        (None, true) => "promised".to_owned(),
+        (None, false) => "not promised".to_owned(),
+        (Some(verdict), true) => format!("{} (promised)", verdict.name()),
+        (Some(verdict), false) => verdict.name().to_owned(),
+    };
     let standing = match one.standing {
         CellAssessment::AsExpected => TextStyle::Plain,
         CellAssessment::Regression | CellAssessment::Blind | CellAssessment::Undecided => {
@@ -186,12 +191,12 @@ fn row(one: &ReportCell, last: String) -> Vec<comfy_table::Cell> {
     vec![
         cell(TextStyle::Plain, &one.guarantee),
         cell(paint, format!("{}{alarm}", one.verdict.name())),
-        cell(standing, both.collect::<Vec<&str>>().join(", ")),
+        cell(standing, expected),
         cell(TextStyle::Plain, last),
     ]
 }
 
-/// The cells that are not as they should be, one line each.
+/// Formats the unexpected results, one per line.
 pub fn complaints(report: &Report, terminal: &Terminal) -> String {
     let (mut page, mut previous) = (String::new(), String::new());
     for cell in report.sampled().filter(|cell| cell.is_complaint()) {

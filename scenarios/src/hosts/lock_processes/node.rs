@@ -1,10 +1,9 @@
-//! A node as a process: one of the hosts of the contract.
+//! Runs one node as a process.
 //!
-//! The process steps its own part of a [`System`], one input at a time, on one thread. It writes
-//! each input to its journal before any effect of it leaves the process, and then applies the
-//! effects in their order, with a real fsync where the node says `sync`. After a stop it takes due
-//! timers and waiting messages in the order that its scenario asks for, which is any if it says
-//! nothing.
+//! The process steps its own part of a [`System`], one input at a time, on one thread. It journals
+//! each input before any of its effects leave the process, and then applies the effects in order,
+//! with a real fsync for each `sync`. After a pause, it handles due timers and queued messages in
+//! the order that the scenario specifies, which is random by default.
 
 mod effects;
 mod incoming;

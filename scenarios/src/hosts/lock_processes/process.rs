@@ -1,8 +1,8 @@
-//! Processes: how a node is started, stopped, let go on, and killed.
+//! Starts, pauses, resumes and kills a node's process.
 //!
-//! A node dies with its host: on Linux the kernel sees to it, also while the node is stopped;
-//! elsewhere it reads the end of its input. It is in a process group of its own, so that a Ctrl-C
-//! on the terminal reaches the host alone.
+//! A node exits with its host. On Linux the kernel enforces this, even while the node is paused;
+//! elsewhere the node exits when its input closes. It has its own process group, so Ctrl-C in the
+//! terminal reaches only the host.
 
 use super::journal::{hear_bytes, say};
 use crate::hosts::supervision::control::{End, ProcessControl};

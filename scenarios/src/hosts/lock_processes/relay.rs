@@ -1,8 +1,7 @@
-//! The relay: every message between two nodes passes here, and meets the faults of its link.
+//! The relay, which forwards every message between nodes and applies link faults.
 //!
-//! Nodes do not know each other's ports, only those of the relay, one for each receiver. What comes
-//! in is asked of the same [`Links`] that the simulator has, lost, doubled or kept back
-//! accordingly, and sent on when its time has come. A cut takes what is on its way too.
+//! Nodes know only the relay's ports, one for each receiver. The relay uses the simulator's
+//! [`Links`] to drop, duplicate or delay each message. A cut also drops the messages in flight.
 
 use super::codec::encode_packet;
 use super::codec::written;

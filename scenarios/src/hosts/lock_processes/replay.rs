@@ -1,8 +1,8 @@
-//! Plays the journals of nodes, and so sees what they did.
+//! Replays the nodes' journals to reconstruct what they did.
 //!
-//! The same code runs twice: while the run goes on, in the order in which entries come in, to know
-//! which client holds, which server leads, and which event a fault has waited for; and once more
-//! when it is over, in the order of true time, to judge it.
+//! This happens twice. During the run, entries are replayed in arrival order, to find the holder,
+//! the leader and the trigger events of faults. Afterwards they are replayed in time order, to
+//! compute the verdicts.
 
 use super::codec::{decode_disk, decode_input};
 use super::journal::{Barrier, EffectStalls, JournalEntry, is_halt};

@@ -1,4 +1,4 @@
-//! A soak: a lock at work for a long time, while its servers are killed and stopped all the time.
+//! A soak test: a long run in which servers are repeatedly killed and paused.
 
 use crate::scenario::Scenario;
 use locklab_protocols::id::ServerId;

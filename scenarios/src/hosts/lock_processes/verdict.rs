@@ -1,5 +1,5 @@
-//! Judges a live run when it is over: its journals, in the order of true time, through the same
-//! observer as a simulated one.
+//! Computes the verdicts of a live run by passing its journals, in time order, to the simulator's
+//! observer.
 
 use super::cluster::{ClusterEvent, Ended, Played, UNPLANNED, Unplanned};
 use super::faults::is_emulated;

@@ -1,4 +1,4 @@
-//! The texts with which servers and clients without a host talk to a person.
+//! The output of `locklab serve` and `locklab client`.
 
 use super::frame::FrameError;
 use crate::story::span;

@@ -1,8 +1,8 @@
-//! The wall clocks of other people's programs, set wrong.
+//! Injects wall clock faults into external programs.
 //!
-//! A small library is preloaded into a process and answers for the clock functions of the C library. What
-//! it shows stands in a file that it maps into memory, and the host writes. A process that does not read
-//! its clock in this way (Go's do not) feels nothing, and the number of readings says so.
+//! A small preloaded library replaces libc's clock functions. It reads the clock's offset from a
+//! memory-mapped file that the host writes. A process that does not read its clock through libc,
+//! such as a Go program, is not affected, and the count of readings shows this.
 //!
 //! # Design
 //!

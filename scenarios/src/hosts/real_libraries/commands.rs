@@ -1,4 +1,4 @@
-//! The commands that a recipe names, and where their programs are looked for.
+//! The commands of a recipe, and the search path for their programs.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};

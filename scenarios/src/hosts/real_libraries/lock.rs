@@ -1,8 +1,8 @@
-//! Somebody else's lock, as far as monitors, faults and reports need to know it.
+//! A third-party lock, as monitors, faults and reports see it.
 //!
-//! It has no nodes that could be stepped: its servers and clients are processes. But it has a name, so many
-//! servers of which some lead, semantics and promises, so it is a [`Protocol`] like any other for those who
-//! ask for nothing else.
+//! Its servers and clients are processes, so it has no nodes to step. It does have a name, servers
+//! and leaders, semantics and promises, so code that needs only those can treat it as a
+//! [`Protocol`].
 
 use locklab_protocols::contract::{
     Effects, InputOf, Never, Node, Promise, Protocol, Role, Semantics, ServerStates, Servers,

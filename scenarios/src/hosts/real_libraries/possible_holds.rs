@@ -1,9 +1,9 @@
-//! The locks that clients may still have at servers that nobody can look into.
+//! The locks that clients may still hold on servers that cannot be inspected.
 //!
-//! A server ends a lease without telling anybody. When the lock is granted to another client, the history
-//! of operations only fits a lock if that lease is over by then; and whether it can be over follows from what
-//! the host knows: how long ago the grant was asked for, and which faults were upon its holder or the servers
-//! since. Where nothing explains it, two clients have one lock, and that is the finding.
+//! A server expires a lease silently. When the lock is granted to another client, the history is
+//! linearizable only if the previous lease has expired. The host decides whether that is possible
+//! from when the grant was requested and from the faults on its holder and the servers since then.
+//! If nothing explains the second grant, two clients hold one lock, which is a violation.
 
 use locklab_protocols::id::{ClientId, LockId, Owner};
 use locklab_protocols::time::Time;

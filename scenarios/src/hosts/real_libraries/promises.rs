@@ -1,4 +1,4 @@
-//! The promises of somebody else's lock, as its `adapter.toml` has them.
+//! The promises of a third-party lock, as its `adapter.toml` declares them.
 //!
 //! ```toml
 //! [[promise]]
@@ -6,8 +6,9 @@
 //! assumes = { client-pause-at-most = "90% of the lease", servers-stay-up = true }
 //! ```
 //!
-//! The assumptions are those of [`Assumption`], by the names that reports have for them. Durations may be
-//! said in shares of the lease, for a run has a lease of its own. With `servers`, it is promised only on those.
+//! Assumptions are the variants of [`Assumption`], named as in reports. Durations may be fractions
+//! of the lease, because each run sets its own lease. `servers` restricts a promise to those server
+//! recipes.
 
 use locklab_protocols::contract::{Assumption, Fencing, Guarantee, Pace, Promise};
 use locklab_protocols::text::percent::{self, Percent};

@@ -1,17 +1,16 @@
-//! The proxy: every connection between an adapter and a server passes here, and meets the faults of its
-//! link.
+//! A TCP proxy between adapters and servers, which applies link faults.
 //!
-//! It knows bytes and no protocol. What a fault does to messages becomes what it does to a TCP connection:
+//! It forwards bytes without parsing them, and translates each message fault to its effect on TCP:
 //!
-//! | fault | what a connection feels |
+//! | Fault | Effect on a connection |
 //! | --- | --- |
-//! | a cut, both ways or one way | bytes wait until it is over: the kernel would send them again and again |
-//! | a delay, a reordering | bytes come later, in their order |
-//! | a loss | the bytes come later by what the kernel waits before it sends them again |
+//! | a cut, both ways or one way | bytes wait until it heals, as the kernel would retransmit them |
+//! | a delay, a reordering | bytes arrive later, in order |
+//! | a loss | bytes are delayed by the retransmission timeout |
 //! | a duplicate | nothing: the kernel drops the second copy |
-//! | a reset | the connection breaks, and both ends are told, or one of them |
+//! | a reset | the connection breaks, and one or both ends are notified |
 //!
-//! It works on a thread of its own, so that the host that stamps time never waits for it.
+//! It runs on its own thread, so that it never delays the host's timestamps.
 
 mod pump;
 

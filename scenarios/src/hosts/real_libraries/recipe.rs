@@ -1,5 +1,5 @@
-//! Recipes: how real servers are started on this machine, when they are ready, and what they can be put
-//! through.
+//! Server recipes: how to start real servers on this machine, when they are ready, and which faults
+//! they support.
 //!
 //! ```toml
 //! name = "redis"
@@ -14,16 +14,14 @@
 //! flush = { ask = "FLUSHALL\r\n", hears = "+OK" }
 //! ```
 //!
-//! Each process has an empty folder of its own, in which its commands run, and as many free ports on the
-//! loopback interface as it names. In its commands and files stand
+//! Each process runs its commands in its own empty directory, and gets a free loopback port for
+//! each port name that it uses. Commands and files may contain these placeholders:
 //!
-//! | | |
-//! | --- | --- |
-//! | `{port}`, `{port.peer}` | a port of this process; one more for each name |
-//! | `{dir}` | its folder |
-//! | `{number}` | its number among all processes, from 1 |
-//! | `{2.port}`, `{2.dir}` | the same of the second process |
-//! | `{link.2}` | a port that leads to the second process, and feels the faults of that link |
+//! - `{port}`, `{port.peer}`: a port of this process, one for each name
+//! - `{dir}`: its directory
+//! - `{number}`: its number among all processes, from 1
+//! - `{2.port}`, `{2.dir}`: the port and directory of the second process
+//! - `{link.2}`: a port that forwards to the second process, subject to the faults of that link
 
 use super::commands::first_line;
 use super::placeholder::first_invalid;

@@ -1,7 +1,7 @@
-//! The results of real runs, pooled: in how many runs of a lock in a scenario each guarantee broke.
+//! Aggregates real runs: how many runs of a lock in a scenario violated each guarantee.
 //!
-//! Nothing is expected of a lock that nobody here has written. What its documentation promises, under
-//! assumptions that the scenario keeps, must hold; everything else is a finding.
+//! A third-party lock has no explicit expectations. Its documented promises must hold if the
+//! scenario satisfies their assumptions, and any other violation is reported as a finding.
 
 use super::lock::RealLock;
 use super::{FENCED, RealRun, UNFENCED};

@@ -1,4 +1,4 @@
-//! Scenarios at another pace: the same situation with a shorter lease, and everything else in proportion.
+//! Scales a scenario to a shorter lease, with all other durations in proportion.
 
 use super::RealError;
 use super::unsupported::unsupported_setting;

@@ -1,4 +1,4 @@
-//! Many real runs: locks in scenarios, again and again, some at a time.
+//! Repeats real runs of locks in scenarios, several in parallel.
 
 use super::results::RealResults;
 use super::{Adapter, RealError, RealOptions, RealRun, Recipe, Site, name_of, run};

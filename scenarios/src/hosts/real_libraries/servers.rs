@@ -1,4 +1,4 @@
-//! Real servers, as a [recipe](super::recipe) has them: started, stopped, killed, started again.
+//! Starts, pauses, kills and restarts the servers of a [recipe](super::recipe).
 
 mod managed_server;
 mod watch;

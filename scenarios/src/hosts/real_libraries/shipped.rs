@@ -1,4 +1,4 @@
-//! The files that come with Locklab: recipes of servers, and scenarios that only real servers know.
+//! The shipped server recipes, and the scenarios that apply only to real servers.
 
 use super::recipe::Recipe;
 use crate::scenario::{KnownLocks, Scenario};

@@ -1,4 +1,4 @@
-//! A site: a folder of this machine where real servers and adapters work, and what they share.
+//! A site: the working directory and the shared resources of real servers and adapters.
 
 use super::RealError;
 use super::adapter::{Adapter, AdapterFiles};

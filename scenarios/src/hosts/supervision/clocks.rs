@@ -1,9 +1,8 @@
-//! The clocks of a live node: the machine's, and what faults have made of them.
+//! The clocks of a live node: the machine's clocks, with faults applied.
 //!
-//! All processes of a run count time from one epoch. True time is the machine's monotonic clock,
-//! which is one for all processes; the wall clock is the machine's wall clock, so that setting it
-//! is felt. Between them and the node lies the layer by which a clock is set wrong, runs fast or
-//! slow, or stands still: the same lines that the simulator has.
+//! All processes of a run share one epoch. Real time is the machine's monotonic clock, which is the
+//! same for all processes. The wall clock is the machine's wall clock, so setting it affects the
+//! nodes. Jumps, drift and freezes are applied on top of both, with the simulator's clock model.
 
 use locklab_protocols::contract::{Clock, Reading};
 use locklab_protocols::time::Time;

@@ -1,4 +1,4 @@
-//! Signals for a process that this one started, and what became of it.
+//! Sends signals to a child process, and reads its status.
 
 use super::clocks::Epoch;
 use locklab_protocols::time::Time;

@@ -1,17 +1,16 @@
-//! The folder of a run, and how it goes away: the last one out removes it.
+//! The working directory of a run, which the last process to exit removes.
 //!
-//! Beside the nodes runs a janitor, a process with nothing to do but to wait: for the end of the
-//! host (its input ends then, however the host died), and for the end of the last node (each node
-//! holds a shared lock on a file in the folder for as long as it lives). Then it removes the
-//! folder. Should somebody kill the janitor too, the host does it, or the next run removes what
-//! nobody locks any more.
+//! A janitor process waits for the host to exit (its input then closes, however the host died) and
+//! for the last node to exit (each node holds a shared lock on a file in the directory). It then
+//! removes the directory. If the janitor is killed too, the host removes it, or the next run
+//! removes any directory that is no longer locked.
 //!
-//! Other people's programs lock nothing and do not end with their host. So a host names them to the janitor,
-//! which ends those that are left when the host is gone.
+//! Third-party programs hold no lock and do not exit with the host. The host therefore registers
+//! them with the janitor, which terminates any that remain.
 //!
-//! Folders of runs stand where everybody may make folders, of any name. So a name says nothing: what
-//! is removed belongs to this user, is closed to all others, and has the file in it that a run
-//! locks, with the words that a run writes there.
+//! Run directories are in a world-writable location, so a name proves nothing. A directory is
+//! removed only if it belongs to this user, is inaccessible to others, and contains a run's lock
+//! file with the expected content.
 
 use super::clocks::Epoch;
 use super::control;

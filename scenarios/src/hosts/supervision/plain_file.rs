@@ -1,8 +1,8 @@
-//! Files that are read back, opened so that nothing else can stand in their place.
+//! Safely opens a file that is read back and could have been replaced.
 //!
-//! A pipe would be waited for, a device may do anything, and a symbolic link leads out of the
-//! folder. So a file is opened without waiting and without following a link, and what is no ordinary
-//! file is refused. What is read has an end, however long the file is.
+//! A pipe would block, a device may do anything, and a symbolic link may lead out of the directory.
+//! The file is therefore opened without blocking or following links, and anything but a regular
+//! file is rejected. Reads are limited in size.
 
 use nix::fcntl::OFlag;
 use std::fs::{File, OpenOptions};

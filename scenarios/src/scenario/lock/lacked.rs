@@ -40,9 +40,9 @@ pub(super) fn usable_servers(lock: &Description, table: &SettingsTable, servers:
 }
 
 impl Scenario {
-    /// Returns the keys of the settings that are meant for this lock among others, and that it runs without: it has no
-    /// such setting, another one leaves it without a meaning, or what is said of fewer locks goes before what a
-    /// single node says. None, if the scenario is not for it.
+    /// Returns the keys of shared settings that this lock ignores: it has no such setting, another
+    /// setting disables it, or a more specific table overrides a per-node value. Empty if the
+    /// scenario does not apply to the lock.
     pub fn settings_lacked_by(&self, lock: &Description) -> BTreeSet<&str> {
         if !self.lists_lock(lock) {
             return BTreeSet::new();

@@ -121,7 +121,7 @@ pub(super) fn figure(locks: &[LockLimits]) -> Markup {
                 @for layout in LAYOUTS { (svg(&locks, layout)) }
                 figcaption {
                     span class="key fenced" { "Safe at any timing with fencing" }
-                    span class="key" { "No token that is safe in every fault" }
+                    span class="key" { "No fencing token, or one that some fault makes unsafe" }
                 }
             }
         }
@@ -149,7 +149,7 @@ fn svg(locks: &[&LockLimits], layout: Layout) -> Markup {
     }
     let plot = Rect { x: LEFT + 2.0, y: TOP, width: width - LEFT - 2.0, height: floor - TOP };
     let labels = place_labels(&spots, plot, layout);
-    let title = "Longest tolerated pause against takeover time. The table below has the same data.";
+    let title = "Longest tolerated pause versus takeover time. The table below has the same data.";
     html! {
         svg class=(class) viewBox=(format!("0 0 {width} {height}")) role="img" aria-label=(title) {
             rect class="band" x=(LEFT) y=(TOP) width=(width - LEFT) height=(band.1) {}

@@ -25,7 +25,7 @@ pub(super) fn page(folder: &str) -> String {
     let names = quoted(names);
     let runs: String = names.iter().map(|name| run(name)).collect();
     format!(
-        "{}\n\n## Example\n\nThe holder is paused for 15 seconds, and the storage checks no token:\n\n\
+        "{}\n\n## Example\n\nThe holder is paused for 15 seconds, and the storage is not fenced:\n\n\
          ```console\n{runs}```\n\n{more}## Settings\n\n{}",
         text.trim(),
         settings(&names)

@@ -1,11 +1,11 @@
-//! The limits on connections to the ports of a process.
+//! Limits the connections to a process's ports.
 //!
-//! A port is open to everybody on the machine, and a connection may stay silent for ever, or begin a
-//! long frame and never end it. So both are bounded, for all ports of a process together. When one
-//! connection more comes than there may be, the oldest is closed of those from which no frame came yet,
-//! or else the oldest of all. When the frames that have begun take too much memory, the connection is
-//! closed whose frame began first. A node of the run speaks as soon as it is connected, says at once what
-//! it has to say, and connects again when it must. So unknown clients cannot block it.
+//! Any local process can connect, and then stay silent or never finish a long frame. Both the
+//! number of connections and the memory of partial frames are therefore bounded, across all ports
+//! of a process. At the connection limit, the oldest connection that has not sent a frame is
+//! closed, or else the oldest of all. At the memory limit, the connection with the oldest partial
+//! frame is closed. A node of the run sends complete frames as soon as it connects, and reconnects
+//! when necessary, so unknown clients cannot block it.
 
 use crate::hosts::lock_processes::frame::LONGEST;
 use std::cell::RefCell;

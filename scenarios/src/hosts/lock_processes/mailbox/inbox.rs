@@ -1,4 +1,4 @@
-//! The messages that wait for a node: bounded in their number, and in their length together.
+//! A node's queue of incoming messages, bounded in count and in total size.
 
 use std::cell::Cell;
 use std::rc::Rc;

@@ -1,4 +1,4 @@
-//! The handling of the effects of a node's steps.
+//! Applies the effects of a node's steps.
 
 use super::{Armed, LiveNode, NodeError, Question};
 use crate::hosts::lock_processes::codec::{encode_packet, record_of_change, record_of_disk};

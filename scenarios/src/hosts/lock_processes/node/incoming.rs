@@ -1,4 +1,4 @@
-//! The intake of what comes in at a node's port, if it is a message for this node.
+//! Accepts the frames on a node's port that are messages for this node.
 
 use super::{IncomingMessage, Journal, MAILBOX, Tell};
 use crate::hosts::lock_processes::frame::{self, FrameError};

@@ -1,4 +1,4 @@
-//! The next input of a node: a due timer, or a message that has come.
+//! Selects a node's next input: a due timer, or a received message.
 
 use super::{Armed, IncomingMessage, LiveNode};
 use crate::hosts::lock_processes::frame::Envelope;

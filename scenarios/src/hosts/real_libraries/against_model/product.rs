@@ -1,4 +1,4 @@
-//! The server products of which the simulator has a model.
+//! The server products that the simulator models.
 
 /// A server product whose model can be held against it. It is no lock: several locks may run on one product.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,4 +1,4 @@
-//! A lock whose simulated servers tell what they go through.
+//! A lock whose simulated servers record their inputs and responses.
 
 use locklab_protocols::contract::{
     Effect, Effects, Event, Input, InputOf, LeaseEvent, Node, Promise, Protocol, Reading,

@@ -1,5 +1,4 @@
-//! A connection to Redis: as much of its protocol as is needed to ask and to hear
-//! (<https://redis.io/docs/latest/develop/reference/protocol-spec/>).
+//! A minimal Redis client (<https://redis.io/docs/latest/develop/reference/protocol-spec/>).
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, TcpStream};

@@ -1,10 +1,12 @@
-//! Locks that belong to sessions: the models of four servers held against the real ones.
+//! Compares the models of four servers with session-scoped locks with the real servers.
 //!
-//! Sessions take locks, wait for them, give up, give them back and end, as chance has it. After each step both must say
-//! the same: who was answered what, who still waits, who holds each lock, and whether its token has grown.
+//! Sessions acquire locks, wait, give up, release and end, in random order. After each step both
+//! sides must agree on the responses, the waiters, the holder of each lock, and whether its token
+//! increased.
 //!
-//! Time is left out. No lease runs out, and a session counts as waiting when the server says so, never because its answer
-//! is late: a busy machine makes a run slower, and changes nothing else.
+//! Time plays no part. No lease expires, and a session counts as waiting only when the server
+//! reports that, never because a response is late. A busy machine therefore only makes a run
+//! slower.
 
 mod etcd;
 mod mariadb;

@@ -1,4 +1,4 @@
-//! The applications, one step after the other, and what they ask of their adapters.
+//! Steps the applications, and sends their requests to the adapters.
 
 use super::Host;
 use super::client::{Ask, Next, ToDo};

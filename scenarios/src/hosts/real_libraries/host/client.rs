@@ -1,4 +1,4 @@
-//! One client: its adapter, its application, and what faults have made of them.
+//! One client: its adapter, its application, and its active faults.
 
 use locklab_protocols::application::{AppInput, AppTimer, Application};
 use locklab_protocols::contract::{Command, Effect, LockEvent, Never};

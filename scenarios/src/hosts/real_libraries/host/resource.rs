@@ -1,5 +1,4 @@
-//! The way to the guarded resource: messages between applications and the storage, which meet the faults of
-//! their links as in the simulator.
+//! Delivers messages between applications and the storage, with the simulator's link faults.
 
 use super::Host;
 use super::client::Next;

@@ -1,7 +1,8 @@
-//! The guarded resource, and what it shows: without a fence, and with one beside it.
+//! The guarded resource, kept both without and with fencing.
 //!
-//! Both see every operation of every client. Applications hear the answers of the first. So one run says what
-//! a stale holder does to data that nobody defends, and what is left of that where tokens are checked.
+//! Both copies receive every operation, and applications get the responses of the first. One run
+//! therefore shows what a stale holder does to unprotected data, and how much of that fencing
+//! prevents.
 
 use super::{RunMode, RunSpec};
 use crate::hosts::real_libraries::lock::RealLock;

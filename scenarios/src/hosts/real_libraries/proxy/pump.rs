@@ -1,4 +1,4 @@
-//! The work of the proxy: it accepts connections, and carries bytes both ways.
+//! The proxy's loop: accepts connections, and forwards bytes in both directions.
 
 use super::{Forwarding, LinkEnds, Shared};
 use locklab_sim::fault::ResetEnds;

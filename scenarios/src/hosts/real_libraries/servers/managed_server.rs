@@ -1,4 +1,4 @@
-//! One server: its folder, its process, and what faults have made of both.
+//! One server: its directory, its process, and its active faults.
 
 use super::{Places, RunFolders};
 use crate::hosts::real_libraries::RealError;

@@ -1,4 +1,4 @@
-//! A watch on who leads among real servers: they are asked again and again, on a thread of its own.
+//! Polls real servers for their leader, on a separate thread.
 
 use super::Places;
 use super::managed_server::passes;

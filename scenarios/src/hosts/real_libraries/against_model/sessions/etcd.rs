@@ -1,4 +1,4 @@
-//! The lock service of a real etcd, by its JSON gateway
+//! A client of etcd's lock service, through its JSON gateway
 //! (<https://etcd.io/docs/v3.4/dev-guide/api_concurrency_reference_v3/>).
 
 use super::{RealSession, SessionAnswer, connect, has_answer, until};

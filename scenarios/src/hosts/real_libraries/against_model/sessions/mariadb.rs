@@ -1,5 +1,4 @@
-//! `GET_LOCK` of a real MariaDB, by as much of its protocol as is needed to ask and to hear
-//! (<https://mariadb.com/kb/en/clientserver-protocol/>).
+//! A minimal MariaDB client for `GET_LOCK` (<https://mariadb.com/kb/en/clientserver-protocol/>).
 
 use super::{RealSession, SessionAnswer, connect, has_answer, readable, until};
 use locklab_protocols::id::LockId;

@@ -1,4 +1,4 @@
-//! Advisory locks of a real PostgreSQL, by as much of its protocol as is needed to ask and to hear
+//! A minimal PostgreSQL client for advisory locks
 //! (<https://www.postgresql.org/docs/current/protocol.html>).
 
 use super::{RealSession, SessionAnswer, connect, readable};

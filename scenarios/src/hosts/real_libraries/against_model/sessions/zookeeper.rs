@@ -1,7 +1,8 @@
-//! The lock recipe on a real ZooKeeper, by as much of its protocol as that needs (apache/zookeeper, `zookeeper.jute`).
+//! A minimal ZooKeeper client for the lock recipe (apache/zookeeper, `zookeeper.jute`).
 //!
-//! ZooKeeper has no locks: the recipe is played here, and a session looks at the queue where a library would watch it.
-//! The order of the nodes, their owners, their end with a session and their transaction ids are the server's.
+//! ZooKeeper has no locks, so this module implements the recipe, and polls the queue where a
+//! library would watch it. The order of the nodes, their owners, their deletion with a session and
+//! their transaction ids all come from the server.
 
 use super::{RealSession, SessionAnswer, connect, readable};
 use locklab_protocols::id::LockId;
