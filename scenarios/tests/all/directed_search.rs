@@ -79,7 +79,7 @@ fn every_pair_of_settings_is_changed_together() {
 fn consul_is_run_where_it_promises_progress_despite_faults() {
     let registry = Registry::shelf();
     let entry = registry.entry("consul").expect("a built-in lock");
-    let mut scenarios = (1..=30).filter_map(|number| draw_directed(entry, number));
+    let mut scenarios = (1..=90).filter_map(|number| draw_directed(entry, number));
     assert!(scenarios.any(|scenario| {
         let blocks = !scenario.lock.of(entry.description()).contains_key("blocking_queries");
         let cuts = scenario.faults.iter().any(|fault| fault.kind.harm().cuts);

@@ -19,6 +19,7 @@ mod load;
 mod lock_settings;
 mod own_lock;
 mod plans;
+mod product_clients;
 mod product_outages;
 mod products;
 mod properties;

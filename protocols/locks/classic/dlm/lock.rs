@@ -82,6 +82,8 @@ pub struct Dlm {
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
     pub fence_delay: Duration,
+    /// Whether a sole writer gets a fencing token that keeps increasing after node failures.
+    pub token: bool,
 }
 
 impl Default for Dlm {
@@ -97,6 +99,7 @@ impl Default for Dlm {
             deadlock_wait: Duration::from_secs(1),
             dead_after: Duration::ZERO,
             fence_delay: Duration::from_secs(10),
+            token: true,
         }
     }
 }
@@ -323,12 +326,18 @@ impl Protocol for Dlm {
             promises.extend(guarantees.map(all));
         }
         promises.extend(self.progress());
+        if !self.token {
+            let is_fence = |one: &Assumption| matches!(one, Assumption::FencingAtLeast(_));
+            promises.retain(|promise| {
+                promise.guarantee != Guarantee::TokenOrder && !promise.assumes.iter().any(is_fence)
+            });
+        }
         promises
     }
 
     fn semantics(&self) -> Semantics {
         Semantics {
-            fenced: true,
+            fenced: self.token,
             sharing: Sharing::Modes,
             all_modes: self.all_modes,
             converts: true,

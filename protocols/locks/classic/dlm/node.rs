@@ -284,7 +284,7 @@ impl DlmNode {
         let claim = self.claims.entry(lock).or_default();
         (claim.wanted, claim.given) = (None, Some(mode));
         let converted = std::mem::replace(&mut claim.used, true);
-        let token = writes_alone(mode).then(|| {
+        let token = (self.rules.token && writes_alone(mode)).then(|| {
             claim.value = claim.value.saturating_add(1).max(first);
             Token(claim.value)
         });

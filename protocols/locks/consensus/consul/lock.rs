@@ -66,7 +66,9 @@ impl Family for Locks {
 
     fn locks() -> Vec<ListedLock<Raft>> {
         let about = "Consul's lock: a key held by a session, with a lock delay";
-        vec![ListedLock { about, usual: usual() }]
+        let mut usual = usual();
+        usual.settings.pins_holder = true;
+        vec![ListedLock { about, usual }]
     }
 
     fn runs_on(_: &Raft) -> &'static [&'static str] {
@@ -79,6 +81,7 @@ impl Family for Locks {
             "counter",
             "deletes_key",
             "lock_delay",
+            "pins_holder",
             "stale_reads",
         ])
     }

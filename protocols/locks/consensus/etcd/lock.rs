@@ -74,6 +74,7 @@ impl Family for Locks {
             "checkpoint_every",
             "pins_renewals",
             "query_every",
+            "rechecks_grant",
             "stale_reads",
         ])
     }

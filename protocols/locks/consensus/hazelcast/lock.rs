@@ -14,10 +14,10 @@
 //! (`LockOwnershipLostException`).
 //!
 //! With Locklab's default lease of 10 s, heartbeats are sent every second; keeping the real 1:60
-//! ratio would flood the log. After an election, a real leader adds only one heartbeat interval to
-//! each session, so an outage longer than the TTL can expire it. The simulated leader resets the
-//! TTL, and the client gives up its session instead (`abandon_percent`). For the legacy `ILock`,
-//! which was removed in version 4, see `ilock`.
+//! ratio would flood the log. A new leader adds only one heartbeat interval to each session
+//! (`election_extension`). Restarted members give every session its full time, so to lose it in a
+//! long outage of the whole cluster, the simulated client gives it up (`abandon_percent`). For the
+//! legacy `ILock`, which was removed in version 4, see `ilock`.
 
 use super::raft::Raft;
 use super::raft::models::{of_service, service_with_faults};
@@ -44,6 +44,9 @@ const RULES: SessionRules = SessionRules {
     sharing: Sharing::Alone,
 };
 
+/// The default `session-heartbeat-interval-seconds`, which a new leader adds to each session.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
+
 /// The family of this lock, which has no other member.
 #[derive(Debug)]
 pub struct Locks;
@@ -59,7 +62,9 @@ impl Family for Locks {
 
     fn locks() -> Vec<ListedLock<Raft>> {
         let about = "Hazelcast's FencedLock: sessions expire by the leader's wall clock";
-        vec![ListedLock { about, usual: Raft::serving(&RULES).abandoning_at(110) }]
+        let mut usual = Raft::serving(&RULES).abandoning_at(110);
+        usual.settings.election_extension = Some(HEARTBEAT_INTERVAL);
+        vec![ListedLock { about, usual }]
     }
 
     fn runs_on(_: &Raft) -> &'static [&'static str] {
@@ -67,7 +72,12 @@ impl Family for Locks {
     }
 
     fn unused(_: &Raft) -> Vec<&'static str> {
-        Raft::lacks_all_but(&["abandon_percent", "acquire_timeout", "query_every"])
+        Raft::lacks_all_but(&[
+            "abandon_percent",
+            "acquire_timeout",
+            "election_extension",
+            "query_every",
+        ])
     }
 
     fn on_servers(protocol: &Raft, servers: usize) -> Option<Result<Raft, String>> {

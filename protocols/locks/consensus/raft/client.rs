@@ -8,6 +8,7 @@
 
 mod confirm;
 mod connection;
+mod recheck;
 mod session;
 #[cfg(test)]
 mod tests;
@@ -250,7 +251,7 @@ impl RaftClient {
             RaftMessage::Reply(Reply::Answer { session, sequence, answer })
                 if self.session() == Some(session) =>
             {
-                self.answered(sequence, answer, fx);
+                self.replied(sequence, answer, fx);
             }
             RaftMessage::Holder(holder) => self.learn(holder, fx),
             RaftMessage::Watched(holder) => self.watched(holder, fx),
@@ -405,7 +406,7 @@ impl RaftClient {
         if confirms {
             self.confirmed(lock, mine.is_some(), fx);
         } else if let Some((_, _, sequence, token)) = mine {
-            self.answered(sequence, Answer::Granted { token }, fx);
+            self.replied(sequence, Answer::Granted { token }, fx);
         }
     }
 

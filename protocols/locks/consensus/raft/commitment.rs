@@ -53,6 +53,7 @@ impl RaftServer {
                     }
                     self.notify_watchers(&then, out);
                     self.delete_counters(&then);
+                    self.track_deadlines(&then, out);
                     self.plan_checkpoints(operation, &then, out);
                     self.begin_lock_delays(&then, out);
                     for consequence in then.drain(..) {
@@ -122,6 +123,9 @@ impl RaftServer {
     /// early. The price is that the lock of a dead owner comes free later, by up to one lease for
     /// each change of leader, unless there are checkpoints.
     fn begin_leases(&mut self, out: &mut Outbox) {
+        if self.settings.election_extension.is_some() {
+            return self.inherit_deadlines(out);
+        }
         for (id, session) in self.table.sessions() {
             let time = self.time_left(id);
             let lease = Some(time.shortest);

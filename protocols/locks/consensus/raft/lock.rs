@@ -43,6 +43,7 @@
 //! | `lock_delay` | the delay before regranting, if `lock_delay` is set |
 //! | `watch` | blocking queries, if `blocking_queries` is set |
 //! | `checkpoint` | remaining lease time across leader changes, if `checkpoint_every` is set |
+//! | `deadlines` | session deadlines that survive leader changes, if `election_extension` is set |
 //! | `counters` | per-lock token counters, if `counter` is set |
 //! | `promises` | the guarantees and their assumptions |
 //! | [`service`] | the session rules that each product supplies |
@@ -57,6 +58,7 @@ mod commitment;
 #[cfg(test)]
 mod conformance;
 mod counters;
+mod deadlines;
 mod disk;
 mod election;
 mod index;
@@ -260,7 +262,7 @@ impl Family for Locks {
 }
 
 /// The settings that not every service has.
-const OF_SOME_SERVICES: [&str; 16] = [
+const OF_SOME_SERVICES: [&str; 20] = [
     "abandon_percent",
     "acquire_timeout",
     "blocking_queries",
@@ -268,11 +270,15 @@ const OF_SOME_SERVICES: [&str; 16] = [
     "counter",
     "deletes_key",
     "drift_percent",
+    "election_extension",
     "listener_delay",
     "lock_delay",
+    "max_session",
+    "pins_holder",
     "pins_renewals",
     "query_every",
     "reap_every",
+    "rechecks_grant",
     "reconfigure_every",
     "reconnect_backoff",
     "stale_reads",

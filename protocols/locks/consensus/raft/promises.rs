@@ -66,7 +66,7 @@ impl RaftSettings {
 
     /// Returns the assumptions of a client that may not get its session back after an outage.
     fn no_outage(&self) -> &'static [Assumption] {
-        match self.reconnects_at_once() {
+        match self.survives_outages() {
             true => &[],
             false => &[Assumption::ServersStayUp, Assumption::NoPartition, Assumption::NoLoss],
         }
@@ -79,7 +79,7 @@ impl RaftSettings {
         let hardly = self.acquire_timeout < self.election_timeout / 2;
         Pace {
             recovery,
-            messages: 6,
+            messages: if self.rechecks_grant { 10 } else { 6 },
             repeat: self.request_timeout,
             patience: self.acquire_timeout,
             line: true,
@@ -114,7 +114,7 @@ impl RaftSettings {
         // A renewal that meets a change of leader has to come again.
         let survives = |reign| reign >= self.lease / 4 && !self.blocking_queries;
         if self.outlives_elections() && self.reign().is_none_or(survives) {
-            let late = self.lease / if self.reconnects_at_once() { 4 } else { 12 };
+            let late = self.lease / if self.survives_outages() { 4 } else { 12 };
             let timely = [
                 durable,
                 Assumption::ClockRateWithinPercent(0),
@@ -276,7 +276,7 @@ impl RaftSettings {
             Assumption::ClockRateWithinPercent(10),
             Assumption::ClientsAtMost(CONTENDERS),
         ];
-        if !self.reconnects_at_once() {
+        if !self.survives_outages() {
             renewed.push(Assumption::ServersStayUp);
         }
         [Guarantee::MutualExclusion, Guarantee::NoLostUpdate]

@@ -39,6 +39,8 @@ pub enum RaftTimer {
     Checkpoint(LeaseCheckpoint),
     /// The next deletion of the counters of locks that are not in use.
     Reap,
+    /// The end of a session with this version, by the clock of a server that may lead later.
+    Deadline(SessionId, u64),
 }
 
 /// A server of the lock service.
@@ -60,6 +62,8 @@ pub struct RaftServer {
     pub(super) state: State,
     /// The locks that nobody gets for a while.
     pub(super) delayed: BTreeSet<LockId>,
+    /// The sessions whose [`RaftTimer::Deadline`] has passed, with their versions.
+    pub(super) overdue: BTreeMap<SessionId, u64>,
     /// The number of each open blocking query.
     pub(super) watches: BTreeMap<(LockId, ClientId), u64>,
     /// A snapshot that has arrived in part.
@@ -106,8 +110,8 @@ impl Outbox {
             fx.sync();
         }
         for (timer, after) in self.timers {
-            let clock =
-                if matches!(timer, RaftTimer::Session(..)) { expiry } else { Clock::Monotonic };
+            let ends_session = matches!(timer, RaftTimer::Session(..) | RaftTimer::Deadline(..));
+            let clock = if ends_session { expiry } else { Clock::Monotonic };
             match after {
                 Some(after) => fx.arm(timer, clock, after),
                 None => fx.disarm(timer),
@@ -142,6 +146,7 @@ impl RaftServer {
             table: snapshot.map_or_else(LockTable::default, |snapshot| snapshot.table.clone()),
             state: State::Follower { leader: None },
             delayed: BTreeSet::new(),
+            overdue: BTreeMap::new(),
             watches: BTreeMap::new(),
             installing: None,
             answered: None,

@@ -132,6 +132,25 @@ pub struct RaftSettings {
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "1s", "read_by" = "clients"))]
     pub listener_delay: Duration,
+    /// The longest session that the servers grant; a longer `lease` is reduced to it (ZooKeeper's
+    /// `maxSessionTimeout`).
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "1ms", "most" = "365days"))]
+    pub max_session: Option<Duration>,
+    /// The time that a leader change adds to each session. If unset, a new leader gives each session
+    /// its full time again.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "servers"))]
+    pub election_extension: Option<Duration>,
+    /// Whether a waiter that is woken confirms with the servers that its session is still alive
+    /// before it takes the lock. If false, it accepts a grant that was sent while it was paused.
+    #[schemars(extend("read_by" = "clients"))]
+    pub rechecks_grant: bool,
+    /// Whether a holder renews its session through the server that has its blocking query, as a
+    /// client with one address does. If that server is isolated, the session expires unnoticed. Has
+    /// an effect only with `blocking_queries`.
+    #[schemars(extend("read_by" = "clients"))]
+    pub pins_holder: bool,
 }
 
 impl Default for RaftSettings {
@@ -165,6 +184,10 @@ impl Default for RaftSettings {
             reconnect_backoff: None,
             pins_renewals: false,
             listener_delay: Duration::ZERO,
+            max_session: None,
+            election_extension: None,
+            rechecks_grant: false,
+            pins_holder: false,
         }
     }
 }
@@ -182,8 +205,14 @@ impl RaftSettings {
     }
 
     /// Returns true if a client resumes its renewals as soon as any leader is reachable.
-    pub(super) fn reconnects_at_once(&self) -> bool {
-        self.abandons_after().is_none() && self.reconnect_backoff.is_none() && !self.pins_renewals
+    fn reconnects_at_once(&self) -> bool {
+        let is_pinned = self.pins_renewals || (self.pins_holder && self.blocking_queries);
+        self.abandons_after().is_none() && self.reconnect_backoff.is_none() && !is_pinned
+    }
+
+    /// Returns true if a live client keeps its session through an outage of the servers.
+    pub(super) fn survives_outages(&self) -> bool {
+        self.reconnects_at_once() && self.election_extension.is_none()
     }
 
     /// Returns how long a client relies on its session, on its monotonic clock. The reference

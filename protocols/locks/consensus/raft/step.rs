@@ -88,6 +88,7 @@ impl RaftServer {
             RaftTimer::LockDelay(lock) => _ = self.delayed.remove(&lock),
             RaftTimer::Checkpoint(checkpoint) => self.checkpoint(checkpoint, out),
             RaftTimer::Reap => self.reap(out),
+            RaftTimer::Deadline(session, version) => self.deadline_passed(session, version, out),
         }
     }
 }

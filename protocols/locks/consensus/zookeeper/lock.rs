@@ -77,6 +77,9 @@ const CLIENT_EXPIRY_PERCENT: u32 = 133;
 /// Curator does so one session timeout after the connection was lost (`ConnectionStateManager`).
 const CURATOR_EXPIRY_PERCENT: u32 = 100;
 
+/// The default `maxSessionTimeout`: 20 ticks of 2 s (`ZooKeeperServer`).
+const MAX_SESSION: Duration = Duration::from_secs(40);
+
 /// The family: the recipe, Curator's careful client, and its read-write lock.
 #[derive(Debug)]
 pub struct Locks;
@@ -91,9 +94,10 @@ impl Family for Locks {
     type Protocol = Raft;
 
     fn locks() -> Vec<ListedLock<Raft>> {
-        let lock = |rules, abandon_percent, about| ListedLock {
-            about,
-            usual: Raft::serving(rules).abandoning_at(abandon_percent),
+        let lock = |rules, abandon_percent, about| {
+            let mut usual = Raft::serving(rules).abandoning_at(abandon_percent);
+            usual.settings.max_session = Some(MAX_SESSION);
+            ListedLock { about, usual }
         };
         vec![
             lock(
@@ -124,8 +128,10 @@ impl Family for Locks {
             "acquire_timeout",
             "counter",
             "listener_delay",
+            "max_session",
             "query_every",
             "reap_every",
+            "rechecks_grant",
             "reconnect_backoff",
             "stale_reads",
         ])
@@ -135,7 +141,9 @@ impl Family for Locks {
         Some(protocol.on(servers))
     }
 
-    fn settled(protocol: Raft) -> Result<Raft, (String, String)> {
+    fn settled(mut protocol: Raft) -> Result<Raft, (String, String)> {
+        let settings = &mut protocol.settings;
+        settings.lease = settings.lease.min(settings.max_session.unwrap_or(Duration::MAX));
         protocol.settled()
     }
 

@@ -43,6 +43,7 @@ pub struct JobClient {
     extend_every: Option<Duration>,
     statement_timeout: Duration,
     retransmit_every: Option<Duration>,
+    connection_timeout: Option<Duration>,
     /// The latest statement of each job. Empty without `retransmit_every`.
     in_flight: BTreeMap<LockId, InFlight>,
     /// The number of runs that it has tried to begin.
@@ -63,6 +64,7 @@ impl JobClient {
             extend_every,
             statement_timeout,
             retransmit_every: settings.retransmit_every,
+            connection_timeout: settings.connection_timeout,
             in_flight: BTreeMap::new(),
             runs: 0,
             jobs,
@@ -159,6 +161,21 @@ impl JobClient {
         }
     }
 
+    /// Sends a lock statement again on a new connection, or skips the job if the pool would have
+    /// stopped waiting for one. The statement keeps its time, so the wait uses up the lease.
+    fn reconnect(&mut self, lock: LockId, run: JobRun, fx: &mut Effects<Self>) {
+        let is_current = self.is_at(lock, run, JobStage::Locks);
+        let Some(&statement) = self.in_flight.get(&lock).filter(|_| is_current) else { return };
+        fx.disarm(JobTimeout(lock, run.number));
+        let waited = self.statement_timeout - statement.remaining;
+        if self.connection_timeout.is_some_and(|timeout| waited > timeout) {
+            return self.fail(lock, run.number, fx);
+        }
+        self.runs += 1;
+        self.jobs.insert(lock, (self.runs, JobStage::Locks));
+        self.say(lock, statement.now, fx);
+    }
+
     fn schedule_extension(&self, lock: LockId, run: JobRun, fx: &mut Effects<Self>) {
         if let Some(interval) = self.extend_every.filter(|_| self.is_at(lock, run, JobStage::Runs))
         {
@@ -217,6 +234,9 @@ impl Node for JobClient {
             }
             Input::Message { body: JobMessage::Extended(lock, run, true), .. } => {
                 self.schedule_extension(lock, run, fx);
+            }
+            Input::Message { body: JobMessage::Reset(lock, run), .. } => {
+                self.reconnect(lock, run, fx)
             }
             Input::Fired(JobTimeout(lock, number)) => self.timer_fired(lock, number, fx),
             _ => {}

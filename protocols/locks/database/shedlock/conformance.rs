@@ -69,6 +69,7 @@ impl fmt::Display for JobMessage {
             Self::Extend(lock, run, now) => write!(f, "extend {lock} for {run} {}", at(*now)),
             Self::Extended(lock, run, true) => write!(f, "extended {lock} for {run}"),
             Self::Extended(lock, run, false) => write!(f, "did not extend {lock} for {run}"),
+            Self::Reset(lock, run) => write!(f, "connection reset, {lock} not locked for {run}"),
             Self::Delete(lock) => write!(f, "delete {lock}"),
         }
     }

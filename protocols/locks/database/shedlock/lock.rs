@@ -62,6 +62,12 @@ pub struct ShedLock {
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "10ms", "most" = "1day"))]
     pub retransmit_every: Option<Duration>,
+    /// How long a lock statement waits for a connection to a database that is restarting, before
+    /// the job is skipped. If unset, a restart does not reset connections. Has an effect only with
+    /// `retransmit_every`.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
+    pub connection_timeout: Option<Duration>,
 }
 
 impl Default for ShedLock {
@@ -73,6 +79,7 @@ impl Default for ShedLock {
             keep_alive: false,
             statement_timeout: Duration::from_secs(2),
             retransmit_every: None,
+            connection_timeout: None,
         }
     }
 }
@@ -163,6 +170,8 @@ pub enum JobMessage {
     Extended(LockId, JobRun, bool),
     /// An operator deletes the row of a job.
     Delete(LockId),
+    /// The lock statement was not executed, because the database has restarted.
+    Reset(LockId, JobRun),
 }
 
 /// The family: one lock.
@@ -226,7 +235,7 @@ impl Protocol for ShedLock {
         let pace = Pace {
             recovery: self.lease * 2 + self.lock_at_least,
             messages: 4,
-            repeat: self.statement_timeout,
+            repeat: self.retransmit_every.unwrap_or(self.statement_timeout),
             patience: Duration::ZERO,
             line: false,
             poll: Some(Duration::from_millis(150)),

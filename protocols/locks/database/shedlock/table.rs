@@ -35,11 +35,14 @@ pub struct JobTableServer {
     table: JobTable,
     /// The statements for which it looks at its clock, in this order.
     asks_the_time: VecDeque<JobMessage>,
+    /// After a restart that reset the connections, the first run for which each instance has tried
+    /// to lock each job. That statement may have waited since before the restart.
+    first_runs: Option<BTreeMap<(LockId, Owner), u64>>,
 }
 
 impl JobTableServer {
     pub(super) fn new(settings: ShedLock, disk: &JobTable) -> Self {
-        Self { settings, table: disk.clone(), asks_the_time: VecDeque::new() }
+        Self { settings, table: disk.clone(), asks_the_time: VecDeque::new(), first_runs: None }
     }
 
     /// Returns the row of a job, if it was ever run.
@@ -107,14 +110,26 @@ impl JobTableServer {
         fx.notify(LeaseEvent::Expired { lock, owner });
     }
 
+    /// Returns true if a lock statement arrives on a connection from before the restart.
+    fn is_reset(&mut self, lock: LockId, run: JobRun) -> bool {
+        let Some(first_runs) = &mut self.first_runs else { return false };
+        run.number <= *first_runs.entry((lock, run.owner)).or_insert(run.number)
+    }
+
     /// Executes a statement: at the time that it says, or at that of the database.
     fn execute(&mut self, statement: JobMessage, own: Reading, fx: &mut Effects<Self>) {
         match statement {
+            JobMessage::Lock(lock, run, _) if self.is_reset(lock, run) => {
+                fx.send(run.owner.client, JobMessage::Reset(lock, run));
+            }
             JobMessage::Lock(lock, run, now) => self.lock(lock, run, now.unwrap_or(own), fx),
             JobMessage::Unlock(lock, run, now) => self.unlock(lock, run, now.unwrap_or(own), fx),
             JobMessage::Extend(lock, run, now) => self.extend(lock, run, now.unwrap_or(own), fx),
             JobMessage::Delete(lock) => self.delete(lock, fx),
-            JobMessage::Locked(..) | JobMessage::Unlocked(..) | JobMessage::Extended(..) => {}
+            JobMessage::Locked(..)
+            | JobMessage::Unlocked(..)
+            | JobMessage::Extended(..)
+            | JobMessage::Reset(..) => {}
         }
     }
 }
@@ -126,6 +141,10 @@ impl Node for JobTableServer {
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
         match input {
+            Input::Started(incarnation) if incarnation > Incarnation(1) => {
+                let resets = self.settings.retransmit_every.and(self.settings.connection_timeout);
+                self.first_runs = resets.map(|_| BTreeMap::new());
+            }
             Input::Message { body, .. } if self.settings.database_time => {
                 self.asks_the_time.push_back(body);
                 fx.read_clock(Clock::Wall);

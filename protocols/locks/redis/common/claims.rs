@@ -217,7 +217,7 @@ impl Claims {
             // The lease of an earlier life, or of a lock that was lost, ends by itself.
             (RedisAnswer::Taken { .. }, _) if value.owner != self.me => {}
             (RedisAnswer::Taken { .. }, _) if self.lost.get(&lock) == Some(&value.serial) => {}
-            (RedisAnswer::Taken { .. }, _) => self.send(lock, value, RedisCommand::DelIfMine, fx),
+            (RedisAnswer::Taken { .. }, _) => self.delete_orphan(lock, value, fx),
             // `SETNX` does not recognize a repeat, and a key that an earlier copy set never expires.
             (RedisAnswer::Held, Some(Phase::Asking))
                 if self.settings.never_expires && self.claims[&lock].copies > 1 =>
@@ -450,6 +450,18 @@ impl Claims {
         if let Some(claim) = self.claims.get_mut(&lock) {
             claim.doubtful = true;
             let value = self.value(self.claims[&lock].serial);
+            self.delete_orphan(lock, value, fx);
+        }
+    }
+
+    /// Deletes the key of a request that the client no longer waits for, unless it is set not to.
+    fn delete_orphan<M: From<RedisRequest>>(
+        &self,
+        lock: LockId,
+        value: RedisValue,
+        fx: &mut Fx<M>,
+    ) {
+        if self.settings.deletes_orphans {
             self.send(lock, value, RedisCommand::DelIfMine, fx);
         }
     }

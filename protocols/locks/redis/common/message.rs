@@ -93,6 +93,8 @@ pub enum RedisAnswer {
     ReadOnly,
     /// `NOREPLICAS`: the key is set, but no replica has it yet.
     NoReplicas,
+    /// The connection was reset, because the server's process died.
+    Reset,
 }
 
 /// A request or its answer.
@@ -108,6 +110,13 @@ impl RedisRequest {
     /// Returns true if it makes a lease count anew.
     pub(crate) fn is_renewal(&self) -> bool {
         matches!(self.command, RedisCommand::PexpireIfMine { .. })
+    }
+
+    /// Returns true if a server with a [`reply_timeout`](super::RedisSettings::reply_timeout)
+    /// executes only the first copy of this request. That applies to acquires and renewals.
+    pub fn is_deduplicated(&self) -> bool {
+        self.is_renewal()
+            || matches!(self.command, RedisCommand::SetNxPx { .. } | RedisCommand::Setnx)
     }
 }
 
@@ -176,6 +185,7 @@ impl fmt::Display for RedisReply {
             }
             RedisAnswer::ReadOnly => write!(f, "READONLY, for {value}"),
             RedisAnswer::NoReplicas => write!(f, "NOREPLICAS, for {value}"),
+            RedisAnswer::Reset => write!(f, "connection reset, for {value}"),
         }
     }
 }

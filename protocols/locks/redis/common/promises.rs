@@ -129,7 +129,7 @@ impl RedisSettings {
         // is over.
         let renewal = if renews { self.lease / 3 } else { Duration::ZERO };
         let left = self.validity().saturating_sub(renewal);
-        if !left.is_zero() && self.renews_by_default() {
+        if !left.is_zero() && self.renews_promptly() {
             promises.push(self.lease_kept(left, renews));
         }
         promises.extend(self.progress(Duration::ZERO));
@@ -175,6 +175,10 @@ impl RedisSettings {
         let usable = self.acquire_timeout.min(validity);
         if usable.is_zero() || self.retry_every.is_some() {
             // No client could use a grant, or clients may poll in lockstep and starve each other.
+            return Vec::new();
+        }
+        if !self.deletes_orphans {
+            // Each acquire that times out can block the lock for another lease.
             return Vec::new();
         }
         let swift = (self.acquire_timeout / 4).min(validity / 10).min(SWIFT);

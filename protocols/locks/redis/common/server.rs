@@ -4,7 +4,8 @@
 mod tests;
 
 use super::keys::Keys;
-use super::message::{RedisMessage, RedisReply, RedisRequest};
+use super::message::{RedisAnswer, RedisMessage, RedisRequest};
+use super::retransmissions::Retransmissions;
 use super::settings::RedisSettings;
 use super::store::{Store, StoreTimer};
 use locklab_core::prelude::*;
@@ -20,9 +21,9 @@ pub struct Redis {
     restart_delay: Duration,
     /// Set while it stays away: it ignores all requests.
     away: bool,
-    /// The last renewal of each lock by each client, with its reply. It is kept only with a
-    /// [`RedisSettings::reply_timeout`], where a repeated renewal stands for a TCP retransmission.
-    renewals: Option<BTreeMap<(NodeId, LockId), (RedisRequest, RedisReply)>>,
+    retransmissions: Retransmissions,
+    /// Whether its clients are notified when its process dies.
+    resets_connections: bool,
 }
 
 /// The timers of a server.
@@ -57,13 +58,19 @@ impl Redis {
             asked: None,
             restart_delay: Duration::ZERO,
             away: false,
-            renewals: settings.reply_timeout.map(|_| BTreeMap::new()),
+            retransmissions: Retransmissions::new(settings),
+            resets_connections: false,
         }
     }
 
     /// Makes the server stay away for this long after each restart.
     pub(crate) fn delayed(self, restart_delay: Duration) -> Self {
         Self { restart_delay, ..self }
+    }
+
+    /// Sets whether clients get a [`RedisAnswer::Reset`] when the server's process dies.
+    pub(crate) fn with_resets(self, resets_connections: bool) -> Self {
+        Self { resets_connections, ..self }
     }
 
     /// Returns the keys of this server, as they are in memory.
@@ -92,19 +99,10 @@ impl Redis {
         fx: &mut Effects<Self>,
     ) {
         let (answer, _) = self.store.execute(request, now, fx);
-        let reply = request.reply(answer);
-        if let Some(renewals) = self.renewals.as_mut().filter(|_| request.is_renewal()) {
-            renewals.insert((from, request.lock), (*request, reply));
-        }
+        self.retransmissions.record(request, answer);
         if !request.is_eviction() {
-            fx.send(from, RedisMessage::Reply(reply));
+            fx.send(from, request.reply(answer).into());
         }
-    }
-
-    /// Returns the earlier reply if the request is a retransmission of a renewal.
-    fn earlier_reply(&self, from: NodeId, request: &RedisRequest) -> Option<RedisReply> {
-        let (earlier, reply) = self.renewals.as_ref()?.get(&(from, request.lock))?;
-        (earlier == request).then_some(*reply)
     }
 }
 
@@ -117,8 +115,8 @@ impl Node for Redis {
         match input {
             Input::Started(incarnation) => self.start(incarnation, fx),
             Input::Message { from, body: RedisMessage::Request(request) } if !self.away => {
-                if let Some(reply) = self.earlier_reply(from, &request) {
-                    fx.send(from, RedisMessage::Reply(reply));
+                if let Some(answer) = self.retransmissions.response_to(&request) {
+                    fx.send(from, request.reply(answer).into());
                 } else if self.store.needs_reading(&request) {
                     self.asked = Some((from, request));
                     fx.read_clock(Clock::Wall);
@@ -137,5 +135,12 @@ impl Node for Redis {
             Input::Fired(RedisTimer::Return) => self.away = false,
             _ => {}
         }
+    }
+
+    fn closed_connections(&self) -> Vec<(NodeId, RedisMessage)> {
+        let reset = |request: &RedisRequest| {
+            (request.value.owner.client.into(), request.reply(RedisAnswer::Reset).into())
+        };
+        self.retransmissions.latest().filter(|_| self.resets_connections).map(reset).collect()
     }
 }

@@ -79,11 +79,21 @@ pub struct RedisSettings {
     /// How long a client waits for the reply to one request, even beyond `acquire_timeout`: its
     /// driver's timeout. A grant that arrives after the lease has ended is accepted unless the
     /// client checks its validity. If unset, an acquire waits until `acquire_timeout` (100 ms in
-    /// Redlock), and a renewal fails after 500 ms. If set, repeating a renewal stands for a TCP
-    /// retransmission, so the server executes it only once.
+    /// Redlock), and a renewal fails after 500 ms. If set, repeating an acquire or a renewal
+    /// stands for a TCP retransmission, so the server executes it only once.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days"))]
     pub reply_timeout: Option<Duration>,
+    /// How long a client resends one renewal. If set, the interval before a renewal starts when the
+    /// grant or the previous reply is processed, or after this timeout. If unset, renewals are sent
+    /// at a fixed rate and resent until the next one is due.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "clients"))]
+    pub renewal_timeout: Option<Duration>,
+    /// Whether a client deletes the key of an acquire that timed out. If false, a grant whose reply
+    /// was lost blocks every client until the key expires.
+    #[schemars(extend("read_by" = "clients"))]
+    pub deletes_orphans: bool,
 }
 
 /// When a server's writes become durable.
@@ -132,6 +142,8 @@ impl Default for RedisSettings {
             retries_renewal: true,
             never_expires: false,
             reply_timeout: None,
+            renewal_timeout: None,
+            deletes_orphans: true,
         }
     }
 }
@@ -184,6 +196,11 @@ impl RedisSettings {
         self.renew_percent.is_none() && self.retries_renewal
     }
 
+    /// Returns true if a client also renews as soon as the server is reachable again.
+    pub(crate) fn renews_promptly(&self) -> bool {
+        self.renews_by_default() && self.renewal_timeout.is_none()
+    }
+
     /// Returns true if `reply_timeout` has not passed for a request that was sent `copies` times.
     pub(crate) fn awaits_reply(&self, copies: u32) -> bool {
         self.reply_timeout.is_some_and(|timeout| self.request_timeout * copies < timeout)
@@ -206,10 +223,13 @@ impl RedisSettings {
 
     /// Rejects renewal settings for a client that does not renew.
     pub(crate) fn check_renewal(&self, renews: bool) -> Result<(), (String, String)> {
-        if renews || self.renews_by_default() {
-            return Ok(());
-        }
-        let key = if self.retries_renewal { "renew_percent" } else { "retries_renewal" };
+        let key = match self {
+            _ if renews => return Ok(()),
+            Self { retries_renewal: false, .. } => "retries_renewal",
+            Self { renew_percent: Some(_), .. } => "renew_percent",
+            Self { renewal_timeout: Some(_), .. } => "renewal_timeout",
+            _ => return Ok(()),
+        };
         Err((key.to_owned(), "has no effect unless `renews` is true".to_owned()))
     }
 

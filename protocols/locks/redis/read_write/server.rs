@@ -1,6 +1,7 @@
 //! The server: a hash for each held lock, behind Redisson's scripts.
 
 use super::{ReadWrite, ReadWriteMessage};
+use crate::common::Retransmissions;
 use crate::common::keys::KeyExpiry;
 use crate::common::message::{RedisAnswer, RedisCommand, RedisRequest, RedisValue};
 use locklab_core::contract::AGED;
@@ -77,6 +78,7 @@ pub struct ReadWriteServer {
     expiry: Clock,
     in_memory: bool,
     locks: SharedLocks,
+    retransmissions: Retransmissions,
     /// A request that waits for a reading of the wall clock, which is the next input.
     asked: Option<(NodeId, RedisRequest, Mode)>,
 }
@@ -84,7 +86,8 @@ pub struct ReadWriteServer {
 impl ReadWriteServer {
     pub(super) fn new(lock: &ReadWrite, disk: &SharedLocks) -> Self {
         let (expiry, in_memory) = (lock.settings.expiry, lock.in_memory);
-        Self { expiry, in_memory, locks: disk.clone(), asked: None }
+        let retransmissions = Retransmissions::new(&lock.settings);
+        Self { expiry, in_memory, locks: disk.clone(), retransmissions, asked: None }
     }
 
     /// Returns the locks that somebody has, as they are in memory.
@@ -100,6 +103,9 @@ impl ReadWriteServer {
         now: Option<Reading>,
         fx: &mut Effects<Self>,
     ) {
+        if let Some(answer) = self.retransmissions.response_to(&request) {
+            return fx.send(from, ReadWriteMessage::Reply(request.reply(answer)));
+        }
         let RedisRequest { lock, value, command } = request;
         if let Some(now) = now {
             self.expire_until(lock, now, fx);
@@ -118,6 +124,7 @@ impl ReadWriteServer {
             // Its clients use scripts only.
             RedisCommand::Setnx | RedisCommand::Expire { .. } | RedisCommand::Del => return,
         };
+        self.retransmissions.record(&request, answer);
         fx.send(from, ReadWriteMessage::Reply(request.reply(answer)));
     }
 

@@ -104,6 +104,12 @@ pub struct Ballot {
     extensions: Extensions,
 }
 
+impl Ballot {
+    fn has_vote(&self, server: ServerId) -> bool {
+        self.yes.contains(server) || self.no.contains(server)
+    }
+}
+
 /// The client of [`Redlock`].
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct RedlockClient {
@@ -113,6 +119,9 @@ pub struct RedlockClient {
     renews: bool,
     checks_validity: bool,
     extension_attempts: u32,
+    awaits_all_votes: bool,
+    /// The servers that reset their connections and have not replied since.
+    down: Votes,
     me: Owner,
     serial: u32,
     ballots: BTreeMap<LockId, Ballot>,
@@ -137,6 +146,8 @@ impl RedlockClient {
             me: Owner::first(id),
             checks_validity: redlock.checks_validity,
             extension_attempts: redlock.extension_attempts,
+            awaits_all_votes: redlock.awaits_all_votes,
+            down: Votes::default(),
             serial: 0,
             ballots: BTreeMap::new(),
             lost: BTreeMap::new(),
@@ -235,9 +246,10 @@ impl RedlockClient {
     fn ask_again(&mut self, lock: LockId, fx: &mut Fx) {
         let Some(ballot) = self.ballots.get_mut(&lock) else { return };
         ballot.repeats += 1;
-        let Ballot { serial, yes, .. } = *ballot;
+        let ballot = *ballot;
+        let serial = ballot.serial;
         let command = RedisCommand::SetNxPx { lease: self.settings.lease, fenced: false };
-        for server in (0..self.servers).map(ServerId::at).filter(|server| !yes.contains(*server)) {
+        for server in (0..self.servers).map(ServerId::at).filter(|id| !ballot.has_vote(*id)) {
             send(server, lock, self.value(serial), command, fx);
         }
         fx.arm(
@@ -247,7 +259,17 @@ impl RedlockClient {
         );
     }
 
+    /// Returns true if the client waits for all votes, and a server that may be up has not voted.
+    fn lacks_a_vote(&self, ballot: &Ballot) -> bool {
+        let is_silent = |server| !ballot.has_vote(server) && !self.down.contains(server);
+        self.awaits_all_votes && (0..self.servers).map(ServerId::at).any(is_silent)
+    }
+
     fn hear(&mut self, server: ServerId, reply: &RedisReply, fx: &mut Fx) {
+        if reply.answer == RedisAnswer::Reset {
+            return self.down.insert(server);
+        }
+        self.down.remove(server);
         let lock = reply.lock;
         let me = self.me;
         let ballot = self.ballots.get_mut(&lock).filter(|ballot| {
@@ -256,6 +278,15 @@ impl RedlockClient {
         });
         let stage = ballot.as_ref().map(|ballot| ballot.stage);
         match (reply.answer, stage, ballot) {
+            (RedisAnswer::Taken { .. } | RedisAnswer::Held, Some(Stage::Asking), Some(ballot))
+                if self.awaits_all_votes =>
+            {
+                let is_denied = reply.answer == RedisAnswer::Held;
+                if is_denied { &mut ballot.no } else { &mut ballot.yes }.insert(server);
+                if !self.lacks_a_vote(&self.ballots[&lock]) {
+                    self.close_ballot(lock, fx);
+                }
+            }
             (RedisAnswer::Taken { .. }, Some(Stage::Asking), Some(ballot)) => {
                 ballot.yes.insert(server);
                 if ballot.yes.count() >= self.quorum {
@@ -295,6 +326,15 @@ impl RedlockClient {
         }
     }
 
+    /// Decides a ballot by the votes that it has.
+    fn close_ballot(&mut self, lock: LockId, fx: &mut Fx) {
+        if self.ballots[&lock].yes.count() >= self.quorum {
+            self.look(lock, fx);
+        } else {
+            self.lose_ballot(lock, fx);
+        }
+    }
+
     fn fire(&mut self, timer: RedlockTimer, fx: &mut Fx) {
         let (RedlockTimer::Answers(lock, serial)
         | RedlockTimer::Retry(lock, serial)
@@ -308,13 +348,19 @@ impl RedlockClient {
         };
         let current = ballot.serial == serial;
         // A split vote is retried at once: the missing servers are more likely down than slow.
+        let is_open =
+            if self.awaits_all_votes { self.lacks_a_vote(&ballot) } else { ballot.no.count() == 0 };
         let awaits_votes = ballot.stage == Stage::Asking
-            && ballot.no.count() == 0
+            && is_open
             && self.settings.awaits_reply(ballot.repeats + 1);
+        let must_finish = awaits_votes || (self.awaits_all_votes && ballot.stage == Stage::Asking);
         match (timer, ballot.stage) {
             (RedlockTimer::Answers(..), _) if current && awaits_votes => self.ask_again(lock, fx),
-            (RedlockTimer::GiveUp(..), _) if ballot.first == serial && awaits_votes => {
+            (RedlockTimer::GiveUp(..), _) if ballot.first == serial && must_finish => {
                 fx.arm(timer, Clock::Monotonic, self.settings.request_timeout);
+            }
+            (RedlockTimer::Answers(..), Stage::Asking) if current && self.awaits_all_votes => {
+                self.close_ballot(lock, fx);
             }
             (RedlockTimer::Validity(..), Stage::Asking) if !self.checks_validity => {}
             // Too few votes, or no validity left: either way, the ballot is lost.

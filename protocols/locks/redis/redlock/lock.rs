@@ -78,6 +78,9 @@ pub struct Redlock {
     #[schemars(range(min = 0, max = 1000))]
     #[schemars(extend("read_by" = "clients"))]
     pub extension_attempts: u32,
+    /// Whether an attempt waits for every server, for up to `reply_timeout`, even after a majority
+    /// has voted. A server whose process has died fails at once; a silent one uses up the lease.
+    pub awaits_all_votes: bool,
 }
 
 impl Default for Redlock {
@@ -93,6 +96,7 @@ impl Default for Redlock {
             renews: false,
             checks_validity: true,
             extension_attempts: 0,
+            awaits_all_votes: false,
         }
     }
 }
@@ -154,7 +158,7 @@ impl Family for Locks {
     }
 
     fn unused(_: &Redlock) -> Vec<&'static str> {
-        vec!["token", "retries_renewal", "never_expires"]
+        vec!["token", "retries_renewal", "never_expires", "renewal_timeout", "deletes_orphans"]
     }
 
     fn settled(protocol: Redlock) -> Result<Redlock, (String, String)> {
@@ -197,7 +201,9 @@ impl Protocol for Redlock {
     }
 
     fn server(&self, _: ServerId, disk: &Keys) -> Redis {
-        Redis::new(&self.settings, disk).delayed(self.restart_delay)
+        Redis::new(&self.settings, disk)
+            .delayed(self.restart_delay)
+            .with_resets(self.awaits_all_votes)
     }
 
     fn client(&self, id: ClientId, (): &()) -> RedlockClient {
@@ -236,7 +242,7 @@ impl Protocol for Redlock {
         for promise in &mut progress {
             promise.assumes.retain(|one| !matches!(one, Assumption::ServersGoneAtMost(_)));
             promise.assumes.extend([
-                Assumption::ServersGoneAtMost(self.spare()),
+                Assumption::ServersGoneAtMost(if self.awaits_all_votes { 0 } else { self.spare() }),
                 Assumption::DelayAtMost(settings.request_timeout / 4),
                 Assumption::SyncAtMost(settings.request_timeout / 4),
                 Assumption::UsualLossAtMostPercent(self.most_loss()),

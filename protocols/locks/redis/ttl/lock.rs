@@ -126,11 +126,12 @@ impl Family for Locks {
     }
 
     fn unused(protocol: &Ttl) -> Vec<&'static str> {
-        let renewal = ["renew_percent", "retries_renewal"];
+        let renewal = ["renew_percent", "renewal_timeout", "retries_renewal"];
         let deadline = ["reports_loss", "never_expires"];
         match protocol.policy {
             Policy::Naive => [
                 &["drift_percent", "backoff", "retry_every", "reply_timeout", "token"][..],
+                &["deletes_orphans"],
                 &renewal,
                 &deadline,
             ]

@@ -52,7 +52,7 @@ fn renewals_arrive(settings: &RedisSettings) -> Vec<Assumption> {
 /// Returns the promises of the lock. The drift counts for requests only: a holder has no validity.
 pub(super) fn promises(settings: &RedisSettings) -> Vec<Promise> {
     let mut promises = vec![Promise::of(Guarantee::GrantExclusion, [])];
-    if settings.renews_by_default() {
+    if settings.renews_promptly() {
         promises.push(settings.lease_kept(settings.lease, true));
     }
     promises.extend(settings.progress(Duration::ZERO));

@@ -40,7 +40,7 @@ pub struct Watch {
     renewal: u32,
     /// Set while an answer to it still counts.
     pending: bool,
-    /// The number of times that it was sent, counted only if there is a `reply_timeout`.
+    /// The number of times that it was sent, counted only if a timeout depends on it.
     copies: u32,
 }
 
@@ -138,6 +138,7 @@ impl WatchdogClient {
             watch.pending = false;
             fx.disarm(RedisClientTimer::Repeat(lock, reply.value.serial));
             self.claims.renewed(lock, renewal, fx);
+            self.restart_interval(lock, reply.value.serial, fx);
         }
     }
 
@@ -148,6 +149,10 @@ impl WatchdogClient {
             }
             RedisClientTimer::Repeat(lock, serial) if self.renewal_failed(lock, serial) => {
                 self.renewing_ends(lock, fx);
+            }
+            RedisClientTimer::Repeat(lock, serial) if self.renewal_timed_out(lock, serial) => {
+                self.renewing_ends(lock, fx);
+                self.restart_interval(lock, serial, fx);
             }
             RedisClientTimer::Repeat(lock, serial) if self.watches_over(lock, serial) => {
                 if self.watches[&lock].pending {
@@ -188,6 +193,25 @@ impl WatchdogClient {
             && !self.claims.settings.awaits_reply(self.watches[&lock].copies)
     }
 
+    /// Returns true if a renewal has had no reply for its `renewal_timeout`.
+    fn renewal_timed_out(&self, lock: LockId, serial: u32) -> bool {
+        let RedisSettings { request_timeout, renewal_timeout, retries_renewal, .. } =
+            self.claims.settings;
+        let is_late =
+            |watch: &Watch, timeout| watch.pending && request_timeout * watch.copies >= timeout;
+        retries_renewal
+            && self.watches_over(lock, serial)
+            && renewal_timeout.is_some_and(|timeout| is_late(&self.watches[&lock], timeout))
+    }
+
+    /// Schedules the next renewal a full interval from now, if the client has a `renewal_timeout`.
+    fn restart_interval(&self, lock: LockId, serial: u32, fx: &mut Fx<RedisMessage>) {
+        let settings = &self.claims.settings;
+        if settings.renewal_timeout.is_some() {
+            fx.arm(RedisClientTimer::Renew(lock, serial), Clock::Monotonic, settings.renew_every());
+        }
+    }
+
     fn watches_over(&self, lock: LockId, serial: u32) -> bool {
         self.watches.contains_key(&lock)
             && (self.claims.held(lock)).is_some_and(|(claim, _)| claim.serial == serial)
@@ -201,7 +225,9 @@ impl WatchdogClient {
         if !self.own_deadline {
             fx.disarm(RedisClientTimer::Validity(lock, serial, 0));
         }
-        if self.claims.held(lock).is_some_and(|(claim, _)| claim.due) {
+        if self.claims.settings.renewal_timeout.is_some() {
+            self.restart_interval(lock, serial, fx);
+        } else if self.claims.held(lock).is_some_and(|(claim, _)| claim.due) {
             self.renew(lock, serial, fx);
         }
     }
@@ -223,16 +249,16 @@ impl WatchdogClient {
             let timer = RedisClientTimer::Validity(lock, serial, watch.renewal);
             fx.arm(timer, Clock::Monotonic, settings.validity());
         }
-        let timer = RedisClientTimer::Renew(lock, serial);
-        fx.arm(timer, Clock::Monotonic, settings.renew_every());
+        if settings.renewal_timeout.is_none() {
+            fx.arm(RedisClientTimer::Renew(lock, serial), Clock::Monotonic, settings.renew_every());
+        }
         self.send_renewal(lock, serial, fx);
     }
 
     fn send_renewal(&mut self, lock: LockId, serial: u32, fx: &mut Fx<RedisMessage>) {
         let settings = self.claims.settings;
-        if let Some(watch) =
-            self.watches.get_mut(&lock).filter(|_| settings.reply_timeout.is_some())
-        {
+        let is_timed = settings.reply_timeout.or(settings.renewal_timeout).is_some();
+        if let Some(watch) = self.watches.get_mut(&lock).filter(|_| is_timed) {
             watch.copies += 1;
         }
         let command = RedisCommand::PexpireIfMine {

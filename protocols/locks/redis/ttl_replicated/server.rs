@@ -9,7 +9,7 @@ use super::{
     ReplicatedMessage, Stream, TtlReplicated,
 };
 use crate::common::keys::{Keys, KeysChange};
-use crate::common::{Store, StoreTimer};
+use crate::common::{Retransmissions, Store, StoreTimer};
 use locklab_core::prelude::*;
 use serde::{Deserialize, Serialize};
 
@@ -69,6 +69,7 @@ pub struct Replica {
     offset: u64,
     part: Part,
     store: Store,
+    retransmissions: Retransmissions,
     /// A request that waits for a reading of the wall clock, which is the next input.
     asked: Option<(NodeId, RedisRequest)>,
 }
@@ -92,6 +93,7 @@ impl Replica {
             offset: 0,
             part: if primary { new_primary(setting.replica_timeout) } else { NEW_REPLICA },
             store: Store::new(&setting.settings, &disk.keys),
+            retransmissions: Retransmissions::new(&setting.settings),
             asked: None,
         }
     }
@@ -162,6 +164,7 @@ impl Replica {
         self.part = part;
         self.offset = 0;
         self.asked = None;
+        self.retransmissions = Retransmissions::new(&self.setting.settings);
         let primary = self.is_primary();
         for (lock, _) in self.store.keys().iter() {
             fx.notify(LeaseEvent::Replaced { lock });
@@ -214,7 +217,11 @@ impl Replica {
     }
 
     fn execute(&mut self, from: NodeId, request: &RedisRequest, now: Option<Reading>, fx: &mut Fx) {
-        let (answer, change) = self.store.execute(request, now, fx);
+        let (answer, change) = match self.retransmissions.response_to(request) {
+            Some(answer) => (answer, None),
+            None => self.store.execute(request, now, fx),
+        };
+        self.retransmissions.record(request, answer);
         self.changed(change, fx);
         let reply = request.reply(answer);
         let offset = self.offset;

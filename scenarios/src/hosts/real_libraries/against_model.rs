@@ -120,17 +120,16 @@ where
     DrawnRun { lock: description.name, servers, clocks_go_on }
 }
 
-/// Removes repeated renewals. With `reply_timeout` they stand for TCP retransmissions, which the
-/// simulated server does not execute and a real one never receives.
+/// Removes repeated acquires and renewals. With `reply_timeout` they stand for TCP retransmissions,
+/// which the simulated server does not execute and a real one never receives.
 fn discard_retransmissions(steps: &mut Vec<ServerStep>) {
-    use locklab_protocols::redis::message::RedisCommand::PexpireIfMine;
-    let mut latest = std::collections::BTreeMap::new();
+    let mut executed = std::collections::BTreeSet::new();
     steps.retain(|step| match step {
-        ServerStep::Command { request, .. } if matches!(request.command, PexpireIfMine { .. }) => {
-            latest.insert((request.value.owner.client, request.lock), *request) != Some(*request)
+        ServerStep::Command { request, .. } if request.is_deduplicated() => {
+            executed.insert(*request)
         }
         ServerStep::Started(_) => {
-            latest.clear();
+            executed.clear();
             true
         }
         _ => true,

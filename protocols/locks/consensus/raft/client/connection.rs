@@ -7,6 +7,8 @@
 //!   See [`reconnect_backoff`](crate::raft::RaftSettings::reconnect_backoff).
 //! - etcd's client sends all keep-alives on one stream, which it replaces only after an error
 //!   (`client/v3/lease.go`). See [`pins_renewals`](crate::raft::RaftSettings::pins_renewals).
+//! - Consul's client has one address, for its renewals and its blocking query alike. See
+//!   [`pins_holder`](crate::raft::RaftSettings::pins_holder).
 
 use super::{Fx, RaftClient, RaftClientTimer, Retry};
 use crate::raft::message::RaftMessage;
@@ -39,6 +41,11 @@ impl RaftClient {
         self.connection = Connection { stream, ..Connection::default() };
     }
 
+    /// Returns the server that receives the renewals, if they do not follow the leader.
+    pub(super) fn pinned_server(&self) -> Option<ServerId> {
+        self.monitoring_server().filter(|_| self.settings.pins_holder).or(self.connection.stream)
+    }
+
     /// Handles a redirect on behalf of the pinned stream. A real server forwards a renewal to its
     /// leader, and ends the stream if it has none or if its process dies.
     pub(super) fn redirect_stream(
@@ -47,7 +54,7 @@ impl RaftClient {
         leader: Option<ServerId>,
         fx: &mut Fx,
     ) {
-        match (self.connection.stream, leader) {
+        match (self.pinned_server(), leader) {
             (Some(stream), Some(leader)) if stream == from => self.send_attempt(leader, fx),
             (Some(stream), None) if stream == from => self.connection.stream = None,
             (None, Some(_)) if self.settings.pins_renewals => self.connection.stream = Some(from),

@@ -116,6 +116,11 @@ impl RaftClient {
         }
     }
 
+    /// Returns the server that has the holder's query, if the client holds a lock.
+    pub(super) fn monitoring_server(&self) -> Option<ServerId> {
+        self.watches.values().find(|watch| watch.is_monitoring()).map(|watch| watch.server)
+    }
+
     /// Handles the response to a query.
     pub(super) fn watched(&mut self, Holder { number, lock, holder }: Holder, fx: &mut Fx) {
         let session = self.session();

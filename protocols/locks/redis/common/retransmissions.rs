@@ -1,0 +1,45 @@
+//! Duplicate suppression, as TCP provides it.
+//!
+//! A real client sends a command once and waits. A simulated one resends it until
+//! [`reply_timeout`](RedisSettings::reply_timeout), because the simulated network drops messages.
+//! If the server executed each copy, a client whose grant is delayed would take the expired key
+//! again and hide the overlap that a real client causes.
+
+use super::RedisSettings;
+use super::message::{RedisAnswer, RedisRequest};
+use locklab_core::prelude::*;
+
+/// The number of responses that are kept for each client and lock.
+const CAPACITY: usize = 256;
+
+type Responses = BTreeMap<RedisRequest, RedisAnswer>;
+
+/// The responses to recent requests, or `None` if the server executes every copy.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Retransmissions(Option<BTreeMap<(ClientId, LockId), Responses>>);
+
+impl Retransmissions {
+    pub(crate) fn new(settings: &RedisSettings) -> Self {
+        Self(settings.reply_timeout.map(|_| BTreeMap::new()))
+    }
+
+    /// Returns the earlier response if the request is a retransmission.
+    pub(crate) fn response_to(&self, request: &RedisRequest) -> Option<RedisAnswer> {
+        self.0.as_ref()?.get(&(request.value.owner.client, request.lock))?.get(request).copied()
+    }
+
+    /// Records the response to a request that was executed.
+    pub(crate) fn record(&mut self, request: &RedisRequest, response: RedisAnswer) {
+        let Some(all) = self.0.as_mut().filter(|_| request.is_deduplicated()) else { return };
+        let responses = all.entry((request.value.owner.client, request.lock)).or_default();
+        responses.insert(*request, response);
+        if responses.len() > CAPACITY {
+            responses.pop_first();
+        }
+    }
+
+    /// Returns the latest request of each client for each lock.
+    pub(crate) fn latest(&self) -> impl Iterator<Item = &RedisRequest> {
+        self.0.iter().flatten().filter_map(|(_, responses)| responses.keys().next_back())
+    }
+}
