@@ -24,7 +24,9 @@ public record About(String name, String version, Set<Feature> features) {
     /** The adapter implements {@link Adapter#extend}. */
     EXTENDS,
     /** The lock is a read-write lock, and the adapter implements {@link Adapter#readers}. */
-    MODES
+    MODES,
+    /** Several threads may use the adapter at once, and compete for locks as clients do. */
+    CONCURRENT
   }
 
   /** Describes a library that has exactly the given features. */

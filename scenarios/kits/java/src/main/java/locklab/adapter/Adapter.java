@@ -6,7 +6,8 @@ import java.util.Optional;
 /**
  * One lock client. Pass it to {@link Locklab#run} in {@code main}.
  *
- * <p>All methods are called on one thread, so locks that belong to a thread work as usual. An
+ * <p>All methods are called on one thread, or on one thread per holder if {@link
+ * About.Feature#CONCURRENT} is declared, so locks that belong to a thread work as usual. An
  * exception reports an unknown outcome: the request may or may not have taken effect.
  */
 public interface Adapter {

@@ -10,7 +10,10 @@ import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.InputStreamReader;
 import java.io.PrintWriter;
+import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.stream.Stream;
 
 /** The connection between an {@link Adapter} and Locklab. */
@@ -42,7 +45,7 @@ public final class Locklab {
     System.exit(status);
   }
 
-  /** Reports that the library noticed the loss of a lock. Any thread may call it. */
+  /** Reports that the library noticed the loss of a lock, to all holders. Any thread may call it. */
   public static void lost(String lock) {
     send(Map.of("event", "lost", "lock", lock));
   }
@@ -56,7 +59,32 @@ public final class Locklab {
     synchronized (Locklab.class) {
       output = responses;
     }
-    requests.forEach(line -> send(GSON.fromJson(line, Request.class).applyTo(adapter)));
+    Map<Integer, ExecutorService> holders = new HashMap<>();
+    requests.forEach(
+        line -> {
+          Request request = GSON.fromJson(line, Request.class);
+          Runnable call = () -> send(request.applyTo(adapter));
+          if (request.holder() == 0) {
+            call.run();
+          } else {
+            holders.computeIfAbsent(request.holder(), Locklab::newHolder).execute(call);
+          }
+        });
+    holders.values().forEach(ExecutorService::shutdown);
+  }
+
+  private static ExecutorService newHolder(int number) {
+    return Executors.newSingleThreadExecutor(
+        task -> {
+          Thread thread = new Thread(task, "holder-" + number);
+          // As on the main thread, an Error ends the process instead of leaving a call unanswered.
+          thread.setUncaughtExceptionHandler(
+              (failed, error) -> {
+                error.printStackTrace();
+                System.exit(1);
+              });
+          return thread;
+        });
   }
 
   private static synchronized void send(Map<String, Object> message) {

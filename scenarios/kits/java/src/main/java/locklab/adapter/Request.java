@@ -14,6 +14,7 @@ record Request(
     String op,
     String lock,
     String mode,
+    int holder,
     @SerializedName("wait_ms") long waitMs,
     @SerializedName("based_on") long basedOn,
     int client,
@@ -76,6 +77,7 @@ record Request(
     for (About.Feature feature : About.Feature.values()) {
       ready.put(feature.name().toLowerCase(Locale.ROOT), about.features().contains(feature));
     }
+    ready.remove("concurrent", false);
     return ready;
   }
 
