@@ -22,6 +22,7 @@ mod programs;
 mod run_state;
 mod servers;
 mod settle;
+mod stall;
 mod words;
 mod world;
 mod writer;

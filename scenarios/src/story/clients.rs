@@ -82,6 +82,7 @@ impl StoryWriter<'_> {
     fn granted(&mut self, at: Time, client: ClientId, lock: LockId, token: Option<Token>) {
         let me = self.state.life(client);
         let waited = self.state.client(client).waits.remove(&lock);
+        self.state.lock(lock).last_granted = Some(at);
         let mut text = format!("is granted {lock}{}", with(token));
         let mut aside = Vec::new();
         if let Some(length) = self.state.lease(lock, me).length {

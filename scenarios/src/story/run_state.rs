@@ -27,6 +27,8 @@ pub(super) struct RunState {
     pub(super) last_leader: Option<ServerId>,
     /// True once a server has reported an owner. The servers of a real library never do.
     pub(super) sees_servers: bool,
+    /// When all faults were healed, or zero before that.
+    pub(super) healed: Time,
 }
 
 /// The state of a client.
@@ -78,6 +80,7 @@ pub(super) struct LockState {
     pub(super) owners: Vec<Owner>,
     pub(super) leases: BTreeMap<Owner, LeaseState>,
     pub(super) newest_grant: Option<(Token, ClientId)>,
+    pub(super) last_granted: Option<Time>,
     pub(super) newest_use: Option<Token>,
     pub(super) writes: BTreeMap<Version, KnownWrite>,
     /// The owner that lost the lock, and not by giving it back, since it was granted last.

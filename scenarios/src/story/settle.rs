@@ -44,6 +44,7 @@ impl StoryWriter<'_> {
 
     /// The run is over.
     pub(super) fn finish(mut self) {
+        self.explain_stall(Time(u64::MAX));
         self.end_releases();
         self.decide(Time(u64::MAX), None);
         self.lines.leave_out(self.folded);

@@ -40,6 +40,7 @@ impl StoryWriter<'_> {
             }
             HostEvent::Resumed => self.resumes(at, node),
             HostEvent::Healed => {
+                self.state.healed = at;
                 self.always(at, None, "all faults are healed".to_owned(), LineKind::Fault);
             }
             HostEvent::Afflicted => self.trifle(at, node, || "fault starts".to_owned()),

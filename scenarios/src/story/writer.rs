@@ -169,6 +169,8 @@ pub(super) struct StoryWriter<'a> {
     pub(super) end: Time,
     /// The breaks that are not told yet.
     pub(super) breaks: VecDeque<(Time, String)>,
+    /// The time of a `progress` violation whose cause has not been added yet.
+    pub(super) unexplained_stall: Option<Time>,
     /// The lines that are not decided yet.
     pub(super) drafts: Vec<DraftLine>,
     /// The memory that the drafts take, in bytes.
@@ -199,6 +201,10 @@ impl<'a> StoryWriter<'a> {
             within,
             end: outcome.end,
             breaks: breaks(outcome),
+            unexplained_stall: match outcome.verdicts.get(&Guarantee::Progress) {
+                Some(Verdict::Broken { at, .. }) => Some(*at),
+                _ => None,
+            },
             drafts: Vec::new(),
             size: 0,
             folded: Folded::default(),
@@ -211,6 +217,7 @@ impl<'a> StoryWriter<'a> {
 
     /// Takes the next happening of the trace.
     pub(super) fn hear(&mut self, at: Time, what: &TraceEvent) {
+        self.explain_stall(at);
         self.settle(at);
         match what {
             TraceEvent::Seen(seen) => self.seen(at, seen),

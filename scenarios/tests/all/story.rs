@@ -478,3 +478,33 @@ fn a_storage_that_lost_its_data_says_so() {
     let said = "as version 1, having lost its earlier writes from that version to version 3";
     assert!(story.contains(said), "{story}");
 }
+
+#[test]
+fn a_progress_violation_names_its_cause() {
+    let cause = |events: fn(&mut Run)| {
+        let mut run = Run::default();
+        run.asks(0, 1);
+        events(&mut run);
+        let wait = (Guarantee::Progress, 5000, "c1 has waited for L1 since 0.000 s");
+        let story = told(&run.outcome("pause", &[wait]), StoryDetail::Brief);
+        story.split_once("; cause: ").unwrap().1.lines().next().unwrap().to_owned()
+    };
+    assert_eq!(cause(|run| run.section(4000, 2, 1)), "starvation (L1 was last granted at 4.002 s)");
+    assert_eq!(cause(|run| run.granted(100, 2, 1)), "a long hold by c2");
+    let crash = |run: &mut Run| {
+        run.granted(100, 2, 1);
+        run.see(200, client(2), HostEvent::Crashed);
+    };
+    assert_eq!(cause(crash), "a leak (no client holds L1)");
+    let free_until_late = |run: &mut Run| {
+        run.section(100, 2, 1);
+        run.section(6000, 2, 2);
+    };
+    assert_eq!(cause(free_until_late), "a deadlock, leak or outage (no client holds L1)");
+    let cycle = |run: &mut Run| {
+        run.see(50, client(1), LockEvent::Granted { lock: LockId(2), token: None });
+        run.granted(100, 2, 1);
+        run.see(200, client(2), WorkEvent::Acquires { lock: LockId(2) });
+    };
+    assert_eq!(cause(cycle), "a deadlock between holders");
+}

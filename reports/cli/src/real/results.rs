@@ -101,6 +101,7 @@ impl Results {
                             let story = story::excerpt(outcome, ALL_TIME);
                             let names = (name, scenario.name.as_str());
                             let failure = ReportFailure::of(outcome, &story, names, again.clone());
+                            all.notes.extend(stall(&failure));
                             report.failures.push(failure);
                         }
                     }
@@ -255,6 +256,13 @@ fn violated_assumptions(run: &RealRun, scenario: &Scenario, outcome: &RunOutcome
         Some(format!("{} in {}: {guarantee} assumes that {why}", run.lock.name, scenario.name))
     };
     broken(outcome).filter_map(note).collect()
+}
+
+/// The cause of a `progress` violation, from its story.
+fn stall(failure: &ReportFailure) -> Option<String> {
+    let mut violations = failure.story.iter().filter(|line| line.mark == "break");
+    let (_, cause) = violations.find_map(|line| line.text.rsplit_once("; cause: "))?;
+    Some(format!("{} in {}: progress was violated by {cause}", failure.protocol, failure.scenario))
 }
 
 fn is_of(cell: &ReportCell, (protocol, scenario): &(String, String)) -> bool {

@@ -1,0 +1,64 @@
+//! Tells the causes of a `progress` violation apart: starvation, a long hold, a deadlock or a leak.
+//!
+//! The monitor only knows that a wait took too long. The cause follows from what happened to the
+//! lock during that wait.
+
+use super::run_state::RunState;
+use super::writer::StoryWriter;
+use locklab_protocols::contract::Guarantee;
+use locklab_protocols::id::{ClientId, LockId};
+use locklab_protocols::time::Time;
+use std::collections::BTreeSet;
+
+impl StoryWriter<'_> {
+    /// Adds the cause to a `progress` violation, once the story has passed its time.
+    pub(super) fn explain_stall(&mut self, now: Time) {
+        let Some(due) = self.unexplained_stall.take_if(|due| *due < now) else { return };
+        let prefix = format!("{} violated: ", Guarantee::Progress);
+        for (_, text) in &mut self.breaks {
+            let cause = text.strip_prefix(&prefix).and_then(|it| self.state.cause(it, due));
+            text.extend(cause.map(|cause| format!("; cause: {cause}")));
+        }
+    }
+}
+
+impl RunState {
+    /// Returns `None` if the reason is not about a wait or a dead owner, and so needs no cause.
+    fn cause(&self, reason: &str, due: Time) -> Option<String> {
+        if reason.starts_with("the servers still report") {
+            return Some("a leak".to_owned());
+        }
+        let mut waits = self.clients.iter().flat_map(|(client, state)| {
+            state.waits.iter().map(move |(lock, since)| (*client, *lock, *since))
+        });
+        let (waiter, lock, since) = waits.find(|(client, lock, _)| {
+            reason.starts_with(&format!("{client} has waited for {lock} "))
+        })?;
+        let since = since.max(self.healed);
+        let state = self.locks.get(&lock);
+        let recent_grant = state
+            .and_then(|state| state.last_granted)
+            .filter(|at| *at > since + due.since(since) / 2);
+        let holders = self.others(waiter, lock);
+        let is_owned = self.sees_servers && state.is_some_and(|state| !state.owners.is_empty());
+        Some(match (recent_grant, holders.first()) {
+            _ if self.waits_in_cycle(waiter, lock) => "a deadlock between holders".to_owned(),
+            (Some(at), _) => format!("starvation ({lock} was last granted at {at})"),
+            (None, Some(holder)) => format!("a long hold by {holder}"),
+            (None, None) if is_owned => format!("a leak (no client holds {lock})"),
+            (None, None) => format!("a deadlock, leak or outage (no client holds {lock})"),
+        })
+    }
+
+    /// True if the holders that a client waits for are, directly or not, waiting for that client.
+    fn waits_in_cycle(&self, waiter: ClientId, lock: LockId) -> bool {
+        let (mut reached, mut pending) = (BTreeSet::new(), self.others(waiter, lock));
+        while let Some(holder) = pending.pop() {
+            if reached.insert(holder) {
+                let awaited = self.clients[&holder].waits.keys();
+                pending.extend(awaited.flat_map(|lock| self.others(holder, *lock)));
+            }
+        }
+        reached.contains(&waiter)
+    }
+}
