@@ -25,6 +25,7 @@ struct Check {
 }
 
 const TWO_LOCKS: &str = "a client can hold two locks";
+const QUIET_RELEASE: &str = "a release is not reported as a loss";
 
 fn checks(profile: &Profile) -> Vec<Check> {
     let session = Session::new;
@@ -48,6 +49,10 @@ fn checks(profile: &Profile) -> Vec<Check> {
             nested(Nested::SameLock),
             reenters,
         ));
+    }
+    if profile.class() == LockClass::RenewedLease {
+        let sessions = vec![session(0, 0, 50), session(1, 1500, 10)];
+        checks.push(check(QUIET_RELEASE, false, sessions, releases_quietly));
     }
     checks.push(match profile.class() {
         LockClass::FixedLease => {
@@ -84,6 +89,7 @@ pub(super) fn run(
             problem = None;
         }
         runner.profile.holds_two_locks |= name == TWO_LOCKS && problem.is_none();
+        runner.profile.notifies_on_release |= name == QUIET_RELEASE && problem.is_some();
         let is_fatal = is_fatal && problem.is_some();
         rows.push(AdapterCheckRow { name: name.to_owned(), problem, is_fatal });
         if is_fatal {
@@ -151,6 +157,11 @@ fn nests(run: &Run, _: &Profile) -> Option<String> {
 fn reenters(run: &Run, _: &Profile) -> Option<String> {
     let problem = "`ready` declares `reentrant`, but a holder was refused its own lock";
     (!is_nested_granted(&run.history)).then(|| problem.to_owned())
+}
+
+fn releases_quietly(run: &Run, _: &Profile) -> Option<String> {
+    let problem = "a `lost` event follows an ordinary release, so such events are ignored";
+    run.history.records[0].notified_after_release.map(|_| problem.to_owned())
 }
 
 fn expires(Run { history, .. }: &Run, _: &Profile) -> Option<String> {

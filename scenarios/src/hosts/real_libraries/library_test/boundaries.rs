@@ -10,7 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The faults, most likely to find a bug first. Each has whether it applies to a request or a reply.
-const FAULTS: [(bool, Action); 11] = [
+const FAULTS: [(bool, Action); 13] = [
+    (true, Action::Release),
+    (false, Action::Release),
     (true, Action::Crash),
     (true, Action::Reset),
     (false, Action::Reset),
@@ -90,7 +92,14 @@ pub(super) fn cases(profile: &Profile, baselines: &[(Baseline, History)]) -> Vec
     for (is_request, action) in FAULTS {
         for (Baseline { case, targets }, history) in baselines {
             for &(index, phase) in targets {
-                if action == Action::Cancel && (!profile.features.cancels || phase == Phase::Hold) {
+                let applies = match action {
+                    Action::Cancel => profile.features.cancels && phase != Phase::Hold,
+                    Action::Release => {
+                        profile.class() == LockClass::RenewedLease && phase == Phase::Hold
+                    }
+                    _ => true,
+                };
+                if !applies {
                     continue;
                 }
                 for (nth, kind) in boundaries(&history.records[index].messages, phase, is_request) {

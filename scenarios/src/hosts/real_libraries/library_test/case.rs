@@ -19,6 +19,9 @@ pub(super) const RECOVERY: Ticks = 5 * LEASE;
 /// A delay or pause up to this long is too short to trigger a library's timeouts.
 pub(super) const BRIEF: Ticks = 20;
 
+/// The latency of a slow network, in each direction.
+pub(super) const SLOW_LATENCY: Ticks = 15;
+
 /// The lock that is tested, and the one for warming up and for nesting.
 pub(super) const LOCKS: [&str; 2] = ["L1", "L2"];
 
@@ -56,7 +59,7 @@ pub(super) struct Session {
     pub(super) extend_every: Option<Ticks>,
     /// Whether it releases without checking the lock first.
     pub(super) skips_last_check: bool,
-    /// A lock that it briefly holds inside the critical section.
+    /// A lock that it acquires inside the critical section.
     pub(super) nested: Option<Nested>,
     pub(super) faults: Vec<Fault>,
 }
@@ -66,6 +69,8 @@ pub(super) struct Session {
 pub(super) enum Nested {
     SameLock,
     OtherLock,
+    /// The same reentrant lock, once it has been reported lost and before it is released.
+    AfterLoss,
 }
 
 /// A fault. It is not injected if its phase ends before the trigger.
@@ -105,9 +110,13 @@ pub(super) enum Action {
     Reset,
     /// The pending call is cancelled.
     Cancel,
+    /// The hold ends early, so that its release races with a renewal. This disturbs nothing.
+    Release,
     Pause(Ticks),
     /// The message is delayed, and with it the rest of its connection. Others are unaffected.
     Delay(Ticks),
+    /// Every message of the client takes [`SLOW_LATENCY`] longer.
+    Slow(Ticks),
     /// The client is partitioned from all servers.
     Cut(Ticks),
     RestartServer(usize, Ticks),
@@ -117,9 +126,10 @@ pub(super) enum Action {
 impl Action {
     pub(super) fn duration(self) -> Ticks {
         match self {
-            Self::Crash | Self::Reset | Self::Cancel => 0,
+            Self::Crash | Self::Reset | Self::Cancel | Self::Release => 0,
             Self::Pause(ticks)
             | Self::Delay(ticks)
+            | Self::Slow(ticks)
             | Self::Cut(ticks)
             | Self::RestartServer(_, ticks)
             | Self::PauseServer(_, ticks) => ticks,
@@ -139,7 +149,8 @@ impl Action {
             Self::Crash => "crash",
             Self::Reset => "reset",
             Self::Cancel => "cancel",
-            Self::Pause(_) | Self::Delay(_) | Self::Cut(_) => "delay",
+            Self::Release => "release",
+            Self::Pause(_) | Self::Delay(_) | Self::Slow(_) | Self::Cut(_) => "delay",
             Self::RestartServer(..) | Self::PauseServer(..) => "server",
         }
     }

@@ -4,6 +4,8 @@ mod holds;
 mod liveness;
 mod ownership;
 mod safety;
+#[cfg(test)]
+mod tests;
 
 use super::history::History;
 use super::profile::Profile;

@@ -40,6 +40,10 @@ pub(super) struct Record {
     pub(super) calls: Vec<Call>,
     /// When the adapter sent `lost`.
     pub(super) notified: Option<Time>,
+    /// When it first sent `lost` after the release had begun.
+    pub(super) notified_after_release: Option<Time>,
+    /// True if the release began while a background message of the client was in flight.
+    pub(super) release_raced: bool,
     pub(super) crashed: Option<Time>,
     /// The client's messages during the session.
     pub(super) messages: Vec<MessageKind>,
@@ -61,6 +65,7 @@ pub(super) enum CallKind {
     Extend,
     Release,
     NestedAcquire,
+    NestedCheck,
     NestedRelease,
 }
 
@@ -143,6 +148,12 @@ impl Record {
         self.calls.iter().filter(move |call| call.kind == kind)
     }
 
+    /// The successful reentrant acquire of a lock that had been reported lost.
+    pub(super) fn reacquire(&self) -> Option<&Call> {
+        self.calls_of(CallKind::NestedCheck).next()?;
+        self.calls_of(CallKind::NestedAcquire).next()
+    }
+
     pub(super) fn conflicts_with(&self, other: &Self) -> bool {
         self.mode == Mode::Write || other.mode == Mode::Write
     }
@@ -163,7 +174,7 @@ impl CallKind {
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Acquire | Self::NestedAcquire => "acquire",
-            Self::Check => "check",
+            Self::Check | Self::NestedCheck => "check",
             Self::Extend => "extend",
             Self::Release | Self::NestedRelease => "release",
         }

@@ -2,7 +2,7 @@
 
 use locklab_sim::chance::Chance;
 use locklab_virtual_time::{Network, Packet, PacketKind};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 const LATENCY: Duration = Duration::from_micros(250);
@@ -27,6 +27,8 @@ pub(super) struct CaseNetwork {
     jitter: Option<Chance>,
     /// The clients that are partitioned from the servers.
     pub(super) cut: BTreeSet<usize>,
+    /// The extra latency of the clients whose network is slow.
+    pub(super) slow: BTreeMap<usize, Duration>,
     pub(super) traps: Vec<Trap>,
     /// The traps that have caught their message.
     pub(super) sprung: Vec<Trap>,
@@ -36,7 +38,8 @@ impl CaseNetwork {
     /// With a seed, latencies are random.
     pub(super) fn new(servers: usize, jitter: Option<u64>) -> Self {
         let jitter = jitter.map(|seed| Chance::new(seed, &"latency"));
-        Self { servers, jitter, cut: BTreeSet::new(), traps: Vec::new(), sprung: Vec::new() }
+        let (cut, slow) = (BTreeSet::new(), BTreeMap::new());
+        Self { servers, jitter, cut, slow, traps: Vec::new(), sprung: Vec::new() }
     }
 }
 
@@ -49,7 +52,8 @@ impl Network for CaseNetwork {
             return None;
         }
         let jittered = self.jitter.as_mut().map(|it| it.duration(LATENCY, MAX_JITTERED_LATENCY));
-        let mut delay = Some(jittered.unwrap_or(LATENCY));
+        let extra = self.slow.get(&client).copied().unwrap_or_default();
+        let mut delay = Some(jittered.unwrap_or(LATENCY) + extra);
         if packet.kind == PacketKind::Data && !packet.retransmission {
             let is_sprung = |trap: &mut Trap| {
                 let is_match = trap.client == client && trap.is_request == (from > to);

@@ -18,6 +18,8 @@ pub(super) struct Profile {
     pub(super) releases_in_one_request: bool,
     /// True if a holder can hold two different locks.
     pub(super) holds_two_locks: bool,
+    /// True if an ordinary release causes a `lost` event, which then says nothing about the lock.
+    pub(super) notifies_on_release: bool,
 }
 
 impl Profile {

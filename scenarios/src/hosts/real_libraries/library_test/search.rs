@@ -119,7 +119,9 @@ impl Search {
         let action = match self.rng.below(40) {
             0..4 => Action::Crash,
             4..12 if profile.features.cancels => Action::Cancel,
-            4..18 => Action::Reset,
+            4..16 => Action::Reset,
+            16..18 if profile.class() == LockClass::RenewedLease => Action::Release,
+            16..18 => Action::Reset,
             18..26 => Action::Delay(duration),
             26..32 => Action::Pause(duration),
             32..37 => Action::Cut(duration),
@@ -128,6 +130,7 @@ impl Search {
         };
         let phase = match action {
             Action::Cancel => self.pick(&[Phase::Acquire, Phase::Release]),
+            Action::Release => Phase::Hold,
             _ => self.pick(&[Phase::Acquire, Phase::Acquire, Phase::Hold, Phase::Release]),
         };
         let messages = self.pick(&[1, 2, 4, 8]) * profile.servers as u64;

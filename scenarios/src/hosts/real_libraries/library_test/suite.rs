@@ -28,10 +28,12 @@ pub(super) fn cases(profile: &Profile, lease: Duration) -> Vec<Case> {
     workloads.extend(cancellations(profile));
     workloads.extend(overstays(profile));
     workloads.extend(losses(profile));
+    workloads.extend(slow_renewals(profile));
     let mut cases: Vec<Case> =
         workloads.iter().map(|it| case(profile, lease, it.clone())).collect();
     if profile.features.concurrent {
-        let in_process = [contention(), long_holds(profile), overstays(profile)].concat();
+        let in_process =
+            [contention(), long_holds(profile), overstays(profile), successions(profile)].concat();
         for workload in in_process {
             let threads = in_one_process(case(profile, lease, workload));
             cases.extend(
@@ -153,6 +155,20 @@ fn long_holds(profile: &Profile) -> Vec<Workload> {
     workloads
 }
 
+/// A holder needs renewal after another has used the lock. As threads of one process, the two
+/// share the library's record of what to renew.
+fn successions(profile: &Profile) -> Vec<Workload> {
+    if profile.class() != LockClass::RenewedLease {
+        return Vec::new();
+    }
+    let reentry = profile.description.reentrant.then_some(Some(Nested::SameLock));
+    let after = |nested| {
+        let first = Session { nested, ..session(0, 0, 50) };
+        vec![first, session(1, 100, long_hold(profile)), probe(2, long_hold(profile))]
+    };
+    [None].into_iter().chain(reentry).map(after).collect()
+}
+
 /// Every order of readers and writers, and readers that come and go at different times.
 fn modes(profile: &Profile) -> Vec<Workload> {
     if !profile.features.modes {
@@ -261,9 +277,21 @@ fn losses(profile: &Profile) -> Vec<Workload> {
                 vec![holder(), waiter(700), session(2, 100, 700)],
                 vec![holder(), waiter(700), session(2, back + 1600, 700)],
             ]);
+            // Only a reentrant lock may be acquired again without a release in between.
+            let reenters = Session { nested: Some(Nested::AfterLoss), ..away(back + 500) };
+            workloads.extend(profile.description.reentrant.then(|| vec![reenters]));
         }
     }
     workloads
+}
+
+/// A renewal schedule that ignores the time of its requests falls behind a little on every round.
+fn slow_renewals(profile: &Profile) -> Option<Workload> {
+    const HOLD: Ticks = 15 * LEASE;
+    let holder = Session { check_every: Some(LEASE), ..session(0, 0, HOLD) };
+    let holder = after(holder, Phase::Hold, 50, Action::Slow(HOLD - 200));
+    let is_alone = profile.class() == LockClass::RenewedLease && profile.permits() == 1;
+    is_alone.then(|| vec![holder, probe(1, HOLD - 400)])
 }
 
 /// Clients must get the lock again after a server has restarted.

@@ -2,7 +2,7 @@
 
 use super::{Assumption, Checker};
 use crate::declaration::LockClass;
-use crate::real::library_test::case::{Action, Ticks};
+use crate::real::library_test::case::{Action, LEASE, Ticks};
 use crate::real::library_test::history::{Call, CallKind, Disturbance, Outcome, Record};
 use locklab_protocols::time::Time;
 use std::time::Duration;
@@ -13,6 +13,9 @@ const USABLE_LEASE: Ticks = 750;
 /// The longest interruption that a renewed lease must survive. Some libraries renew as late as
 /// 80% into the lease.
 const TRANSIENT: Ticks = 150;
+
+/// A holder that lasts this long on a slow network has no timeout that the latency exceeds.
+const PROVEN_RENEWAL: Ticks = 3 * LEASE;
 
 /// The tolerance for the validity that a library reports with a grant.
 const VALIDITY_MARGIN: Ticks = 50;
@@ -67,11 +70,22 @@ impl<'a> Checker<'a> {
             let matters = match it.action {
                 Action::Crash => false,
                 Action::Reset => true,
+                Action::Slow(_) if self.copes_with_latency(hold, it, at) => false,
                 _ => is_recent,
             };
             it.client == Some(hold.record.client) && it.from <= at && matters
         };
         self.history.disturbances.iter().filter(is_relevant).collect()
+    }
+
+    /// True if a slow network is this holder's only fault, and it has renewed its lease through it.
+    fn copes_with_latency(&self, hold: &Hold<'_>, slow: &Disturbance, at: Time) -> bool {
+        let settled = slow.from + self.history.ticks(PROVEN_RENEWAL);
+        let has_passed_check = |call: &Call| call.outcome == Outcome::Held && call.asked >= settled;
+        self.history.disturbances.len() == 1
+            && hold.granted <= slow.from
+            && at >= settled
+            && hold.record.calls.iter().any(has_passed_check)
     }
 
     /// True if a server had a fault that may affect a call between these times.

@@ -119,6 +119,11 @@ impl<'a> Checker<'a> {
             obstacles.extend(blocks.then_some(Obstacle { from, to, permits: 1 }));
         }
         for record in &self.history.records {
+            // A lock that was acquired again after a loss is not among the holds.
+            let last = record.calls.last().and_then(|call| call.answered).or(record.crashed);
+            let to = last.unwrap_or(self.history.end) + recovery;
+            let reentry = record.reacquire().map(|call| call.asked);
+            obstacles.extend(reentry.map(|from| Obstacle { from, to, permits: all }));
             let calls = record.calls.iter().filter(|call| self.may_leave_lock(record, call));
             let ends = calls.filter_map(|call| call.answered);
             obstacles.extend(ends.map(|from| Obstacle { from, to: from + recovery, permits: all }));
@@ -164,7 +169,12 @@ impl<'a> Checker<'a> {
     fn stall(&self, record: &'a Record) -> Option<Stall<'a>> {
         let (asked, answered) = self.waiting(record)?;
         let ticks = |ticks| self.history.ticks(ticks);
-        let is_refused = record.acquire()?.outcome == Outcome::Refused { definite: true };
+        // A call may return while its release or cleanup is still in flight.
+        let mut calls = self.history.records.iter().flat_map(|it| &it.calls);
+        let follows_call =
+            calls.any(|it| it.answered.is_some_and(|at| at <= asked && asked < at + ticks(BRIEF)));
+        let is_refused =
+            record.acquire()?.outcome == Outcome::Refused { definite: true } && !follows_call;
         self.free_periods(record, (asked, answered)).into_iter().find_map(|(from, to)| {
             let waiters = self.waiters(from, to).filter_map(|it| self.waiting(it));
             let starts: Vec<Time> = waiters.map(|(start, _)| start).collect();

@@ -3,7 +3,7 @@
 use super::holds::Hold;
 use super::{Assumption, Checker, Verdict, Violation};
 use crate::declaration::LockClass;
-use crate::real::library_test::case::{LEASE, Ticks};
+use crate::real::library_test::case::{Action, LEASE, Ticks};
 use crate::real::library_test::history::{CallKind, Outcome};
 use crate::real::line_protocol::ReleaseOutcome;
 use crate::test_report::Property;
@@ -21,6 +21,8 @@ impl Checker<'_> {
         for hold in &self.holds {
             verdict.violations.extend(self.short_validity(hold));
             verdict.violations.extend(self.unjustified_loss(hold));
+            verdict.violations.extend(self.loss_after_release(hold));
+            verdict.violations.extend(self.loss_after_reacquire(hold));
             verdict.violations.extend(self.concealed_loss(hold));
             verdict.violations.extend(self.missing_notification(hold));
 
@@ -114,12 +116,54 @@ impl Checker<'_> {
         }
         let is_fresh = age < self.history.ticks(FRESH) && call != Some(CallKind::Release);
         let property = if is_fresh { Property::UsableGrant } else { Property::HolderKeepsLock };
-        let violation = violation(property, "although no fault affected it");
+        let mut faults = self.history.disturbances.iter();
+        let was_slow = faults.any(|it| {
+            matches!(it.action, Action::Slow(_))
+                && it.client == Some(hold.record.client)
+                && (it.from..=it.to).contains(&at)
+        });
+        let violation = match was_slow {
+            true => violation(property, "although only a steady latency affected it"),
+            false => violation(property, "although no fault affected it"),
+        };
         Some(match call {
             // If the lock also stays taken, the leak is the better description.
             Some(CallKind::Release) => Violation { at: self.history.end, ..violation },
             _ => Violation { depends_on_timing: !is_fresh, ..violation },
         })
+    }
+
+    /// Checks that a renewal which loses a race with the release is not reported as a loss.
+    fn loss_after_release(&self, hold: &Hold<'_>) -> Option<Violation> {
+        let record = hold.record;
+        let at = record.notified_after_release.filter(|_| record.release_raced)?;
+        let is_false = !self.profile.notifies_on_release
+            && self.history.disturbances.is_empty()
+            && Self::reported_loss(hold).is_none();
+        let summary = format!(
+            "{} was notified at {at} that it had lost the lock, which it held until it began its \
+             release at {}; the release raced with a renewal",
+            record.name, hold.until,
+        );
+        is_false.then(|| Violation::new(Property::HolderKeepsLock, at, summary))
+    }
+
+    /// Checks that a lock which is acquired again after a loss is renewed like any other. A library
+    /// may instead only count the reentry, and its first check then says so.
+    fn loss_after_reacquire(&self, hold: &Hold<'_>) -> Option<Violation> {
+        let acquire = hold.record.reacquire()?;
+        let again = Hold { asked: acquire.asked, granted: acquire.answered?, ..*hold };
+        let mut checks = hold.record.calls_of(CallKind::NestedCheck);
+        let (first, last) = (checks.next()?, checks.next()?);
+        let at = last.answered?;
+        let is_lost = (first.outcome, last.outcome) == (Outcome::Held, Outcome::Lost);
+        let summary = format!(
+            "{} acquired its lost lock again at {} without releasing it first, and had lost it \
+             again by {at}, although no fault affected it",
+            hold.record.name, again.granted,
+        );
+        (is_lost && self.is_undisturbed(&again, at))
+            .then(|| Violation::new(Property::HolderKeepsLock, at, summary))
     }
 
     /// The time from which a client must know that it lost the lock at `since`.

@@ -2,7 +2,7 @@
 
 use super::{Client, Driver, seconds};
 use crate::real::RealError;
-use crate::real::library_test::case::{LOCKS, Nested, Phase, Session, Ticks};
+use crate::real::library_test::case::{LEASE, LOCKS, Nested, Phase, Session, Ticks};
 use crate::real::library_test::history::{Call, CallKind, Entry, Outcome};
 use crate::real::line_protocol::v2::{Features, Line, Mode, Operation, Request};
 use crate::real::line_protocol::{
@@ -19,6 +19,12 @@ const INIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a nested acquire may wait.
 const NESTED_WAIT: Ticks = 100;
 
+/// How long after a loss a lock is acquired again, so that the fault's effects have ended.
+const REACQUIRE_DELAY: Ticks = LEASE + 100;
+
+/// How long it is then held. Without renewal, it expires.
+const REACQUIRED_HOLD: Ticks = 2600;
+
 /// Builds a request with the version 2 fields that the adapter has declared.
 pub(in super::super) fn request(
     (id, kind): (u64, CallKind),
@@ -31,7 +37,9 @@ pub(in super::super) fn request(
         CallKind::Acquire | CallKind::NestedAcquire => {
             Operation::Base(AdapterOperation::Acquire { lock, wait_ms: wait.as_millis() as u64 })
         }
-        CallKind::Check => Operation::Base(AdapterOperation::Check { lock }),
+        CallKind::Check | CallKind::NestedCheck => {
+            Operation::Base(AdapterOperation::Check { lock })
+        }
         CallKind::Extend => Operation::Extend { lock },
         CallKind::Release | CallKind::NestedRelease => {
             Operation::Base(AdapterOperation::Release { lock })
@@ -172,10 +180,16 @@ impl Driver<'_> {
             }
             (CallKind::Acquire | CallKind::Release, _) => self.enter(index, None),
             (CallKind::NestedAcquire, Outcome::Granted { .. }) => {
-                self.actors[index].script.push_front((Time::ZERO, CallKind::NestedRelease));
+                let mut calls = vec![(Time::ZERO, CallKind::NestedRelease)];
+                if self.actors[index].session.nested == Some(Nested::AfterLoss) {
+                    let times = [self.after(REACQUIRED_HOLD), Time::ZERO];
+                    calls.extend(times.map(|at| (at, CallKind::NestedCheck)));
+                }
+                calls.into_iter().for_each(|call| self.actors[index].script.push_front(call));
             }
             (CallKind::Check | CallKind::Extend, Outcome::Held)
-            | (CallKind::NestedAcquire | CallKind::NestedRelease, _) => {}
+            | (CallKind::NestedAcquire | CallKind::NestedCheck | CallKind::NestedRelease, _) => {}
+            (CallKind::Check | CallKind::Extend, Outcome::Lost) => self.react_to_loss(index),
             (CallKind::Check | CallKind::Extend, _) => self.release_now(index),
         }
     }
@@ -183,7 +197,8 @@ impl Driver<'_> {
     /// The calls from a grant to its release.
     fn critical_section(&self, session: &Session) -> VecDeque<(Time, CallKind)> {
         let mut calls = vec![(0, CallKind::Check)];
-        calls.extend(session.nested.map(|_| (0, CallKind::NestedAcquire)));
+        let nests = matches!(session.nested, Some(Nested::SameLock | Nested::OtherLock));
+        calls.extend(nests.then_some((0, CallKind::NestedAcquire)));
         for (interval, kind) in
             [(session.extend_every, CallKind::Extend), (session.check_every, CallKind::Check)]
         {
@@ -196,10 +211,27 @@ impl Driver<'_> {
         calls.into_iter().map(|(at, kind)| (self.after(at), kind)).collect()
     }
 
-    fn release_now(&mut self, index: usize) {
+    pub(super) fn release_now(&mut self, index: usize) {
         let script = &mut self.actors[index].script;
         script.retain(|(_, kind)| matches!(kind, CallKind::NestedRelease | CallKind::Release));
         script.iter_mut().for_each(|(at, _)| *at = Time::ZERO);
+    }
+
+    fn react_to_loss(&mut self, index: usize) {
+        self.release_now(index);
+        let mut nested = self.history.records[index].calls_of(CallKind::NestedAcquire);
+        if self.actors[index].session.nested == Some(Nested::AfterLoss) && nested.next().is_none() {
+            let at = self.after(REACQUIRE_DELAY);
+            self.actors[index].script.push_front((at, CallKind::NestedAcquire));
+        }
+    }
+
+    /// True if a session has begun its release, and is the only one that its client has started.
+    fn has_just_released(&self, index: usize) -> bool {
+        let (records, record) = (&self.history.records, &self.history.records[index]);
+        let started =
+            records.iter().filter(|it| it.client == record.client && !it.calls.is_empty());
+        record.calls_of(CallKind::Release).next().is_some() && started.count() == 1
     }
 
     fn notify(&mut self, client: usize, notice: &AdapterMessage, holder: Option<u32>) {
@@ -208,18 +240,24 @@ impl Driver<'_> {
             let is_addressed = session.client == client
                 && notice.lock == LOCKS[0]
                 && holder.is_none_or(|holder| holder == session.holder + 1);
-            if !is_addressed || phase != Some(Phase::Hold) {
+            let is_holding = phase == Some(Phase::Hold);
+            if !is_addressed || !is_holding && !self.has_just_released(index) {
                 continue;
             }
             let now = self.now();
             let text = match notice.event {
                 AdapterEvent::Suspect => "is notified that the lock is in doubt",
-                AdapterEvent::Lost => {
-                    self.history.records[index].notified.get_or_insert(now);
-                    self.release_now(index);
-                    "is notified that the lock is lost"
-                }
+                AdapterEvent::Lost => "is notified that the lock is lost",
             };
+            let record = &mut self.history.records[index];
+            match (notice.event, is_holding) {
+                (AdapterEvent::Suspect, _) => {}
+                (AdapterEvent::Lost, false) => _ = record.notified_after_release.get_or_insert(now),
+                (AdapterEvent::Lost, true) => {
+                    record.notified.get_or_insert(now);
+                    self.react_to_loss(index);
+                }
+            }
             self.log(Entry::Call(self.history.records[index].name.clone(), text.to_owned()));
         }
     }
@@ -227,7 +265,7 @@ impl Driver<'_> {
 
 /// The outcome of a call and the library's error, or how the response violates the protocol.
 fn outcome(kind: CallKind, result: AdapterResult) -> Result<(Outcome, Option<String>), String> {
-    use CallKind::{Acquire, Check, Extend, NestedAcquire, NestedRelease, Release};
+    use CallKind::{Acquire, Check, Extend, NestedAcquire, NestedCheck, NestedRelease, Release};
     Ok(match (kind, result) {
         (Acquire | NestedAcquire, AdapterResult::Granted { token, valid_ms }) => {
             // The cap keeps sums of times in range.
@@ -237,9 +275,9 @@ fn outcome(kind: CallKind, result: AdapterResult) -> Result<(Outcome, Option<Str
         (Acquire | NestedAcquire, AdapterResult::Refused { definite, why }) => {
             (Outcome::Refused { definite }, why)
         }
-        (Check | Extend, AdapterResult::Held) => (Outcome::Held, None),
-        (Check | Extend, AdapterResult::Lost) => (Outcome::Lost, None),
-        (Check | Extend, AdapterResult::Unknown { why }) => (Outcome::Unknown, why),
+        (Check | NestedCheck | Extend, AdapterResult::Held) => (Outcome::Held, None),
+        (Check | NestedCheck | Extend, AdapterResult::Lost) => (Outcome::Lost, None),
+        (Check | NestedCheck | Extend, AdapterResult::Unknown { why }) => (Outcome::Unknown, why),
         (Release | NestedRelease, AdapterResult::Released { outcome, why }) => {
             (Outcome::Released(outcome), why)
         }

@@ -2,7 +2,7 @@
 
 use super::{Client, Driver, SLICE, seconds};
 use crate::real::RealError;
-use crate::real::library_test::case::{Action, Fault, Phase, Trigger};
+use crate::real::library_test::case::{Action, Fault, Phase, SLOW_LATENCY, Trigger};
 use crate::real::library_test::history::{Disturbance, Entry};
 use crate::real::library_test::network::Trap;
 use crate::real::line_protocol::v2::{Operation, Request};
@@ -81,6 +81,13 @@ impl Driver<'_> {
             Trigger::Request(_) => Some("request"),
             Trigger::Reply(_) => Some("reply"),
         };
+        if action == Action::Release {
+            if actor.phase == Some(Phase::Hold) && pending.is_none() {
+                self.history.records[index].release_raced = message.is_some();
+                self.release_now(index);
+            }
+            return;
+        }
         if let (Action::Delay(ticks), None) = (action, message) {
             action = Action::Cut(ticks);
         }
@@ -91,7 +98,7 @@ impl Driver<'_> {
             Action::RestartServer(..) | Action::PauseServer(..) => {
                 self.active().all(|it| it.client.is_some())
             }
-            Action::Crash | Action::Reset | Action::Delay(_) | Action::Cut(_) => true,
+            _ => true,
         };
         if !is_applicable {
             return;
@@ -110,7 +117,10 @@ impl Driver<'_> {
                 self.clients[client] = Client::Paused;
                 self.testbed.world.pause(self.testbed.node(client));
             }
-            Action::Delay(_) => {}
+            Action::Delay(_) | Action::Release => {}
+            Action::Slow(_) => {
+                _ = self.network.slow.insert(client, self.history.ticks(SLOW_LATENCY))
+            }
             Action::Cut(_) => _ = self.network.cut.insert(client),
             Action::RestartServer(server, _) => self.testbed.crash_server(server),
             Action::PauseServer(server, _) => self.testbed.set_server_paused(server, true),
@@ -165,6 +175,9 @@ impl Driver<'_> {
                 // Otherwise TCP's backoff would prolong the fault.
                 self.testbed.world.retransmit_now();
                 "can reach the servers again"
+            }
+            Action::Slow(_) if self.network.slow.remove(&client).is_some() => {
+                "has a fast network again"
             }
             Action::RestartServer(server, _) => {
                 self.testbed.restart_server(server)?;
@@ -234,8 +247,15 @@ fn describe(action: Action, message: Option<&str>, duration: Duration) -> String
         (Action::Reset, None) => "has its connections reset".to_owned(),
         (Action::Crash, _) => "crashes".to_owned(),
         (Action::Cancel, _) => "cancels its call".to_owned(),
+        (Action::Release, _) => "releases early".to_owned(),
         (Action::Pause(_) | Action::PauseServer(..), _) => format!("is paused for {duration}"),
         (Action::Delay(_) | Action::Cut(_), _) => format!("is partitioned for {duration}"),
+        (Action::Slow(_), _) => {
+            format!(
+                "has a latency of {}% of the lease for {duration}",
+                f64::from(SLOW_LATENCY) / 10.0
+            )
+        }
         (Action::RestartServer(..), _) => format!("crashes for {duration}"),
     };
     what + &message.map(|message| format!(", with a {message} in flight")).unwrap_or_default()
