@@ -2,6 +2,7 @@
 """Runs `locklab test` on the pinned libraries of cases.toml and prints a table of the results.
 
 A case that already has a result for the same limits is skipped, so an interrupted campaign resumes.
+The CPU time of a case excludes its installation, and is meaningful on a shared machine too.
 Exits with 1 if a result differs from the expected one. Needs Python 3.11.
 """
 
@@ -9,6 +10,7 @@ import argparse
 import json
 import os
 import re
+import resource
 import shutil
 import subprocess
 import sys
@@ -40,10 +42,35 @@ def install(case: Case, work: Path) -> dict[str, str]:
     return {**os.environ, "PYTHONPATH": str(target), "NODE_PATH": str(target / "node_modules")}
 
 
+def pin_maven(pins: list[str], adapter: Path) -> None:
+    """Replaces the libraries in pom.xml. The kit's dependencies and all exclusions stay."""
+    pom = adapter / "pom.xml"
+    shipped = re.findall(r"<dependency>.*?</dependency>", pom.read_text(), re.DOTALL)
+    dependencies = [it for it in shipped if re.search("gson|slf4j", it)]
+    exclusions = "".join(re.findall(r"<exclusion>.*?</exclusion>", "".join(shipped)))
+    for pin in pins:
+        group, artifact, version = pin.split(":")
+        dependencies.append(
+            f"<dependency><groupId>{group}</groupId><artifactId>{artifact}</artifactId>"
+            f"<version>{version}</version><exclusions>{exclusions}</exclusions></dependency>"
+        )
+    element = f"<dependencies>{''.join(dependencies)}</dependencies>"
+    pom.write_text(re.sub(r"(?s)<dependencies>.*</dependencies>", element, pom.read_text()))
+
+
+def pin_go(pins: list[str], adapter: Path) -> None:
+    """Replaces the requirements in go.mod."""
+    module = adapter / "go.mod"
+    text = re.sub(r"(?s)require \(.*?\)\n", "", module.read_text())
+    requirements = [f"require {pin.replace('@', ' ')}\n" for pin in pins]
+    module.write_text(text + "".join(requirements))
+    subprocess.run(["go", "mod", "tidy"], cwd=adapter, check=True, stdout=sys.stderr)
+
+
 def create_adapter(case: Case, directory: Path, locklab: str) -> str:
     """Returns the adapter argument: a shipped adapter, a modified copy of one, or a local script."""
     shipped, script = case.get("shipped"), case.get("script")
-    if shipped and not script and "edit" not in case:
+    if shipped and not case.keys() & {"script", "edit", "maven", "go"}:
         return str(shipped)
     adapter = directory / case["name"]
     shutil.rmtree(adapter, ignore_errors=True)
@@ -57,13 +84,36 @@ def create_adapter(case: Case, directory: Path, locklab: str) -> str:
         lines = [f"{key} = {json.dumps(value)}\n" for key, value in fields.items()]
         (adapter / "adapter.toml").write_text("".join(lines))
     if script:
+        for source in [*adapter.glob("*.java"), *adapter.glob("*.go")]:
+            source.unlink()
         shutil.copy(HERE / "adapters" / script, adapter)
     for file, pattern, replacement in case.get("edit", []):
         text, count = re.subn(pattern, replacement, (adapter / file).read_text())
         if count == 0:
             sys.exit(f"{case['name']}: `{pattern}` is not in {file}; update cases.toml")
         (adapter / file).write_text(text)
+    if "maven" in case:
+        pin_maven(case["maven"], adapter)
+    if "go" in case:
+        pin_go(case["go"], adapter)
     return str(adapter)
+
+
+def build(adapter: str, locklab: str, directory: Path) -> None:
+    """Builds an adapter into the user's cache, so that the test's CPU time excludes the build."""
+    source = Path(adapter)
+    if not source.is_absolute():
+        source = directory / "build"
+        shutil.rmtree(source, ignore_errors=True)
+        command = [locklab, "adapter", "new", str(source), "--from", adapter]
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+    if steps := tomllib.loads((source / "adapter.toml").read_text()).get("build"):
+        subprocess.run(steps, cwd=source, check=True, stdout=sys.stderr)
+
+
+def children_cpu_seconds() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
 
 
 def run_case(case: Case, arguments: argparse.Namespace, limits: list[str]) -> Case | None:
@@ -75,14 +125,18 @@ def run_case(case: Case, arguments: argparse.Namespace, limits: list[str]) -> Ca
         environment = install(case, arguments.work)
         partial = report.with_suffix(".partial")
         adapter = create_adapter(case, directory, arguments.locklab)
+        build(adapter, arguments.locklab, directory)
         command = [arguments.locklab, "test", adapter, "--server", case["server"], *limits]
         command += ["--json", str(partial), "--out", str(directory / "findings")]
         command += [f"--option={option}" for option in case.get("options", [])]
+        cpu_before = children_cpu_seconds()
         with report.with_suffix(".log").open("w") as log:
             code = subprocess.call(command, env=environment, stdout=log, stderr=log)
         if code not in (0, 1, 3):
             print(report.with_suffix(".log").read_text(), file=sys.stderr)
             return None
+        cpu = {"cpu_seconds": children_cpu_seconds() - cpu_before}
+        partial.write_text(json.dumps(json.loads(partial.read_text()) | cpu, indent=2))
         partial.rename(report)
     result: Case = json.loads(report.read_text())
     return result
@@ -101,6 +155,7 @@ def evaluate(case: Case, report: Case) -> tuple[bool, str]:
     if found:
         first = f"{found[0]['found_after_seconds']:.0f} s, run {found[0]['found_after_runs']}"
     columns = [report["library"], ", ".join(findings) or "none", first, str(runs)]
+    columns.append(f"{report['cpu_seconds']:.0f} s" if "cpu_seconds" in report else "-")
     return is_expected, " | ".join(columns)
 
 
@@ -123,13 +178,14 @@ def main() -> int:
     limits = [f"--{key}={value}" for key, value in values.items() if value]
     limits += ["--first"] * arguments.first
 
-    print("| Case | Library | Findings | Expected bug found after | Runs | Result |")
-    print("| --- | --- | --- | --- | --- | --- |", flush=True)
+    print("| Case | Library | Findings | Expected bug found after | Runs | CPU | Result |")
+    print("| --- | --- | --- | --- | --- | --- | --- |", flush=True)
     failures = 0
     for case in cases:
         if not arguments.select or {case["name"], case["group"]} & set(arguments.select):
             report = run_case(case, arguments, limits)
-            is_expected, row = evaluate(case, report) if report else (False, "- | error | - | -")
+            error = (False, "- | error | - | - | -")
+            is_expected, row = evaluate(case, report) if report else error
             failures += not is_expected
             print(
                 f"| {case['name']} | {row} | {'ok' if is_expected else 'UNEXPECTED'} |", flush=True

@@ -2,7 +2,6 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.io.IOException;
 import java.time.Duration;
-import java.util.EnumSet;
 import java.util.Optional;
 import locklab.adapter.About;
 import locklab.adapter.About.Feature;
@@ -15,7 +14,7 @@ import org.redisson.api.RedissonClient;
 import org.redisson.client.codec.StringCodec;
 import org.redisson.config.Config;
 
-/** Redisson's RLock with its watchdog, using only the API of early 3.x releases. */
+/** Redisson's RLock with its watchdog, from several threads, using only the API of early 3.x releases. */
 final class RedissonAdapter implements Adapter {
   private RedissonClient client;
 
@@ -32,7 +31,8 @@ final class RedissonAdapter implements Adapter {
     config.useSingleServer().setAddress(address).setConnectionMinimumIdleSize(1);
     client = Redisson.create(config);
     String version = About.versionOf("org.redisson", "redisson");
-    return new About("Redisson", version, EnumSet.of(Feature.LEASES, Feature.RENEWS, Feature.REENTRANT));
+    return About.of(
+        "Redisson", version, Feature.LEASES, Feature.RENEWS, Feature.REENTRANT, Feature.CONCURRENT);
   }
 
   @Override
