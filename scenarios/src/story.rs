@@ -39,9 +39,9 @@ use std::ops::RangeInclusive;
 /// One line of a story.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct StoryLine {
-    /// The moment at which it happened.
+    /// The time of the event.
     pub at: Time,
-    /// The node at which it happened; `None` for what concerns several nodes or none.
+    /// The node at which it occurred; `None` if it concerns several nodes or none.
     pub node: Option<NodeId>,
     /// The text.
     pub text: String,
@@ -52,41 +52,41 @@ pub struct StoryLine {
 /// The kind of a line, for colours.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum LineKind {
-    /// Something that happens every day.
+    /// A routine event.
     Event,
-    /// Something that went otherwise than the lock would have it.
+    /// An abnormal event, such as a lease that expires under its holder.
     Consequence,
     /// A fault begins or ends.
     Fault,
-    /// A guarantee breaks.
+    /// A guarantee is violated.
     Break,
-    /// Lines that are left out.
+    /// A summary of omitted lines.
     Fold,
 }
 
 /// The amount of detail.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub enum StoryDetail {
-    /// The lines that matter.
+    /// Only the significant lines.
     #[default]
     Brief,
-    /// These, and what clients did in sections of which nothing came.
+    /// Also the clients' actions in uneventful critical sections.
     Sections,
     /// Every event, message and timer.
     Everything,
 }
 
-/// All the time of a run.
+/// The whole duration of any run.
 pub const ALL_TIME: RangeInclusive<Time> = Time::ZERO..=Time(u64::MAX);
 
-/// The whole story of a run. Where it may be long, [`tell_each`] and [`excerpt`] take less memory.
+/// Returns the whole story of a run. For a long run, [`tell_each`] and [`excerpt`] use less memory.
 pub fn tell(run: &dyn RecordedRun, detail: StoryDetail) -> Vec<StoryLine> {
     let mut lines = Vec::new();
     tell_each(run, detail, ALL_TIME, &mut |line| lines.push(line));
     lines
 }
 
-/// Tells the story of a run line by line, as far as it happens within this time.
+/// Streams the story lines that fall within this period.
 pub fn tell_each(
     run: &dyn RecordedRun,
     detail: StoryDetail,

@@ -59,7 +59,7 @@ impl StoryWriter<'_> {
             self.consequence(&[Consequence::LeaseEnds], &[client], (at, node), text);
             self.state.lock(lock).lost_by = Some(owner);
         } else if node == NodeId::Client(client) && self.state.life(client) == owner {
-            // It was told already that the client has lost it: there is no server that would say it again.
+            // The story already shows the client's loss, and a peer-to-peer lock has no server.
             self.trifle(at, node, || format!("gives up {lock}"));
             self.state.lock(lock).lost_by = Some(owner);
         } else if self.state.life(client) != owner || self.state.down.contains_key(&client.into()) {
@@ -67,8 +67,9 @@ impl StoryWriter<'_> {
             self.consequence(&[Consequence::LeaseEnds], &[client], (at, node), text);
             self.state.lock(lock).lost_by = Some(owner);
         } else {
-            // A release or a refusal that never arrived: nobody could have the lock until now.
-            let text = format!("expires {owner}'s lease on {lock}, which {client} was not using");
+            // A lost release or an abandoned grant kept the lock unavailable until now.
+            let text =
+                format!("expires {owner}'s lease on {lock}, which {client} no longer relied on");
             self.consequence(&[Consequence::LeaseIdles], &[client], (at, node), text);
             self.state.lock(lock).lost_by = Some(owner);
         }

@@ -1,11 +1,11 @@
-//! The model of a server held against the server.
+//! Compares a simulated server with the real one.
 //!
-//! The simulator's verdicts on Redis locks are worth as much as its Redis. So drawn runs are played, and
-//! everything that each simulated server went through is written down: its commands in their order, what its
-//! clock showed, its restarts with what was left on its disk. The same is then done to a real Redis whose wall
-//! clock stands still and is moved by the host. Every answer must be the same.
+//! Verdicts on Redis locks are only as good as the simulated Redis. This module executes random
+//! runs and records each simulated server's commands, clock readings, and restarts with their disk
+//! contents. It replays them on a real Redis whose wall clock the host controls, and requires
+//! identical responses.
 //!
-//! Servers whose locks belong to sessions are held against their models without time: see [`RealSessionServer`].
+//! Servers with session-scoped locks are compared without time: see [`RealSessionServer`].
 
 mod product;
 mod recording;

@@ -1,8 +1,9 @@
-//! A real Redis is given what a simulated one was given.
+//! Replays a simulated server's inputs on a real Redis.
 //!
-//! Its wall clock stands still, and is moved to what the clock of the simulated server showed. A millisecond of
-//! Redis stands for a microsecond of the simulation, for leases of the simulation may end within the same
-//! millisecond; in a run of months it stands for itself, or the time of day would be beyond what clocks can show.
+//! The host freezes Redis's wall clock and sets it to the simulated server's reading. One Redis
+//! millisecond represents one simulated microsecond, because simulated leases may expire within the
+//! same millisecond. A run of months is not scaled, because its times would exceed the clock's
+//! range.
 
 use super::recording::ServerStep;
 use super::resp::{Answer, Connection};
