@@ -63,6 +63,8 @@ pub(super) struct MadsimEnvironment {
     time: TimeHandle,
     /// The runtime's elapsed time at time zero of the run.
     origin: Duration,
+    /// The time of the run, which advances only during a wait.
+    now: Time,
     nodes: Vec<Node>,
     mailboxes: Vec<Mailbox>,
     pub(super) network: SimulatedNetwork,
@@ -114,6 +116,7 @@ impl MadsimEnvironment {
             seed,
             time,
             origin: Duration::ZERO,
+            now: Time::ZERO,
             nodes,
             mailboxes: (0..plan.clients).map(|_| Mailbox::new(wakeup.clone())).collect(),
             network: SimulatedNetwork::new(links, plan.network.clone(), madsim_ids, servers.len()),
@@ -179,6 +182,7 @@ impl MadsimEnvironment {
         {
             self.failure.get_or_init(|| self.describe(&panic));
         }
+        self.now = Time(nanos(self.time.elapsed() - self.origin));
         self.waits += 1;
         if self.waits + self.network.messages() > self.max_events {
             let reason = format!("the run reached its limit of {} events", self.max_events);
@@ -239,11 +243,11 @@ impl MadsimEnvironment {
 
 impl Environment for MadsimEnvironment {
     fn now(&self) -> Time {
-        Time(nanos(self.time.elapsed() - self.origin))
+        self.now
     }
 
     fn start_run(&mut self) {
-        self.origin = self.time.elapsed();
+        (self.origin, self.now) = (self.time.elapsed(), Time::ZERO);
         self.network.configure();
     }
 

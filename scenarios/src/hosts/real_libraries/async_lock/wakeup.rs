@@ -2,10 +2,11 @@
 
 use madsim::runtime::Runtime;
 use madsim::time::{TimeHandle, sleep};
+use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{Poll, Waker};
+use std::task::{Context, Poll, Wake, Waker};
 use std::time::{Duration, Instant};
 
 /// How often the watchdog looks for tasks that never wait, in simulated time.
@@ -16,7 +17,10 @@ pub(super) struct BusyLoop;
 
 /// Shared by the host and the tasks that report to it.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Wakeup(Arc<Mutex<State>>);
+pub(super) struct Wakeup(Arc<Shared>);
+
+#[derive(Debug, Default)]
+struct Shared(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
@@ -24,11 +28,25 @@ struct State {
     host: Option<Waker>,
     /// When the host's wait ended, if it has.
     due_since: Option<Duration>,
+    /// The deadlines that have a timer. madsim cannot cancel one, so later waits reuse it.
+    timers: BTreeSet<Instant>,
+}
+
+impl Shared {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Wake for Shared {
+    fn wake(self: Arc<Self>) {
+        self.state().host.take().into_iter().for_each(Waker::wake);
+    }
 }
 
 impl Wakeup {
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.state()
     }
 
     /// Ends the current or next wait.
@@ -40,20 +58,33 @@ impl Wakeup {
 
     /// Runs the nodes until `deadline` or a [`raise`](Self::raise), and then until no task is ready.
     pub(super) fn wait(&self, runtime: &Runtime, time: &TimeHandle, deadline: Instant) {
-        // madsim rounds a new timer up to a millisecond, but not one that is reset.
-        let mut timer = time.sleep_until(deadline);
-        Pin::new(&mut timer).reset(deadline);
-        let (this, time) = (self.clone(), time.clone());
-        runtime.block_on(poll_fn(move |context| {
-            let mut state = this.state();
-            if state.is_raised || Pin::new(&mut timer).poll(context).is_ready() {
+        self.arm(time, deadline);
+        runtime.block_on(poll_fn(|context| {
+            let mut state = self.state();
+            if state.is_raised || time.now_instant() >= deadline {
                 state.due_since = Some(time.elapsed());
                 return Poll::Ready(());
             }
             state.host = Some(context.waker().clone());
             Poll::Pending
         }));
-        *self.state() = State::default();
+        let mut state = self.state();
+        (state.is_raised, state.host, state.due_since) = (false, None, None);
+    }
+
+    /// Wakes the host at `deadline`.
+    fn arm(&self, time: &TimeHandle, deadline: Instant) {
+        let (mut state, now) = (self.state(), time.now_instant());
+        while state.timers.first().is_some_and(|timer| *timer <= now) {
+            state.timers.pop_first();
+        }
+        if state.timers.insert(deadline) {
+            // madsim rounds a new timer up to a millisecond, but not one that is reset.
+            let mut timer = time.sleep_until(deadline);
+            Pin::new(&mut timer).reset(deadline);
+            let waker = Waker::from(Arc::clone(&self.0));
+            let _elapsed = Pin::new(&mut timer).poll(&mut Context::from_waker(&waker));
+        }
     }
 
     /// Unwinds with [`BusyLoop`] if tasks stay ready long after a wait has ended. madsim returns
