@@ -17,13 +17,14 @@ class RedisPy(Adapter):
         tuned = {"socket_timeout": settings.lease, "socket_connect_timeout": 1, "retry": Retry(NoBackoff(), 0)}
         defaults = settings.options.get("defaults")
         self.redis = redis.Redis(host, port, **({} if defaults else tuned))
+        self.retries = bool(defaults)
         self.polling = {} if defaults else {"sleep": settings.lease / 100}
         self.lease, self.locks, self.plain = settings.lease, {}, settings.options.get("plain")
 
     def acquire(self, lock, wait):
         mine = self.redis.lock(lock, timeout=self.lease, blocking_timeout=wait, **self.polling)
         if not mine.acquire():
-            raise Refused(definite=True)
+            raise Refused(definite=not self.retries)
         self.locks[lock] = mine
 
     def check(self, lock):
@@ -34,7 +35,7 @@ class RedisPy(Adapter):
             self.locks.pop(lock).release()
             return True
         except LockNotOwnedError:
-            return False
+            return None if self.retries else False
 
 
 run(RedisPy())

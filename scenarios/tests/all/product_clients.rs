@@ -180,3 +180,15 @@ fn a_fence_does_not_help_linux_dlm() {
     assert!(violates(text, "linux-dlm", NoLostUpdate));
     assert!(!violates(text, "dlm", NoLostUpdate));
 }
+
+#[test]
+fn mysql_serves_its_waiters_in_order() {
+    let text = |settings| {
+        format!(
+            "name = 'test'\nclients = 10\nheal_at = '1s'\nsettle = '100s'\n\
+             [lock]\n{settings}\n[workload]\nhold = '1s'"
+        )
+    };
+    assert!(!violates(&text(""), "mysql", Progress));
+    assert!(violates(&text("random_order = true"), "mysql", Progress));
+}

@@ -122,6 +122,9 @@ pub struct DatabaseLock {
     /// are spread across them.
     #[schemars(range(min = 1, max = 5))]
     pub nodes: u16,
+    /// Whether a released lock goes to a random waiter. MySQL's manual leaves the order undefined,
+    /// but MariaDB serves waiters in order of arrival.
+    pub random_order: bool,
 }
 
 /// A pooler that assigns a database session to a client for one transaction.
@@ -240,7 +243,8 @@ impl Default for DatabaseLock {
 }
 
 impl DatabaseLock {
-    /// Returns the lock that this statement takes, with the usual settings.
+    /// Returns the lock that this statement takes, with the default settings. For MySQL, it sets
+    /// [`random_order`](Self::random_order), so that the model checker covers every order.
     pub fn with(kind: DatabaseLockKind) -> Self {
         Self {
             kind,
@@ -257,6 +261,7 @@ impl DatabaseLock {
             engine: RowLockEngine::Postgres,
             standby: Standby::None,
             nodes: 1,
+            random_order: kind == DatabaseLockKind::MySql,
         }
     }
 
@@ -322,7 +327,10 @@ impl Family for Locks {
     type Protocol = DatabaseLock;
 
     fn locks() -> Vec<ListedLock<DatabaseLock>> {
-        let lock = |kind, about| ListedLock { about, usual: DatabaseLock::with(kind) };
+        let lock = |kind, about| ListedLock {
+            about,
+            usual: DatabaseLock { random_order: false, ..DatabaseLock::with(kind) },
+        };
         vec![
             lock(DatabaseLockKind::Postgres, "PostgreSQL's session-level advisory locks"),
             lock(
@@ -345,14 +353,16 @@ impl Family for Locks {
 
     fn unused(protocol: &DatabaseLock) -> Vec<&'static str> {
         match protocol.kind {
-            DatabaseLockKind::Postgres => vec!["engine", "nodes"],
+            DatabaseLockKind::Postgres => vec!["engine", "nodes", "random_order"],
             DatabaseLockKind::SelectForUpdate => {
-                vec!["until_commit", "shared", "nodes"]
+                vec!["until_commit", "shared", "nodes", "random_order"]
             }
             DatabaseLockKind::MySql => {
                 vec!["transaction_pooler", "until_commit", "shared", "engine"]
             }
-            DatabaseLockKind::SqlServer => vec!["transaction_pooler", "engine", "nodes"],
+            DatabaseLockKind::SqlServer => {
+                vec!["transaction_pooler", "engine", "nodes", "random_order"]
+            }
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::client::MOST_PATIENT_REPEAT;
 use super::pair::SILENCE;
-use super::{DatabaseLock, DatabaseLockKind, Standby, StatementResult};
+use super::{DatabaseLock, Standby, StatementResult};
 use locklab_core::contract::Pace;
 use locklab_core::prelude::*;
 
@@ -66,7 +66,7 @@ impl DatabaseLock {
             messages: 3,
             repeat: MOST_PATIENT_REPEAT,
             patience: self.acquire_timeout,
-            line: self.kind != DatabaseLockKind::MySql,
+            line: !self.random_order,
             poll: None,
         };
         let mut assumes = vec![

@@ -4,8 +4,8 @@ use super::disk::{DatabaseDisk, TableChange};
 use super::lock_manager::{Backend, LockManager, LockRequest, SessionWaiter};
 use super::state::{DatabaseServer, ServedConnection, SessionTimer};
 use super::{
-    ConnectionId, ConnectionRequest, DatabaseLockKind, DatabaseMessage, DeadlockCheck, Statement,
-    StatementResult, TransactionPooler,
+    ConnectionId, ConnectionRequest, DatabaseMessage, DeadlockCheck, Statement, StatementResult,
+    TransactionPooler,
 };
 use locklab_core::prelude::*;
 
@@ -224,11 +224,11 @@ impl DatabaseServer {
         self.restart_idle_timer(number, fx);
     }
 
-    /// Gives a lock that is free to the next statement that waits for it. MySQL says of no order that it keeps it.
+    /// Gives a lock that is free to the next statement that waits for it.
     fn serve(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         match self.locks.candidates(lock) {
             0 => {}
-            several if several > 1 && self.settings.kind == DatabaseLockKind::MySql => {
+            several if several > 1 && self.settings.random_order => {
                 self.drawn_for.push_back(lock);
                 fx.draw(u32::try_from(several).unwrap_or(u32::MAX));
             }

@@ -140,6 +140,14 @@ impl ShedLock {
                 Assumption::ClockRateWithinPercent(0),
             ]);
         }
+        if self.database_time && self.retransmit_every.is_some() {
+            // A statement that is retransmitted can arrive at any later time.
+            assumes.extend([
+                Assumption::NoPartition,
+                Assumption::NoLoss,
+                Assumption::ServersStayUp,
+            ]);
+        }
         Promise { guarantee: Guarantee::NoDoubleRun, assumes }
     }
 }
