@@ -352,7 +352,11 @@ impl Node for ShardedServer {
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
         match input {
-            Input::Started(_) => {
+            Input::Started(incarnation) => {
+                // The previous process may have crashed between a write and its sync.
+                if incarnation > Incarnation(1) {
+                    fx.sync();
+                }
                 self.hand_over(fx);
                 if let Some(every) = self.settings.moves_every {
                     fx.arm(ShardedTimer::Move, Clock::Monotonic, every);

@@ -132,6 +132,8 @@ impl Node for TicketServer {
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
         match input {
+            // The previous process may have crashed between a write and its sync.
+            Input::Started(incarnation) if incarnation > Incarnation(1) => fx.sync(),
             Input::Message { body: TicketMessage::Take(request), .. } => self.take(request, fx),
             Input::Message { body: TicketMessage::Return(request), .. } => {
                 self.free(request, Some(request.owner), fx);
