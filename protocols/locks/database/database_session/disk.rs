@@ -17,6 +17,18 @@ impl TokenTable {
     pub(super) fn apply(&mut self, (lock, token): (LockId, Token)) {
         self.0.insert(lock, token);
     }
+
+    /// Returns the higher of a token and the counter of its lock.
+    pub(super) fn at_least(&self, lock: LockId, token: Token) -> Token {
+        self.0.get(&lock).map_or(token, |counter| token.max(*counter))
+    }
+
+    /// Raises each counter to its value in another table.
+    pub(super) fn raise_to(&mut self, other: &Self) {
+        for (lock, token) in &other.0 {
+            self.apply((*lock, self.at_least(*lock, *token)));
+        }
+    }
 }
 
 /// The part that a server plays.

@@ -1,9 +1,13 @@
 //! Model configurations of the database locks.
 
-use super::{DatabaseLock, DatabaseLockKind, Standby};
+use super::{DatabaseLock, DatabaseLockKind, SessionTimer, Standby};
 use locklab_core::contract::{Fencing, Guarantee, Protocol};
-use locklab_core::model::{Bounds, CrashingNodes, FENCING, ModelConfig, ModelSize};
+use locklab_core::model::{
+    Bounds, CrashingNodes, FENCING, ModelConfig, ModelSize, StateConstraint,
+};
 use locklab_core::spec::Goal;
+use locklab_core::system::SystemTimer;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Returns the configurations: clients that contend, and a client or the database that dies.
@@ -80,7 +84,26 @@ fn with_other_settings(clients: usize) -> Vec<ModelConfig<DatabaseLock>> {
         late(timeouts).named("client and idle timeouts"),
         standby(Standby::Synchronous, 2).named("a synchronous standby"),
         asynchronous.named("an asynchronous standby").violating(&FENCING),
+        failover(DatabaseLock { standby: Standby::Synchronous, counter: true, ..default }),
     ]
+}
+
+/// Returns the configuration in which a restart, two late messages and a failover can coincide.
+/// Only one client makes that affordable.
+fn failover(lock: DatabaseLock) -> ModelConfig<DatabaseLock> {
+    let config = ModelConfig::up_to_faults(lock, 1, 4).with_acquires(3, 3);
+    let mut config = config.with_one_crash(CrashingNodes::Servers).named("a synchronous standby");
+    config.bounds = Bounds { delays: Some(2), crashes_when_idle: true, ..config.bounds };
+    (config.watch, config.goals) = (vec![Guarantee::TokenOrder], vec![Goal::Granted]);
+    config.constraint = Some(StateConstraint {
+        about: "1 failover, and no other timeouts or heartbeats".to_owned(),
+        within: Arc::new(|_, server| server.pair.timeline.number <= 2),
+        fires: Arc::new(|timer| {
+            use SystemTimer::{Application, Server};
+            matches!(timer, Application(_) | Server(SessionTimer::Silence(_)))
+        }),
+    });
+    config
 }
 
 fn contention(lock: DatabaseLock, clients: usize) -> ModelConfig<DatabaseLock> {

@@ -160,6 +160,7 @@ impl DatabaseServer {
             _ if theirs != timeline => return self.tell_other(PairMessage::Behind, fx),
             Some((lock, token)) if position == mine + 1 => {
                 self.pair.position = position;
+                let token = self.tokens.at_least(lock, token);
                 self.tokens.apply((lock, token));
                 fx.write(TableChange::Token(lock, token));
                 fx.sync();
@@ -170,9 +171,14 @@ impl DatabaseServer {
         self.tell_other(PairMessage::Received(self.pair.position), fx);
     }
 
-    fn replace(&mut self, theirs: Timeline, position: u64, tokens: TokenTable, fx: &mut Fx) {
+    /// Installs a copy of the primary's counters. A standby's counters never decrease, because the
+    /// copy, or a change that follows it, may date from before a restart of either server.
+    fn replace(&mut self, theirs: Timeline, position: u64, mut tokens: TokenTable, fx: &mut Fx) {
         if theirs == self.pair.timeline && position <= self.pair.position {
             return;
+        }
+        if self.pair.role == DatabaseRole::Standby {
+            tokens.raise_to(&self.tokens);
         }
         self.tokens = tokens.clone();
         (self.pair.timeline, self.pair.position) = (theirs, position);
