@@ -2,7 +2,7 @@
 //!
 //! `cargo bench -p locklab-models --bench reductions -- [NAME]...` runs the named models (`theorem`,
 //! `ttl`, `two-phase`, `raft`), or all. It fails unless each lock's model is exhausted with all
-//! reductions within five minutes and 4 GB. A search with fewer reductions stops at the same limits,
+//! reductions within five CPU minutes and 4 GB. A search with fewer reductions stops at the same limits,
 //! or after `SECONDS_PER_SEARCH` if that variable is set. Each search has its own process.
 
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures time")]
@@ -43,7 +43,32 @@ fn peak_megabytes() -> Option<u64> {
     Some(line.split_whitespace().next()?.parse::<u64>().ok()? / 1000)
 }
 
-fn print_row(name: &str, (unique, generated): (usize, usize), start: Instant, result: &str) {
+/// Measures the process's CPU time on Linux, and wall-clock time elsewhere.
+#[derive(Clone, Copy)]
+struct Stopwatch {
+    wall: Instant,
+    cpu: Option<Duration>,
+}
+
+impl Stopwatch {
+    fn start() -> Self {
+        Self { wall: Instant::now(), cpu: cpu_time() }
+    }
+
+    fn elapsed(self) -> Duration {
+        cpu_time().zip(self.cpu).map_or_else(|| self.wall.elapsed(), |(now, start)| now - start)
+    }
+}
+
+fn cpu_time() -> Option<Duration> {
+    // `utime` and `stime` are the 12th and 13th fields after the name, in ticks of 10 ms (proc(5)).
+    let stat = std::fs::read_to_string("/proc/self/stat").ok()?;
+    let fields = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2);
+    let ticks: Option<u64> = fields.map(|field| field.parse::<u64>().ok()).sum();
+    Some(Duration::from_millis(ticks? * 10))
+}
+
+fn print_row(name: &str, (unique, generated): (usize, usize), start: Stopwatch, result: &str) {
     let (seconds, memory) = (start.elapsed().as_secs_f64(), peak_megabytes().unwrap_or_default());
     println!(
         "  {name:30}{unique:>10} states{generated:>11} steps{seconds:>7.1} s{memory:>6} MB  {result}"
@@ -55,7 +80,8 @@ fn search(model: &ModelConfig<Erased>, (name, reductions): (&str, Reductions)) -
     let seconds = std::env::var("SECONDS_PER_SEARCH").ok().and_then(|text| text.parse().ok());
     let time =
         seconds.filter(|_| reductions != Reductions::ALL).map_or(TIME_LIMIT, Duration::from_secs);
-    let (start, limits) = (Instant::now(), Limits { threads: 1, breadth: usize::MAX, states: 0 });
+    let (start, limits) =
+        (Stopwatch::start(), Limits { threads: 1, breadth: usize::MAX, states: 0 });
     let report = model.check_with(reductions, limits, &mut |_| {
         start.elapsed() < time && peak_megabytes().is_none_or(|peak| peak < MEMORY_LIMIT_MB)
     });
@@ -91,7 +117,7 @@ fn compare(model: &ModelConfig<Erased>) -> bool {
 fn theorem() -> bool {
     println!("theorem");
     [(4, 0), (3, 1), (4, 1)].into_iter().all(|(clients, stragglers)| {
-        let (start, report) = (Instant::now(), FencingModel::new(clients, stragglers).check());
+        let (start, report) = (Stopwatch::start(), FencingModel::new(clients, stragglers).check());
         let holds = report.counterexample.is_none();
         let name = format!("{clients} clients, {stragglers} stragglers");
         let result = if holds { "exhausted" } else { "FAILED" };

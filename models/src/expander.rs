@@ -232,7 +232,7 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         let choice = match &self.symmetry {
             None => {
                 let key = if may_crash { key } else { key | WITHOUT_CRASH };
-                self.steps.get_or_compute(key, || self.choice(slot, local, cause, may_crash))
+                self.steps.get_or_compute(key, || self.pruned_choice(slot, local, cause, may_crash))
             }
             Some(symmetry) => self
                 .steps
@@ -252,6 +252,20 @@ impl<P: Protocol, T: Timing<P>> Expander<P, T> {
         let all = self.stepper().transitions(node, self.locals.get(local), &input, may_crash);
         let all = all.into_iter().map(|one| self.transitions.intern(self.interned(slot, one)));
         self.choices.intern(all.collect())
+    }
+
+    /// Like [`choice`](Self::choice), but does not store the result of a step that the constraint
+    /// forbids. Such a step is only ever counted, and node states take most of a search's memory.
+    fn pruned_choice(&self, slot: usize, local: u32, cause: StepCause, may_crash: bool) -> u32 {
+        let (node, input, before) = (self.nodes[slot], self.input(cause), self.locals.get(local));
+        let intern = |mut step: LocalTransition<P, T::Clock>| {
+            if step.beyond {
+                (step.after, step.before_crash) = (before.clone(), None);
+            }
+            self.transitions.intern(self.interned(slot, step))
+        };
+        let all = self.stepper().transitions(node, before, &input, may_crash);
+        self.choices.intern(all.into_iter().map(intern).collect())
     }
 
     /// Returns true if a message has no effect on its receiver in this state.

@@ -157,7 +157,7 @@ impl Explorer {
     fn node_in_words(&self, state: &SystemState, slot: usize) -> String {
         let local = self.model.expander().locals.get(state.nodes[slot]);
         let mut text = folded(&format!("{:#?}", local.part));
-        for timer in &local.timers {
+        for timer in local.timers.iter() {
             text += &format!("\ntimer {}", words(timer));
         }
         text

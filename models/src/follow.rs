@@ -46,7 +46,8 @@ pub struct TraceValidator {
 impl TraceValidator {
     /// Starts in the state in which all nodes have just started.
     pub fn new(configuration: ModelConfig<Erased>) -> Self {
-        let model = LockModel::new(configuration);
+        // A constraint limits a search, not the runs that are valid.
+        let model = LockModel::new(ModelConfig { constraint: None, ..configuration });
         Self { states: vec![model.plain_begin()], model }
     }
 

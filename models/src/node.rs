@@ -2,6 +2,7 @@
 
 mod cost;
 mod execution;
+mod timers;
 
 pub(crate) use execution::Execution;
 
@@ -12,7 +13,7 @@ use locklab_core::contract::{Effect, Event, HostEvent, Input, LeaseEvent, Protoc
 use locklab_core::id::NodeId;
 use locklab_core::model::ModelConfig;
 use locklab_core::system::{NodeMachine, PacketOf, System, SystemEffect, TimerOf};
-use std::collections::BTreeSet;
+use timers::TimerSet;
 
 /// The state of a node with what a host keeps for it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -20,7 +21,7 @@ pub(crate) struct LocalState<P: Protocol, C> {
     /// The process and the disk.
     pub(crate) part: NodeMachine<P>,
     /// The timers that run and are not measured. Each may fire at any moment, or never.
-    pub(crate) timers: BTreeSet<TimerOf<P>>,
+    pub(crate) timers: TimerSet<TimerOf<P>>,
     /// The timers that are measured, and whatever else time is to the node.
     pub(crate) clock: C,
     /// The number of times that its application has asked for a lock.
@@ -129,7 +130,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
     /// A node that was never started.
     pub(crate) fn unborn(&self, node: NodeId) -> LocalState<P, T::Clock> {
         let part = System::new(&self.config.setting).part(node);
-        LocalState { part, timers: BTreeSet::new(), clock: T::Clock::default(), acquires: 0 }
+        LocalState { part, timers: TimerSet::new(), clock: T::Clock::default(), acquires: 0 }
     }
 
     /// A system in which this node is as it is, to do something with it.
@@ -279,7 +280,7 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
         }
         LocalState {
             part: system.part(node),
-            timers: BTreeSet::new(),
+            timers: TimerSet::new(),
             clock: T::Clock::default(),
             acquires: local.acquires,
         }

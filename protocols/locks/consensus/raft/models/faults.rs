@@ -82,6 +82,7 @@ pub(super) fn reference(size: ModelSize) -> Vec<ModelConfig<Raft>> {
         configs.push(with_leader_change(short(4, default).with_timers_only()));
     }
     configs.extend(sessions(default, size));
+    configs.extend((size == ModelSize::default()).then(|| every_fault().with_acquires(2, 3)));
     configs
 }
 
@@ -139,14 +140,16 @@ fn sessions(settings: RaftSettings, size: ModelSize) -> Vec<ModelConfig<Raft>> {
     configs
 }
 
-/// Returns the model in which one run can have three acquires by two clients, a retry, a timeout, a
-/// session expiry, a power failure of the leader, and the election of another leader. A fourth
-/// acquire needs more than 4 GB.
+/// Returns the model in which one run can have two acquires by each of two clients, a retry, a
+/// timeout, a session expiry, a power failure of the leader, and the election of another leader.
+/// It needs almost 4 GB, so the default checks allow only three acquires in total.
+///
+/// `agreement` is left to the other configurations, because its monitor would take most of the memory.
 pub fn every_fault() -> ModelConfig<Raft> {
     let config = up_to(u8::MAX, RaftSettings::default(), ModelSize::default());
-    let mut config = with_leader_change(config).ignoring(&[Guarantee::Progress]);
+    let mut config =
+        with_leader_change(config).ignoring(&[Guarantee::Agreement, Guarantee::Progress]);
     config.bounds = Bounds {
-        total_acquires: 3,
         // A timeout sends a cancellation, which counts as a retry.
         retries: 2,
         failures: 1,
