@@ -60,6 +60,9 @@
 //! message. This is sound: every behaviour after such a step is also possible with the message left
 //! in flight or the timer left armed, and the monitors see the same node states and events in both
 //! cases.
+//!
+//! That argument does not cover liveness: a timer that fired without effect is gone, and cannot end a
+//! wait later. A search that checks `progress` therefore takes these steps too.
 
 mod action;
 pub mod catalogue;
@@ -74,6 +77,7 @@ mod interner;
 mod model_check;
 mod node;
 mod observer;
+mod one_client;
 mod recovery;
 mod reduction;
 mod route;

@@ -7,6 +7,7 @@
 use crate::catalogue;
 use crate::check::{CheckReport, Limits, check_with};
 use crate::explore::Explorer;
+use crate::one_client;
 use crate::reduction::Reductions;
 use crate::search::SearchProgress;
 use crate::walk::{WalkLimits, WalkReport, beyond, walk};
@@ -218,12 +219,20 @@ fn boxed(config: ModelConfig<Erased>) -> Box<dyn ModelCheck> {
 }
 
 /// Returns the default checks: the configurations of these locks and of the storage alone. If a
-/// number of servers is given, single-server protocols are skipped.
+/// number of servers is given, single-server protocols are skipped. Unless a number of clients is
+/// given, deeper configurations with one client are derived from those that limit the faults.
 pub fn model_checks(locks: &[Description], size: ModelSize) -> Vec<Box<dyn ModelCheck>> {
     let is_there = |config: &ModelConfig<Erased>| {
         locks.iter().any(|lock| lock.name == config.setting.protocol.name())
     };
-    let of_locks = of_families(locks, |lock| (lock.models)(size)).into_iter().filter(is_there);
+    let of_family = |lock: &Description| {
+        let mut configs = (lock.models)(size);
+        if size.clients.is_none() {
+            configs.extend(one_client::derive(&configs));
+        }
+        configs
+    };
+    let of_locks = of_families(locks, of_family).into_iter().filter(is_there);
     let of_storage = catalogue::storage_configs(size);
     of_locks.chain(of_storage.iter().map(ModelConfig::erased)).map(boxed).collect()
 }

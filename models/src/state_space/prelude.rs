@@ -22,9 +22,9 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
             state.nodes[slot] = self.expander().locals.intern(unborn);
         }
         for slot in 0..self.nodes().len() {
-            let action = self.whole(&state, slot, StepCause::Start);
-            state =
-                self.plain_successor(&state, action).expect("room for the first messages").state;
+            // Unlike a restart, the first start overtakes no message.
+            let start = self.expander().bare(slot, state.nodes[slot], StepCause::Start)[0];
+            state = self.stepped(state, start, true).expect("room for the first messages").state;
         }
         state
     }

@@ -8,7 +8,7 @@ use crate::node::StepEnd;
 use crate::observer::GoalSet;
 use crate::state::{InFlightMessage, MessageSlot, NEVER, SystemState, sooner};
 use crate::timing::Timing;
-use locklab_core::contract::Protocol;
+use locklab_core::contract::{Guarantee, Protocol};
 use locklab_core::id::NodeId;
 use locklab_core::model::Bounds;
 use std::sync::atomic::Ordering;
@@ -100,6 +100,12 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         cut.is_none()
     }
 
+    /// Returns true if a step has no effect and need not be taken. It still consumes its timer or
+    /// message, which matters for liveness.
+    fn omits(&self, step: &Transition) -> bool {
+        step.idle && !self.configuration().watch.contains(&Guarantee::Progress)
+    }
+
     /// Lists the actions that a search follows from a state: none after a violation.
     pub(crate) fn actions_of(&self, state: &SystemState<T::Slot>, out: &mut Vec<SystemAction>) {
         if self.broken(state).is_empty() {
@@ -156,7 +162,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         let (cause, room) = (StepCause::Message(flight), self.room(state));
         for transition in self.transitions(state, slot, cause).iter().copied() {
             let step = self.expander.get(transition);
-            if step.idle && may_wait || !self.allows(state, step, room + 1) {
+            if may_wait && self.omits(step) || !self.allows(state, step, room + 1) {
                 continue;
             }
             let node = slot as u8;
@@ -190,7 +196,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
     ) {
         for transition in self.transitions(state, slot, cause).iter().copied() {
             let step = self.expander.get(transition);
-            if !step.idle && self.allows(state, step, self.room(state)) {
+            if !self.omits(step) && self.allows(state, step, self.room(state)) {
                 out.push(SystemAction::Step { node: slot as u8, cause, transition, keep: false });
             }
         }
@@ -355,7 +361,7 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         }
     }
 
-    fn stepped(
+    pub(super) fn stepped(
         &self,
         mut next: SystemState<T::Slot>,
         number: u32,

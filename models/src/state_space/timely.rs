@@ -6,8 +6,8 @@
 //! not a reduction: it excludes paths, and is reported with the verdict.
 //!
 //! The messages of a state are the late ones, sorted, followed by a queue of the others. Delivering
-//! a queued message makes those ahead of it late. Firing a timer or delivering a late message makes
-//! the whole queue late.
+//! a queued message makes those ahead of it late. Firing a timer, delivering a late message or
+//! restarting a node makes the whole queue late, so a message can outlive the crash of its receiver.
 //!
 //! [`Bounds::delays`]: locklab_core::model::Bounds::delays
 
@@ -48,10 +48,10 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         }
         for slot in 0..self.active_nodes() {
             self.timers_of(&quiet, slot, out);
-            if queue.is_empty() {
-                self.crashes_of(state, slot, out);
-                self.restart_of(state, slot, out);
+            if queue.is_empty() || !self.crashes_interrupt() {
+                self.crashes_of(&quiet, slot, out);
             }
+            self.restart_of(&quiet, slot, out);
         }
     }
 
@@ -77,8 +77,11 @@ impl<P: Protocol, T: Timing<P>> StateSpace<P, T> {
         let queue = &state.in_flight()[state.late.into()..];
         let flight = match cause {
             StepCause::Message(flight) => T::Slot::pack(flight),
-            StepCause::Timer(_) => return Some(self.delayed(state, queue.len())),
-            _ => return Some(*state),
+            StepCause::Crash { .. } if self.crashes_interrupt() => return Some(*state),
+            StepCause::Timer(_) | StepCause::Start | StepCause::Crash { .. } => {
+                return Some(self.delayed(state, queue.len()));
+            }
+            StepCause::Pause | StepCause::Resume => return Some(*state),
         };
         let ahead = queue.iter().position(|slot| *slot == flight);
         let mut next = self.delayed(state, ahead.unwrap_or(queue.len()));

@@ -5,6 +5,8 @@ use locklab_models::{CheckOutcome, Limits, ModelCheck};
 use locklab_protocols::contract::{Guarantee, Portable};
 use locklab_protocols::locks::read_write::ReadWrite;
 use locklab_protocols::locks::ricart_agrawala::RicartAgrawala;
+use locklab_protocols::locks::sharded::ShardedLock;
+use locklab_protocols::locks::ticket::TicketLock;
 use locklab_protocols::locks::ttl::{Policy, Ttl};
 use locklab_protocols::model::{CrashingNodes, ModelConfig};
 
@@ -43,6 +45,16 @@ fn recovery_may_exceed_the_bounds() {
 }
 
 #[test]
+fn a_timer_that_fires_without_effect_cannot_end_a_wait_later() {
+    let config = |mutant| {
+        let config = ModelConfig::up_to_faults(mutant, 2, 2);
+        config.with_one_crash(CrashingNodes::Clients)
+    };
+    assert_eq!(violation(config(Mutant::None), Guarantee::Progress), None);
+    assert!(violation(config(Mutant::ExpiresOnlyIfContended), Guarantee::Progress).is_some());
+}
+
+#[test]
 fn late_messages_and_timers_count_against_the_total() {
     let late = |faults| ModelConfig::up_to_faults(Mutant::AcceptsOldReply, 2, faults);
     // A late grant, a timeout and an expiry; then the other client is granted the lock.
@@ -63,6 +75,14 @@ fn an_expiry_violates_mutual_exclusion_but_not_lease_kept() {
 fn a_peer_syncs_its_clock_when_it_restarts() {
     let config = ModelConfig::up_to_faults(RicartAgrawala::default(), 2, 2);
     assert_eq!(violation(config, Guarantee::GrantExclusion), None);
+}
+
+#[test]
+fn ticket_servers_sync_their_queues_when_they_restart() {
+    let ticket = ModelConfig::up_to_faults(TicketLock::default(), 1, 3);
+    assert_eq!(violation(ticket, Guarantee::TokenOrder), None);
+    let sharded = ShardedLock { servers: 2, slots: 1, ..ShardedLock::default() };
+    assert_eq!(violation(ModelConfig::up_to_faults(sharded, 1, 3), Guarantee::TokenOrder), None);
 }
 
 #[test]

@@ -19,6 +19,8 @@ pub(crate) enum Mutant {
     OmitsTokenAfterRetry,
     /// The server does not restart the lease timer when it restarts.
     ForgetsLease,
+    /// The server ignores the lease timer unless it has denied a request, and does not rearm it.
+    ExpiresOnlyIfContended,
 }
 
 /// A request: its owner and its number.
@@ -58,7 +60,11 @@ impl Disk for Row {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Server(Mutant, Row);
+pub(crate) struct Server {
+    mutant: Mutant,
+    row: Row,
+    ignores_timer: bool,
+}
 
 impl Node for Server {
     type Message = Message;
@@ -66,7 +72,7 @@ impl Node for Server {
     type Disk = Row;
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
-        let Self(mutant, row) = self;
+        let Self { mutant, row, ignores_timer } = self;
         let lease = Duration::from_secs(1);
         match (input, row.holder) {
             (Input::Started(_), Some(_)) if *mutant != Mutant::ForgetsLease => {
@@ -81,6 +87,7 @@ impl Node for Server {
                 fx.arm(Timer::Lease, Clock::Monotonic, lease);
                 fx.send(from, Message::Granted(claim, row.token));
             }
+            (Input::Message { body: Message::Acquire(_), .. }, Some(_)) => *ignores_timer = false,
             (Input::Message { body: Message::Release(claim), .. }, Some(holder))
                 if claim == holder || *mutant == Mutant::AcceptsAnyRelease =>
             {
@@ -88,7 +95,7 @@ impl Node for Server {
                 fx.write(*row);
                 fx.disarm(Timer::Lease);
             }
-            (Input::Fired(_), Some((owner, _))) => {
+            (Input::Fired(_), Some((owner, _))) if !*ignores_timer => {
                 row.holder = None;
                 fx.write(*row);
                 fx.notify(LeaseEvent::Expired { lock: LOCK, owner });
@@ -164,7 +171,7 @@ impl Protocol for Mutant {
     }
 
     fn server(&self, _: ServerId, disk: &Row) -> Server {
-        Server(*self, *disk)
+        Server { mutant: *self, row: *disk, ignores_timer: *self == Self::ExpiresOnlyIfContended }
     }
 
     fn client(&self, id: ClientId, (): &()) -> Client {
@@ -177,7 +184,7 @@ impl Protocol for Mutant {
     }
 
     fn owners(&self, servers: Servers<'_, Self>, _: LockId) -> Vec<Owner> {
-        servers.live().filter_map(|(_, server)| Some(server.1.holder?.0)).collect()
+        servers.live().filter_map(|(_, server)| Some(server.row.holder?.0)).collect()
     }
 
     fn semantics(&self) -> Semantics {

@@ -1,5 +1,6 @@
 //! The models of two-phase commit, with coordinators, participants and clients.
 
+use crate::two_phase::participant::Record;
 use crate::two_phase::{ConflictPolicy, Placement, TwoPhase, TwoPhaseSettings};
 use locklab_core::contract::{Fencing, Guarantee, Servers};
 use locklab_core::model::{Bounds, CrashingNodes, Landmark, ModelConfig, ModelSize};
@@ -24,8 +25,38 @@ pub fn two_phase_configs(size: ModelSize) -> Vec<ModelConfig<TwoPhase>> {
         configs.push(two_phase_connected(TwoPhaseSize { crashes: 2, ..alone }, 0));
     }
     configs.extend(with_faults(servers - 1, clients));
-    configs.extend((size == ModelSize::default()).then(every_fault));
+    if size == ModelSize::default() {
+        configs.extend(with_inquiries());
+        configs.push(every_fault());
+    }
     configs
+}
+
+/// Returns the configurations of the termination protocol, which needs two timeouts before a
+/// participant asks its peers: with a power failure for each policy, and with a second attempt.
+fn with_inquiries() -> Vec<ModelConfig<TwoPhase>> {
+    use ConflictPolicy::{Refuse, Wait, WaitDie, WoundWait};
+    let of = |policy, crashes| {
+        let size = TwoPhaseSize { clients: 1, crashes, server_timers: 2, ..Default::default() };
+        let mut config = two_phase(size).on_connections();
+        let settings = TwoPhase::with(policy).settings;
+        config.setting.protocol.settings =
+            TwoPhaseSettings { participants: size.participants, lease: None, ..settings };
+        config.landmarks.extend((policy != Wait).then(renounced));
+        config.named("inquiries between participants")
+    };
+    let mut configs = Vec::from([Refuse, WaitDie, WoundWait, Wait].map(|policy| of(policy, 1)));
+    configs.push(of(Refuse, 0).with_bounds(|bounds| (bounds.acquires, bounds.failures) = (2, 1)));
+    configs
+}
+
+fn renounced() -> Landmark<TwoPhase> {
+    let is_here = |servers: Servers<'_, TwoPhase>| {
+        let participants = servers.live().filter_map(|(_, server)| server.as_participant());
+        let mut records = participants.flat_map(|one| one.ledger().records());
+        records.any(|(_, record)| *record == Record::Renounced)
+    };
+    Landmark { name: "a participant has renounced an attempt", is_here: Arc::new(is_here) }
 }
 
 /// Returns the configurations with combinations of faults, for every conflict policy.

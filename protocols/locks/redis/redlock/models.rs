@@ -1,13 +1,15 @@
 //! Model configurations of `redlock`: a quorum of servers, each with its own lease.
 
-use crate::common::{RedisSettings, SyncPolicy};
+use crate::common::{RedisSettings, RedisTimer, SyncPolicy};
 use crate::redlock::{Redlock, RedlockTimer};
 use locklab_core::contract::{Clock, Fencing, Guarantee};
 use locklab_core::model::{
-    ABOUT_TOKENS, BorderAxes, Bounds, CrashingNodes, ModelConfig, ModelSize, TimedBorder,
+    ABOUT_TOKENS, BorderAxes, Bounds, CrashingNodes, ModelConfig, ModelSize, StateConstraint,
+    TimedBorder,
 };
 use locklab_core::spec::Goal;
 use locklab_core::system::SystemTimer;
+use std::sync::Arc;
 
 /// Returns the configurations of `redlock` that are checked in this size.
 pub fn redlock_configs(size: ModelSize) -> Vec<ModelConfig<Redlock>> {
@@ -36,7 +38,22 @@ fn with_faults(servers: usize, clients: usize) -> Vec<ModelConfig<Redlock>> {
         up_to(lock, 2).with_one_crash(CrashingNodes::All),
         up_to(lock, 3).with_one_late_message().with_acquires(2, 2),
         up_to(Redlock { renews: true, ..lock }, 2).named("renewals").with_one_late_message(),
+        with_restart_delay(lock, clients),
     ]
+}
+
+/// Returns the configuration in which a restart delay replaces persistence. The delay must outlast
+/// every lease, which without time means that it never ends.
+fn with_restart_delay(lock: Redlock, clients: usize) -> ModelConfig<Redlock> {
+    let settings = RedisSettings { persist: SyncPolicy::Never, ..lock.settings };
+    let lock = Redlock { settings, restart_delay: settings.lease * 2, ..lock };
+    let mut config = ModelConfig::up_to_faults(lock, clients, 2).with_acquires(2, 2);
+    config.constraint = Some(StateConstraint {
+        about: "the restart delay outlasts the run".to_owned(),
+        within: Arc::new(|_, _| true),
+        fires: Arc::new(|timer| *timer != SystemTimer::Server(RedisTimer::Return)),
+    });
+    config.named("a restart delay and no persistence").ignoring(&[Guarantee::Progress])
 }
 
 /// Returns the model of `redlock` on so many servers, with so many clients, on connections, where
