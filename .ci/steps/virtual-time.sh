@@ -36,7 +36,6 @@ hashes() (
     cat warnings
     # A run that never started would be perfectly repeatable, so the seeds must also differ from each other.
     [ "$(cut --delimiter ' ' --fields 3 hashes | sort --unique | wc --lines)" = "$seeds" ]
-    ! grep --quiet 'not deterministic' warnings
 )
 
 for library in "${libraries[@]}"; do

@@ -30,7 +30,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let pair = (real::adapter(adapter)?, real::recipe(recipe)?);
     let site = Site::new(&std::env::current_exe()?)?;
     let library = VirtualLibrary::open(site, pair, |problem| eprintln!("warning: {problem}"))?;
-    let registry = library.add_to(Registry::empty());
+    // Each seed runs once, so that its time is that of one run. Callers compare the hashes.
+    let registry = library.without_repetition().add_to(Registry::empty());
     let entry = &registry.entries()[0];
     let fixed =
         file.first().map(|it| Scenario::load(Path::new(it), &registry.known())).transpose()?;
