@@ -4,8 +4,8 @@
 #     cargo build --release --bins --example library-runs
 #     reports/ci/virtual-time-benchmark.sh [ADAPTER [RECIPE]]
 #
-# PARTS selects from `speedup` (about 15 minutes, most of them in wall-clock mode), `starts` and `jobs`.
-# SCENARIOS, SEEDS, STARTS and SEARCH_RUNS make them shorter. BIN is the directory of the programs.
+# PARTS selects from `speedup` (about 15 minutes, most of them in wall-clock mode), `starts`, `cpu` and `jobs`.
+# SCENARIOS, SEEDS, STARTS, CPU_RUNS and SEARCH_RUNS make them shorter. BIN is the directory of the programs.
 set -euo pipefail
 
 adapter=${1:-redis-py}
@@ -49,6 +49,23 @@ starts() {
     awk 'NR == 10 { early = $5 } END { print "host memory:", early, "KiB after 10 runs,", $5, "KiB after", NR }' "$scratch/starts"
 }
 
+# The cost of starting the programs is measured with a single run, and subtracted.
+cpu() {
+    cat > "$scratch/minute.toml" << 'END'
+name = "minute"
+heal_at = "25s"
+settle = "35s"
+workload = { think = { least = "100ms", most = "1s" }, hold = { least = "200ms", most = "1s" } }
+network.delay.uniform = { least = "200us", most = "1ms" }
+fault = [{ when = { event = "checked" }, pause = { target = "subject", for = "15s" } }]
+END
+    local TIMEFORMAT='%U %S' runs=${CPU_RUNS:-50}
+    for count in 1 $((runs + 1)); do
+        { time "$bin/examples/library-runs" "$adapter@$recipe" "$count" "$scratch/minute.toml" > /dev/null 2>&3; } 3>&2 2>> "$scratch/cpu"
+    done
+    awk -v runs="$runs" '{ used[NR] = $1 + $2 } END { printf "CPU per simulated minute: %.3f s\n", (used[2] - used[1]) / runs }' "$scratch/cpu"
+}
+
 # Each job starts its own servers and adapters, so a short search gains less than a long one.
 scaling() {
     search=(search --adapter "$adapter" --runs "${SEARCH_RUNS:-256}" --no-shrink --out "$scratch/findings")
@@ -57,10 +74,10 @@ scaling() {
     echo "$one $two" | awk '{ printf "two jobs: %.2f times the runs of one (%.1f s and %.1f s)\n", $1 / $3, $3, $1 }'
 }
 
-for part in ${PARTS:-speedup starts jobs}; do
+for part in ${PARTS:-speedup starts cpu jobs}; do
     case $part in
-    speedup | starts) "$part" ;;
+    speedup | starts | cpu) "$part" ;;
     jobs) scaling ;;
-    *) echo "unknown part \`$part\`: PARTS takes speedup, starts and jobs" >&2 && exit 2 ;;
+    *) echo "unknown part \`$part\`: PARTS takes speedup, starts, cpu and jobs" >&2 && exit 2 ;;
     esac
 done
