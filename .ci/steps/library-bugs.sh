@@ -3,6 +3,9 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
+if command -v gofmt > /dev/null; then
+    gofmt -d scenarios/library-bugs | { ! grep .; }
+fi
 if [ "$(uname -sm)" != "Linux x86_64" ]; then
     echo "virtual time needs Linux x86-64: the known bugs were NOT checked"
     exit 0
