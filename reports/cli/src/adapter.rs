@@ -62,7 +62,7 @@ struct CheckAdapter {
     /// Path to an adapter directory, or the name of a shipped adapter
     #[arg(required_unless_present = "command")]
     adapter: Option<String>,
-    /// How to start the servers: the name of a shipped recipe, or a path
+    /// Server configuration: a built-in name (see `locklab real --list`) or a path
     #[arg(long, value_name = "RECIPE")]
     server: Option<String>,
     /// Lease duration

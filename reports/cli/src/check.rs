@@ -44,8 +44,8 @@ pub(super) struct Check {
     /// margin are safe
     #[arg(long, conflicts_with_all = ["walk", "walks", "clients", "out"])]
     timed: bool,
-    /// Run random walks past the model checker's bounds, for this long per configuration, such as
-    /// 30s
+    /// Sample random executions that exceed the model checker's bounds (random walks), for this
+    /// long per configuration, such as 30s
     #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with = "out")]
     walk: Option<Duration>,
     /// Run N random walks per configuration, with no time limit

@@ -26,8 +26,8 @@ use std::time::Duration;
 /// Recommends a lock, by searching each candidate for its limits at the worst timing.
 #[derive(Args, Debug)]
 pub(super) struct Choose {
-    /// What two concurrent holders would cause. Without this option, `choose` asks questions if it
-    /// runs in a terminal, and assumes damage otherwise
+    /// Impact of two clients holding the lock at once. If omitted, `choose` prompts for its inputs
+    /// in a terminal, and otherwise defaults to `damage`
     #[arg(long, value_enum, value_name = "HARM")]
     harm: Option<Harm>,
     /// What the lock guards. This sets the default of --hold
@@ -50,7 +50,7 @@ pub(super) struct Choose {
     /// anything]
     #[arg(long, value_name = "PRODUCT", value_delimiter = ',')]
     have: Vec<String>,
-    /// Number of runs per lock, fault and timing
+    /// Number of seeds for each combination of lock, fault and injection time
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u64).range(1..=100_000))]
     seeds: u64,
     /// Write the standard failure scenarios and each counterexample to this directory, as scenario

@@ -39,8 +39,8 @@ pub(super) struct Compare {
     /// scenarios; with --adapter, nine standard scenarios]
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
-    /// Number of seeds per lock and scenario [default: 20; for the whole catalogue, 5, extended to
-    /// 20 where a verdict is uncertain; 5 with --adapter]
+    /// Number of seeds per lock and scenario [default: 20, or 5 with --adapter]. When all built-in
+    /// scenarios run, the default is 5, and 20 where a verdict is uncertain
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
     seeds: Option<u64>,
     /// First seed

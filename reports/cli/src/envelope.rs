@@ -8,7 +8,7 @@ use super::named::library::LibraryOptions;
 use super::output::{self, Output};
 use super::own_numbers::{OwnNumberOptions, fits_envelopes, options, yours};
 use super::stop::stop_runs_on_ctrl_c;
-use clap::builder::{ArgPredicate, PossibleValuesParser};
+use clap::builder::{ArgPredicate, PossibleValue, PossibleValuesParser};
 use clap::{Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::ReplayCommands;
@@ -49,11 +49,11 @@ pub(super) struct Envelope {
     /// availability]
     #[arg(long = "guarantee", value_name = "GUARANTEE", value_parser = guarantees())]
     guarantees: Vec<String>,
-    /// Kind of fault to vary (repeatable) [default: all]
+    /// Kind of fault whose magnitude X is varied (repeatable) [default: all]
     #[arg(long, value_name = "FAULT", value_parser = fault_names())]
     over: Vec<String>,
-    /// Minimum availability, in percent. Availability is the fraction of total wait time spent on
-    /// requests that are granted within the scenario's liveness timeout
+    /// Minimum availability, in percent. This is the share of requests that are granted within the
+    /// scenario's `progress_within`, with each request weighted by how long it waited
     #[arg(long, value_name = "PERCENT", default_value_t = 90, value_parser = availability)]
     availability: u32,
     /// Number of seeds per fault magnitude; with --adapter, the default is 3
@@ -84,7 +84,10 @@ fn guarantees() -> PossibleValuesParser {
 }
 
 fn fault_names() -> PossibleValuesParser {
-    PossibleValuesParser::new(ScalableFault::ALL.into_iter().map(ScalableFault::name))
+    let described = |fault: ScalableFault| {
+        PossibleValue::new(fault.name()).help(format!("{} X", fault.about()))
+    };
+    PossibleValuesParser::new(ScalableFault::ALL.map(described))
 }
 
 fn availability(text: &str) -> Result<u32, String> {

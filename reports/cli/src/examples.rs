@@ -50,14 +50,14 @@ pub(super) const SEARCH: &str = "Examples:
   locklab search --time 60s
       Test all locks for violations of their promised guarantees
   locklab search --adapter ./my-lock --time 10m
-      Test your own library with random scenarios, on real servers in virtual time
+      Test your own library with random scenarios, on a simulated clock and network
   locklab search --protocol raft --runs 2000 --out findings
       Search for violations in one lock and save the failures
 
 Exit codes:
-  0  No promised guarantee was violated, and coverage was complete
+  0  No promised guarantee was violated, and nothing was left untested
   1  A promised guarantee was violated
-  3  Coverage was incomplete, or a check was inconclusive; the output has the details
+  3  A lock, fault, goal or promised guarantee was not tested conclusively in any run
 
 Individual inconclusive runs are reported but do not affect the exit code. Use `--budget` to give the linearizability checker more steps.";
 
@@ -101,7 +101,16 @@ pub(super) const GATE: &str = "Examples:
   locklab gate --baseline baseline.json --check check.json
       Include model-checking results
 
-The gate fails on a new violation, a known violation that is no longer found, a rate outside its confidence interval, a metric beyond its tolerance, a check that is now skipped, not exercised or inconclusive, an unexpected model checker result, or a violated requirement. Other changes are listed but do not fail the gate.";
+The gate fails on:
+  - a new violation
+  - a known violation that is no longer found
+  - a violation rate outside its confidence interval
+  - a metric beyond its tolerance
+  - a check that is now skipped, not exercised or inconclusive
+  - an unexpected model checker result
+  - a violation of a required guarantee
+
+Other changes are listed but do not fail the gate.";
 
 pub(super) const MUTANTS: &str = "Examples:
   locklab mutants
@@ -113,7 +122,7 @@ pub(super) const MUTANTS: &str = "Examples:
   locklab mutants --list
       List the mutants
 
-The command fails if a mutant survives, a benign change is reported as a bug, a mutant that is expected to survive (`open`) is caught, or the unmodified source fails the same tests.";
+The command fails if any result is unexpected: a bug is missed, a harmless change is flagged, or a mutant marked `open` (a known gap in the tests) is caught. It also fails if the tests fail on the unmodified source.";
 
 pub(super) const MERGE: &str = "Examples:
   locklab compare --seeds 10000 --shard 1/2 --json part-1.json
@@ -131,7 +140,9 @@ pub(super) const CHECK: &str = "Examples:
   locklab check theorem --details
       Check the fencing theorem, and print a counterexample for each premise that is removed
   locklab check ttl --json check.json
-      Save the results for `locklab report report.json --check check.json`";
+      Save the results for `locklab report report.json --check check.json`
+
+Each lock is checked in several configurations: combinations of settings and allowed faults. The fencing theorem states the conditions under which fencing tokens prevent lost updates.";
 
 pub(super) const EXPLORE: &str = "Examples:
   locklab explore ttl

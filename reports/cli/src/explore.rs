@@ -15,7 +15,8 @@ pub(super) struct Explore {
     /// Lock to explore
     #[arg(value_name = "LOCK")]
     protocol: String,
-    /// Configuration number, in the order printed by `locklab check`
+    /// Model configuration (a combination of settings and allowed faults), numbered in the order
+    /// printed by `locklab check`
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u16).range(1..))]
     configuration: u16,
     #[command(flatten)]

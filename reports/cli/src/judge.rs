@@ -34,7 +34,8 @@ pub(super) struct Judge {
     #[arg(long, value_enum)]
     format: Option<FormatArg>,
     /// The unit of numeric times; it affects how times are shown, not the verdict [default:
-    /// detected for times since 1970; otherwise s for fractions and ns for whole numbers]
+    /// auto-detected for Unix timestamps; otherwise seconds for decimals and nanoseconds for
+    /// integers]
     #[arg(long, value_enum, value_name = "UNIT")]
     time_unit: Option<TimeUnitArg>,
     /// The lock model: mutex, owner-aware-mutex, fenced-mutex, reentrant-mutex,

@@ -147,7 +147,8 @@ enum Command {
     #[cfg(unix)]
     #[command(after_help = examples::LIVE)]
     Live(Box<live::Live>),
-    /// Find bugs in a lock library in any language, by running it deterministically on real servers
+    /// Find bugs in a lock library in any language, by running it and its servers on a simulated
+    /// clock and network
     #[cfg(unix)]
     #[command(after_help = examples::TEST)]
     Test(Box<test::Test>),

@@ -44,7 +44,7 @@ pub(super) struct Live {
     /// Number of clients
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=30))]
     clients: Option<u16>,
-    /// Time at which faults are healed, overriding the scenario
+    /// How long to inject faults before healing them, overriding the scenario
     #[arg(long = "for", value_name = "TIME", value_parser = parse_duration)]
     lasts: Option<Duration>,
     /// Write a JSON report to FILE

@@ -33,12 +33,12 @@ pub(super) struct Load {
     protocols: Vec<String>,
     /// Scenario (name or file) that defines the clients, locks, network and servers; its faults are
     /// ignored [default: 200 clients in one zone, 10,000 locks, 0.1 ms per message and 1 ms per
-    /// sync]
+    /// disk sync]
     #[arg(long, value_name = "SCENARIO")]
     scenario: Option<String>,
     /// Total lock requests per second (repeatable) [default: increase from 10 until the lock
     /// saturates]
-    #[arg(long, value_name = "LOCKS", value_parser = value_parser!(u32).range(1..=1_000_000))]
+    #[arg(long, value_name = "PER_SECOND", value_parser = value_parser!(u32).range(1..=1_000_000))]
     rate: Vec<u32>,
     /// Location of the clients (repeatable; one curve each). Servers stay at the scenario's
     /// locations, or default to `zone-1` or `america`

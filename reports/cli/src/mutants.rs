@@ -49,7 +49,7 @@ pub(super) struct Mutants {
     /// State limit per model, in thousands
     #[arg(long, value_name = "N", default_value_t = 400, value_parser = value_parser!(u32).range(1..=3000))]
     thousand_states: u32,
-    /// Number of parallel trials [default: one per core]
+    /// Number of trials (test runs of one mutant) to execute in parallel [default: one per core]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
     /// Timeout per trial; a mutant that exceeds it counts as caught

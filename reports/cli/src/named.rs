@@ -90,6 +90,20 @@ pub(super) fn warn_of_lacked_settings<'a>(
     }
 }
 
+/// Rejects `run LOCK SCENARIO`, in which the two arguments are swapped.
+pub(super) fn check_order(first: &str, second: &str) -> Result<(), CliError> {
+    let locks = program::locks();
+    let swapped = locks.entry(first).is_ok()
+        && locks.entry(second).is_err()
+        && scenario(second, locks, &mut ReplayCommands::default()).is_ok();
+    if swapped {
+        return Err(CliError::Asked(format!(
+            "`{second}` is a scenario, not a lock; the scenario comes first: `run {second} {first}`"
+        )));
+    }
+    Ok(())
+}
+
 /// Checks that a scenario is for a lock.
 pub(super) fn meets(scenario: &Scenario, lock: &dyn AnyLock) -> Result<(), CliError> {
     let Some(why) = scenario.why_not_for(lock) else { return Ok(()) };

@@ -36,15 +36,16 @@ pub(super) struct Real {
     /// A shipped adapter (see `--list`), or the path to an adapter directory or executable
     #[arg(required_unless_present_any = ["all", "list", "against_model"])]
     adapter: Option<String>,
-    /// How to start the servers: the name of a shipped recipe, or a path [default: the first recipe
-    /// that the adapter lists]
+    /// Server configuration: a built-in name (see `--list`) or a path [default: the
+    /// first that the adapter lists]
     #[arg(long, value_name = "RECIPE")]
     server: Option<String>,
     /// Built-in scenario name or path to a scenario file (repeatable) [default: faults that are
     /// common in production]
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
-    /// Time at which faults are healed, overriding the scenario; --lease does not scale it
+    /// How long to inject faults before healing them, overriding the scenario; --lease does not
+    /// scale it
     #[arg(long = "for", value_name = "TIME", value_parser = parse_duration)]
     lasts: Option<Duration>,
     /// Lease duration; all other durations in the scenario are scaled in proportion

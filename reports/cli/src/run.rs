@@ -141,6 +141,9 @@ impl Run {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let mut calls = ReplayCommands::default();
         let named = self.lock.as_deref().or(self.protocol.as_deref());
+        if let Some(lock) = &self.lock {
+            named::check_order(&self.scenario, lock)?;
+        }
         let registry = self.library.select_one(named)?;
         let registry = registry.with_budget(self.budget).within(self.run_budget.budget());
         let scenario = named::scenario(&self.scenario, &registry, &mut calls)?;

@@ -31,10 +31,11 @@ const LOG_INTERVAL_SECONDS: u64 = 30;
 /// Finds bugs in a lock library.
 #[derive(Args, Debug)]
 pub(super) struct Test {
-    /// A shipped adapter (see `real --list`), or the path of an adapter directory or executable
+    /// A shipped adapter (see `locklab real --list`), or the path of an adapter directory or
+    /// executable
     adapter: String,
-    /// How to start the servers: the name of a shipped recipe, or a path [default: the first recipe
-    /// that the adapter lists]
+    /// Server configuration: a built-in name (see `locklab real --list`) or a path [default: the
+    /// first that the adapter lists]
     #[arg(long, value_name = "RECIPE")]
     server: Option<String>,
     /// How long to test, such as `60s` or `5m`

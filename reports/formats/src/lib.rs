@@ -14,6 +14,7 @@ pub mod exit;
 pub mod explorer;
 pub mod gate;
 pub mod html;
+mod json_error;
 pub mod junit;
 pub mod load;
 pub mod markdown;

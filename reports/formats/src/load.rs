@@ -192,10 +192,8 @@ impl LoadReport {
     ///
     /// Says why it is none.
     pub fn from_json(text: &str) -> Result<Self, String> {
-        let load: Self = serde_json::from_str(text).map_err(|error| {
-            let why = if error.is_eof() { "the file is truncated" } else { "unrecognized format" };
-            format!("{why}: {error}")
-        })?;
+        let load: Self =
+            serde_json::from_str(text).map_err(|error| crate::json_error::describe(&error))?;
         if load.schema != SCHEMA {
             return Err(format!("its schema is `{}`; this version reads `{SCHEMA}`", load.schema));
         }

@@ -313,10 +313,7 @@ impl Report {
         struct Label {
             schema: Option<String>,
         }
-        let broken = |error: serde_json::Error| {
-            let why = if error.is_eof() { "the file is truncated" } else { "unrecognized format" };
-            ReportError(format!("{why}: {error}"))
-        };
+        let broken = |error: serde_json::Error| ReportError(crate::json_error::describe(&error));
         let label: Label = serde_json::from_str(text).map_err(broken)?;
         let report: Self = match label.schema.as_deref() {
             Some(SCHEMA) => serde_json::from_str(text).map_err(broken)?,

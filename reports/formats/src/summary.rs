@@ -349,10 +349,8 @@ impl Summary {
     ///
     /// Fails if the text is truncated, is not a summary, or has another version.
     pub fn from_json(text: &str) -> Result<Self, SummaryError> {
-        let summary: Self = serde_json::from_str(text).map_err(|error| {
-            let why = if error.is_eof() { "the file is truncated" } else { "unrecognized format" };
-            SummaryError(format!("{why}: {error}"))
-        })?;
+        let summary: Self = serde_json::from_str(text)
+            .map_err(|error| SummaryError(crate::json_error::describe(&error)))?;
         if summary.schema != SCHEMA {
             let other = &summary.schema;
             return Err(SummaryError(format!(

@@ -212,7 +212,7 @@ fn a_comparison_says_what_holds_and_what_breaks() {
         "No violations in: calm.",
         "cargo run --release -- run gc-pause-past-lease --protocol ttl --seed 1",
         "4 runs: 1 lock, 2 scenarios, seeds 1 to 2.",
-        "no unexpected results.\n1 expected violation;",
+        "no unexpected results.\n1 expected violation.\nUse `--require GUARANTEE`",
     ] {
         assert!(text.contains(part), "no `{part}` in:\n{text}");
     }
@@ -315,7 +315,7 @@ fn a_stopped_comparison_shows_what_is_there() {
     assert!(page.contains("Guarantees") && !page.contains("UNEXPECTED"), "{page}");
     let runs =
         page.split("after ").nth(1).and_then(|rest| rest.split(' ').next()).expect("a count");
-    assert!(page.contains(&format!("\nHeld in {runs} run")), "{page}");
+    assert!(page.contains(&format!("\nA guarantee that held in {runs} run")), "{page}");
     assert!(stderr(&output).contains("runs remaining"), "{}", stderr(&output));
 }
 
@@ -408,20 +408,20 @@ fn a_run_tells_its_story() {
       11.093 s  c1       checks that it still holds L1 before writing
       11.102 s  storage  accepts c1's write to L1 with token 2 as version 1
       11.108 s  c1       releases L1
-                ...      9 critical sections by c1 and c3 until 15.666 s, with events like those above
+                ...      9 critical sections by c1 and c3 until 15.666 s, repeating an earlier anomaly
       16.072 s  c2       resumes after 15 s and still believes it holds L1 with token 1; its lease
                          expired 5.5 s ago, and it is now owned by c1
       16.072 s  c2       learns that it has lost L1
       16.076 s  storage  rejects c2's write on L1 (stale token 1, highest seen 12)
-                ...      32 critical sections by c1, c2 and c3 until 29.905 s, 1 with events like those
-                         above
+                ...      32 critical sections by c1, c2 and c3 until 29.905 s, 1 repeating an earlier
+                         anomaly
       30.000 s           all faults are healed
                 ...      101 uneventful critical sections by c1, c2 and c3 until 74.545 s
 
     guarantee          verdict         expected
     ─────────────────────────────────────────────────────────────────────────────────────────────
     grant-exclusion    held            promised
-    mutual-exclusion   broken          broken         at 10.826 s
+    mutual-exclusion   broken          violation      at 10.826 s
     token-order        held            promised
     fenced-writes      held            promised
     owner-served       held            promised
@@ -437,7 +437,7 @@ fn a_run_tells_its_story() {
     goal lease-expired-under-holder: reached
     goal stale-write-rejected: reached
     goal holder-paused: reached
-    fault 1 (pause): injected at 1.072 s, took effect 2 times (2 while a lock was held, 2 while a client
+    fault 1 (pause): injected at 1.072 s, affected 2 events (2 while a lock was held; 2 while a client
         waited)
     ");
 }
@@ -535,7 +535,7 @@ fn a_check_that_stops_early_says_that_it_does_not_know() {
 fn a_check_of_what_has_no_model_says_so() {
     let crowd = ["check", "--servers", "5", "--clients", "3"];
     let timed = ["check", "ttl", "--timed", "--servers", "5"];
-    let cases: [(&[&str], &str); 8] = [
+    let cases: [(&[&str], &str); 9] = [
         (&timed, "error: `ttl` has no model with 5 servers\n"),
         (
             &crowd,
@@ -543,6 +543,10 @@ fn a_check_of_what_has_no_model_says_so() {
              most 8",
         ),
         (&["check", "tttl"], "error: unknown lock `tttl`; did you mean `ttl`?\n"),
+        (
+            &["run", "ttl", "calm"],
+            "error: `calm` is a scenario, not a lock; the scenario comes first: `run calm ttl`\n",
+        ),
         (&["check", "theorem", "--clients", "3"], "error: `theorem` has fixed sizes; "),
         (
             &["check", "redisson", "--servers", "3"],

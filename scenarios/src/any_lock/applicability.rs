@@ -46,8 +46,12 @@ fn missing_nodes(fault: &Fault, lock: &dyn AnyLock) -> Option<String> {
     }
     let groups = match fault.kind.does() {
         FaultAction::ToLinks(LinkSelector::Shape(_), _) => {
-            return (servers < QUORUM_SERVERS)
-                .then(|| format!("a `shape` needs {QUORUM_SERVERS} servers; use `sides` instead"));
+            return (servers < QUORUM_SERVERS).then(|| {
+                format!(
+                    "this partition shape needs {QUORUM_SERVERS} servers, but the lock has \
+                     {servers}; in a scenario file, use `sides` instead of `shape`"
+                )
+            });
         }
         // A fault on nodes is injected only if every one of its targets exists.
         FaultAction::ToNodes(targets, _) => targets.0.chunks(1).collect(),

@@ -109,9 +109,30 @@ impl ScenarioError {
     /// The text is not valid TOML, or not a valid scenario.
     pub(crate) fn of_toml(file: &str, text: &str, error: &toml::de::Error) -> Self {
         let span = error.span().unwrap_or(0..0);
-        let message = beyond_bounds(text, &span).unwrap_or_else(|| plain(error.message()));
+        let message = beyond_bounds(text, &span)
+            .or_else(|| not_a_name(text, &span, error.message()))
+            .unwrap_or_else(|| plain(error.message()));
         Self::placed(file, text, span, message, None)
     }
+}
+
+/// Returns the text up to the `=` that precedes a value, and the key with which that text ends.
+fn key_before<'a>(text: &'a str, value: &Range<usize>) -> Option<(&'a str, &'a str)> {
+    let before = text.get(..value.start)?.trim_end().strip_suffix('=')?.trim_end();
+    let is_of_key = |sign: char| sign.is_ascii_lowercase() || sign == '_';
+    Some((before, &before[before.trim_end_matches(is_of_key).len()..]))
+}
+
+/// Returns the message for a boolean, number or array that is given in place of an enum variant.
+fn not_a_name(text: &str, span: &Range<usize>, message: &str) -> Option<String> {
+    if message.trim_end() != "wanted string or table" {
+        return None;
+    }
+    Some(match key_before(text, span).map(|(_, key)| key) {
+        Some("fencing") => r#"`fencing` must be "none", "writes" or "reads-and-writes""#.to_owned(),
+        Some("") | None => "expected a name in quotes".to_owned(),
+        Some(key) => format!("expected a name in quotes for `{key}`"),
+    })
 }
 
 /// Returns the out-of-bounds message for a number that does not fit its Rust type.
@@ -121,9 +142,7 @@ fn beyond_bounds(text: &str, span: &Range<usize>) -> Option<String> {
     if digits.is_empty() || !digits.chars().all(|sign| sign.is_ascii_digit() || sign == '_') {
         return None;
     }
-    let before = text[..span.start].trim_end().strip_suffix('=')?.trim_end();
-    let is_of_key = |sign: char| sign.is_ascii_lowercase() || sign == '_';
-    let key = &before[before.trim_end_matches(is_of_key).len()..];
+    let (before, key) = key_before(text, span)?;
     let key = key.replace("most_", "max_");
     // Several tables may have this key; choose the table that was opened last.
     let known = numbers().filter(|bounds| bounds.key() == key);

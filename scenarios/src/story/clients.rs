@@ -69,7 +69,7 @@ impl StoryWriter<'_> {
                 }
             }
             LockEvent::Released { lock, outcome: Completion::Failed } => {
-                let text = format!("fails to release {lock}: it is no longer the owner");
+                let text = format!("learns that its release of {lock} failed: it is not the owner");
                 self.consequence(&[Consequence::ReleaseFails], &[client], here, text);
             }
             LockEvent::Released { lock, outcome: Completion::Unknown } => {

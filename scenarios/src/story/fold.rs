@@ -107,8 +107,8 @@ impl Folded {
         };
         let repeats = match (calm, alike) {
             (_, 0) => String::new(),
-            (0, _) => ", with events like those above".to_owned(),
-            (_, alike) => format!(", {alike} with events like those above"),
+            (0, _) => ", repeating an earlier anomaly".to_owned(),
+            (_, alike) => format!(", {alike} repeating an earlier anomaly"),
         };
         let text = format!("{sections} by {} until {last}{repeats}", list(clients));
         Some(StoryLine { at: last, node: None, text, mark: LineKind::Fold })

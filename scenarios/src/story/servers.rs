@@ -68,8 +68,10 @@ impl StoryWriter<'_> {
             self.state.lock(lock).lost_by = Some(owner);
         } else {
             // A lost release or an abandoned grant kept the lock unavailable until now.
-            let text =
-                format!("expires {owner}'s lease on {lock}, which {client} no longer relied on");
+            let text = format!(
+                "expires {owner}'s unused lease on {lock}; {client} missed the grant or has given \
+                 up the lock"
+            );
             self.consequence(&[Consequence::LeaseIdles], &[client], (at, node), text);
             self.state.lock(lock).lost_by = Some(owner);
         }

@@ -125,8 +125,8 @@ impl StoryWriter<'_> {
         let kind = effect.map_or_else(String::new, |effect| format!(" ({})", effect.kind));
         let effect = match effect.map_or(0, |effect| effect.count) {
             0 => "had no effect".to_owned(),
-            1 => "took effect once".to_owned(),
-            times => format!("took effect {times} times"),
+            1 => "affected 1 event".to_owned(),
+            events => format!("affected {events} events"),
         };
         self.always(
             at,

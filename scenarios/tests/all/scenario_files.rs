@@ -416,6 +416,11 @@ fn values_come_from_their_list() {
             "[lock]\nexpiry = \"sundial\"",
             "some.toml:3: `expiry` is \"sundial\", but must be \"monotonic\" or \"wall\"",
         ),
+        (
+            "fencing = true",
+            r#"some.toml:2: `fencing` must be "none", "writes" or "reads-and-writes""#,
+        ),
+        ("[workload]\nchoice = true", "some.toml:3: expected a name in quotes for `choice`"),
         ("[workload]\nchoice = \"zip\"", "some.toml:3: unknown value `zip`; did you mean `zipf`?"),
     ];
     for (rest, expected) in complaints {

@@ -47,12 +47,12 @@ pub(crate) const STANDARD_SCENARIOS: [&str; 9] = [
 /// Selects real lock libraries.
 #[derive(Args, Debug)]
 pub(crate) struct LibraryOptions {
-    /// Run a real lock library on real servers, deterministically and in virtual time. Takes the
-    /// name of a shipped adapter (see `real --list`) or a path
+    /// Run an unmodified lock library and its server binaries locally, on a simulated clock and
+    /// network. Takes the name of a shipped adapter (see `locklab real --list`) or a path
     #[arg(long, value_name = "NAME_OR_PATH")]
     adapter: Vec<String>,
-    /// How to start the servers for --adapter: the name of a shipped recipe, or a path [default:
-    /// the first recipe that the adapter lists]
+    /// Server configuration for --adapter: a built-in name (see `locklab real --list`) or a path
+    /// [default: the first that the adapter lists]
     #[arg(long, value_name = "RECIPE", requires = "adapter")]
     server: Option<String>,
 }

@@ -31,10 +31,8 @@ impl ModelReport {
         struct Label {
             schema: Option<String>,
         }
-        let broken = |error: serde_json::Error| {
-            let why = if error.is_eof() { "the file is truncated" } else { "unrecognized format" };
-            ModelReportError(format!("{why}: {error}"))
-        };
+        let broken =
+            |error: serde_json::Error| ModelReportError(crate::json_error::describe(&error));
         let label: Label = serde_json::from_str(text).map_err(broken)?;
         match label.schema.as_deref() {
             Some(SCHEMA) => {}

@@ -114,10 +114,8 @@ impl EnvelopeState {
     ///
     /// If the text is truncated or invalid, or has another schema or other seeds.
     pub fn from_json(text: &str, first_seed: u64, seeds: u64) -> Result<Self, EnvelopeStateError> {
-        let form: StateForm = serde_json::from_str(text).map_err(|error| {
-            let cut = if error.is_eof() { "the file is truncated" } else { "unrecognized format" };
-            EnvelopeStateError(format!("{cut}: {error}"))
-        })?;
+        let form: StateForm = serde_json::from_str(text)
+            .map_err(|error| EnvelopeStateError(crate::json_error::describe(&error)))?;
         if form.schema != SCHEMA {
             let what = format!("its schema is `{}`; this program reads `{SCHEMA}`", form.schema);
             return Err(EnvelopeStateError(what));

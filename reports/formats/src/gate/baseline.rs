@@ -243,10 +243,7 @@ impl Baseline {
     /// Fails if the text is truncated, is not a baseline, has an unknown version, or is
     /// inconsistent.
     pub fn from_json(text: &str) -> Result<Self, BaselineError> {
-        let broken = |error: serde_json::Error| {
-            let why = if error.is_eof() { "the file is truncated" } else { "unrecognized format" };
-            BaselineError(format!("{why}: {error}"))
-        };
+        let broken = |error: serde_json::Error| BaselineError(crate::json_error::describe(&error));
         let label: Label = serde_json::from_str(text).map_err(broken)?;
         match label.schema.as_deref() {
             Some(SCHEMA | version_1::SCHEMA) => {}

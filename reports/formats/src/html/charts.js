@@ -111,14 +111,14 @@ function chartsOf(measures, scenario) {
     [row[4][at], row[4][4]?.[at][0], row[4][4]?.[at][1], label]);
   const number = (value) => (value >= 1e5 ? String(Math.round(value / 1000)) : String(Math.round(value / 100) / 10));
   const [, , , , , faults, heal, end] = DATA.scenarios[scenario];
-  return [rowChart("Acquire latency", "From left to right: p50, p90, p99 and maximum over all grants. Error bars show the range for the median run.",
+  return [rowChart("Acquire latency", "From left to right: p50, p90, p99 and maximum over all grants. Error bars show the 95 % confidence interval of the median across runs.",
     of(measures, latency), span, true),
     rowChart("Messages per grant", "Client-server and server-server messages.", of(measures, amount(6)), number, false),
     rowChart("Disk writes per grant", "Server disks only.", of(measures, amount(7)), number, false),
-    rowChart("Availability", "Share of waiting time that ended in a grant within the progress bound.",
+    rowChart("Availability", "Share of requests granted within the scenario's progress_within, weighted by how long each waited.",
       of(measures, amount(5)), (value) => `${value / 10} %`, false),
     faults.length > 0 && rowChart("Recovery", "Time from healing all faults to the first grant, in the median run.",
       of(measures, (row) => row[9] && [[row[9][0], row[10]?.[0], row[10]?.[1]]]), span, true),
-    timeChart("Availability over time", "For each second, the share of waiting clients that were served within the bound. Shading marks active faults; darker means more runs.",
+    timeChart("Availability over time", "For each second, the share of waiting clients whose request was granted within progress_within. Shading marks active faults; darker means more runs.",
       measures.map((row) => [name(row), row[2], secondsOf(row[11])]), faults.length ? heal : 0, end)];
 }

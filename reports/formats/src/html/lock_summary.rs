@@ -65,13 +65,14 @@ impl<'a> Seen<'a> {
         let broken = names(calm.iter().filter(|(cell, _)| is_broken(cell)));
         if let Some((scenario, share)) = self.served().filter(|(_, share)| *share < SERVES) {
             let text = format!("Even without faults, availability was only {} %.", share / 10);
-            let headline = "Unsuitable even for efficiency, because clients starve;".to_owned();
+            let headline =
+                "Unsuitable even for avoiding duplicate work, because clients starve;".to_owned();
             let scenarios = vec![scenario.to_owned()];
             return (headline, SummaryPoint { tone: Rating::Bad, text, scenarios });
         }
         if calm.is_empty() {
             let text = "No fault-free scenario exercised mutual exclusion.".to_owned();
-            let headline = "Efficiency was not tested;".to_owned();
+            let headline = "Not assessed for avoiding duplicate work;".to_owned();
             return (headline, SummaryPoint { tone: Rating::Dim, text, scenarios: Vec::new() });
         }
         if broken.is_empty() {
@@ -80,12 +81,13 @@ impl<'a> Seen<'a> {
                 many(calm.len(), "scenario")
             );
             let point = SummaryPoint { tone: Rating::Good, text, scenarios: Vec::new() };
-            ("Suitable for efficiency;".to_owned(), point)
+            ("Suitable for avoiding duplicate work;".to_owned(), point)
         } else {
             let text = "Two clients held the lock at once even without faults.".to_owned();
             let point = SummaryPoint { tone: Rating::Bad, text, scenarios: broken };
             (
-                "Usable for efficiency, but two clients can hold it without any fault;".to_owned(),
+                "Avoids some duplicate work, but two clients can hold it without any fault;"
+                    .to_owned(),
                 point,
             )
         }
@@ -114,7 +116,7 @@ impl<'a> Seen<'a> {
             (cells.len(), cells.iter().filter(|(cell, _)| is_broken(cell)).count());
         let (tone, headline, text, scenarios) = if cells.is_empty() {
             let text = "No scenario exercised concurrent updates.".to_owned();
-            (Rating::Dim, "correctness was not tested.", text, Vec::new())
+            (Rating::Dim, "not assessed for protecting data.", text, Vec::new())
         } else if broken == 0 {
             let text = format!("No update was lost ({}).", many(total, "scenario"));
             (Rating::Good, "no update was lost in these runs.", text, Vec::new())
@@ -139,7 +141,7 @@ impl<'a> Seen<'a> {
             let text =
                 "Updates were lost when only writes were fenced, because a stale holder can write between the next holder's read and write. None were lost when reads were fenced too."
                     .to_owned();
-            let headline = "suitable for correctness only if both reads and writes are fenced.";
+            let headline = "suitable for protecting data only if both reads and writes are fenced.";
             (Rating::Notable, headline, text, writes)
         } else {
             let fenced = tried("writes") || tried("reads-and-writes");
@@ -148,7 +150,12 @@ impl<'a> Seen<'a> {
             } else {
                 "Updates were lost; fencing was not tested."
             };
-            (Rating::Notable, "suitable for correctness only with fencing.", text.to_owned(), none)
+            (
+                Rating::Notable,
+                "suitable for protecting data only with fencing.",
+                text.to_owned(),
+                none,
+            )
         };
         (headline.to_owned(), SummaryPoint { tone, text, scenarios })
     }
@@ -177,7 +184,7 @@ impl<'a> Seen<'a> {
                 (Rating::Notable, "no update was lost, except under some rare faults.")
             }
             Some(Tier::Calm | Tier::Everyday) | None => {
-                (Rating::Bad, "unsuitable for correctness.")
+                (Rating::Bad, "unsuitable for protecting data.")
             }
         }
     }
@@ -187,14 +194,14 @@ impl<'a> Seen<'a> {
         match self.most_frequent(lossy) {
             Some(Tier::Disaster) => (
                 Rating::Notable,
-                "suitable for correctness with fencing, except in disasters such as wiped disks.",
+                "suitable for protecting data with fencing, except in disasters such as wiped disks.",
             ),
             Some(Tier::Rare) => (
                 Rating::Notable,
-                "suitable for correctness with fencing, except under some rare faults.",
+                "suitable for protecting data with fencing, except under some rare faults.",
             ),
             Some(Tier::Calm | Tier::Everyday) | None => {
-                (Rating::Bad, "unsuitable for correctness, even with fencing.")
+                (Rating::Bad, "unsuitable for protecting data, even with fencing.")
             }
         }
     }
@@ -214,7 +221,11 @@ impl<'a> Seen<'a> {
         let said = |nanos: u64| span(Duration::from_nanos(nanos));
         let promised = self.limit("mutual-exclusion", "client-pause-at-most");
         let promise = promised.map_or_else(String::new, |most| {
-            format!(" Only pauses of up to {} are guaranteed to be safe.", said(most))
+            format!(
+                " The lock promises mutual exclusion only for pauses of up to {}; `locklab \
+                 envelope` measures the actual limit.",
+                said(most)
+            )
         });
         let (tone, text, scenarios) = match (survived, fatal) {
             (None, None) => return None,
@@ -369,7 +380,7 @@ mod tests {
         let (seeds, calls) = (Seeds::all(1, 20), &ReplayCommands::default());
         let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
         for (protocol, words) in
-            report.protocols.iter().zip(["unsuitable for correctness", "except in disasters"])
+            report.protocols.iter().zip(["unsuitable for protecting data", "except in disasters"])
         {
             let headline = lock_summary(&report, protocol).headline;
             assert!(headline.contains(words), "{headline}");
@@ -385,14 +396,18 @@ mod tests {
         let (seeds, calls) = (Seeds::all(1, 2), &ReplayCommands::default());
         let mut report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
         let headline = |report: &Report| lock_summary(report, &report.protocols[0]).headline;
-        assert!(headline(&report).starts_with("Suitable for efficiency"), "{}", headline(&report));
+        assert!(
+            headline(&report).starts_with("Suitable for avoiding duplicate work"),
+            "{}",
+            headline(&report)
+        );
         for row in &mut report.measures {
             if let Some(share) = &mut row.availability_permille {
                 share.value = 350;
             }
         }
         assert!(
-            headline(&report).starts_with("Unsuitable even for efficiency"),
+            headline(&report).starts_with("Unsuitable even for avoiding duplicate work"),
             "{}",
             headline(&report)
         );

@@ -138,8 +138,8 @@ fn verdicts(report: &Report) -> Markup {
         section id="verdicts" {
             h2 { "Summary of each lock" }
             p class="dim" {
-                "A lock used for " b { "efficiency" } " only needs to make duplicate work rare. A lock used for "
-                b { "correctness" } " must never have two holders, unless the data is protected against that. \
+                "A lock for " b { "avoiding duplicate work" } " (efficiency) may rarely have two holders. A lock for "
+                b { "protecting data" } " (correctness) must never have two, unless the storage fences stale holders. \
                      These summaries are based only on this report's runs"
                 @if !report.checks.is_empty() { " and model checks" }
                 "."
@@ -256,11 +256,11 @@ fn matrix(report: &Report) -> Markup {
                 li { span class="cell held" { "\u{2713} held 9" } "in every run of the 9 scenarios that exercised it" }
                 li {
                     span class="cell broken" { "! broken 2/9" }
-                    "violated in 2 of 9 scenarios, where it is not promised"
+                    "violated in 2 of 9 scenarios; the lock does not promise it in those 2"
                 }
                 li { span class="cell alarm" { "\u{2715} BROKEN" } "violated where it is promised or expected to hold" }
                 li { span class="cell none" { "\u{2013}" } "not exercised" }
-                li { b { "*" } " promised in at least one of these scenarios" }
+                li { b { "*" } " promised in at least one of the scenarios tested" }
             }
         }
     }

@@ -44,7 +44,7 @@ pub(super) fn section(report: &Report) -> Markup {
             h2 { "Violations by scenario" }
             p class="dim" {
                 "Each scenario and lock, grouped by kind of fault. "
-                span class="letter" { "Letters identify violated guarantees. A report with few locks shows their names instead." }
+                span class="letter" { "Letters identify the violated guarantees; see the legend." }
             }
             div class="tools" {
                 (products(report))

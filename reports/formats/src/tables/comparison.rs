@@ -57,7 +57,7 @@ pub fn comparison(report: &Report, terminal: &Terminal) -> String {
     if !report.not_run.is_empty() || !cut_short(report).is_empty() {
         page.push('\n');
     }
-    page += &format!("\n{}\n", summary(&table));
+    page += &format!("\n{}\n", summary(&table, terminal));
     if !report.checks.is_empty() {
         page += &format!("Model checking: {}\n", checks::summary(&report.checks));
     }
@@ -84,7 +84,7 @@ pub fn in_short(report: &Report, terminal: &Terminal) -> String {
          `--format details` or `--protocol LOCK`.";
     let limits = shown.limits.as_ref().map(|table| limits(table, terminal)).unwrap_or_default();
     let heading = terminal.paint(TextStyle::Bold, "Did results match expectations?");
-    let (more, summary) = (terminal.wrap(more, 0), summary(&table));
+    let (more, summary) = (terminal.wrap(more, 0), summary(&table, terminal));
     format!("{limits}{heading}\n{left_out}{more}\n{wrong}\n{summary}\n")
 }
 
@@ -170,7 +170,7 @@ pub(crate) fn cut_short(report: &Report) -> Vec<String> {
 }
 
 /// The last lines: how many runs there were, what came out, and how sure that is.
-fn summary(table: &SummaryTable<'_>) -> String {
+fn summary(table: &SummaryTable<'_>, terminal: &Terminal) -> String {
     let report = table.report;
     let runs = report.runs();
     let cells = report.sampled().count();
@@ -198,14 +198,15 @@ fn summary(table: &SummaryTable<'_>) -> String {
         many(table.scenarios.len(), "scenario")
     );
     if let Some(violations) = violations {
-        text += &format!("\n{violations}; `--require GUARANTEE` makes one fail.");
+        text += &format!("\n{violations}.\nUse `--require GUARANTEE` to treat them as failures.");
     }
     if let Some(fewest) = fewest_runs(&report.measures) {
         let room = percent(failure_rate_at_most(fewest), 1);
-        text += &format!(
-            "\nHeld in {} means a violation rate of at most {room} (95 % confidence).",
+        let bound = format!(
+            "A guarantee that held in {} can fail in up to {room} of runs (95 % confidence).",
             many(fewest, "run")
         );
+        text += &format!("\n{}", terminal.wrap(&bound, 0));
     }
     text
 }

@@ -15,7 +15,9 @@ pub fn findings(summary: &SummaryTable<'_>, calls: &ReplayCommands, terminal: &T
     if !known.is_empty() {
         let heading = "Violations of guarantees that are not promised";
         page += &format!("{}\n", terminal.paint(TextStyle::Bold, heading));
-        let legend = "(failing runs/runs + other scenarios: reason; the command shows the story)";
+        let legend =
+            "\"2/5 + 1 more\" means 2 of 5 runs, and 1 other scenario. Each command replays one.";
+        let legend = &terminal.wrap(legend, 0);
         page += &format!("{}\n", terminal.paint(TextStyle::Dim, legend));
         page += &tell(&known, summary.report.seeds, calls, terminal, |found| found.line(terminal));
     }

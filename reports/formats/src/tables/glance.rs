@@ -117,7 +117,7 @@ impl Seen {
             lines.push("-           not exercised".to_owned());
         }
         if self.promise {
-            lines.push("*           promised in at least one of these scenarios".to_owned());
+            lines.push("*           promised in at least one of the scenarios tested".to_owned());
         }
         lines
     }

@@ -40,7 +40,7 @@ pub fn once(
         let said = match bites.struck {
             None => "never injected".to_owned(),
             Some(at) if bites.count == 0 => format!("injected at {at}, no effect"),
-            Some(at) => format!("injected at {at}, took effect {}", felt(bites, knows)),
+            Some(at) => format!("injected at {at}, affected {}", felt(bites, knows)),
         };
         let cut_short = bites.cut_short.map_or_else(String::new, |cut| format!(", {cut}"));
         let line = format!("fault {} ({}): {said}{cut_short}", position + 1, bites.kind);
@@ -79,15 +79,15 @@ fn goals(report: &Report, terminal: &Terminal) -> String {
     page
 }
 
-/// Describes how often a fault took effect. A fault tests little unless a client held or waited
+/// Describes how many events a fault affected. A fault tests little unless a client held or waited
 /// for a lock at the time.
 fn felt(bites: &Bites, knows: bool) -> String {
     let Bites { count, while_held, while_awaited, .. } = bites;
-    let often = if *count == 1 { "once".to_owned() } else { format!("{count} times") };
+    let events = many(*count, "event");
     if !knows {
-        return often;
+        return events;
     }
-    format!("{often} ({while_held} while a lock was held, {while_awaited} while a client waited)")
+    format!("{events} ({while_held} while a lock was held; {while_awaited} while a client waited)")
 }
 
 /// Formats the verdicts and goals of several runs, and the reasons why some runs were inconclusive
@@ -180,6 +180,7 @@ fn row(one: &ReportCell, last: String) -> Vec<comfy_table::Cell> {
         (None, true) => "promised".to_owned(),
         (None, false) => "not promised".to_owned(),
         (Some(verdict), true) => format!("{} (promised)", verdict.name()),
+        (Some(ReportVerdict::Broken), false) => "violation".to_owned(),
         (Some(verdict), false) => verdict.name().to_owned(),
     };
     let standing = match one.standing {
