@@ -27,8 +27,8 @@ fn pause_limits_are_at_most_two_percent_below_the_closed_form() {
         ("dynamodb", |lease, job| lease - job.min(lease / 4.0)),
         ("client-go", |lease, job| lease - job.min(lease * 2.0 / 15.0)),
         ("etcd", |lease, _| lease * 2.0 / 3.0),
-        // Every request refreshes a ZooKeeper session, including the acquisition.
-        ("curator", |lease, job| lease - job.min(lease / 3.0)),
+        // Every request refreshes a ZooKeeper session, including the acquisition. It lasts at most 40 s.
+        ("curator", |lease, job| lease.min(40.0) - job.min(lease.min(40.0) / 3.0)),
         ("consul", |lease, _| lease * 2.0 - lease / 2.0 + 15.0),
     ];
     for (lock, closed_form) in closed_forms {
@@ -60,7 +60,7 @@ fn no_round_trip_time_lifts_a_limit_above_the_closed_form() {
         ("etcd-mutex", 40.0),
         ("consul", 105.0),
         ("hazelcast", 59.0),
-        ("curator", 59.0),
+        ("curator", 39.0),
         ("redisson", 59.0),
         ("dynamodb", 59.0),
     ];
@@ -133,10 +133,12 @@ fn violation(lock: &str, hazard: Hazard, lease: f64, job: f64, round_trip: f64) 
 /// ShedLock computes the expiry before it sends its statement, and waits indefinitely for a reply.
 #[test]
 fn a_fault_that_delays_a_grant_can_use_up_the_lease() {
-    for hazard in [Hazard::Restart, Hazard::Partition] {
-        let found = violation("shedlock", hazard, 60.0, 0.05, 0.01).expect("a violation");
+    for (hazard, lease) in [(Hazard::Restart, 20.0), (Hazard::Partition, 60.0)] {
+        let found = violation("shedlock", hazard, lease, 0.05, 0.01).expect("a violation");
         assert!(found.ends_with("during an acquire"), "{found}");
     }
+    // The pool stops waiting for a restart after 30 s.
+    assert_eq!(violation("shedlock", Hazard::Restart, 60.0, 0.05, 0.01), None);
     // The reference lock measures its validity from the request.
     assert_eq!(violation("ttl", Hazard::Partition, 60.0, 0.05, 0.01), None);
 }
