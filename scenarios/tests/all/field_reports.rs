@@ -87,7 +87,8 @@ fn a_leader_that_resumes_its_lease_is_linearizable() {
         assert_eq!(violations(&run), []);
         assert_eq!(run.verdicts[&Guarantee::Linearizable], Verdict::Held);
     }
-    for run in runs(&scenario.set_of("client-go", "counter", true), "kubernetes") {
+    let resumes = scenario.set_of("client-go", "new_identity", false);
+    for run in runs(&resumes.set_of("client-go", "counter", true), "kubernetes") {
         assert!(run.goals.contains(&Goal::LossTold));
         // `leaseTransitions` does not change, which is why it is not a fencing token.
         assert_eq!(violations(&run), [Guarantee::TokenOrder]);

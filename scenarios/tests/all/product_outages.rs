@@ -172,3 +172,12 @@ fn a_failed_release_strands_terraforms_lock() {
     assert!(violates(&scenario("", "1s", &cut("50s")), "terraform", Progress));
     assert!(!violates(&scenario("", "1s", &cut("10s")), "terraform", Progress));
 }
+
+#[test]
+fn a_restarted_leader_does_not_close_the_session_of_a_working_holder() {
+    let text = "name = 'test'\nclients = 2\nfencing = 'none'\nheal_at = '40s'\n\
+                [workload]\nsections = 1\nhold = '20s'\n\
+                [client.1]\nthink = '3s'\n[client.2]\nthink = '21s'\n\
+                [[fault]]\nwhen = '6s'\ncrash = { target = 'majority', for = '14s' }";
+    assert!(!violates(text, "etcd-mutex", MutualExclusion));
+}

@@ -68,6 +68,7 @@ impl Family for Locks {
         let about = "Consul's lock: a key held by a session, with a lock delay";
         let mut usual = usual();
         usual.settings.pins_holder = true;
+        usual.settings.handshakes = true;
         vec![ListedLock { about, usual }]
     }
 
@@ -80,6 +81,7 @@ impl Family for Locks {
             "blocking_queries",
             "counter",
             "deletes_key",
+            "handshakes",
             "lock_delay",
             "pins_holder",
             "stale_reads",

@@ -72,6 +72,7 @@ impl Family for Locks {
             "abandon_percent",
             "acquire_timeout",
             "checkpoint_every",
+            "handshakes",
             "pins_renewals",
             "query_every",
             "rechecks_grant",

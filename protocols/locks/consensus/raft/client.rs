@@ -246,7 +246,7 @@ impl RaftClient {
             }
             RaftMessage::Reply(Reply::Alive { session, number }) => self.alive(session, number, fx),
             RaftMessage::Reply(Reply::Gone { session }) if self.session() == Some(session) => {
-                self.lose_session(fx);
+                self.session_gone(fx);
             }
             RaftMessage::Reply(Reply::Answer { session, sequence, answer })
                 if self.session() == Some(session) =>
@@ -258,7 +258,7 @@ impl RaftClient {
             _ => {}
         }
         self.heard = true;
-        self.connected(from);
+        self.connected(from, fx);
         self.redirections = 0;
         self.leader = from;
         self.resend_watches(false, fx);
@@ -438,6 +438,7 @@ impl RaftClient {
             return;
         }
         if !self.heard {
+            self.connection.is_down = self.settings.handshakes && self.session().is_some();
             self.leader = ServerId::at((self.leader.index() + 1) % self.servers);
             if !slept && self.backs_off(fx) {
                 return;

@@ -262,7 +262,7 @@ impl Family for Locks {
 }
 
 /// The settings that not every service has.
-const OF_SOME_SERVICES: [&str; 20] = [
+const OF_SOME_SERVICES: [&str; 21] = [
     "abandon_percent",
     "acquire_timeout",
     "blocking_queries",
@@ -271,6 +271,7 @@ const OF_SOME_SERVICES: [&str; 20] = [
     "deletes_key",
     "drift_percent",
     "election_extension",
+    "handshakes",
     "listener_delay",
     "lock_delay",
     "max_session",

@@ -151,6 +151,10 @@ pub struct RaftSettings {
     /// an effect only with `blocking_queries`.
     #[schemars(extend("read_by" = "clients"))]
     pub pins_holder: bool,
+    /// Whether a client whose renewal got no reply must hear from a server before it renews again,
+    /// as if it had to reconnect. Its session then expires even if only the replies are lost.
+    #[schemars(extend("read_by" = "clients"))]
+    pub handshakes: bool,
 }
 
 impl Default for RaftSettings {
@@ -188,6 +192,7 @@ impl Default for RaftSettings {
             election_extension: None,
             rechecks_grant: false,
             pins_holder: false,
+            handshakes: false,
         }
     }
 }
@@ -207,7 +212,8 @@ impl RaftSettings {
     /// Returns true if a client resumes its renewals as soon as any leader is reachable.
     fn reconnects_at_once(&self) -> bool {
         let is_pinned = self.pins_renewals || (self.pins_holder && self.blocking_queries);
-        self.abandons_after().is_none() && self.reconnect_backoff.is_none() && !is_pinned
+        let waits = self.reconnect_backoff.is_some() || self.handshakes;
+        self.abandons_after().is_none() && !waits && !is_pinned
     }
 
     /// Returns true if a live client keeps its session through an outage of the servers.
@@ -310,7 +316,8 @@ impl RaftSettings {
     /// A follower takes one batch per round trip, and the log must take [`ENTRIES`] in a lease.
     pub(super) fn slowest_link(&self) -> Duration {
         let batch = u32::try_from(self.append_limit).unwrap_or(u32::MAX).min(ENTRIES);
-        let keeps_up = self.lease * batch / (2 * ENTRIES);
+        let renewals = (self.service.rules().renewals / 3).max(1);
+        let keeps_up = self.lease * batch / (2 * ENTRIES * renewals);
         let broadcast = (self.election_timeout / 5).min(self.validity() / 10).min(keeps_up);
         match self.acquire_timeout {
             Duration::ZERO => broadcast,

@@ -127,6 +127,7 @@ impl Family for Locks {
             "abandon_percent",
             "acquire_timeout",
             "counter",
+            "handshakes",
             "listener_delay",
             "max_session",
             "query_every",

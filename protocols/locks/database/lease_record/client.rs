@@ -3,6 +3,7 @@
 use super::{ConditionalWrite, LeaseRecipe, LeaseRecord, RecordHolder, RecordLock, RecordMessage};
 use locklab_core::prelude::*;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// The timers of a client, each for one lock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -50,9 +51,16 @@ pub struct RecordClient {
     locks: BTreeMap<LockId, RecordStage>,
     /// The number of acquires of each lock, which client-go does not count.
     acquires: BTreeMap<LockId, u64>,
-    /// The locks that it tries to release because renewal failed, each with the version in its
+    /// The locks that it is giving up because renewal failed, each with the version in its
     /// [`RecordTimer::Over`]. The application still believes that it holds them.
     abdicating: BTreeMap<LockId, u64>,
+    /// The locks whose record it has seen with another holder. A release leaves those alone, even
+    /// without [`RecordLock::release_checks_holder`].
+    deposed: BTreeSet<LockId>,
+    /// The locks that it began to release while a renewal was unanswered.
+    overdue: BTreeSet<LockId>,
+    /// The locks whose lease ended before the acquiring write was answered.
+    expired: BTreeSet<LockId>,
 }
 
 impl RecordClient {
@@ -64,6 +72,9 @@ impl RecordClient {
             locks: BTreeMap::new(),
             acquires: BTreeMap::new(),
             abdicating: BTreeMap::new(),
+            deposed: BTreeSet::new(),
+            overdue: BTreeSet::new(),
+            expired: BTreeSet::new(),
         }
     }
 
@@ -90,20 +101,20 @@ impl RecordClient {
 
     fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         if self.abdicating.contains_key(&lock) {
-            self.forget(lock, fx);
+            self.step_down(lock, fx);
             return fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
         }
-        let Some(RecordStage::Holds { version, rests_on, .. }) = self.locks.get(&lock).copied()
+        let Some(RecordStage::Holds { version, rests_on, renews }) = self.locks.get(&lock).copied()
         else {
             return fx.notify(LockEvent::Released { lock, outcome: Completion::Failed });
         };
         fx.disarm(RecordTimer::Over(lock, rests_on));
         if !self.settings.release_on_cancel {
-            if self.settings.new_identity {
-                *self.acquires.entry(lock).or_default() += 1;
-            }
-            self.forget(lock, fx);
+            self.step_down(lock, fx);
             return fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
+        }
+        if renews && self.believes_it_leads(lock) {
+            self.overdue.insert(lock);
         }
         self.locks.insert(lock, RecordStage::Returns(version, false));
         if let Some(timeout) = self.settings.release_timeout {
@@ -173,7 +184,9 @@ impl RecordClient {
     fn hold(&mut self, lock: LockId, version: u64, fx: &mut Effects<Self>) {
         let stage = RecordStage::Holds { version, rests_on: version, renews: false };
         self.locks.insert(lock, stage);
-        if self.settings.never_expires {
+        self.abdicating.remove(&lock);
+        // Amazon's client sends no heartbeats for an expired lock.
+        if self.settings.never_expires || self.expired.remove(&lock) {
             return fx.disarm(RecordTimer::Next(lock));
         }
         fx.arm(RecordTimer::Next(lock), Clock::Monotonic, self.settings.heartbeat());
@@ -205,6 +218,7 @@ impl RecordClient {
                 fx.notify(LockEvent::Granted { lock, token });
             }
             RecordStage::Takes(_) => {
+                self.expired.remove(&lock);
                 self.locks.insert(lock, RecordStage::Watches { seen: None, stale: false });
                 self.see(lock, record, (None, false), fx);
             }
@@ -218,6 +232,13 @@ impl RecordClient {
             }
             // A renewal that was under way has changed the record.
             RecordStage::Returns(_, repeated) if !is_done && is_mine => {
+                self.locks.insert(lock, RecordStage::Returns(version, repeated));
+                self.next(lock, fx);
+            }
+            RecordStage::Returns(_, repeated)
+                if !is_done && holder.is_some() && self.clears_successor(lock, repeated) =>
+            {
+                self.deposed.insert(lock);
                 self.locks.insert(lock, RecordStage::Returns(version, repeated));
                 self.next(lock, fx);
             }
@@ -273,13 +294,37 @@ impl RecordClient {
                 self.locks.insert(lock, stage);
                 self.next(lock, fx);
             }
+            LeaseRecipe::KubernetesLease if self.believes_it_leads(lock) => {
+                self.deposed.insert(lock);
+            }
             LeaseRecipe::KubernetesLease => {}
             LeaseRecipe::DynamoDb => fx.disarm(RecordTimer::Next(lock)),
         }
     }
 
-    fn lose(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+    /// Returns true if a release that found another holder goes on to clear the record. A repeated
+    /// release may have succeeded already, so it does this only if renewals were failing too.
+    fn clears_successor(&self, lock: LockId, repeated: bool) -> bool {
+        let is_cut_off = self.overdue.contains(&lock) || self.abdicating.contains_key(&lock);
+        self.believes_it_leads(lock) && (!repeated || is_cut_off)
+    }
+
+    /// Returns true if a release would skip the check of the record's holder.
+    fn believes_it_leads(&self, lock: LockId) -> bool {
+        self.settings.releases_on_failure()
+            && !self.settings.release_checks_holder
+            && !self.deposed.contains(&lock)
+    }
+
+    fn step_down(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        if self.settings.new_identity {
+            *self.acquires.entry(lock).or_default() += 1;
+        }
         self.forget(lock, fx);
+    }
+
+    fn lose(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        self.step_down(lock, fx);
         fx.notify(LockEvent::Lost { lock });
     }
 
@@ -293,6 +338,11 @@ impl RecordClient {
                 fx.arm(RecordTimer::Over(lock, rests_on), Clock::Monotonic, timeout);
                 self.next(lock, fx);
             }
+            _ if !self.settings.cancel_delay.is_zero() && !self.abdicating.contains_key(&lock) => {
+                self.abdicating.insert(lock, rests_on);
+                let delay = self.settings.cancel_delay;
+                fx.arm(RecordTimer::Over(lock, rests_on), Clock::Monotonic, delay);
+            }
             // The heartbeats stop, but the application still holds the lock and will try to release it.
             _ if !self.settings.reports_loss => fx.disarm(RecordTimer::Next(lock)),
             _ => self.lose(lock, fx),
@@ -302,6 +352,8 @@ impl RecordClient {
     fn forget(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         self.locks.remove(&lock);
         self.abdicating.remove(&lock);
+        self.deposed.remove(&lock);
+        self.overdue.remove(&lock);
         fx.disarm(RecordTimer::Next(lock));
     }
 
@@ -332,8 +384,14 @@ impl RecordClient {
                     self.give_up(lock, version, fx);
                 }
                 Some(_) if self.abdicating.get(&lock) == Some(&version) => self.lose(lock, fx),
-                // Too late to begin with: the record may be its own, as it will see. What it writes next is not the same,
-                // or a late answer to this would pass for one to that.
+                // `acquireLock` does not check the lease, and neither does this application.
+                Some(RecordStage::Takes(over))
+                    if over + 1 == version && !self.settings.reports_loss =>
+                {
+                    self.expired.insert(lock);
+                }
+                // The application would discard the grant. The next write names another acquire, so
+                // that a late reply to this one cannot be mistaken for its reply.
                 Some(RecordStage::Takes(over)) if over + 1 == version => {
                     *self.acquires.entry(lock).or_default() += 1;
                     self.watch(lock, fx);

@@ -87,6 +87,15 @@ pub struct RecordLock {
     /// fails to renew tries to release for up to another renew deadline before it stops working.
     #[schemars(extend("read_by" = "clients"))]
     pub release_on_cancel: bool,
+    /// Whether a release checks the holder in the current record. client-go 0.34 to 0.37 checks the
+    /// holder that it saw earlier, so a deposed leader can clear its successor's record.
+    #[schemars(extend("read_by" = "clients"))]
+    pub release_checks_holder: bool,
+    /// The time from the renew deadline until the work is cancelled. After a pause, a write that is
+    /// due comes first unless this is zero. Has no effect with `release_on_cancel`.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "10ms", "read_by" = "clients"))]
+    pub cancel_delay: Duration,
     /// Whether a leader that steps down campaigns again under a new identity, as a restarted process does.
     /// Otherwise it finds its own name in a record that it did not release, and leads again at once.
     #[schemars(extend("read_by" = "clients"))]
@@ -134,6 +143,8 @@ impl RecordLock {
             renew_deadline: None,
             retry_period: None,
             release_on_cancel: true,
+            release_checks_holder: recipe == LeaseRecipe::DynamoDb,
+            cancel_delay: Duration::ZERO,
             new_identity: false,
             reports_loss: recipe == LeaseRecipe::KubernetesLease,
             never_expires: false,
@@ -183,7 +194,7 @@ impl RecordLock {
             LeaseRecipe::KubernetesLease => {
                 let deadline = self.renew_deadline.map_or(self.lease * 10, |set| set * 15);
                 let period = self.retry_period.map_or(self.lease * 2, |set| set * 15);
-                (deadline + period) / 15
+                (deadline + period) / 15 + self.cancel_delay
             }
             LeaseRecipe::DynamoDb => self.lease,
         };
@@ -320,7 +331,14 @@ impl Family for Locks {
                 vec!["reports_loss", "never_expires", "release_timeout"]
             }
             LeaseRecipe::DynamoDb => {
-                vec!["renew_deadline", "retry_period", "release_on_cancel", "new_identity"]
+                vec![
+                    "renew_deadline",
+                    "retry_period",
+                    "release_on_cancel",
+                    "release_checks_holder",
+                    "cancel_delay",
+                    "new_identity",
+                ]
             }
         }
     }

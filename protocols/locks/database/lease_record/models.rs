@@ -63,10 +63,13 @@ fn with_faults(clients: usize) -> Vec<ModelConfig<RecordLock>> {
     let up_to = |lock, faults| ModelConfig::up_to_faults(lock, clients, faults);
     let keeping = RecordLock { counter: false, release_on_cancel: false, ..kubernetes };
     let counting = RecordLock { counter: true, reports_loss: true, ..dynamodb };
-    let [any, late, crash] = ModelConfig::fault_suite(&kubernetes, clients);
+    let checking = RecordLock { release_checks_holder: true, ..kubernetes };
+    let [any, late, crash] = ModelConfig::fault_suite(&checking, clients);
     // A leader whose release is lost leads again with the same `leaseTransitions`.
     let crash = crash.ignoring(&ABOUT_WRITES).violating(&[Guarantee::TokenOrder]);
     let mut configs = vec![any, late, crash];
+    let clearing = up_to(kubernetes, 2).named("a release that clears the successor");
+    configs.push(clearing.violating(&[Guarantee::LeaseKept]));
     configs.push(up_to(keeping, 4).named("no ReleaseOnCancel").with_one_late_message());
     configs.extend(ModelConfig::fault_suite(&dynamodb, clients));
     configs.push(up_to(counting, 2).named("loss notifications"));

@@ -84,7 +84,13 @@ impl RecordServer {
     }
 
     /// Writes a holder over a version. Returns false if the record has another one.
-    fn write(&mut self, lock: LockId, write: ConditionalWrite, fx: &mut Effects<Self>) -> bool {
+    fn write(
+        &mut self,
+        from: NodeId,
+        lock: LockId,
+        write: ConditionalWrite,
+        fx: &mut Effects<Self>,
+    ) -> bool {
         let ConditionalWrite { over, holder } = write;
         let before = self.record(lock);
         if before.version != over {
@@ -100,8 +106,13 @@ impl RecordServer {
             return true;
         }
         if let Some(RecordHolder { owner, .. }) = before.holder {
+            // A release does not carry its sender's incarnation.
+            let by = match from {
+                NodeId::Client(client) if client != owner.client => Owner::first(client),
+                _ => owner,
+            };
             fx.notify(match holder {
-                None => LeaseEvent::Released { lock, owner, by: owner },
+                None => LeaseEvent::Released { lock, owner, by },
                 Some(_) => LeaseEvent::Expired { lock, owner },
             });
         }
@@ -151,7 +162,9 @@ impl Node for RecordServer {
         let Input::Message { from, body } = input else { return };
         let (lock, answered) = match body {
             RecordMessage::Read(lock) => (lock, None),
-            RecordMessage::Write(lock, write) => (lock, Some((write, self.write(lock, write, fx)))),
+            RecordMessage::Write(lock, write) => {
+                (lock, Some((write, self.write(from, lock, write, fx))))
+            }
             RecordMessage::Delete(lock) => return self.delete(lock, fx),
             RecordMessage::Record(..) => return,
         };

@@ -38,11 +38,20 @@ pub struct JobTableServer {
     /// After a restart that reset the connections, the first run for which each instance has tried
     /// to lock each job. That statement may have waited since before the restart.
     first_runs: Option<BTreeMap<(LockId, Owner), u64>>,
+    /// The last run of each instance that locked each job, if statements are retransmitted. A copy
+    /// gets the original reply, even after another instance has taken over.
+    granted: BTreeMap<(LockId, Owner), u64>,
 }
 
 impl JobTableServer {
     pub(super) fn new(settings: ShedLock, disk: &JobTable) -> Self {
-        Self { settings, table: disk.clone(), asks_the_time: VecDeque::new(), first_runs: None }
+        Self {
+            settings,
+            table: disk.clone(),
+            asks_the_time: VecDeque::new(),
+            first_runs: None,
+            granted: BTreeMap::new(),
+        }
     }
 
     /// Returns the row of a job, if it was ever run.
@@ -74,8 +83,12 @@ impl JobTableServer {
             let lease = Some(self.settings.lease);
             fx.notify(LeaseEvent::Granted { lock, owner: run.owner, lease });
         }
+        if is_free && self.settings.retransmit_every.is_some() {
+            self.granted.insert((lock, run.owner), run.number);
+        }
         let is_retransmission = self.settings.retransmit_every.is_some()
-            && before.is_some_and(|row| row.run == Some(run));
+            && (before.is_some_and(|row| row.run == Some(run))
+                || self.granted.get(&(lock, run.owner)) == Some(&run.number));
         fx.send(run.owner.client, JobMessage::Locked(lock, run, is_free || is_retransmission));
     }
 

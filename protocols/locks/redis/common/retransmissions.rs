@@ -6,7 +6,8 @@
 //! again and hide the overlap that a real client causes.
 
 use super::RedisSettings;
-use super::message::{RedisAnswer, RedisRequest};
+use super::keys::Keys;
+use super::message::{RedisAnswer, RedisCommand, RedisRequest};
 use locklab_core::prelude::*;
 
 /// The number of responses that are kept for each client and lock.
@@ -21,6 +22,23 @@ pub(crate) struct Retransmissions(Option<BTreeMap<(ClientId, LockId), Responses>
 impl Retransmissions {
     pub(crate) fn new(settings: &RedisSettings) -> Self {
         Self(settings.reply_timeout.map(|_| BTreeMap::new()))
+    }
+
+    /// Returns the responses that a crashed process left in its sockets, which the kernel still
+    /// delivers. The keys on its disk stand for them: each is a grant that was sent.
+    pub(crate) fn after_restart(settings: &RedisSettings, disk: &Keys) -> Self {
+        let mut retransmissions = Self::new(settings);
+        let command = RedisCommand::SetNxPx { lease: settings.lease, fenced: false };
+        for (lock, key) in disk.iter() {
+            let request = RedisRequest { lock, value: key.value, command };
+            retransmissions.record(&request, RedisAnswer::Taken { token: None });
+        }
+        retransmissions
+    }
+
+    /// Returns true if the server keeps the responses to requests.
+    pub(crate) fn is_enabled(&self) -> bool {
+        self.0.is_some()
     }
 
     /// Returns the earlier response if the request is a retransmission.

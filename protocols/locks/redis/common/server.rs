@@ -3,10 +3,10 @@
 #[cfg(test)]
 mod tests;
 
-use super::keys::Keys;
+use super::keys::{Keys, KeysChange};
 use super::message::{RedisAnswer, RedisMessage, RedisRequest};
 use super::retransmissions::Retransmissions;
-use super::settings::RedisSettings;
+use super::settings::{RedisSettings, SyncPolicy};
 use super::store::{Store, StoreTimer};
 use locklab_core::prelude::*;
 use serde::{Deserialize, Serialize};
@@ -22,6 +22,9 @@ pub struct Redis {
     /// Set while it stays away: it ignores all requests.
     away: bool,
     retransmissions: Retransmissions,
+    /// Set if it has no persistence, and writes its grants only for
+    /// [`Retransmissions::after_restart`]. It never syncs or reloads them.
+    logs_grants: bool,
     /// Whether its clients are notified when its process dies.
     resets_connections: bool,
 }
@@ -53,12 +56,19 @@ impl From<StoreTimer> for RedisTimer {
 
 impl Redis {
     pub(crate) fn new(settings: &RedisSettings, disk: &Keys) -> Self {
+        let retransmissions = Retransmissions::after_restart(settings, disk);
+        let logs_grants = retransmissions.is_enabled() && settings.persist == SyncPolicy::Never;
+        let mut keys = disk.clone();
+        if logs_grants {
+            disk.iter().for_each(|(lock, _)| keys.apply(KeysChange::Delete(lock)));
+        }
         Self {
-            store: Store::new(settings, disk),
+            store: Store::new(settings, &keys),
             asked: None,
             restart_delay: Duration::ZERO,
             away: false,
-            retransmissions: Retransmissions::new(settings),
+            retransmissions,
+            logs_grants,
             resets_connections: false,
         }
     }
@@ -98,7 +108,13 @@ impl Redis {
         now: Option<Reading>,
         fx: &mut Effects<Self>,
     ) {
-        let (answer, _) = self.store.execute(request, now, fx);
+        let (answer, change) = self.store.execute(request, now, fx);
+        if let Some(grant) = change
+            && self.logs_grants
+            && answer == (RedisAnswer::Taken { token: None })
+        {
+            fx.write(grant);
+        }
         self.retransmissions.record(request, answer);
         if !request.is_eviction() {
             fx.send(from, request.reply(answer).into());

@@ -86,7 +86,9 @@ pub struct RedisSettings {
     pub reply_timeout: Option<Duration>,
     /// How long a client resends one renewal. If set, the interval before a renewal starts when the
     /// grant or the previous reply is processed, or after this timeout. If unset, renewals are sent
-    /// at a fixed rate and resent until the next one is due.
+    /// at a fixed rate and resent until the next one is due. With `retries_renewal`, the first
+    /// renewal and one that follows a timeout also need a reply first, as Redisson does to load its
+    /// script or to reconnect.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "clients"))]
     pub renewal_timeout: Option<Duration>,

@@ -31,6 +31,9 @@ use crate::common::message::{RedisAnswer, RedisCommand, RedisMessage, RedisReply
 use crate::common::{Claim, Claims, Fx, RedisClientTimer, RedisSettings};
 use locklab_core::prelude::*;
 
+/// A serial number that no key has. A renewal that names it is answered, but renews nothing.
+const PROBE: u32 = 0;
+
 /// The watchdog of a held lock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Watch {
@@ -51,12 +54,15 @@ pub struct WatchdogClient {
     /// Set if the holder counts its validity, and is told when the lock is lost.
     own_deadline: bool,
     watches: BTreeMap<LockId, Watch>,
+    /// Set while it must get a reply before it can renew: to load its script, or to reconnect.
+    needs_reply: bool,
 }
 
 impl WatchdogClient {
     pub(crate) fn new(settings: RedisSettings, id: ClientId, own_deadline: bool) -> Self {
         let claims = Claims::new(settings, id).renewing();
-        Self { claims, own_deadline, watches: BTreeMap::new() }
+        let needs_reply = settings.renewal_timeout.is_some() && settings.retries_renewal;
+        Self { claims, own_deadline, watches: BTreeMap::new(), needs_reply }
     }
 
     pub(crate) fn claims_mut(&mut self) -> &mut Claims {
@@ -120,6 +126,9 @@ impl WatchdogClient {
         let RedisAnswer::Prolonged { renewal, mine } = reply.answer else {
             return;
         };
+        if reply.value == self.claims.value(PROBE) {
+            return self.connected(fx);
+        }
         let lock = reply.lock;
         let held = self.claims.held(lock);
         if held.is_none_or(|(claim, _)| self.claims.value(claim.serial) != reply.value) {
@@ -151,6 +160,7 @@ impl WatchdogClient {
                 self.renewing_ends(lock, fx);
             }
             RedisClientTimer::Repeat(lock, serial) if self.renewal_timed_out(lock, serial) => {
+                self.needs_reply = true;
                 self.renewing_ends(lock, fx);
                 self.restart_interval(lock, serial, fx);
             }
@@ -182,6 +192,18 @@ impl WatchdogClient {
             && watch.renewal == renewal
         {
             watch.pending = false;
+        }
+    }
+
+    /// Sends the renewals that waited for a reply to the probe.
+    fn connected(&mut self, fx: &mut Fx<RedisMessage>) {
+        if !std::mem::take(&mut self.needs_reply) {
+            return;
+        }
+        let pending = self.watches.iter().filter(|(_, watch)| watch.pending);
+        let held = pending.filter_map(|(lock, _)| Some((*lock, self.claims.held(*lock)?.0.serial)));
+        for (lock, serial) in held.collect::<Vec<_>>() {
+            self.send_renewal(lock, serial, fx);
         }
     }
 
@@ -265,7 +287,7 @@ impl WatchdogClient {
             lease: settings.lease,
             renewal: self.watches[&lock].renewal,
         };
-        let value = self.claims.value(serial);
+        let value = self.claims.value(if self.needs_reply { PROBE } else { serial });
         self.claims.send(lock, value, command, fx);
         let timer = RedisClientTimer::Repeat(lock, serial);
         fx.arm(timer, Clock::Monotonic, settings.request_timeout);

@@ -9,19 +9,27 @@
 //!   (`client/v3/lease.go`). See [`pins_renewals`](crate::raft::RaftSettings::pins_renewals).
 //! - Consul's client has one address, for its renewals and its blocking query alike. See
 //!   [`pins_holder`](crate::raft::RaftSettings::pins_holder).
+//! - A new connection carries no renewal until the server has answered its handshake, and Consul's
+//!   client sends one renewal at a time. See [`handshakes`](crate::raft::RaftSettings::handshakes).
 
 use super::{Fx, RaftClient, RaftClientTimer, Retry};
-use crate::raft::message::RaftMessage;
+use crate::raft::message::{Query, RaftMessage};
 use locklab_core::contract::Clock;
-use locklab_core::id::ServerId;
+use locklab_core::id::{LockId, ServerId};
 use locklab_core::margin::percent;
 use std::time::Duration;
 
 /// The first sleep between two rounds of connection attempts (kazoo's `delay`).
 const FIRST_SLEEP: Duration = Duration::from_millis(100);
 
+/// The sleep that follows about the fourth round without a response.
+const LONG_SILENCE: Duration = Duration::from_millis(600);
+
 /// The percentage by which a sleep varies in either direction (kazoo's `max_jitter`).
 const JITTER_PERCENT: u32 = 40;
+
+/// A request that the leader answers, and that renews nothing. No real query has this number.
+pub(super) const HANDSHAKE: RaftMessage = RaftMessage::Query(Query { number: 0, lock: LockId(1) });
 
 /// The state of a client's connection to the servers.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -32,13 +40,19 @@ pub(super) struct Connection {
     failures: usize,
     /// The previous sleep, or zero if a server has responded since.
     slept: Duration,
+    /// Set while renewals wait for a response to the [`HANDSHAKE`].
+    pub(super) is_down: bool,
 }
 
 impl RaftClient {
     /// Records a response from a server.
-    pub(super) fn connected(&mut self, server: ServerId) {
+    pub(super) fn connected(&mut self, server: ServerId, fx: &mut Fx) {
+        let was_down = self.connection.is_down;
         let stream = self.connection.stream.or(self.settings.pins_renewals.then_some(server));
         self.connection = Connection { stream, ..Connection::default() };
+        if was_down {
+            self.send_attempt(server, fx);
+        }
     }
 
     /// Returns the server that receives the renewals, if they do not follow the leader.
@@ -81,7 +95,11 @@ impl RaftClient {
         let slept = self.connection.slept;
         let base = if slept.is_zero() { FIRST_SLEEP } else { slept * 2 }.min(longest);
         self.connection.slept = percent(base, 100 - JITTER_PERCENT + jitter, 100);
-        fx.arm(RaftClientTimer::Retry, Clock::Monotonic, self.connection.slept);
+        // After a long silence, the next attempt to connect may hang before it fails.
+        let hangs = self.settings.handshakes && base >= LONG_SILENCE;
+        let slept = self.connection.slept;
+        let latest = if hangs { slept + self.settings.lease / 2 } else { slept };
+        fx.arm(RaftClientTimer::Retry, Clock::Monotonic, slept..=latest);
     }
 
     /// Returns true while the client has no connection, and so sends and receives nothing.

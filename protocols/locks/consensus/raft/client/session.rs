@@ -3,6 +3,7 @@
 use super::super::lock_table::{Operation, SessionId};
 use super::super::message::RaftMessage;
 use super::super::service::Belief;
+use super::connection::HANDSHAKE;
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
 use locklab_core::contract::{Clock, Completion, LockEvent};
 use locklab_core::id::ServerId;
@@ -68,6 +69,9 @@ impl RaftClient {
                 let instead_of = self.attempts.given_up;
                 Operation::OpenSession { owner, attempt: number, instead_of }
             }
+            Standing::Open(_) if self.connection.is_down => {
+                return self.transmit(to, HANDSHAKE, fx);
+            }
             Standing::Open(session) => Operation::KeepAlive { owner, session, number },
         };
         self.transmit(to, RaftMessage::Propose(operation), fx);
@@ -91,7 +95,10 @@ impl RaftClient {
 
     /// Begins to use a new session, or closes it at once if its attempt is no longer valid.
     pub(super) fn opened(&mut self, attempt: u64, session: SessionId, fx: &mut Fx) {
-        if self.standing == Standing::Open(session) {
+        // A restarted leader repeats old replies. An abandoned session may still have a working holder.
+        let is_abandoned =
+            self.settings.abandons_after().and(self.attempts.given_up) == Some(session);
+        if self.standing == Standing::Open(session) || is_abandoned {
             return;
         }
         if self.standing == Standing::Opening && self.attempts.valid.contains(&attempt) {

@@ -121,6 +121,19 @@ impl RaftClient {
         self.watches.values().find(|watch| watch.is_monitoring()).map(|watch| watch.server)
     }
 
+    /// Handles a reply that the session is gone. `api.Lock` ignores the result of a renewal, so a
+    /// holder finds out only from its query. That response may be lost, or still on its way.
+    pub(super) fn session_gone(&mut self, fx: &mut Fx) {
+        if !self.settings.handshakes || self.monitoring_server().is_none() {
+            return self.lose_session(fx);
+        }
+        self.attempts.unanswered = None;
+        for (lock, _) in self.watches.iter().filter(|(_, watch)| watch.is_monitoring()) {
+            let within = Duration::ZERO..=self.settings.lease;
+            fx.arm(RaftClientTimer::Watch(*lock), Clock::Monotonic, within);
+        }
+    }
+
     /// Handles the response to a query.
     pub(super) fn watched(&mut self, Holder { number, lock, holder }: Holder, fx: &mut Fx) {
         let session = self.session();
