@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Validates one profile against its running library, checks the profiles against the recorded runs of the others, and
-# lints the Go adapters.
+# Validates one profile against its running library, and lints the Go adapters. `cargo thorough validation` checks
+# every profile against the recorded runs.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 locklab=$PWD/target/debug/locklab
@@ -19,14 +19,6 @@ if [ "$(uname -sm)" = "Linux x86_64" ]; then
     [ "$status" = 1 ] || { echo "a wrong profile did not fail the suite" >&2 && exit 1; }
 else
     echo "virtual time needs Linux x86-64: no library was run"
-fi
-
-# Exit code 1 is a known failure if the results are the published ones.
-cp -R scenarios/validation "$scratch/recorded"
-"$locklab" validate --dir "$scratch/recorded" --recorded > "$scratch/page" || [ $? = 1 ]
-if ! diff scenarios/validation/results.json "$scratch/recorded/results.json"; then
-    echo "the results changed; if that is intended, run: locklab validate --recorded --dir scenarios/validation" >&2
-    exit 1
 fi
 
 if command -v gofmt > /dev/null; then

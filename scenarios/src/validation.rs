@@ -20,9 +20,9 @@ mod record;
 mod suite;
 
 pub use case::{Case, FaultClass, Limit};
-pub use comparison::compare;
+pub use comparison::{compare, runs_hash};
 pub use evidence::{Agreement, Difference, DifferenceKind, Evidence, Measured, Subject, TimeRange};
-pub use pair::{KnownDifference, Pair};
+pub use pair::{KnownDifference, Pair, ProgressOmission};
 pub use record::{Observed, Record};
 
 use std::fmt;
@@ -40,32 +40,43 @@ pub fn results() -> &'static [Evidence] {
 
 /// Returns how far a product's profile is confirmed by the real product. `product` is a canonical
 /// name. A deployment has its own status: `redisson` says nothing about `redisson-on-elasticache`.
-pub fn status(product: &str) -> Status {
-    match results().iter().find(|evidence| evidence.product == product) {
-        Some(evidence) if evidence.validates() => Status::Validated(evidence),
-        Some(evidence) => Status::Differs(evidence),
-        None => Status::Documented,
-    }
+pub fn status(product: &str) -> Status<'static> {
+    let evidence = results().iter().find(|evidence| evidence.product == product);
+    evidence.map_or(Status::Documented, Status::of)
 }
 
 /// How far a profile is confirmed by the real product.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub enum Status {
+pub enum Status<'a> {
     /// It agreed with the real product in the scenarios that were run; see [`Evidence::validates`].
-    Validated(&'static Evidence),
+    Validated(&'a Evidence),
+    /// It agreed, but in too few random scenarios to count as validated.
+    PartlyValidated(&'a Evidence),
     /// It was compared with the real product, and did not meet the criteria.
-    Differs(&'static Evidence),
+    Differs(&'a Evidence),
     /// It is based on documentation and source code only.
     Documented,
 }
 
-impl Status {
-    /// Returns a word or two for a table cell.
-    pub fn label(self) -> &'static str {
+impl<'a> Status<'a> {
+    /// Returns the status that follows from a comparison.
+    pub fn of(evidence: &'a Evidence) -> Self {
+        match evidence {
+            _ if evidence.validates() => Self::Validated(evidence),
+            _ if evidence.agrees() => Self::PartlyValidated(evidence),
+            _ => Self::Differs(evidence),
+        }
+    }
+
+    /// Returns a few words for a table cell.
+    pub fn label(self) -> String {
         match self {
-            Self::Validated(_) => "validated",
-            Self::Differs(_) => "differs",
-            Self::Documented => "docs only",
+            Self::Validated(_) => "validated".to_owned(),
+            Self::PartlyValidated(evidence) => {
+                format!("partly validated: {} random scenarios", evidence.random.scenarios)
+            }
+            Self::Differs(_) => "differs".to_owned(),
+            Self::Documented => "docs only".to_owned(),
         }
     }
 
@@ -75,15 +86,17 @@ impl Status {
     }
 
     /// Returns the result of the comparison, if there was one.
-    pub fn evidence(self) -> Option<&'static Evidence> {
+    pub fn evidence(self) -> Option<&'a Evidence> {
         match self {
-            Self::Validated(evidence) | Self::Differs(evidence) => Some(evidence),
+            Self::Validated(evidence)
+            | Self::PartlyValidated(evidence)
+            | Self::Differs(evidence) => Some(evidence),
             Self::Documented => None,
         }
     }
 }
 
-impl fmt::Display for Status {
+impl fmt::Display for Status<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(evidence) = self.evidence() else {
             return f.write_str("modelled from documentation only");
@@ -92,6 +105,12 @@ impl fmt::Display for Status {
         let scenarios = evidence.standard.scenarios + evidence.random.scenarios;
         if self.is_validated() {
             write!(f, "validated against {library} on {server} in {scenarios} scenarios")
+        } else if evidence.agrees() {
+            let count = evidence.random.scenarios;
+            write!(
+                f,
+                "partly validated against {library} on {server}, in only {count} random scenarios"
+            )
         } else if evidence.is_optimistic() {
             write!(f, "not validated: more optimistic than {library} on {server}")
         } else {

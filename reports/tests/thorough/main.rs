@@ -15,3 +15,4 @@ mod paths;
 mod program;
 mod shards;
 mod staging;
+mod validation;

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import locklab.adapter.About;
 import locklab.adapter.About.Feature;
 import locklab.adapter.Adapter;
@@ -39,9 +40,11 @@ final class CuratorAdapter implements Adapter {
 
   private final Map<String, Hold> holds = new ConcurrentHashMap<>();
   private final Set<String> lost = ConcurrentHashMap.newKeySet();
+  private final AtomicInteger disconnects = new AtomicInteger();
   private CuratorFramework client;
   private boolean plain;
   private boolean latch;
+  private boolean cancelsWaits;
 
   public static void main(String[] args) {
     Locklab.run(new CuratorAdapter());
@@ -51,6 +54,7 @@ final class CuratorAdapter implements Adapter {
   public About init(Settings settings) throws IOException, InterruptedException {
     plain = settings.flag("plain");
     latch = settings.flag("latch");
+    cancelsWaits = settings.flag("cancels_waits");
     CuratorFrameworkFactory.Builder builder =
         CuratorFrameworkFactory.builder()
             .connectString(String.join(",", settings.endpoints()))
@@ -75,14 +79,21 @@ final class CuratorAdapter implements Adapter {
   /** Curator's documentation advises treating a suspended connection as a lost lock. */
   private void stateChanged(ConnectionState state) {
     if (!state.isConnected()) {
+      disconnects.incrementAndGet();
       holds.keySet().stream().filter(lost::add).forEach(Locklab::lost);
     }
   }
 
   @Override
   public Optional<Grant> acquire(String lock, Duration wait) throws Exception {
+    int disconnectsBefore = disconnects.get();
     Hold hold = latch ? lead("/locks/" + lock, wait) : lock("/locks/" + lock, wait);
     if (hold == null) {
+      return Optional.empty();
+    }
+    if (cancelsWaits && disconnects.get() != disconnectsBefore) {
+      // The node may belong to a session that Curator has replaced, and that is about to expire.
+      hold.release().close();
       return Optional.empty();
     }
     lost.remove(lock);

@@ -1,8 +1,9 @@
 //! A scenario of the suite, as a function of the product's lease.
 //!
 //! Client 1 takes the lock first, for one job. The other clients arrive later and run short jobs.
-//! Faults are timed from the first grant. Every client stops after its jobs, because the cost of
-//! running a library grows with the number of messages.
+//! Faults are timed from the first grant. To interrupt an acquire, client 1 runs a second job, and
+//! faults are timed from its request: by then, the library is connected and the lock is free. Every
+//! client stops after its jobs, because the cost of running a library grows with its messages.
 
 use super::Pair;
 use crate::scenario::{KnownLocks, Scenario};
@@ -22,6 +23,10 @@ pub enum FaultClass {
     HolderCut,
     /// The first holder receives no replies.
     ReplyCut,
+    /// The first holder's requests arrive late.
+    RequestDelay,
+    /// The replies to the first holder arrive late.
+    ReplyDelay,
     /// The first holder's connections are reset.
     Reset,
     /// The first holder's wall clock jumps back.
@@ -30,6 +35,8 @@ pub enum FaultClass {
     WaiterPause,
     /// The second client is cut off from the servers.
     WaiterCut,
+    /// The replies to the second client arrive late.
+    WaiterReplyDelay,
     /// The second client's wall clock jumps forward.
     WaiterClockJump,
     /// All servers pause.
@@ -54,9 +61,29 @@ pub enum Limit {
     TakeoverTime,
 }
 
-/// A fault, with its start and its duration in percent of the pair's time unit.
+/// A fault, with its start and its size (a duration, delay or offset) in percent of the pair's time unit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct TimedFault(pub(super) FaultClass, pub(super) u32, pub(super) u32);
+
+impl TimedFault {
+    /// Returns how long the fault is active. A delay lasts for at least a lease. Otherwise the
+    /// profile's resent message could overtake the delayed one in time, which TCP does not allow.
+    fn active_for(self) -> u32 {
+        use FaultClass::{ReplyDelay, RequestDelay, WaiterReplyDelay};
+        match self {
+            Self(RequestDelay | ReplyDelay | WaiterReplyDelay, _, size) => size.max(100),
+            Self(_, _, size) => size,
+        }
+    }
+}
+
+/// How far an acquire has got when it is interrupted, on a network with a delay of 5 ms.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Stage {
+    Start,
+    RequestInFlight,
+    ReplyInFlight,
+}
 
 /// A scenario of the suite.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -69,10 +96,28 @@ pub struct Case {
     pub(super) fenced: bool,
     /// The duration of the first holder's job, in percent of the pair's time unit.
     pub(super) job: u32,
+    /// The duration of the other clients' jobs, in the same unit.
+    pub(super) other_jobs: u32,
+    /// Set if the faults are timed from this stage of an acquire instead of from the first grant.
+    pub(super) acquire: Option<Stage>,
     pub(super) faults: Vec<TimedFault>,
 }
 
 impl Case {
+    /// Returns a case with two clients and no fencing.
+    pub(super) fn new(name: &str, job: u32, faults: &[TimedFault]) -> Self {
+        Self {
+            name: name.to_owned(),
+            limit: None,
+            clients: 2,
+            fenced: false,
+            job,
+            other_jobs: 5,
+            acquire: None,
+            faults: faults.to_vec(),
+        }
+    }
+
     /// Returns the scenario that the library runs.
     pub fn scenario(&self, pair: &Pair) -> Scenario {
         Scenario::from_toml_for(&self.name, &self.to_toml(pair), &KnownLocks::shelf())
@@ -92,43 +137,65 @@ impl Case {
 
     /// Returns the scenario file.
     pub fn to_toml(&self, pair: &Pair) -> String {
-        let time = |percent: u32| quoted(pair.time_unit() * percent / 100);
-        let Self { name, clients, job, .. } = self;
-        let last_fault = self.faults.iter().map(|TimedFault(_, at, lasting)| at + lasting).max();
+        let duration = |percent: u32| pair.time_unit() * percent / 100;
+        let time = |percent: u32| quoted(duration(percent));
+        let Self { name, clients, job, other_jobs, .. } = self;
+        let (sections, start, think) =
+            if self.acquire.is_some() { (2, *job, job + 10) } else { (1, 0, 17) };
+        let last_fault = self.faults.iter().map(|fault| fault.1 + fault.active_for()).max();
         // An aborted job is run again. A stale lock must expire before that, and the others follow.
-        let bound = job + 140 + 10 * clients;
+        let bound = job + 150 + 2 * other_jobs * (clients - 1);
         let fencing = if self.fenced { "reads-and-writes" } else { "none" };
         let mut text = format!(
             "name = \"{name}\"\nclients = {clients}\nfencing = \"{fencing}\"\n\
              heal_at = {}\nprogress_within = {}\nsettle = {}\n\n\
              [lock]\nlease = {}\n\n\
              [workload]\nsections = 2\nthink = {}\nhold = {}\n\n\
-             [client.1]\nsections = 1\nthink = \"100ms\"\nhold = {}\n",
-            time(last_fault.unwrap_or(0) + 20),
+             [client.1]\nsections = {sections}\nthink = \"100ms\"\nhold = {}\n",
+            time(start + last_fault.unwrap_or(0) + 20),
             time(bound),
             time(bound + 5),
             quoted(pair.lease),
-            time(17),
-            time(5),
+            time(think),
+            time(*other_jobs),
             time(*job),
         );
-        for &TimedFault(class, at, lasting) in &self.faults {
-            let fault = class.to_toml(pair.time_unit() * lasting / 100);
-            let when = format!("when = {{ event = \"granted\", after = {} }}", time(at));
-            text += &format!("\n[[fault]]\n{when}\n{fault}\n");
+        if self.acquire.is_some() {
+            text += "\n[network]\ndelay = \"5ms\"\n";
+        }
+        for &fault @ TimedFault(class, at, size) in &self.faults {
+            let fault = class.to_toml(duration(size), duration(fault.active_for()));
+            let when = self.trigger(duration(at));
+            text += &format!("\n[[fault]]\nwhen = {{ {when} }}\n{fault}\n");
         }
         text
+    }
+
+    fn trigger(&self, after: Duration) -> String {
+        let acquire = "\"acquires\", at = \"client 1\", nth = 2";
+        let (event, millis) = match self.acquire {
+            None => ("\"granted\"", 0),
+            Some(Stage::Start) => (acquire, 0),
+            Some(Stage::RequestInFlight) => (acquire, 2),
+            Some(Stage::ReplyInFlight) => (acquire, 8),
+        };
+        format!("event = {event}, after = {}", quoted(after + Duration::from_millis(millis)))
     }
 }
 
 impl FaultClass {
-    fn to_toml(self, duration: Duration) -> String {
-        let (lasting, millis) = (quoted(duration), duration.as_millis());
+    fn to_toml(self, size: Duration, active_for: Duration) -> String {
+        let (lasting, millis) = (quoted(active_for), size.as_millis());
         let on = |kind: &str, target: &str, rest: &str| {
             format!("{kind} = {{ target = \"{target}\", {rest}for = {lasting} }}")
         };
         let cut = |from: &str, to: &str, rest: &str| {
             format!("cut = {{ from = \"{from}\", to = \"{to}\", {rest} }}")
+        };
+        let delay = |from: &str, to: &str| {
+            format!(
+                "delay = {{ from = \"{from}\", to = \"{to}\", by = \"{millis}ms\", for = {lasting} }}"
+            )
         };
         let jump = |target, sign| on("clock-jump", target, &format!("by = \"{sign}{millis}ms\", "));
         let crash = |target: &str| format!("crash = {{ target = \"{target}\", for = \"ever\" }}");
@@ -139,10 +206,13 @@ impl FaultClass {
             Self::ReplyCut => {
                 cut("servers", "subject", &format!("one_way = true, for = {lasting}"))
             }
+            Self::RequestDelay => delay("subject", "servers"),
+            Self::ReplyDelay => delay("servers", "subject"),
             Self::Reset => cut("subject", "servers", "reset = \"both\", for = \"10ms\""),
             Self::HolderClockJump => jump("subject", '-'),
             Self::WaiterPause => on("pause", "client 2", ""),
             Self::WaiterCut => cut("client 2", "servers", &format!("for = {lasting}")),
+            Self::WaiterReplyDelay => delay("servers", "client 2"),
             Self::WaiterClockJump => jump("client 2", '+'),
             Self::ServerPause => on("pause", "servers", ""),
             Self::ServerRestart => on("crash", "servers", ""),

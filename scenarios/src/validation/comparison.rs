@@ -10,6 +10,7 @@ use crate::judge::{Interval, wilson};
 use crate::registry::Registry;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::profiles::{Product, TIMEOUTS};
+use locklab_protocols::stable_hash::StableHasher;
 use rayon::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,35 +40,29 @@ struct Runs {
 ///
 /// If the profile rejects the pair's settings or cannot run one of the cases.
 pub fn compare(pair: &Pair, records: &[Record]) -> Result<Option<Evidence>, String> {
-    let mut by_key = BTreeMap::<&str, BTreeMap<u64, &Record>>::new();
-    for record in records {
-        by_key.entry(&record.key).or_default().insert(record.seed, record);
-    }
-    let numbers: BTreeSet<u64> =
-        records.iter().filter_map(|record| random_number(&record.scenario)).collect();
-    let random = numbers.into_iter().map(|number| Case::random(pair, number));
     let (mut used, mut all, mut missing) = (Vec::new(), Vec::new(), Vec::new());
-    for case in Case::standard(pair).into_iter().chain(random) {
-        let own = by_key.remove(&*case.key(pair)).unwrap_or_default();
-        let library: Vec<Observed> = own.values().map(|it| it.observed.clone()).collect();
+    for (case, own) in records_by_case(pair, records) {
+        let library: Vec<Observed> = own.iter().map(|it| it.observed.clone()).collect();
         if !library.iter().any(|run| run.inconclusive.is_none()) {
             missing.extend(random_number(&case.name).is_none().then(|| case.name.clone()));
         }
         if library.iter().any(|run| run.inconclusive.is_none() || !run.broken.is_empty()) {
-            used.extend(own.into_values());
+            used.extend(own);
             all.push(Runs { profile: run_profile(pair, &case, &library)?, library, case });
         }
     }
     let distinct = |field: fn(&Record) -> &str| {
         Vec::from_iter(BTreeSet::from_iter(used.iter().map(|it| field(it)))).join(" and ")
     };
-    let notes = pair.omits.values().chain([&pair.note]).filter(|note| !note.is_empty());
+    let notes = pair.omits.values().chain(pair.omits_progress.iter().map(|it| &it.reason));
+    let notes = notes.chain([&pair.note]).filter(|note| !note.is_empty());
     let mut evidence = Evidence {
         product: pair.product.clone(),
         library: distinct(|record| &record.library),
         server: distinct(|record| &record.server),
         adapter: format!("{}@{}", pair.adapter, pair.server),
         library_runs: used.iter().filter(|it| it.observed.inconclusive.is_none()).count() as u64,
+        runs_hash: runs_hash(pair, records),
         standard: Agreement::default(),
         random: Agreement::default(),
         pause_limit: None,
@@ -80,6 +75,31 @@ pub fn compare(pair: &Pair, records: &[Record]) -> Result<Option<Evidence>, Stri
     evidence.pause_limit = compare_limit(pair, Limit::PauseLimit, &all, &mut evidence);
     evidence.takeover_time = compare_limit(pair, Limit::TakeoverTime, &all, &mut evidence);
     Ok((!all.is_empty()).then_some(evidence))
+}
+
+/// Returns a hash of the records that [`compare`] would use, and so of their scenarios too.
+pub fn runs_hash(pair: &Pair, records: &[Record]) -> String {
+    let own: Vec<&Record> =
+        records_by_case(pair, records).into_iter().flat_map(|it| it.1).collect();
+    let text = serde_json::to_string(&own).expect("records are JSON");
+    format!("{:016x}", StableHasher::hash_of(&text))
+}
+
+/// Returns the standard cases and the random ones that occur in the records, each with the latest
+/// record of every seed.
+fn records_by_case<'a>(pair: &Pair, records: &'a [Record]) -> Vec<(Case, Vec<&'a Record>)> {
+    let mut by_key = BTreeMap::<&str, BTreeMap<u64, &Record>>::new();
+    for record in records {
+        by_key.entry(&record.key).or_default().insert(record.seed, record);
+    }
+    let numbers: BTreeSet<u64> =
+        records.iter().filter_map(|record| random_number(&record.scenario)).collect();
+    let random = numbers.into_iter().map(|number| Case::random(pair, number));
+    let with_records = |case: Case| {
+        let own = by_key.remove(&*case.key(pair)).unwrap_or_default();
+        (case, own.into_values().collect())
+    };
+    Case::standard(pair).into_iter().chain(random).map(with_records).collect()
 }
 
 /// Runs the profile, with more seeds for as long as it lacks one of the library's violations.
@@ -145,7 +165,10 @@ impl Rate {
 
 fn compare_verdicts(pair: &Pair, runs: &Runs, evidence: &mut Evidence) {
     let mut agreement = Agreement { scenarios: 1, ..Agreement::default() };
-    for guarantee in COMPARED {
+    let compares_progress = pair.compares_progress(&runs.case.fault_classes());
+    for guarantee in
+        COMPARED.into_iter().filter(|it| compares_progress || *it != Guarantee::Progress)
+    {
         let [library, profile] = [&runs.library, &runs.profile].map(|it| Rate::of(it, guarantee));
         let is_exercised = runs.library.iter().any(|run| run.held.contains(&guarantee));
         if library.runs == 0 || !(is_exercised || library.broken > 0 || profile.broken > 0) {

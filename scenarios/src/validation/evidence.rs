@@ -8,6 +8,9 @@ use std::fmt;
 /// The share of verdicts that must agree for a profile to be validated, in percent.
 const MIN_AGREEMENT: u64 = 95;
 
+/// The number of random scenarios in which a profile must agree to be validated.
+const MIN_RANDOM_SCENARIOS: u64 = 100;
+
 /// The result of comparing a product's profile with the real product.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Evidence {
@@ -21,6 +24,9 @@ pub struct Evidence {
     pub adapter: String,
     /// The number of conclusive runs of the library.
     pub library_runs: u64,
+    /// The [`runs_hash`](super::runs_hash) of the recorded runs that were compared.
+    #[serde(default)]
+    pub runs_hash: String,
     /// The agreement in the standard scenarios.
     pub standard: Agreement,
     /// The agreement in the random scenarios.
@@ -120,16 +126,22 @@ impl Evidence {
         self.is_optimistic() || self.differences.iter().any(is_unexplained)
     }
 
-    /// Returns true if the profile counts as validated: it does not [fail](Self::fails), all
-    /// standard scenarios and some random ones were run, both limits agree, and so do 95% of the
-    /// verdicts.
+    /// Returns true if the profile [agrees](Self::agrees) in at least 100 random scenarios.
     pub fn validates(&self) -> bool {
-        let Agreement { verdicts, agreed, .. } = self.standard + self.random;
+        self.agrees() && self.random.scenarios >= MIN_RANDOM_SCENARIOS
+    }
+
+    /// Returns true if the profile does not [fail](Self::fails), all standard scenarios and some
+    /// random ones were run, and both limits agree. So must 95% of the verdicts, both in the random
+    /// scenarios and overall.
+    pub fn agrees(&self) -> bool {
+        let is_enough = |it: Agreement| it.agreed * 100 >= it.verdicts * MIN_AGREEMENT;
         !self.fails()
             && self.missing.is_empty()
             && self.random.scenarios > 0
             && self.differences.iter().all(|it| matches!(it.subject, Subject::Guarantee(_)))
-            && agreed * 100 >= verdicts * MIN_AGREEMENT
+            && is_enough(self.random)
+            && is_enough(self.standard + self.random)
     }
 }
 

@@ -41,6 +41,9 @@ pub struct Pair {
     /// The faults that are not compared, each with the reason.
     #[serde(default)]
     pub omits: BTreeMap<FaultClass, String>,
+    /// The scenarios in which `progress` is not compared. A safety guarantee always is.
+    #[serde(default)]
+    pub omits_progress: Option<ProgressOmission>,
     /// What else the comparison does not cover.
     #[serde(default)]
     pub note: String,
@@ -60,6 +63,17 @@ pub struct KnownDifference {
     pub faults: Vec<FaultClass>,
     /// Why the profile and the library differ.
     pub cause: String,
+}
+
+/// Scenarios in which `progress` says nothing about a profile.
+#[derive(Clone, PartialEq, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ProgressOmission {
+    /// It applies to the scenarios that have all of these faults.
+    #[serde(default)]
+    pub faults: Vec<FaultClass>,
+    /// Why, for the published results.
+    pub reason: String,
 }
 
 #[derive(Deserialize)]
@@ -112,6 +126,13 @@ impl Pair {
     /// Returns true if the pair is compared under this fault.
     pub(super) fn covers(&self, fault: FaultClass) -> bool {
         !self.omits.contains_key(&fault) && (fault != FaultClass::Failover || self.fails_over)
+    }
+
+    /// Returns true if `progress` is compared in a scenario with these faults.
+    pub(super) fn compares_progress(&self, faults: &[FaultClass]) -> bool {
+        let applies =
+            |omission: &ProgressOmission| omission.faults.iter().all(|it| faults.contains(it));
+        !self.omits_progress.as_ref().is_some_and(applies)
     }
 
     /// Returns the recorded cause of a difference in a scenario with these faults.

@@ -42,8 +42,10 @@ pub struct Record {
 #[serde(default, deny_unknown_fields)]
 pub struct Observed {
     /// The guarantees that were violated.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub broken: Vec<Guarantee>,
     /// The guarantees that were exercised and held.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub held: Vec<Guarantee>,
     /// Why the run says nothing about the guarantees that it did not violate.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -1,26 +1,30 @@
 //! The standard and the random cases.
 
 use super::FaultClass::{
-    Failover, HolderClockJump, HolderCrash, HolderCut, HolderPause, ReplyCut, Reset,
-    ServerClockJump, ServerClockRate, ServerPause, ServerRestart, WaiterClockJump, WaiterCut,
-    WaiterPause,
+    Failover, HolderClockJump, HolderCrash, HolderCut, HolderPause, ReplyCut, ReplyDelay,
+    RequestDelay, Reset, ServerClockJump, ServerClockRate, ServerPause, ServerRestart,
+    WaiterClockJump, WaiterCut, WaiterPause, WaiterReplyDelay,
 };
-use super::case::TimedFault;
+use super::case::{Stage, TimedFault};
 use super::{Case, FaultClass, Limit, Pair};
 use locklab_sim::chance::Chance;
+use std::ops::RangeInclusive;
 
 /// The prefix of a random case's name, which ends with its number.
 const RANDOM: &str = "random-";
 
-const FAULTS: [FaultClass; 14] = [
+const FAULTS: [FaultClass; 17] = [
     HolderPause,
     HolderCrash,
     HolderCut,
     ReplyCut,
+    RequestDelay,
+    ReplyDelay,
     Reset,
     HolderClockJump,
     WaiterPause,
     WaiterCut,
+    WaiterReplyDelay,
     WaiterClockJump,
     ServerPause,
     ServerRestart,
@@ -29,17 +33,23 @@ const FAULTS: [FaultClass; 14] = [
     Failover,
 ];
 
+/// The faults that can make a request or a grant late, or lose it.
+const ACQUIRE_FAULTS: [FaultClass; 9] = [
+    HolderPause,
+    HolderCut,
+    ReplyCut,
+    RequestDelay,
+    ReplyDelay,
+    Reset,
+    ServerPause,
+    ServerRestart,
+    Failover,
+];
+
 impl Case {
     /// Returns the cases that every pair runs: one for each question that a profile answers.
     pub fn standard(pair: &Pair) -> Vec<Self> {
-        let case = |name: &str, job, faults: &[TimedFault]| Self {
-            name: name.to_owned(),
-            limit: None,
-            clients: 2,
-            fenced: false,
-            job,
-            faults: faults.to_vec(),
-        };
+        let case = Self::new;
         // The pauses start just before a renewal at a third, a half and two thirds of the lease.
         let pause = |at: u32, fenced| {
             let start = at / u32::from(pair.leases_to_expire);
@@ -56,6 +66,12 @@ impl Case {
             Self { limit: Some(Limit::TakeoverTime), ..crash },
             case("short-cut", 180, &[TimedFault(HolderCut, 25, 50)]),
             case("long-cut", 180, &[TimedFault(HolderCut, 25, 170)]),
+            // The cut heals soon after the takeover, while the former holder is still releasing.
+            Self {
+                clients: 3,
+                other_jobs: 40,
+                ..case("cut-until-takeover", 210, &[TimedFault(HolderCut, 6, 124)])
+            },
             case("connection-reset", 80, &[TimedFault(Reset, 25, 0)]),
             case("server-restart", 85, &[TimedFault(ServerRestart, 22, 5)]),
             case("server-outage", 300, &[TimedFault(ServerRestart, 22, 130)]),
@@ -66,27 +82,47 @@ impl Case {
         cases
     }
 
-    /// Returns the random case with this number: one or two faults of random timing and size.
+    /// Returns the random case with this number: one or two faults of random timing and size. In a
+    /// third of the cases, the first fault interrupts an acquire.
     pub fn random(pair: &Pair, number: u64) -> Self {
         // Each library gets other cases, so that the suite as a whole covers more.
-        let mut rng = Chance::new(number, &("validation", &pair.adapter, &pair.server));
-        let mut between = |min: u32, max: u32| rng.between(min.into(), max.into()) as u32;
-        let classes: Vec<FaultClass> = FAULTS.into_iter().filter(|it| pair.covers(*it)).collect();
-        let (job, count) = (between(25, 220), between(1, 2).min(classes.len() as u32));
-        let faults = (0..count).map(|_| {
-            let class = classes[between(0, classes.len() as u32 - 1) as usize];
-            let (at, lasting) = (between(1, job.min(100)), between(5, 160));
-            let is_instant = matches!(class, HolderCrash | Reset | Failover);
-            TimedFault(class, at, if is_instant { 0 } else { lasting })
-        });
+        let mut rng = Chance::new(number, &("validation case", &pair.adapter, &pair.server));
+        let rng = &mut rng;
+        let mut case = if between(rng, 1, 3) == 1 {
+            Self::during_acquire(pair, rng)
+        } else {
+            Self::during_job(pair, rng)
+        };
+        if between(rng, 0, 1) == 1 {
+            let at = between(rng, 1, case.job.min(100));
+            case.faults.extend(random_fault(pair, &FAULTS, (at, 5..=160), rng));
+        }
         Self {
             name: format!("{RANDOM}{number}"),
-            limit: None,
-            faults: faults.collect(),
-            clients: if between(1, 4) == 1 { 3 } else { 2 },
-            fenced: between(0, 1) == 1,
-            job,
+            clients: if between(rng, 1, 4) == 1 { 3 } else { 2 },
+            fenced: between(rng, 0, 1) == 1,
+            ..case
         }
+    }
+
+    fn during_job(pair: &Pair, rng: &mut Chance) -> Self {
+        let job = between(rng, 25, 220);
+        let at = between(rng, 1, job.min(100));
+        let fault = random_fault(pair, &FAULTS, (at, 5..=160), rng);
+        Self { other_jobs: between(rng, 5, 30), ..Self::new("", job, fault.as_slice()) }
+    }
+
+    /// The other clients have longer jobs here, so that a late grant is likely to overlap with one.
+    fn during_acquire(pair: &Pair, rng: &mut Chance) -> Self {
+        let fault = random_fault(pair, &ACQUIRE_FAULTS, (0, 20..=180), rng);
+        // A link fault affects the messages that are sent after it, so it has to come first.
+        let stage = match fault {
+            Some(TimedFault(HolderCut | ReplyCut | RequestDelay | ReplyDelay, ..)) => Stage::Start,
+            _ if between(rng, 0, 1) == 0 => Stage::RequestInFlight,
+            _ => Stage::ReplyInFlight,
+        };
+        let case = Self::new("", between(rng, 10, 40), fault.as_slice());
+        Self { acquire: Some(stage), other_jobs: between(rng, 20, 45), ..case }
     }
 
     /// Returns the standard or random case with this name.
@@ -96,6 +132,24 @@ impl Case {
             None => Self::standard(pair).into_iter().find(|case| case.name == name),
         }
     }
+}
+
+/// Returns a fault of one of these classes, unless the pair omits them all.
+fn random_fault(
+    pair: &Pair,
+    classes: &[FaultClass],
+    (at, lasting): (u32, RangeInclusive<u32>),
+    rng: &mut Chance,
+) -> Option<TimedFault> {
+    let classes: Vec<FaultClass> = classes.iter().copied().filter(|it| pair.covers(*it)).collect();
+    let class = classes[between(rng, 0, classes.len().checked_sub(1)? as u32) as usize];
+    let lasting = between(rng, *lasting.start(), *lasting.end());
+    let is_instant = matches!(class, HolderCrash | Reset | Failover);
+    Some(TimedFault(class, at, if is_instant { 0 } else { lasting }))
+}
+
+fn between(rng: &mut Chance, min: u32, max: u32) -> u32 {
+    rng.between(min.into(), max.into()) as u32
 }
 
 /// Returns the number in the name of a random case.

@@ -3,7 +3,7 @@
 use locklab_formats::tables::painted;
 use locklab_formats::terminal::{Terminal, TextStyle};
 use locklab_formats::visible::visible;
-use locklab_scenarios::validation::{Agreement, Evidence, Measured};
+use locklab_scenarios::validation::{Agreement, Evidence, Measured, Status};
 
 /// Returns each product's differences, a table of all products, and the totals.
 pub(super) fn page(results: &[Evidence], terminal: &Terminal) -> String {
@@ -37,10 +37,11 @@ fn details(evidence: &Evidence, terminal: &Terminal) -> String {
 }
 
 fn row(evidence: &Evidence) -> Vec<(TextStyle, String)> {
-    let (style, result) = match (evidence.fails(), evidence.validates()) {
-        (true, _) => (TextStyle::Bad, "FAILED"),
-        (false, true) => (TextStyle::Good, "validated"),
-        (false, false) => (TextStyle::Plain, "not validated"),
+    let (style, result) = match Status::of(evidence) {
+        _ if evidence.fails() => (TextStyle::Bad, "FAILED"),
+        Status::Validated(_) => (TextStyle::Good, "validated"),
+        Status::PartlyValidated(_) => (TextStyle::Plain, "partly validated"),
+        Status::Differs(_) | Status::Documented => (TextStyle::Plain, "not validated"),
     };
     let limit = |measured: Option<Measured>| {
         measured

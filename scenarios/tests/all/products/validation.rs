@@ -104,12 +104,22 @@ fn validation_needs_every_criterion() {
 }
 
 #[test]
+fn a_small_sample_is_shown_with_its_size() {
+    let mut evidence = status("redsync").evidence().expect("it was compared").clone();
+    evidence.random.scenarios = 99;
+    let status = Status::of(&evidence);
+    assert!(!status.is_validated());
+    assert_eq!(status.label(), "partly validated: 99 random scenarios");
+    assert!(status.to_string().ends_with("in only 99 random scenarios"), "{status}");
+}
+
+#[test]
 fn every_pair_has_results_and_valid_scenarios() {
     let pairs = Pair::built_in();
     assert_eq!(pairs.len(), results().len());
     for pair in &pairs {
         assert!(status(&pair.product).evidence().is_some(), "{}", pair.product);
-        for case in Case::standard(pair).into_iter().chain((1..=20).map(|n| Case::random(pair, n)))
+        for case in Case::standard(pair).into_iter().chain((1..=40).map(|n| Case::random(pair, n)))
         {
             assert_eq!(case.scenario(pair).name, case.name);
         }

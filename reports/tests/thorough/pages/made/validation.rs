@@ -14,11 +14,17 @@ pub(super) fn page() -> String {
     };
     let (standard, random) = (total(|it| it.standard), total(|it| it.random));
     let validated = all.iter().filter(|it| it.validates()).count();
-    let optimistic = all.iter().filter(|it| it.is_optimistic()).count();
+    let optimistic = all.iter().filter(|it| it.is_optimistic()).map(|it| code(&it.product));
+    let optimistic = match Vec::from_iter(optimistic).join(", ") {
+        names if names.is_empty() => {
+            "No profile misses a violation that its library showed.".into()
+        }
+        names => format!("These profiles miss a violation that their library showed: {names}."),
+    };
     let summary = format!(
-        "Of {} compared profiles, {validated} are validated. The number with an optimistic \
-         difference is {optimistic}. In the standard scenarios, {standard} verdicts agree; in \
-         the {} random ones, {random} do.",
+        "{} profiles were compared with their libraries, and {validated} of them are validated. \
+         In the {} random scenarios, {random} verdicts agree. In the standard scenarios, \
+         {standard} agree. {optimistic}",
         all.len(),
         random.scenarios,
     );
@@ -48,7 +54,7 @@ pub(super) fn page() -> String {
 fn agreement_row(evidence: &Evidence) -> [String; 7] {
     [
         code(&evidence.product),
-        status(&evidence.product).label().to_owned(),
+        status(&evidence.product).label(),
         evidence.library.clone(),
         evidence.server.clone(),
         evidence.random.scenarios.to_string(),
