@@ -385,6 +385,7 @@ fn for_storage<P: Protocol>(
     input: SystemInput<P>,
 ) -> Option<Input<StorageMessage, crate::contract::Never>> {
     match input {
+        Input::Started(incarnation) => Some(Input::Started(incarnation)),
         Input::Message { from, body: Packet::Storage(body) } => Some(Input::Message { from, body }),
         _ => None,
     }
