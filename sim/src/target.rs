@@ -200,7 +200,7 @@ impl Target {
             Self::Client(id) => return id.to_string(),
             Self::Holder => "the holder",
             Self::NextWaiter => "the next waiter",
-            Self::Subject => "the triggering node",
+            Self::Subject => "the node that triggered the fault",
             Self::Leader => "the leader",
             Self::Storage => "the storage",
             Self::Minority => "a minority of servers",

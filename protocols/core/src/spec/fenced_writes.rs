@@ -53,7 +53,7 @@ impl FencedWrites {
                 format!(
                     "the storage applied {owner}'s operation on {lock} with token {token} after \
                      {by}'s with token {known}{times}",
-                    times = At(at).details(format!(" (first at {since})"))
+                    times = At(at).details(format!(" (first used at {since})"))
                 ),
             ),
             _ => {}
@@ -117,7 +117,7 @@ mod tests {
         assert_eq!(
             history.break_of(FencedWrites::default()),
             "16.000 s: the storage applied c1's operation on L1 with token 33 after c2's with \
-             token 34 (first at 11.000 s)"
+             token 34 (first used at 11.000 s)"
         );
     }
 

@@ -119,7 +119,7 @@ fn is_early(until: Option<Time>, at: Time, margin: Duration) -> bool {
 
 fn why_too_early(until: Option<Time>) -> String {
     until.map_or_else(
-        || "although its grant had no expiry".to_owned(),
+        || "although it had not released the lock and had no lease to expire".to_owned(),
         |until| format!("although its lease was valid until {until}"),
     )
 }
@@ -178,7 +178,10 @@ impl LeaseKept {
             && self.troubled.of(owner.client, at) >= leases.longest / 2
         {
             let lease = leases.longest;
-            format!("although nothing prevented it from renewing its {lease:?} lease")
+            match self.troubled.of_all(at) >= lease / 2 {
+                true => format!("although nothing prevented it from renewing its {lease:?} lease"),
+                false => format!("because its {lease:?} lease expired after a fault elsewhere"),
+            }
         } else {
             return;
         };

@@ -1,5 +1,5 @@
-//! `mutual-exclusion`: two running clients that conflict never act as holders of the same lock at
-//! once.
+//! `mutual-exclusion`: two clients that conflict never act as holders of the same lock at once.
+//! Paused clients count, and crashed ones do not.
 //!
 //! This is the holders' viewpoint. A client acts as a holder while it believes it holds the lock: a
 //! paused client still does, however long ago its lease expired. It also acts as one while it keeps
@@ -88,7 +88,7 @@ impl MutualExclusion {
 impl Watches for MutualExclusion {
     const ABOUT: About = About {
         name: "mutual-exclusion",
-        sentence: "no two running clients act as holders of the same lock at the same time",
+        sentence: "no two clients, running or paused, act as holders of the same lock at the same time",
         shared: "two clients conflict if their modes are incompatible or no permit is left",
         letter: 'M',
         heading: "mutual-\nexclu-\nsion",

@@ -106,6 +106,14 @@ fn the_trouble_of_others_does_not_excuse_a_drop() {
 }
 
 #[test]
+fn an_expiry_after_a_server_outage_is_not_blamed_on_the_client() {
+    let down = server(holds().at(1000), HostEvent::Crashed).at(12_000);
+    let restarted = server(down, HostEvent::Started(Incarnation(2)));
+    let reason = restarted.expired(1, 1).owners(1, []).break_of(renewing());
+    assert!(reason.ends_with("expired after a fault elsewhere"), "{reason}");
+}
+
+#[test]
 fn a_lock_without_end_is_never_taken_away() {
     let history = History::new()
         .leased(1, 1, None)
@@ -115,7 +123,7 @@ fn a_lock_without_end_is_never_taken_away() {
         .at(90_000)
         .owners(1, []);
     let reason = history.break_of(plain());
-    assert!(reason.ends_with("although its grant had no expiry"), "{reason}");
+    assert!(reason.ends_with("had no lease to expire"), "{reason}");
 }
 
 #[test]
