@@ -12,3 +12,12 @@ fn a_server_and_a_client_hear_what_they_asked_their_host() {
     assert_eq!(for_server::<ScriptedServers>(shown()), Some(Input::Clock(Clock::Wall, Reading(3))));
     assert_eq!(for_client::<ScriptedServers>(shown()), Some(Input::Clock(Clock::Wall, Reading(3))));
 }
+
+#[test]
+fn the_storage_learns_of_a_restart() {
+    let second = crate::id::Incarnation(2);
+    assert_eq!(
+        for_storage::<ScriptedServers>(Input::Started(second)),
+        Some(Input::Started(second))
+    );
+}
