@@ -5,7 +5,7 @@ use crate::terminal::{Terminal, TextStyle};
 use locklab_models::ModelCheck;
 use locklab_models::fencing::FencingModel;
 use locklab_protocols::contract::{Fencing, Guarantee};
-use locklab_protocols::model::{Bounds, FENCING};
+use locklab_protocols::model::{Bounds, CrashingNodes, FENCING};
 
 const HEADINGS: [&str; 6] = ["lock", "fencing", "clients", "acquires", "faults", "states"];
 
@@ -29,6 +29,10 @@ struct Row {
     unsafe_with: Vec<String>,
     /// The clients, acquires and faults of the configuration with the highest rank.
     bounds: [String; 3],
+    /// What that configuration excludes, beyond what its cells say.
+    restrictions: Vec<&'static str>,
+    /// Whether fencing was shown to be safe across a server crash; `None` without servers.
+    covers_server_crash: Option<bool>,
     rank: (Finding, usize, u64),
     states: u64,
 }
@@ -87,6 +91,15 @@ fn faults(bounds: &Bounds) -> (String, usize) {
     (text, kinds.len() * 16 + usize::from(bounds.acquires.min(2)) * 4 + together.min(3))
 }
 
+/// Returns the restrictions that the description of the faults does not mention.
+fn restrictions(bounds: &Bounds) -> Vec<&'static str> {
+    let all = [
+        (bounds.faults == u8::MAX && bounds.delays == Some(0), "no message is late"),
+        (bounds.crashes > 0 && bounds.crashes_when_idle, "nodes crash only while all are idle"),
+    ];
+    all.into_iter().filter_map(|(applies, text)| applies.then_some(text)).collect()
+}
+
 impl FencingTable {
     /// Adds the result of a configuration. `has_tokens` is whether its lock issues tokens with the
     /// default settings, or `None` if it has no lock.
@@ -108,7 +121,12 @@ impl FencingTable {
         let acquires = acquires.min(bounds.total_acquires.into());
         let (faults, rank) = faults(&bounds);
         let rank = if subject.variant().is_some() { 0 } else { rank };
-        row.add(checked, (found, rank), [system.clients.to_string(), acquires.to_string(), faults]);
+        if found == Finding::Safe && system.servers > 0 {
+            let crashes = bounds.crashes > 0 && bounds.crashing != CrashingNodes::Clients;
+            row.covers_server_crash = row.covers_server_crash.max(Some(crashes));
+        }
+        let cells = [system.clients.to_string(), acquires.to_string(), faults];
+        row.add(checked, (found, rank), cells, restrictions(&bounds));
     }
 
     /// Adds the result of an instance of the fencing theorem.
@@ -119,7 +137,7 @@ impl FencingTable {
             Some(_) => Finding::Nothing,
         };
         let bounds = [model.clients().to_string(), "any".to_owned(), "any".to_owned()];
-        row.add(checked, (found, model.clients()), bounds);
+        row.add(checked, (found, model.clients()), bounds, Vec::new());
     }
 
     fn row(&mut self, lock: &str, has_tokens: Option<bool>) -> &mut Row {
@@ -130,6 +148,8 @@ impl FencingTable {
                 finding: Finding::Nothing,
                 unsafe_with: Vec::new(),
                 bounds: Default::default(),
+                restrictions: Vec::new(),
+                covers_server_crash: None,
                 rank: (Finding::Nothing, 0, 0),
                 states: 0,
             });
@@ -170,12 +190,13 @@ impl Row {
         checked: &CheckedConfiguration,
         (finding, rank): (Finding, usize),
         bounds: [String; 3],
+        restrictions: Vec<&'static str>,
     ) {
         self.states = self.states.saturating_add(checked.states);
         self.finding = self.finding.max(finding);
         let rank = (finding, rank, checked.states);
         if rank > self.rank {
-            (self.rank, self.bounds) = (rank, bounds);
+            (self.rank, self.bounds, self.restrictions) = (rank, bounds, restrictions);
         }
     }
 
@@ -201,6 +222,13 @@ impl Row {
         if (self.finding, self.has_tokens) == (Finding::Safe, Some(false)) {
             notes.push(format!("{}: fencing is safe if tokens are enabled.", self.lock));
         }
+        if self.finding == Finding::Safe && self.covers_server_crash == Some(false) {
+            notes.push(format!("{}: server crashes were not checked.", self.lock));
+        }
+        if self.finding == Finding::Safe && !self.restrictions.is_empty() {
+            let restrictions = self.restrictions.join(", and ");
+            notes.push(format!("{}: in the configuration shown, {restrictions}.", self.lock));
+        }
         if !self.unsafe_with.is_empty() {
             let variants = self.unsafe_with.join(", or with ");
             notes.push(format!("{}: fencing is UNSAFE with {variants}.", self.lock));
@@ -224,6 +252,15 @@ mod tests {
             table.add(&subject, &CheckedConfiguration::of(&subject, &report), Some(true));
         }
         table.text(&Terminal::plain(100))
+    }
+
+    #[test]
+    fn a_safe_row_says_if_no_server_crashed() {
+        for (crashing, is_noted) in [(CrashingNodes::Clients, true), (CrashingNodes::All, false)] {
+            let config = ModelConfig::up_to_faults(Ttl::default(), 2, 1).with_one_crash(crashing);
+            let text = table(&[config], 100_000);
+            assert_eq!(text.contains("ttl: server crashes were not checked."), is_noted, "{text}");
+        }
     }
 
     #[test]
