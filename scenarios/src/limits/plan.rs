@@ -36,6 +36,8 @@ pub(super) enum Position {
     BeforeWriteOf(Duration),
     /// Between the check and the write of a short job, while the holder pauses for this long.
     Stalled(Duration),
+    /// Just after the grant, so that the release is delayed until another client has the lock.
+    BeforeRelease,
 }
 
 /// What is known about a lock before any fault is injected.
@@ -70,6 +72,9 @@ impl Planner {
         };
         if matches!(hazard, Hazard::Restart | Hazard::Partition) {
             positions.extend(self.request_positions());
+        }
+        if hazard == Hazard::Partition && !self.conditions.fenced && self.cycle.lease.is_some() {
+            positions.push(Position::BeforeRelease);
         }
         let injections = self.injections(hazard);
         let with = |position| injections.iter().map(move |injection| (*injection, position));
@@ -214,7 +219,19 @@ impl Planner {
         };
         // A second waiter would get a new token even if the first got the holder's again.
         timing.late = (!self.conditions.fenced).then_some(late.max(granted) + MILLI);
+        if position == Position::BeforeRelease {
+            let arrival = (fault + size).saturating_sub(self.acquire_latency() * 2).max(granted);
+            (timing.successor, timing.late) = (Some(arrival), Some(arrival + self.successor_job()));
+            (timing.early, timing.crowd) = (Some(granted + MILLI), false);
+        }
         self.rounded(injection, size, timing)
+    }
+
+    /// Returns how long the next holder waits for a delayed release to arrive. With the right timing,
+    /// that release could also hit a shorter job.
+    fn successor_job(&self) -> Duration {
+        let half_lease = self.cycle.lease.unwrap_or_default() / 2;
+        if self.semantics.renews { half_lease } else { half_lease.min(self.job) }
     }
 
     /// Adds waiters to a trial whose fault delays the holder's grant until `wait` after its request.
@@ -244,6 +261,9 @@ impl Planner {
                 during(oldest.unwrap_or_default().saturating_sub(self.cycle.granted))
             }
             Position::Start | Position::OldestLease => during(Duration::ZERO),
+            Position::BeforeRelease => {
+                Timing { job: self.job.min(self.successor_job()), ..during(Duration::ZERO) }
+            }
             Position::BeforeWrite => before_write(job_until_oldest.unwrap_or(self.horizon)),
             Position::BeforeWriteOf(job) => before_write(job),
             Position::Stalled(stall) => Timing { stall: Some(stall), ..before_write(MILLI * 10) },
@@ -289,11 +309,12 @@ impl Planner {
 
     /// Rounds all times to what a trial's name can encode.
     fn rounded(&self, injection: Injection, size: Duration, timing: Timing) -> Trial {
-        let Timing { job, offset, request, idle, stall, early, crowd, late } = timing;
-        let [offset, request, idle, stall, early, late] =
-            [offset, request, idle, stall, early, late].map(|time| time.map(whole_millis));
+        let Timing { job, offset, request, idle, stall, early, crowd, late, successor } = timing;
+        let [offset, request, idle, stall, early, late, successor] =
+            [offset, request, idle, stall, early, late, successor]
+                .map(|time| time.map(whole_millis));
         let job = whole_millis(job);
-        let timing = Timing { job, offset, request, idle, stall, early, crowd, late };
+        let timing = Timing { job, offset, request, idle, stall, early, crowd, late, successor };
         let conditions = Conditions { job: None, ..self.conditions.clone() };
         Trial { injection, size: whole_millis(size), timing, conditions }
     }
@@ -308,6 +329,7 @@ impl Planner {
         let lease = self.cycle.lease.unwrap_or(self.window());
         let between = [1, 2, 3, 4].map(|quarters| lease * quarters / 4);
         match injection {
+            _ if position == Position::BeforeRelease => vec![self.window() + lease / 2],
             _ if matches!(position, Position::Request(_)) => {
                 [SECOND, self.window()].into_iter().chain(between).collect()
             }

@@ -29,7 +29,7 @@ pub(super) const ROLLOUT_EVERY: &str = "rollout_every";
 /// The longest time in a trial. Sums of such times still fit a scenario.
 pub(super) const MAX_TIME: Duration = Duration::from_secs(3650 * 86_400);
 
-/// The number of early waiters in a crowd.
+/// The number of waiters in a crowd.
 const CROWD: usize = 8;
 
 const WAITER_JOB: Duration = Duration::from_millis(1);
@@ -102,6 +102,8 @@ pub(super) struct Timing {
     pub(super) crowd: bool,
     /// When the waiter arrives that is just in time for the end of the fault.
     pub(super) late: Option<Duration>,
+    /// When a waiter arrives that keeps the lock until the late one arrives.
+    pub(super) successor: Option<Duration>,
 }
 
 /// A holder, its waiters, and one fault of a given size at a given timing.
@@ -135,6 +137,7 @@ impl Trial {
             early: time("early"),
             crowd: values.contains_key("crowd"),
             late: time("late"),
+            successor: time("next"),
         };
         let drift = values.get("ppm").map(|ppm| (*ppm).min(Percent::ALL.ppm() - 1));
         let conditions = Conditions {
@@ -151,7 +154,8 @@ impl Trial {
 
     /// Returns the name of its scenario, which encodes all its parameters.
     pub fn name(&self) -> String {
-        let Timing { job, offset, request, idle, stall, early, crowd, late } = self.timing;
+        let Timing { job, offset, request, idle, stall, early, crowd, late, successor } =
+            self.timing;
         let Conditions { lease, round_trip, clock_rate, product_timeouts, fenced, .. } =
             self.conditions;
         let times = [
@@ -161,6 +165,7 @@ impl Trial {
             ("idle", idle),
             ("stall", stall),
             ("early", early),
+            ("next", successor),
             ("late", late),
             ("lease", lease),
         ];
@@ -244,7 +249,7 @@ impl Trial {
     }
 
     fn add_clients(&self, scenario: &mut Scenario) {
-        let Timing { job, idle, early, crowd, late, .. } = self.timing;
+        let Timing { job, idle, early, crowd, late, successor, .. } = self.timing;
         let drift = self.conditions.drift();
         let client = |think: Duration, hold: Duration, sections, rate: f64| ClientSettings {
             think: Some(think.mul_f64(rate).into()),
@@ -254,8 +259,15 @@ impl Trial {
         };
         let holder = client(idle.unwrap_or(START), job, self.sections(), 1.0 - drift);
         let early = early.into_iter().cycle().take(if crowd { CROWD } else { 1 });
-        let waiters = early.chain(late).map(|arrival| client(arrival, WAITER_JOB, 1, 1.0 + drift));
-        let clients = [holder].into_iter().chain(waiters).enumerate();
+        let tenure = successor.zip(late).map(|(start, end)| (start, end.saturating_sub(start)));
+        // A holder may restore its lock with the next renewal, so waiters arrive throughout its job.
+        let spread = |(start, job): (Duration, Duration)| {
+            (1..CROWD as u32).map(move |nth| start + job * nth / CROWD as u32)
+        };
+        let arrivals = early.chain(late).chain(tenure.into_iter().flat_map(spread));
+        let waiters = arrivals.map(|arrival| client(arrival, WAITER_JOB, 1, 1.0 + drift));
+        let successor = tenure.map(|(start, job)| client(start, job, 1, 1.0 + drift));
+        let clients = [holder].into_iter().chain(waiters).chain(successor).enumerate();
         scenario.client = clients.map(|(index, client)| (ClientId::at(index), client)).collect();
         scenario.clients = scenario.client.len();
         // Polling ten times a second for hours would dominate the cost of the run.

@@ -180,7 +180,7 @@ impl LeaseKept {
             let lease = leases.longest;
             match self.troubled.of_all(at) >= lease / 2 {
                 true => format!("although nothing prevented it from renewing its {lease:?} lease"),
-                false => format!("because its {lease:?} lease expired after a fault elsewhere"),
+                false => "although the recent faults affected only other nodes".to_owned(),
             }
         } else {
             return;

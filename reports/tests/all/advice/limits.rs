@@ -147,3 +147,11 @@ fn a_fault_that_delays_a_grant_can_use_up_the_lease() {
 fn a_restart_is_observed_until_the_new_leader_expires_the_session() {
     assert!(violation("hazelcast", Hazard::Restart, 5.46, 23.0, 0.353).is_some());
 }
+
+/// After an unanswered renewal, client-go's release does not check who holds the Lease.
+#[test]
+fn a_partition_can_delay_a_release_until_the_next_holder_has_the_lock() {
+    assert!(violation("kubernetes-lease", Hazard::Partition, 33.48, 23.5, 0.215).is_some());
+    assert!(violation("kubernetes-lease", Hazard::Partition, 15.0, 5.0, 0.01).is_some());
+    assert_eq!(violation("redis-py", Hazard::Partition, 15.0, 5.0, 0.01), None);
+}

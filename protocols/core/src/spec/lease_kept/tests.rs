@@ -110,7 +110,7 @@ fn an_expiry_after_a_server_outage_is_not_blamed_on_the_client() {
     let down = server(holds().at(1000), HostEvent::Crashed).at(12_000);
     let restarted = server(down, HostEvent::Started(Incarnation(2)));
     let reason = restarted.expired(1, 1).owners(1, []).break_of(renewing());
-    assert!(reason.ends_with("expired after a fault elsewhere"), "{reason}");
+    assert!(reason.ends_with("affected only other nodes"), "{reason}");
 }
 
 #[test]
