@@ -29,6 +29,7 @@ fn ten_faults_shrink_to_those_that_matter() {
     let violates = |scenario: &Scenario, seed| {
         has_two_holders(scenario, seed) && !has_two_holders(&scenario.without_faults(), seed)
     };
+    let mut sizes = Vec::new();
     for seed in 1..=3 {
         let first = OnceCell::new();
         let strategy = (plans(lock).faults(10..=10).clients(4..=5), 0..100_u64);
@@ -43,13 +44,21 @@ fn ten_faults_shrink_to_those_that_matter() {
         let first = first.get().unwrap();
         assert!(violates(&small, seed));
         assert_eq!(first.faults.len(), 10);
-        assert!((1..=2).contains(&small.faults.len()), "{}", small.to_toml());
+        for index in 0..small.faults.len() {
+            let mut fewer = small.clone();
+            fewer.faults.remove(index);
+            assert!(!violates(&fewer, seed), "fault {index} is not needed:\n{}", small.to_toml());
+        }
+        sizes.push(small.faults.len());
         assert!(
             small.clients <= first.clients && small.heal_at <= first.heal_at,
             "{}",
             small.to_toml()
         );
     }
+    // A fault can also matter because it shifts the timing of the others.
+    sizes.sort_unstable();
+    assert!(matches!(sizes[..], [1..=2, 1..=2, 1..=3]), "{sizes:?}");
 }
 
 #[test]
