@@ -6,10 +6,13 @@
 
 use super::summary_point::{Rating, SummaryPoint};
 use crate::advice::Tier;
-use crate::report::{Report, ReportCell, ReportProtocol, ReportScenario, ReportVerdict};
+use crate::report::{
+    Report, ReportCell, ReportFault, ReportProtocol, ReportScenario, ReportVerdict,
+};
 use crate::terminal::many;
 use locklab_scenarios::sim::fault::{FaultKind, Pause};
 use locklab_scenarios::story::span;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The summary of a lock.
@@ -35,8 +38,8 @@ pub fn lock_summary(report: &Report, protocol: &ReportProtocol) -> LockSummary {
     LockSummary { headline: format!("{efficiency} {correctness}"), points }
 }
 
-/// A lock that serves less of the waiting in time, in thousandths, while nothing goes wrong, is of no use.
-const SERVES: u64 = 500;
+/// The lowest fault-free availability of a usable lock, in thousandths.
+const MIN_AVAILABILITY: u64 = 500;
 
 struct Seen<'a> {
     report: &'a Report,
@@ -44,7 +47,7 @@ struct Seen<'a> {
 }
 
 impl<'a> Seen<'a> {
-    /// The cells of a guarantee that was put to the test, each with its scenario.
+    /// The cells in which a guarantee was exercised, each with its scenario.
     fn cells(&self, guarantee: &str) -> Vec<(&'a ReportCell, &'a ReportScenario)> {
         let of_it = self.report.sampled().filter(|cell| {
             cell.protocol == self.protocol.name
@@ -57,13 +60,15 @@ impl<'a> Seen<'a> {
         of_it.filter_map(|cell| Some((cell, scenario(cell)?))).collect()
     }
 
-    /// Is it good enough to save work?
+    /// Rates the lock for avoiding duplicate work.
     fn efficiency(&self) -> (String, SummaryPoint) {
         let cells = self.cells("mutual-exclusion");
         let calm: Vec<_> =
-            cells.iter().filter(|(_, where_)| where_.faults.is_empty()).copied().collect();
+            cells.iter().filter(|(_, scenario)| scenario.faults.is_empty()).copied().collect();
         let broken = names(calm.iter().filter(|(cell, _)| is_broken(cell)));
-        if let Some((scenario, share)) = self.served().filter(|(_, share)| *share < SERVES) {
+        if let Some((scenario, share)) =
+            self.served().filter(|(_, share)| *share < MIN_AVAILABILITY)
+        {
             let text = format!("Even without faults, availability was only {} %.", share / 10);
             let headline =
                 "Unsuitable even for avoiding duplicate work, because clients starve;".to_owned();
@@ -93,7 +98,7 @@ impl<'a> Seen<'a> {
         }
     }
 
-    /// Of the waiting in the first scenario without faults, the share that ended in time, in thousandths.
+    /// The availability in the first fault-free scenario, in thousandths.
     fn served(&self) -> Option<(&'a str, u64)> {
         let calm = self.report.scenarios.iter().find(|scenario| scenario.faults.is_empty())?;
         let mut measures = self.report.measures.iter();
@@ -102,14 +107,13 @@ impl<'a> Seen<'a> {
         Some((&calm.name, row.availability_permille?.value))
     }
 
-    /// Do the data survive?
+    /// Rates the lock for protecting data.
     fn correctness(&self) -> (String, SummaryPoint) {
         let cells = self.cells("no-lost-update");
         let broken_with = |fencing: &str| {
-            let with = cells.iter().filter(|(_, where_)| where_.fencing == fencing);
+            let with = cells.iter().filter(|(_, scenario)| scenario.fencing == fencing);
             names(with.filter(|(cell, _)| is_broken(cell)))
         };
-        let tried = |fencing: &str| cells.iter().any(|(_, where_)| where_.fencing == fencing);
         let [none, writes, full] = ["none", "writes", "reads-and-writes"].map(broken_with);
         let has_tokens = self.has_tokens();
         let (total, broken) =
@@ -137,30 +141,14 @@ impl<'a> Seen<'a> {
             );
             let (tone, headline) = self.despite_a_fence(&full);
             (tone, headline, text, full)
-        } else if !writes.is_empty() {
-            let text =
-                "Updates were lost when only writes were fenced, because a stale holder can write between the next holder's read and write. None were lost when reads were fenced too."
-                    .to_owned();
-            let headline = "suitable for protecting data only if both reads and writes are fenced.";
-            (Rating::Notable, headline, text, writes)
         } else {
-            let fenced = tried("writes") || tried("reads-and-writes");
-            let text = if fenced {
-                "Updates were lost without fencing, but not with it."
-            } else {
-                "Updates were lost; fencing was not tested."
-            };
-            (
-                Rating::Notable,
-                "suitable for protecting data only with fencing.",
-                text.to_owned(),
-                none,
-            )
+            let (headline, text) = fencing_result(&cells, !writes.is_empty());
+            (Rating::Notable, headline, text, if writes.is_empty() { none } else { writes })
         };
         (headline.to_owned(), SummaryPoint { tone, text, scenarios })
     }
 
-    /// Returns true if it gives tokens, and promises that they grow; of a lock that promises nothing, the first will do.
+    /// Returns true if the lock issues tokens, and either promises their order or has no promises.
     fn has_tokens(&self) -> bool {
         let promises = &self.protocol.promises;
         let is_sure =
@@ -168,7 +156,7 @@ impl<'a> Seen<'a> {
         is_sure && !self.cells("token-order").is_empty()
     }
 
-    /// Returns the tier of the most frequent of these scenarios: a wiped disk is no pause.
+    /// Returns the tier of the most common of these scenarios.
     fn most_frequent(&self, names: &[String]) -> Option<Tier> {
         let named = self.report.scenarios.iter().filter(|scenario| names.contains(&scenario.name));
         named.map(|scenario| scenario.tier).min().flatten()
@@ -206,13 +194,13 @@ impl<'a> Seen<'a> {
         }
     }
 
-    /// The point about the time that a client may stand still.
+    /// Describes the client pauses that the lock tolerated.
     fn pauses(&self) -> Option<SummaryPoint> {
         let pauses: Vec<(bool, u64, &str)> = self
             .cells("mutual-exclusion")
             .into_iter()
-            .filter_map(|(cell, where_)| {
-                Some((is_broken(cell), client_pause(where_)?, &*cell.scenario))
+            .filter_map(|(cell, scenario)| {
+                Some((is_broken(cell), client_pause(scenario)?, &*cell.scenario))
             })
             .collect();
         let survived =
@@ -222,8 +210,9 @@ impl<'a> Seen<'a> {
         let promised = self.limit("mutual-exclusion", "client-pause-at-most");
         let promise = promised.map_or_else(String::new, |most| {
             format!(
-                " The lock promises mutual exclusion only for pauses of up to {}; `locklab \
-                 envelope` measures the actual limit.",
+                " With its default Locklab settings, the lock promises mutual exclusion for pauses \
+                 of up to {}. The promise is conservative; `locklab envelope` measures the actual \
+                 limit.",
                 said(most)
             )
         });
@@ -331,9 +320,51 @@ fn names<'a>(cells: impl Iterator<Item = &'a (&'a ReportCell, &'a ReportScenario
     cells.map(|(cell, _)| cell.scenario.clone()).collect()
 }
 
-/// For how long a client stands still, where that is all that goes wrong.
+/// Returns the headline and the explanation for a lock that lost updates only without full fencing.
+/// Fencing counts as a remedy only for the kinds of fault that the report also ran with it.
+fn fencing_result(
+    cells: &[(&ReportCell, &ReportScenario)],
+    lost_with_fenced_writes: bool,
+) -> (&'static str, String) {
+    let fenced = || {
+        let held = cells.iter().filter(|(cell, _)| !is_broken(cell));
+        held.map(|(_, scenario)| scenario).filter(|it| it.fencing == "reads-and-writes")
+    };
+    let is_covered = |fault: &ReportFault| {
+        let is_same = |it: &ReportFault| it.kind == fault.kind && it.strikes == fault.strikes;
+        fenced().any(|scenario| scenario.faults.iter().any(is_same))
+    };
+    let lossy = cells.iter().filter(|(cell, _)| is_broken(cell));
+    let faults = lossy.flat_map(|(_, scenario)| &scenario.faults);
+    let untested: BTreeSet<&str> =
+        faults.filter(|fault| !is_covered(fault)).map(|fault| fault.kind.as_str()).collect();
+    let (headline, lost) = match lost_with_fenced_writes {
+        true => (
+            "suitable for protecting data only if both reads and writes are fenced.",
+            "Updates were lost when only writes were fenced, because a stale holder can write \
+             between the next holder's read and write.",
+        ),
+        false => (
+            "suitable for protecting data only with fencing.",
+            "Updates were lost without fencing.",
+        ),
+    };
+    if untested.is_empty() && fenced().next().is_some() {
+        return (headline, format!("{lost} None were lost with fenced reads and writes."));
+    }
+    let faults = match untested.is_empty() {
+        true => "this workload".to_owned(),
+        false => format!("these faults ({})", Vec::from_iter(untested).join(", ")),
+    };
+    (
+        "unsuitable for protecting data without fencing, and not fully assessed with it.",
+        format!("{lost} This report does not run {faults} with fenced reads and writes."),
+    )
+}
+
+/// Returns the longest client pause of a scenario that has no other faults.
 fn client_pause(scenario: &ReportScenario) -> Option<u64> {
-    let is_pause = |fault: &crate::report::ReportFault| {
+    let is_pause = |fault: &ReportFault| {
         fault.kind == Pause::NAME && fault.strikes.iter().all(|part| part == "clients")
     };
     let faults = &scenario.faults;
@@ -367,6 +398,21 @@ mod tests {
             let headline = lock_summary(&report, protocol).headline;
             assert!(headline.contains(words), "{headline}");
         }
+    }
+
+    #[test]
+    fn fencing_is_a_remedy_only_for_faults_that_ran_with_it() {
+        let registry = &Registry::shelf().only(&["ttl"]).expect("a built-in lock");
+        let headline = |fenced| {
+            let scenarios = &["gc-pause-past-lease-unfenced", fenced]
+                .map(|name| locklab_scenarios::catalogue::find(name).expect("a scenario"))[..];
+            let found = compare(registry, scenarios, 1..3, &|_| {}, &AtomicBool::new(false));
+            let (seeds, calls) = (Seeds::all(1, 2), &ReplayCommands::default());
+            let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
+            lock_summary(&report, &report.protocols[0]).headline
+        };
+        assert!(headline("holder-crash").ends_with("not fully assessed with it."));
+        assert!(headline("gc-pause-past-lease").ends_with("only with fencing."));
     }
 
     #[test]
