@@ -1,5 +1,9 @@
 //! The catalogue of built-in scenarios, embedded in the binary.
 
+mod aliases;
+
+pub use aliases::current_name;
+
 use crate::scenario::{KnownLocks, Scenario, add_exceptions};
 use locklab_protocols::family::Description;
 use locklab_protocols::locks;
@@ -22,8 +26,7 @@ pub struct CatalogueFile {
 
 macro_rules! files {
     ($($name:literal)*) => {
-        /// The files that are about locks of several families: their names, without the ending, and
-        /// their text.
+        /// The names and texts of the scenarios that apply to locks of several families.
         const GENERAL: &[(&str, &str)] = &[
             $(($name, include_str!(concat!("../catalogue/", $name, ".toml"))),)*
         ];
@@ -44,9 +47,9 @@ files! {
     "two-locks-global-order"
     "reentrant"
     "writer-among-readers"
-    "asks-then-stands-still"
-    "stands-still-then-asks"
-    "stands-still-and-never-asks"
+    "check-then-pause"
+    "pause-then-check"
+    "pause-without-check"
     "pause-within-lease"
     "gc-pause-past-lease"
     "gc-pause-past-lease-unfenced"
@@ -61,7 +64,7 @@ files! {
     "slow-holder"
     "holder-crash"
     "holder-gone"
-    "answer-to-a-dead-life"
+    "reply-to-previous-incarnation"
     "naive-stranded-lock"
     "foreign-release"
     "cut-both-ways"
@@ -75,13 +78,13 @@ files! {
     "delay"
     "reorder"
     "free-after-late-grants"
-    "free-after-lost-answers"
+    "free-after-lost-replies"
     "server-pause"
     "server-crash"
     "server-power-failure"
     "server-power-failure-unsynced"
     "server-wiped"
-    "tokens-begin-anew"
+    "token-counter-reset"
     "counters-beyond-32-bits"
     "disk-stall"
     "disk-lie"
@@ -130,7 +133,7 @@ pub(crate) fn for_async_locks() -> Vec<Scenario> {
 pub fn all() -> Vec<Scenario> {
     let known = known();
     let read = |file: &CatalogueFile| match Scenario::from_toml_for(&file.path, file.text, &known) {
-        Ok(scenario) => for_those_it_fits(scenario),
+        Ok(scenario) => restrict_to_compatible_locks(scenario),
         Err(error) => panic!("{error}"),
     };
     let mut scenarios: Vec<Scenario> = files().iter().map(read).collect();
@@ -144,14 +147,14 @@ pub fn all() -> Vec<Scenario> {
     scenarios
 }
 
-/// The locks that the catalogue speaks of: where the shelf was left out, it speaks of others.
+/// The locks that the catalogue may name. Without the built-in locks, unknown names are allowed.
 fn known() -> KnownLocks<'static> {
     if cfg!(feature = "shelf") { KnownLocks::shelf() } else { KnownLocks::shelf().among_others() }
 }
 
-/// The same scenario; it is not for a lock of this program that cannot be set up so, because its lease
-/// must be a longer one, say.
-fn for_those_it_fits(mut scenario: Scenario) -> Scenario {
+/// Restricts a scenario to the locks that accept its settings. A user's lock may need a longer
+/// lease, for example.
+fn restrict_to_compatible_locks(mut scenario: Scenario) -> Scenario {
     if !scenario.protocols.is_empty() {
         return scenario;
     }
@@ -176,7 +179,8 @@ pub fn exceptions() -> Vec<(String, &'static str)> {
     locks::FAMILIES.iter().filter_map(text).collect()
 }
 
-/// Returns the scenario with this name.
+/// Returns the scenario with this name or [alias](current_name). It has the name that was asked
+/// for, so that reports and baselines that use an alias keep their keys.
 ///
 /// # Errors
 ///
@@ -186,11 +190,17 @@ pub fn exceptions() -> Vec<(String, &'static str)> {
 ///
 /// As [`all`].
 pub fn find(name: &str) -> Result<Scenario, UsageError> {
-    if !names().any(|known| known == name) {
+    if !contains(name) {
         return Err(unknown("scenario", name, names()).into());
     }
-    let found = all().into_iter().find(|scenario| scenario.name == name);
-    Ok(found.expect("a scenario has the name of its file"))
+    let found = all().into_iter().find(|scenario| scenario.name == current_name(name));
+    Ok(Scenario { name: name.to_owned(), ..found.expect("a scenario has the name of its file") })
+}
+
+/// Returns true if this is the name or an alias of a built-in scenario.
+pub fn contains(name: &str) -> bool {
+    let name = current_name(name);
+    names().any(|known| known == name)
 }
 
 /// The names of all scenarios, in the order of reports.
@@ -235,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scenario_stands_in_the_folder_of_the_family_that_it_is_about() {
+    fn a_scenario_about_one_family_is_in_its_directory() {
         let shelf = KnownLocks::shelf();
         for (scenario, file) in all().iter().zip(files()) {
             let of = |lock: &String| shelf.get(lock).expect("it is known").family.replace('-', "_");
@@ -256,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_of_fault_is_met_somewhere() {
+    fn every_kind_of_fault_is_used() {
         let scenarios = [all(), for_async_locks()].concat();
         let faults = scenarios.iter().flat_map(|scenario| &scenario.faults);
         let met: BTreeSet<&str> = faults.map(|fault| fault.kind.name()).collect();
@@ -264,7 +274,19 @@ mod tests {
     }
 
     #[test]
-    fn a_slip_of_the_finger_finds_its_scenario() {
+    fn an_alias_finds_the_renamed_scenario_under_the_alias() {
+        let all = all();
+        for (alias, name) in aliases::ALIASES {
+            assert!(all.iter().any(|scenario| scenario.name == *name), "{name}");
+            assert!(all.iter().all(|scenario| scenario.name != *alias), "{alias}");
+        }
+        let renamed = find("token-counter-reset").expect("a built-in scenario");
+        let expected = Scenario { name: "tokens-begin-anew".to_owned(), ..renamed };
+        assert_eq!(find("tokens-begin-anew"), Ok(expected));
+    }
+
+    #[test]
+    fn a_typo_gets_a_suggestion() {
         let error = find("clam").expect_err("there is none");
         assert_eq!(error.to_string(), "unknown scenario `clam`; did you mean `calm`?");
     }

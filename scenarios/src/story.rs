@@ -16,8 +16,10 @@
 //! [`excerpt`] to bound the number of lines as well.
 
 mod clients;
+mod effect;
 mod excerpt;
 mod fold;
+mod message_label;
 mod programs;
 mod run_state;
 mod servers;
@@ -27,7 +29,9 @@ mod words;
 mod world;
 mod writer;
 
+pub use effect::fault_effect;
 pub use excerpt::excerpt;
+pub use message_label::message_label;
 pub use words::span;
 
 use crate::recorded_run::RecordedRun;

@@ -31,9 +31,9 @@ enum AdapterAction {
     New(NewAdapter),
     /// Print the commands that install servers and client libraries on this system
     Requirements(requirements::Requirements),
-    /// Print a shipped server recipe as a starting point
+    /// Print a built-in server configuration as a starting point
     Servers {
-        /// Name of the recipe
+        /// Name of the configuration
         recipe: String,
     },
     /// Print the JSON Schema of the line protocol
@@ -63,7 +63,7 @@ struct CheckAdapter {
     #[arg(required_unless_present = "command")]
     adapter: Option<String>,
     /// Server configuration: a built-in name (see `locklab real --list`) or a path
-    #[arg(long, value_name = "RECIPE")]
+    #[arg(long, value_name = "CONFIG")]
     server: Option<String>,
     /// Lease duration
     #[arg(long, value_name = "TIME", value_parser = lease)]

@@ -39,8 +39,8 @@ pub(super) struct Compare {
     /// scenarios; with --adapter, nine standard scenarios]
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
-    /// Number of seeds per lock and scenario [default: 20, or 5 with --adapter]. When all built-in
-    /// scenarios run, the default is 5, and 20 where a verdict is uncertain
+    /// Number of seeds per lock and scenario [default: 5 with --adapter; 20 with --scenario;
+    /// otherwise 5, raised to 20 where more seeds could change a verdict]
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
     seeds: Option<u64>,
     /// First seed

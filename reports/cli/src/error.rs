@@ -9,7 +9,7 @@ use std::path::Path;
 /// An error that keeps the command from doing its work.
 #[derive(Debug)]
 pub(super) enum CliError {
-    /// Something was asked for that there is not.
+    /// The request is invalid, or names something that does not exist.
     Asked(String),
     /// A scenario file is wrong.
     Scenario(Box<ScenarioError>),
@@ -18,12 +18,12 @@ pub(super) enum CliError {
 }
 
 impl CliError {
-    /// Something was asked for that there is not, as this says.
+    /// Creates an error for an invalid request.
     pub(super) fn asked(why: impl fmt::Display) -> Self {
         Self::Asked(why.to_string())
     }
 
-    /// A file is not what was asked for.
+    /// Creates an error for a file of the wrong kind.
     pub(super) fn unfit(what: &str, path: &Path, why: &dyn fmt::Display) -> Self {
         let why = without_types(&why.to_string());
         let made_by = match what {
@@ -52,7 +52,7 @@ impl CliError {
     }
 }
 
-/// Rewrites a message of the JSON reader in words that say nothing of the types of this program.
+/// Rewrites a message of the JSON parser without Rust type names.
 fn without_types(message: &str) -> String {
     let Some((before, expected)) = message.split_once("expected ") else {
         return message.to_owned();
@@ -67,6 +67,19 @@ fn without_types(message: &str) -> String {
         _ => size.map_or(kind.to_owned(), |size| format!("a list of {size}")),
     };
     format!("{before}expected {kind}{rest}")
+}
+
+/// Rewrites clap's message for a number that is out of range, which uses Rust's range syntax.
+pub(super) fn with_plain_range(message: &str) -> Option<String> {
+    let (line, rest) = message.split_once('\n')?;
+    let (argument, problem) = line.rsplit_once(": ")?;
+    let (min, max) = problem.split_once(" is not in ")?.1.split_once("..")?;
+    let min = if min.is_empty() { "0" } else { min };
+    let limits = match max.strip_prefix('=') {
+        Some(max) => format!("between {min} and {max}"),
+        None => format!("at least {min}"),
+    };
+    Some(format!("{argument}: must be {limits}\n{rest}"))
 }
 
 impl From<ScenarioError> for CliError {

@@ -130,7 +130,7 @@ pub(super) const MERGE: &str = "Examples:
   locklab compare --seeds 10000 --shard 2/2 --json part-2.json
       Run the second shard on another
   locklab merge part-1.json part-2.json -o report.json
-      Produce a report identical to that of an unsharded run";
+      Produce the same report as an unsharded run";
 
 pub(super) const CHECK: &str = "Examples:
   locklab check
@@ -202,7 +202,7 @@ pub(super) const ADAPTER: &str = "Examples:
   locklab adapter schema
       Print the JSON Schema of the line protocol
   locklab adapter servers redis
-      Print a server recipe to edit
+      Print a server configuration to edit
 
 An adapter is a program that wraps one lock client. It reads requests (initialize, acquire, check, release) from stdin and writes responses to stdout, one JSON object per line.";
 

@@ -260,13 +260,16 @@ pub fn main_with(locks: Registry) -> ExitCode {
 
 /// Shows the help that was asked for, or what is wrong with the arguments.
 fn answered(answer: clap::Error) -> Exit {
-    // An argument may be the name of a file, which may come from anybody.
+    // Arguments are untrusted, so control characters in them are escaped.
     let arguments = std::env::args_os();
     let arguments = arguments.map(|word| visible(&word.to_string_lossy()).into_owned().into());
     let answer = parsed(arguments).err().unwrap_or(answer);
     if answer.use_stderr() {
-        // That nobody hears it changes nothing.
-        let _ = answer.print();
+        match error::with_plain_range(&answer.render().to_string()) {
+            Some(message) => output::tell(message.trim_end()),
+            // The exit code reports the error even if stderr is closed.
+            None => drop(answer.print()),
+        }
         return Exit::BadInput;
     }
     let help = answer.render();

@@ -18,6 +18,7 @@ use serde::Serialize;
 
 /// Lists locks, scenarios and other built-in items.
 #[derive(Args, Debug)]
+#[command(arg_required_else_help = true)]
 pub(super) struct List {
     /// What to list
     what: ListKind,

@@ -38,7 +38,7 @@ pub(super) struct Real {
     adapter: Option<String>,
     /// Server configuration: a built-in name (see `--list`) or a path [default: the
     /// first that the adapter lists]
-    #[arg(long, value_name = "RECIPE")]
+    #[arg(long, value_name = "CONFIG")]
     server: Option<String>,
     /// Built-in scenario name or path to a scenario file (repeatable) [default: faults that are
     /// common in production]

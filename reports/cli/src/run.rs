@@ -335,9 +335,9 @@ impl Run {
         let scenario = pair.scenario;
         let title = format!("{} in {}, seed {}", pair.name, scenario.name, run.outcome().seed);
         let mut page = format!("{}\n", terminal.paint(TextStyle::Bold, &title));
-        for about in [&scenario.about, &scenario.source] {
-            if !about.trim().is_empty() {
-                page += &format!("{}\n", terminal.wrap(&one_line(about), 0));
+        for (label, text) in [("", &scenario.about), ("Source: ", &scenario.source)] {
+            if !text.trim().is_empty() {
+                page += &format!("{}\n", terminal.wrap(&format!("{label}{}", one_line(text)), 0));
             }
         }
         page.push('\n');

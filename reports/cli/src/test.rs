@@ -36,12 +36,12 @@ pub(super) struct Test {
     adapter: String,
     /// Server configuration: a built-in name (see `locklab real --list`) or a path [default: the
     /// first that the adapter lists]
-    #[arg(long, value_name = "RECIPE")]
+    #[arg(long, value_name = "CONFIG")]
     server: Option<String>,
     /// How long to test, such as `60s` or `5m`
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
     time: Duration,
-    /// Stop after N cases, even if time remains
+    /// Stop after N runs, even if time remains
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
     runs: Option<u64>,
     /// Stop at the first bug

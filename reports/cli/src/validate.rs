@@ -53,7 +53,7 @@ pub(super) struct Validate {
     /// Read the pairs of profiles and adapters from FILE instead of using the built-in ones
     #[arg(long, value_name = "FILE")]
     pairs: Option<PathBuf>,
-    /// Print the scenario file with this name for one product, and run nothing
+    /// Print the named scenario as TOML and exit; requires exactly one PRODUCT
     #[arg(long, value_name = "SCENARIO", requires = "products", conflicts_with_all = ["recorded", "shard", "set"])]
     print: Option<String>,
     /// Print no progress

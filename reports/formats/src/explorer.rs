@@ -14,7 +14,7 @@ use crate::html;
 use crate::report::ReportFailure;
 use locklab_models::{ExploredStep, Explorer, StepKind};
 use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::sim::trace::gist;
+use locklab_scenarios::story::message_label;
 use locklab_scenarios::story::{self, StoryDetail};
 use serde_json::{Value, json};
 
@@ -67,10 +67,10 @@ fn next(step: &ExploredStep) -> Value {
     let text = match &step.story.kind {
         StepKind::Delivered { from, to, message, again } if told == full => {
             let copy = if *again { ", and a duplicate remains in flight" } else { "" };
-            format!("{to} receives {} from {from}{copy}", gist(message))
+            format!("{to} receives a message from {from} ({}){copy}", message_label(message))
         }
         StepKind::Lost { from, to, message } => {
-            format!("the message {} from {from} to {to} is lost", gist(message))
+            format!("a message from {from} to {to} ({}) is lost", message_label(message))
         }
         _ => told,
     };

@@ -16,6 +16,7 @@
 //!
 //! [`Baseline::of`] makes a baseline from a report, and [`GateVerdict`] holds the result.
 
+mod aliases;
 mod baseline;
 mod cells;
 mod change;
@@ -54,7 +55,8 @@ struct ReportIndex<'a> {
 /// Fails if the two are not comparable: their seeds differ, or the report is incomplete.
 pub fn changes(baseline: &Baseline, report: &Report) -> Result<Vec<BaselineChange>, UsageError> {
     fits(baseline, report)?;
-    let baseline = &*baseline.in_current_units();
+    let baseline = baseline.in_current_units();
+    let baseline = &*aliases::with_names_of(report, baseline);
     let said = ReportIndex::of(report);
     let mut calls = ReplayCommands::default();
     for scenario in &baseline.scenarios {

@@ -23,7 +23,8 @@ impl std::str::FromStr for Shard {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || format!("`{text}` is not a shard; expected I/N, such as `3/8`");
+        let wrong =
+            || format!("`{text}` is not a shard; expected I/N with I from 1 to N, such as `3/8`");
         let (number, of) = text.split_once('/').ok_or_else(wrong)?;
         let (number, of) = (number.parse().map_err(|_| wrong())?, of.parse().map_err(|_| wrong())?);
         if (1..=of).contains(&number) { Ok(Self { number, of }) } else { Err(wrong()) }

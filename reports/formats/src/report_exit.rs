@@ -87,7 +87,7 @@ pub(crate) fn has_untested_lock(report: &Report) -> bool {
 
 /// Returns true if a lock promises nothing in a scenario of the catalogue: its faults may be none to such a lock.
 fn has_nothing_to_show(cell: &ReportCell) -> bool {
-    !cell.promised && catalogue::names().any(|name| name == cell.scenario)
+    !cell.promised && catalogue::contains(&cell.scenario)
 }
 
 #[cfg(test)]

@@ -190,7 +190,7 @@ impl Mutant {
             shelf.entry(protocol)?;
         }
         for scenario in &self.known {
-            if !catalogue::names().any(|known| known == scenario) {
+            if !catalogue::contains(scenario) {
                 // It says what may have been meant.
                 catalogue::find(scenario)?;
             }

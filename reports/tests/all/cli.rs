@@ -183,7 +183,8 @@ fn bad_input_gets_one_clear_message() {
         ),
         (
             &["compare", "--seeds", "0"],
-            "error: invalid value '0' for '--seeds <N>': 0 is not in 1..=1000000\n".to_owned(),
+            "error: invalid value '0' for '--seeds <N>': must be between 1 and 1000000\n"
+                .to_owned(),
         ),
         (&["compare", "--seedz", "1"], "error: unexpected argument '--seedz' found\n".to_owned()),
         (&["lst"], "error: unrecognized subcommand 'lst'\n".to_owned()),
@@ -391,7 +392,7 @@ fn a_run_tells_its_story() {
     ttl in gc-pause-past-lease, seed 1
     The holder pauses for longer than its lease, between its check and its write. The storage fences
     reads and writes.
-    M. Kleppmann, How to do distributed locking, 2016
+    Source: M. Kleppmann, How to do distributed locking, 2016
 
        0.608 s  c2       requests L1
        0.618 s  c2       is granted L1 with token 1 (lease 10 s)
@@ -408,13 +409,13 @@ fn a_run_tells_its_story() {
       11.093 s  c1       checks that it still holds L1 before writing
       11.102 s  storage  accepts c1's write to L1 with token 2 as version 1
       11.108 s  c1       releases L1
-                ...      9 critical sections by c1 and c3 until 15.666 s, repeating an earlier anomaly
+                ...      9 critical sections by c1 and c3 until 15.666 s, with more overlapping holders
       16.072 s  c2       resumes after 15 s and still believes it holds L1 with token 1; its lease
                          expired 5.5 s ago, and it is now owned by c1
       16.072 s  c2       learns that it has lost L1
       16.076 s  storage  rejects c2's write on L1 (stale token 1, highest seen 12)
-                ...      32 critical sections by c1, c2 and c3 until 29.905 s, 1 repeating an earlier
-                         anomaly
+                ...      32 critical sections by c1, c2 and c3 until 29.905 s, 1 of them with more
+                         overlapping holders
       30.000 s           all faults are healed
                 ...      101 uneventful critical sections by c1, c2 and c3 until 74.545 s
 
@@ -437,8 +438,8 @@ fn a_run_tells_its_story() {
     goal lease-expired-under-holder: reached
     goal stale-write-rejected: reached
     goal holder-paused: reached
-    fault 1 (pause): injected at 1.072 s, affected 2 events (2 while a lock was held; 2 while a client
-        waited)
+    fault 1 (pause): injected at 1.072 s, delayed 2 messages and timers (with a holder and a waiter
+        present)
     ");
 }
 

@@ -74,8 +74,8 @@ pub fn demand(guarantee: Guarantee, lock: &dyn AnyLock, scenario: &Scenario) -> 
 /// Returns true for a lock of somebody's own in a scenario of the catalogue: its times are made for the
 /// locks on the shelf. What it puts to the test there is told, and nothing is demanded.
 pub fn is_a_stranger(lock: &str, scenario: &str) -> bool {
-    let mut names = catalogue::names().chain(catalogue::ASYNC.map(|(name, _)| name));
-    KnownLocks::shelf().get(lock).is_none() && names.any(|name| name == scenario)
+    let is_async = catalogue::ASYNC.iter().any(|(name, _)| *name == scenario);
+    KnownLocks::shelf().get(lock).is_none() && (is_async || catalogue::contains(scenario))
 }
 
 /// Returns true if a guarantee means anything with this workload: one on jobs asks for some.
@@ -109,8 +109,7 @@ fn can_be_tried(guarantee: Guarantee, lock: &dyn AnyLock, scenario: &Scenario) -
 /// are timed so that the lock changes hands first.
 fn expects_stall(lock: &dyn AnyLock, scenario: &Scenario) -> bool {
     let expected = scenario.exception(scenario.expectation_key(lock), Guarantee::Progress, false);
-    expected == Some(ExpectedVerdict::Broken)
-        && !catalogue::names().any(|name| name == scenario.name)
+    expected == Some(ExpectedVerdict::Broken) && !catalogue::contains(&scenario.name)
 }
 
 /// Returns true if a fault sets clocks by which jobs are due: applications feel that, whatever their lock is.

@@ -111,6 +111,7 @@ impl ScenarioError {
         let span = error.span().unwrap_or(0..0);
         let message = beyond_bounds(text, &span)
             .or_else(|| not_a_name(text, &span, error.message()))
+            .or_else(|| without_unit(text, &span, error.message()))
             .unwrap_or_else(|| plain(error.message()));
         Self::placed(file, text, span, message, None)
     }
@@ -133,6 +134,14 @@ fn not_a_name(text: &str, span: &Range<usize>, message: &str) -> Option<String> 
         Some("") | None => "expected a name in quotes".to_owned(),
         Some(key) => format!("expected a name in quotes for `{key}`"),
     })
+}
+
+/// Returns the message for a bare number that is given as the time or duration of a fault.
+fn without_unit(text: &str, span: &Range<usize>, message: &str) -> Option<String> {
+    let (_, key) = key_before(text, span).filter(|(_, key)| ["for", "at"].contains(key))?;
+    let number = text.get(span.clone()).filter(|value| value.parse::<f64>().is_ok())?;
+    let is_type_error = message.starts_with("invalid type");
+    is_type_error.then(|| format!("`{key}` needs a unit and quotes, such as \"{number}s\""))
 }
 
 /// Returns the out-of-bounds message for a number that does not fit its Rust type.

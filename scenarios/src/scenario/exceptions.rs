@@ -18,6 +18,7 @@
 use super::error::{FormError, ScenarioError};
 use super::known_names::{expected, goal, guarantee, protocol};
 use super::{ExpectedVerdict, Scenario};
+use crate::catalogue::current_name;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Goal;
 use locklab_sim::names::unknown;
@@ -179,7 +180,8 @@ impl Exceptions {
 impl ExceptionsEntry {
     fn add(self, scenarios: &mut [Scenario]) -> Result<(), FormError> {
         let Self { scenario, lock, place, exceptions, goals } = self;
-        let Some(position) = scenarios.iter().position(|known| known.name == scenario) else {
+        let named = |name: &str| scenarios.iter().position(|known| known.name == name);
+        let Some(position) = named(&scenario).or_else(|| named(current_name(&scenario))) else {
             let names = scenarios.iter().map(|scenario| scenario.name.as_str());
             return Err(FormError::new(place, unknown("scenario", &scenario, names)));
         };

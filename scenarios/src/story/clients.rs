@@ -222,7 +222,7 @@ impl StoryWriter<'_> {
         let owners = self.state.other_owners(self.state.life(client), lock);
         let has = match owners.as_slice() {
             [] => String::new(),
-            owners => format!(", owned by {}", list(owners)),
+            owners => format!(", owned by {}", list(owners.iter().map(|it| self.name(*it)))),
         };
         let mode = self.state.client(client).modes.get(&lock);
         let mode = mode.map_or_else(String::new, |mode| format!(" ({mode})"));

@@ -1,6 +1,7 @@
 //! Emits story lines and summarizes the critical sections omitted between them.
 
 use super::words::{count, list};
+use super::writer::Consequence;
 use super::{LineKind, StoryLine};
 use locklab_protocols::id::ClientId;
 use locklab_protocols::time::Time;
@@ -68,24 +69,33 @@ impl<'a> StoryLines<'a> {
 /// Opens the list of the other nodes to which the same happens.
 const TOO: &str = " (also: ";
 
-/// Lines left out since the last one that was told.
+/// The critical sections omitted since the last line.
 #[derive(Debug, Default)]
 pub(super) struct Folded {
-    /// Sections that ended in them and from which nothing came.
+    /// The number of sections without any consequence.
     calm: usize,
-    /// Sections that ended in them and from which came what was told of others.
+    /// The number of sections with consequences that the story has already shown.
     alike: usize,
+    /// Those consequences.
+    repeated: BTreeSet<Consequence>,
     clients: BTreeSet<ClientId>,
     last: Time,
 }
 
 impl Folded {
-    /// Counts a section that ended at this moment. It `repeats` if what came of it was told of others before.
-    pub(super) fn add_section(&mut self, client: Option<ClientId>, ended: Time, repeats: bool) {
-        if repeats {
-            self.alike += 1;
-        } else {
-            self.calm += 1;
+    /// Counts a section that ended at this time, with the consequences that it repeats.
+    pub(super) fn add_section(
+        &mut self,
+        client: Option<ClientId>,
+        ended: Time,
+        repeated: Option<&BTreeSet<Consequence>>,
+    ) {
+        match repeated {
+            Some(repeated) => {
+                self.alike += 1;
+                self.repeated.extend(repeated);
+            }
+            None => self.calm += 1,
         }
         self.clients.extend(client);
         self.last = ended;
@@ -94,21 +104,24 @@ impl Folded {
     pub(super) fn merge(&mut self, other: Self) {
         self.calm += other.calm;
         self.alike += other.alike;
+        self.repeated.extend(other.repeated);
         self.clients.extend(other.clients);
         self.last = self.last.max(other.last);
     }
 
     fn into_line(self) -> Option<StoryLine> {
-        let Self { calm, alike, clients, last } = self;
+        let Self { calm, alike, repeated, clients, last } = self;
         let sections = match (calm, alike) {
             (0, 0) => return None,
             (calm, 0) => count(calm, "uneventful critical section"),
             (calm, alike) => count(calm + alike, "critical section"),
         };
+        let mut names: Vec<&str> = repeated.into_iter().map(Consequence::plural).collect();
+        names.dedup();
         let repeats = match (calm, alike) {
             (_, 0) => String::new(),
-            (0, _) => ", repeating an earlier anomaly".to_owned(),
-            (_, alike) => format!(", {alike} repeating an earlier anomaly"),
+            (0, _) => format!(", with more {}", list(names)),
+            (_, alike) => format!(", {alike} of them with more {}", list(names)),
         };
         let text = format!("{sections} by {} until {last}{repeats}", list(clients));
         Some(StoryLine { at: last, node: None, text, mark: LineKind::Fold })

@@ -69,8 +69,7 @@ impl StoryWriter<'_> {
         } else {
             // A lost release or an abandoned grant kept the lock unavailable until now.
             let text = format!(
-                "expires {owner}'s unused lease on {lock}; {client} missed the grant or has given \
-                 up the lock"
+                "expires {owner}'s lease on {lock}; {client} does not believe it holds the lock"
             );
             self.consequence(&[Consequence::LeaseIdles], &[client], (at, node), text);
             self.state.lock(lock).lost_by = Some(owner);
@@ -114,7 +113,14 @@ impl StoryWriter<'_> {
             }
         }
         if owners.len() > 1 {
-            let text = format!("records {} as simultaneous owners of {lock}", list(owners));
+            let names = list(owners);
+            let text = match node {
+                // In a peer-to-peer lock, each client is also a server with its own records.
+                NodeId::Client(_) => {
+                    format!("is one of the nodes whose records list {names} as owners of {lock}")
+                }
+                _ => format!("records {names} as simultaneous owners of {lock}"),
+            };
             let concerned: Vec<ClientId> = owners.iter().map(|owner| owner.client).collect();
             self.consequence(&[Consequence::AccountOverlap], &concerned, (at, node), text);
         } else {
@@ -135,13 +141,21 @@ impl StoryWriter<'_> {
         }
     }
 
+    /// Names an owner, and distinguishes the process before a restart from the current one.
+    pub(super) fn name(&self, owner: Owner) -> String {
+        match self.state.life(owner.client) == owner {
+            true => owner.client.to_string(),
+            false => format!("the previous {}", owner.client),
+        }
+    }
+
     pub(super) fn stores(&mut self, at: Time, event: StorageEvent) {
         match event {
             StorageEvent::Read { lock, owner, token, version } => {
                 let newest = &mut self.state.lock(lock).newest_use;
                 *newest = (*newest).max(token);
                 let made = version.0;
-                let text = format!("serves {owner}'s read of {lock}: version {made}");
+                let text = format!("serves {}'s read of {lock}: version {made}", self.name(owner));
                 self.routine(at, NodeId::Storage, owner.client, text);
             }
             StorageEvent::Written { lock, owner, token, based_on, version } => {
@@ -150,8 +164,8 @@ impl StoryWriter<'_> {
             StorageEvent::Rejected { lock, owner, token, newest, write } => {
                 let what = if write { "write" } else { "read" };
                 let text = format!(
-                    "rejects {owner}'s {what} on {lock} (stale token {token}, highest seen \
-                     {newest})"
+                    "rejects {}'s {what} on {lock} (stale token {token}, highest seen {newest})",
+                    self.name(owner)
                 );
                 let kinds = [Consequence::StaleRefused];
                 self.consequence(&kinds, &[owner.client], (at, NodeId::Storage), text);
@@ -177,8 +191,12 @@ impl StoryWriter<'_> {
         let stale = token.and(state.newest_use).filter(|newest| token < Some(*newest));
         state.newest_use = state.newest_use.max(token);
         state.writes.insert(version, KnownWrite { owner, at, section });
-        let mut text =
-            format!("accepts {owner}'s write to {lock}{} as version {}", with(token), version.0);
+        let mut text = format!(
+            "accepts {}'s write to {lock}{} as version {}",
+            self.name(owner),
+            with(token),
+            version.0
+        );
         if let Some((newest, _)) = lost.last_key_value() {
             text += &format!(
                 ", having lost its earlier writes from that version to version {}",

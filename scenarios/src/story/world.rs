@@ -5,11 +5,11 @@ use super::StoryDetail;
 use super::run_state::Phase;
 use super::words::{list, span};
 use super::writer::{Awaited, Consequence, Importance, LOST_TOLD, StoryWriter};
+use super::{fault_effect, message_label};
 use locklab_protocols::contract::HostEvent;
 use locklab_protocols::id::{ClientId, NodeId};
 use locklab_protocols::time::Time;
 use locklab_sim::outcome::{Bites, Fate};
-use locklab_sim::trace::gist;
 use std::time::Duration;
 
 /// A message that was in flight for longer than this is late.
@@ -123,11 +123,8 @@ impl StoryWriter<'_> {
         }
         let effect = self.bites.get(fault);
         let kind = effect.map_or_else(String::new, |effect| format!(" ({})", effect.kind));
-        let effect = match effect.map_or(0, |effect| effect.count) {
-            0 => "had no effect".to_owned(),
-            1 => "affected 1 event".to_owned(),
-            events => format!("affected {events} events"),
-        };
+        let effect = effect.filter(|effect| effect.count > 0);
+        let effect = effect.map_or_else(|| "had no effect".to_owned(), fault_effect);
         self.always(
             at,
             None,
@@ -160,7 +157,7 @@ impl StoryWriter<'_> {
         lost.count += 1;
         lost.last = at;
         if lost.count <= LOST_TOLD {
-            let text = format!("message to {to} ({}) {why}", gist(message));
+            let text = format!("message to {to} ({}) {why}", message_label(message));
             self.routine(at, from, client, text);
         } else if self.detail == StoryDetail::Everything {
             self.trifle(at, from, || format!("message to {to} {why}: {message}"));
@@ -187,7 +184,7 @@ impl StoryWriter<'_> {
             Some(client) if at.since(sent) >= LATE && !waited_in_mailbox => {
                 let text = format!(
                     "receives a message from {from} ({}) after a delay of {}",
-                    gist(message),
+                    message_label(message),
                     span(at.since(sent))
                 );
                 self.consequence(&[Consequence::Late], &[client], (at, to), text);

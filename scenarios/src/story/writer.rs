@@ -59,7 +59,7 @@ impl DraftLine {
     pub(super) fn fold_into(&self, folded: &mut Folded, sections: &StorySections) {
         if let Some(section) = self.section.filter(|_| self.ends) {
             let client = sections.clients.get(&section).copied();
-            folded.add_section(client, self.line.at, sections.repeats.contains(&section));
+            folded.add_section(client, self.line.at, sections.repeats.get(&section));
         }
     }
 
@@ -105,6 +105,30 @@ pub(super) enum Consequence {
 }
 
 impl Consequence {
+    /// Names further occurrences, for the summary of the sections that a story omits.
+    pub(super) fn plural(self) -> &'static str {
+        match self {
+            Self::Overlap => "overlapping holders",
+            Self::AccountOverlap => "simultaneous owners",
+            Self::LeaseEnds | Self::LeaseIdles => "expired leases",
+            Self::AccountForgets => "forgotten grants",
+            Self::FreedByAnother => "releases of another client's lock",
+            Self::Lost => "lost locks",
+            Self::UnknownOutcome => "unknown outcomes",
+            Self::ReleaseFails => "failed releases",
+            Self::TokenRepeats => "reused tokens",
+            Self::NotTheOwner => "grants that the servers do not record",
+            Self::StaleRefused => "rejected stale tokens",
+            Self::StaleApplied => "accepted stale tokens",
+            Self::Overwrites => "lost updates",
+            Self::AfterLoss => "takeovers",
+            Self::SlowRelease => "slow releases",
+            Self::Late => "delayed messages",
+            Self::Deadlock => "deadlocks",
+            Self::SlotMoves => "shard transfers",
+        }
+    }
+
     /// Returns true if what happens after it rests on it: a lock has a holder, a token is in use,
     /// data are others. A section that is told has all of these, or its other lines come from
     /// nowhere.
@@ -152,8 +176,8 @@ pub(super) struct StorySections {
     pub(super) clients: BTreeMap<usize, ClientId>,
     /// Those from which something came.
     pub(super) told: BTreeSet<usize>,
-    /// Those from which came what was told of others before.
-    pub(super) repeats: BTreeSet<usize>,
+    /// The consequences of each section that the story has already shown for other sections.
+    pub(super) repeats: BTreeMap<usize, BTreeSet<Consequence>>,
 }
 
 /// Hears a trace and drafts lines.
@@ -356,8 +380,8 @@ impl<'a> StoryWriter<'a> {
         };
         if new {
             self.sections.told.extend(section.iter().chain(&beside));
-        } else if !kinds.is_empty() {
-            self.sections.repeats.extend(section);
+        } else if let Some(section) = section.filter(|_| !kinds.is_empty()) {
+            self.sections.repeats.entry(section).or_default().extend(kinds);
         }
         self.draft(at, Some(node), text, mark, weight, section);
         if let Some(draft) = self.drafts.last_mut() {

@@ -187,7 +187,7 @@ fn a_pause_past_the_lease_with_a_fence() {
     11.150 s  c2       checks that it still holds L1 before writing
     11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
     11.153 s  c2       releases L1
-              ...      2 critical sections by c2 until 13.103 s, repeating an earlier anomaly
+              ...      2 critical sections by c2 until 13.103 s, with more overlapping holders
     16.100 s  c1       resumes after 15 s and still believes it holds L1 with token 3; its lease expired 5.1 s ago
     16.101 s  storage  rejects c1's write on L1 (stale token 3, highest seen 6)
     16.102 s  c1       releases L1
@@ -212,7 +212,7 @@ fn a_pause_past_the_lease_without_a_fence() {
     11.150 s  c2       checks that it still holds L1 before writing
     11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
     11.153 s  c2       releases L1
-              ...      1 critical section by c2 until 12.103 s, repeating an earlier anomaly
+              ...      1 critical section by c2 until 12.103 s, with more overlapping holders
     13.000 s  c2       requests L1
     13.002 s  c2       is granted L1 with token 6 (lease 10 s) while c1 still believes it holds the lock (c1 paused since 1.100 s)
     13.003 s  storage  serves c2's read of L1: version 4
@@ -270,7 +270,7 @@ fn a_write_that_comes_late() {
     11.200 s  c2       checks that it still holds L1 before writing
     11.201 s  storage  accepts c2's write to L1 with token 2 as version 1
     11.203 s  c2       releases L1
-    30.000 s           fault 1 (delay) ends; it affected 3 events
+    30.000 s           fault 1 (delay) ends; it delayed 3 messages
     30.000 s           all faults are healed
     61.100 s  storage  receives a message from c1 (Write) after a delay of 60 s
     61.100 s  storage  accepts c1's write to L1 with token 1 as version 2; c2's write at 11.201 s is lost; the token is stale (highest seen 2)

@@ -30,7 +30,7 @@ pub(super) struct Requirements {
     #[arg(value_name = "ADAPTER")]
     adapters: Vec<String>,
     /// Install these servers instead of the adapters' own (repeatable)
-    #[arg(long = "server", value_name = "RECIPE")]
+    #[arg(long = "server", value_name = "CONFIG")]
     servers: Vec<String>,
     /// The package manager for servers [default: apt or brew if installed, otherwise conda]
     #[arg(long, value_enum)]

@@ -53,7 +53,7 @@ pub(crate) struct LibraryOptions {
     adapter: Vec<String>,
     /// Server configuration for --adapter: a built-in name (see `locklab real --list`) or a path
     /// [default: the first that the adapter lists]
-    #[arg(long, value_name = "RECIPE", requires = "adapter")]
+    #[arg(long, value_name = "CONFIG", requires = "adapter")]
     server: Option<String>,
 }
 

@@ -9,7 +9,8 @@ use locklab_protocols::contract::{
 use locklab_protocols::id::{ClientId, LockId, NodeId, Owner, ServerId, Token};
 use locklab_protocols::time::Time;
 use locklab_scenarios::sim::outcome::{Bites, Fate, TraceEvent};
-use locklab_scenarios::sim::trace::{gist, is_wire_message};
+use locklab_scenarios::sim::trace::is_wire_message;
+use locklab_scenarios::story::message_label;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Follows a run and draws it. Lanes are nodes until the end, when they get their places.
@@ -133,7 +134,7 @@ impl DiagramBuilder {
         if !self.shows(sent, at) {
             return;
         }
-        let (text, messages) = (gist(message), &self.messages);
+        let (text, messages) = (message_label(message), &self.messages);
         let flying = self.flying.get_mut(&link).and_then(|flying| {
             let found = flying.iter().position(|sketch| messages[*sketch].text == text)?;
             Some(flying.remove(found))
@@ -161,7 +162,7 @@ impl DiagramBuilder {
         message: &str,
     ) {
         self.nodes.extend([from, to]);
-        let text = gist(message);
+        let text = message_label(message);
         self.messages.push(ArrowDraft { from, to, sent, arrived, fate, text });
     }
 

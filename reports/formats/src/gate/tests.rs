@@ -60,6 +60,28 @@ fn without_a_change_nothing_is_told() {
     assert_eq!(told(|_| {}), []);
 }
 
+#[test]
+fn a_baseline_with_an_alias_is_compared_with_the_renamed_scenario() {
+    let registry = Registry::shelf().only(&["ttl"]).expect("a built-in lock");
+    let report = |name| {
+        let scenarios = [catalogue::find(name).expect("a built-in scenario")];
+        let found = suite::compare(&registry, &scenarios, 1..2, &|_| {}, &AtomicBool::new(false));
+        let (seeds, calls) = (Seeds::all(1, 1), &ReplayCommands::default());
+        Report::of(
+            &found,
+            &ReportContext { registry: &registry, scenarios: &scenarios, seeds, calls },
+        )
+    };
+    let mut baseline = Baseline::of(&report("asks-then-stands-still"), Tolerances::default());
+    let regressions = |baseline: &Baseline| {
+        let all = changes(baseline, &report("check-then-pause")).expect("they are comparable");
+        all.into_iter().filter(|it| it.why.is_regression()).map(|it| it.what).collect::<Vec<_>>()
+    };
+    assert_eq!(regressions(&baseline), []);
+    baseline.pairs[0].cells.insert(Guarantee::MutualExclusion, cell(1, 0));
+    assert_eq!(regressions(&baseline), [Some("mutual-exclusion".to_owned())]);
+}
+
 /// A comparison gives a pair three runs or twenty, also by what other locks did.
 #[test]
 fn the_same_share_of_more_runs_is_no_other_rate() {

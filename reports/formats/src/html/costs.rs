@@ -61,7 +61,7 @@ fn cost_table(report: &Report, scenario: &str) -> Markup {
             thead {
                 tr {
                     td {}
-                    @for head in ["grants", "wait p50", "p90", "p99", "longest", "served",
+                    @for head in ["grants", "wait p50", "p90", "p99", "longest", "availability",
                         "messages per grant", "disk writes per grant", "recovery p50"] {
                         th scope="col" class="num" { (head) }
                     }

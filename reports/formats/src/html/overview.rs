@@ -138,7 +138,7 @@ fn verdicts(report: &Report) -> Markup {
         section id="verdicts" {
             h2 { "Summary of each lock" }
             p class="dim" {
-                "A lock for " b { "avoiding duplicate work" } " (efficiency) may rarely have two holders. A lock for "
+                "A lock for " b { "avoiding duplicate work" } " (efficiency) may occasionally have two holders. A lock for "
                 b { "protecting data" } " (correctness) must never have two, unless the storage fences stale holders. \
                      These summaries are based only on this report's runs"
                 @if !report.checks.is_empty() { " and model checks" }

@@ -104,7 +104,7 @@ fn what_was_stopped_is_marked_and_read_back() {
         "PARTIAL: interrupted after 10 of 48 runs. Of 6 pairs of lock and scenario, 1 are",
         "10 runs: 2 locks, 1 scenario, some of the seeds 1 to 8.",
         "no unexpected results so far.",
-        "held in 8 runs can fail in up to 31.2 % of runs",
+        "held in 8 runs could still have a violation rate of up to 31.2 %",
     ] {
         assert!(page.contains(part), "`{part}` is not in {page}");
     }

@@ -203,7 +203,8 @@ fn summary(table: &SummaryTable<'_>, terminal: &Terminal) -> String {
     if let Some(fewest) = fewest_runs(&report.measures) {
         let room = percent(failure_rate_at_most(fewest), 1);
         let bound = format!(
-            "A guarantee that held in {} can fail in up to {room} of runs (95 % confidence).",
+            "A guarantee that held in {} could still have a violation rate of up to {room} \
+             (95 % confidence).",
             many(fewest, "run")
         );
         text += &format!("\n{}", terminal.wrap(&bound, 0));

@@ -3,10 +3,9 @@
 use super::summary_table::{SummaryTable, complaint, reason};
 use crate::ReplayCommands;
 use crate::report::{CellAssessment, ReportCell, ReportVerdict, Seeds};
-use crate::terminal::{Terminal, TextStyle};
+use crate::terminal::{Terminal, TextStyle, many};
 
-/// The breaks outside of what is promised, and then, loudly, the cells that are not as they should
-/// be.
+/// Lists the violations that are not promised against, and then the unexpected results.
 pub fn findings(summary: &SummaryTable<'_>, calls: &ReplayCommands, terminal: &Terminal) -> String {
     let mut page = String::new();
     let known = found(summary, |cell| {
@@ -15,8 +14,7 @@ pub fn findings(summary: &SummaryTable<'_>, calls: &ReplayCommands, terminal: &T
     if !known.is_empty() {
         let heading = "Violations of guarantees that are not promised";
         page += &format!("{}\n", terminal.paint(TextStyle::Bold, heading));
-        let legend =
-            "\"2/5 + 1 more\" means 2 of 5 runs, and 1 other scenario. Each command replays one.";
+        let legend = "Each command replays one failing run.";
         let legend = &terminal.wrap(legend, 0);
         page += &format!("{}\n", terminal.paint(TextStyle::Dim, legend));
         page += &tell(&known, summary.report.seeds, calls, terminal, |found| found.line(terminal));
@@ -24,7 +22,7 @@ pub fn findings(summary: &SummaryTable<'_>, calls: &ReplayCommands, terminal: &T
     page + &wrong_cells(summary, calls, terminal)
 }
 
-/// The cells that are not as they should be.
+/// Lists the unexpected results.
 pub(super) fn wrong_cells(
     summary: &SummaryTable<'_>,
     calls: &ReplayCommands,
@@ -42,10 +40,10 @@ pub(super) fn wrong_cells(
     page
 }
 
-/// The first of all cells of one protocol and guarantee that are of one sort.
+/// The first of the cells with the same lock, guarantee and kind of result.
 struct Found<'a> {
     cell: &'a ReportCell,
-    /// In how many other scenarios it is the same.
+    /// The number of other scenarios with the same result.
     more: usize,
 }
 
@@ -101,30 +99,27 @@ fn same_run(a: &Found<'_>, b: &Found<'_>) -> bool {
 }
 
 impl Found<'_> {
-    /// The number of times that it breaks.
+    /// Describes how often the guarantee is violated.
     fn extent(&self) -> String {
         let ReportCell { broken_runs, runs, .. } = self.cell;
-        let more = match self.more {
-            0 => String::new(),
-            more => format!(" + {more} more"),
-        };
-        if *broken_runs == 0 { more } else { format!(" {broken_runs}/{runs}{more}") }
+        let runs =
+            (*broken_runs > 0).then(|| format!("in {broken_runs} of {}", many(*runs, "run")));
+        let more =
+            (self.more > 0).then(|| format!("also in {}", many(self.more, "other scenario")));
+        let parts: Vec<String> = runs.into_iter().chain(more).collect();
+        if parts.is_empty() { String::new() } else { format!(" ({})", parts.join("; ")) }
     }
 
-    /// A finding: one line, cut where the terminal ends. The story has the rest.
+    /// Formats a violation that the lock's promises allow.
     fn line(&self, terminal: &Terminal) -> String {
         let guarantee = &self.cell.guarantee;
-        let head = format!("{guarantee}{}", self.extent());
-        let room = terminal.width.saturating_sub(head.chars().count() + 4);
-        let why = reason(self.cell);
-        let why = match why.char_indices().nth(room.saturating_sub(3)) {
-            Some((end, _)) if why.chars().count() > room => format!("{}...", &why[..end]),
-            _ => why.to_owned(),
-        };
-        format!("{}: {why}", terminal.paint(TextStyle::Notable, &head))
+        let text = format!("  {guarantee}{}: {}", self.extent(), reason(self.cell));
+        let text = terminal.wrap(&text, 4);
+        let rest = text.trim_start().strip_prefix(guarantee.as_str()).unwrap_or(&text);
+        format!("{}{rest}", terminal.paint(TextStyle::Notable, guarantee))
     }
 
-    /// A complaint: told in full.
+    /// Formats an unexpected result.
     fn paragraph(&self, terminal: &Terminal) -> String {
         let complaint = complaint(self.cell);
         let text = match complaint.len() == self.cell.why.len() {

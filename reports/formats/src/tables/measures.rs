@@ -8,6 +8,10 @@ use comfy_table::CellAlignment;
 use locklab_scenarios::story::span;
 use std::time::Duration;
 
+const LEGEND: &str = "Availability is the share of waiting time that ended in a timely grant. \
+    Stale rejected counts storage operations with an old fencing token. Recovery is the time to the \
+    first grant after all faults are healed.";
+
 /// One row for each protocol in each of these scenarios.
 pub fn measures(summary: &SummaryTable<'_>, terminal: &Terminal, scenarios: &[&str]) -> String {
     let heads = [
@@ -15,11 +19,11 @@ pub fn measures(summary: &SummaryTable<'_>, terminal: &Terminal, scenarios: &[&s
         "grants",
         "wait\np50",
         "wait\np99",
-        "served",
+        "avail-\nability",
         "msgs\n/grant",
-        "writes\n/grant",
-        "stale\nrefused",
-        "recov.\n(p50)",
+        "disk writes\n/grant",
+        "stale\nrejected",
+        "recovery\np50",
     ];
     let mut page = String::new();
     for scenario in scenarios {
@@ -34,6 +38,9 @@ pub fn measures(summary: &SummaryTable<'_>, terminal: &Terminal, scenarios: &[&s
         }
         page += &text(table, if terminal.width < 96 { 1 } else { 2 });
         page.push('\n');
+    }
+    if !scenarios.is_empty() {
+        page += &format!("{}\n\n", terminal.paint(TextStyle::Dim, &terminal.wrap(LEGEND, 0)));
     }
     page
 }

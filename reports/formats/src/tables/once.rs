@@ -12,7 +12,7 @@ use locklab_protocols::time::Time;
 use locklab_scenarios::sim::RunOutcome;
 use locklab_scenarios::sim::load::ServerLoad;
 use locklab_scenarios::sim::outcome::Bites;
-use locklab_scenarios::story::span;
+use locklab_scenarios::story::{fault_effect, span};
 
 /// Formats the verdicts, goals and fault effects of one run. The reason for a violation is omitted
 /// if the story already shows it.
@@ -40,7 +40,7 @@ pub fn once(
         let said = match bites.struck {
             None => "never injected".to_owned(),
             Some(at) if bites.count == 0 => format!("injected at {at}, no effect"),
-            Some(at) => format!("injected at {at}, affected {}", felt(bites, knows)),
+            Some(at) => format!("injected at {at}, {}", effect(bites, knows)),
         };
         let cut_short = bites.cut_short.map_or_else(String::new, |cut| format!(", {cut}"));
         let line = format!("fault {} ({}): {said}{cut_short}", position + 1, bites.kind);
@@ -79,15 +79,17 @@ fn goals(report: &Report, terminal: &Terminal) -> String {
     page
 }
 
-/// Describes how many events a fault affected. A fault tests little unless a client held or waited
-/// for a lock at the time.
-fn felt(bites: &Bites, knows: bool) -> String {
-    let Bites { count, while_held, while_awaited, .. } = bites;
-    let events = many(*count, "event");
-    if !knows {
-        return events;
-    }
-    format!("{events} ({while_held} while a lock was held; {while_awaited} while a client waited)")
+/// Describes the effect of a fault. A fault tests little unless a client held or waited for a lock
+/// at the time.
+fn effect(bites: &Bites, knows_holders: bool) -> String {
+    let context = match (bites.while_held > 0, bites.while_awaited > 0) {
+        _ if !knows_holders => "",
+        (true, true) => " (with a holder and a waiter present)",
+        (true, false) => " (with a holder present, but no waiter)",
+        (false, true) => " (with a waiter present, but no holder)",
+        (false, false) => " (with no holder or waiter present)",
+    };
+    format!("{}{context}", fault_effect(bites))
 }
 
 /// Formats the verdicts and goals of several runs, and the reasons why some runs were inconclusive
@@ -181,6 +183,7 @@ fn row(one: &ReportCell, last: String) -> Vec<comfy_table::Cell> {
         (None, false) => "not promised".to_owned(),
         (Some(verdict), true) => format!("{} (promised)", verdict.name()),
         (Some(ReportVerdict::Broken), false) => "violation".to_owned(),
+        (Some(ReportVerdict::Held), false) => "required".to_owned(),
         (Some(verdict), false) => verdict.name().to_owned(),
     };
     let standing = match one.standing {

@@ -118,7 +118,11 @@ impl AdapterFile {
         let mut promised = self.promises.iter().flat_map(WrittenPromise::servers);
         match promised.find(|name| !names.contains(name)) {
             Some(name) => {
-                let why = unknown("recipe of this adapter", name, names.iter().map(String::as_str));
+                let why = unknown(
+                    "server configuration for this adapter",
+                    name,
+                    names.iter().map(String::as_str),
+                );
                 Err((format!("{name:?}"), why))
             }
             None => Ok(()),

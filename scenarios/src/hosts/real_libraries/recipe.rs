@@ -230,8 +230,7 @@ impl Recipe {
     /// One message, with its line, if anything about the file is wrong.
     pub fn load(file: &Path) -> Result<Self, ScenarioError> {
         let called = file.display().to_string().replace('\n', "\\n");
-        let help =
-            "give the name of a recipe (`locklab real --list` shows them), or the path of one";
+        let help = "give the name of a built-in server configuration (see `locklab real --list`), or a path";
         let bytes =
             read_input(file).map_err(|error| ScenarioError::unread(&called, &error, help))?;
         let text = String::from_utf8(bytes).map_err(|_| ScenarioError::not_text(&called))?;

@@ -53,7 +53,7 @@ files! {
 pub fn recipe_text(name: &str) -> Result<&'static str, String> {
     let known = RECIPES.iter().find(|(known, _)| *known == name);
     let names = || RECIPES.iter().map(|(name, _)| *name);
-    known.map(|(_, text)| *text).ok_or_else(|| unknown("recipe of servers", name, names()))
+    known.map(|(_, text)| *text).ok_or_else(|| unknown("server configuration", name, names()))
 }
 
 /// The recipes that come with Locklab.
@@ -79,7 +79,7 @@ pub fn recipe(name: &str) -> Result<Recipe, String> {
         let read = Recipe::load(path).map_err(|error| error.to_string())?;
         return Ok(Recipe { called, ..read });
     }
-    Err(unknown("recipe of servers", name, RECIPES.iter().map(|(name, _)| *name)))
+    Err(unknown("server configuration", name, RECIPES.iter().map(|(name, _)| *name)))
 }
 
 /// The scenarios that only real servers know: connections that break, operators, leaders that are gone.

@@ -35,7 +35,7 @@ pub fn unsupported_fault(fault: &Fault, recipe: &Recipe) -> Option<String> {
 
 fn unsupported_action(kind: &FaultSpec, recipe: &Recipe) -> Option<&'static str> {
     if matches!(kind, FaultSpec::Crash(Crash { flush: true, .. })) && !recipe.can_be_flushed() {
-        return Some("the server recipe has no `flush` command");
+        return Some("the server configuration has no `flush` command");
     }
     match kind.does() {
         FaultAction::ToNodes(targets, action) => match action {
@@ -44,7 +44,7 @@ fn unsupported_action(kind: &FaultSpec, recipe: &Recipe) -> Option<&'static str>
             NodeFault::DiskStalled | NodeFault::DiskLies => Some("disks are not intercepted"),
             NodeFault::Cancels(_) => Some("only the calls of an async Rust lock can be dropped"),
             NodeFault::Operated(_) => {
-                Some("recipes have no such command; use `crash` with `flush = true`")
+                Some("server configurations have no such command; use `crash` with `flush = true`")
             }
             NodeFault::Paused
             | NodeFault::Crashed(_)

@@ -46,7 +46,7 @@ pub(crate) fn open_library(
     let name = VirtualLibrary::name_of(&adapter, &recipe);
     if name.contains(['/', '\0']) {
         return Err(CliError::asked(format!(
-            "`{}` is used in file names: remove `/` from the `name` of the adapter or recipe",
+            "`{}` is used in file names: remove `/` from the `name` of the adapter or server configuration",
             visible(&name)
         )));
     }
@@ -76,7 +76,7 @@ pub(super) fn by_name(registry: Registry, name: &str) -> Result<Registry, CliErr
             by_arguments(registry, adapter, Some(server))
         }
         _ => Err(CliError::asked(format!(
-            "`{}` is not a shipped adapter on a shipped server recipe\n  help: select your own \
+            "`{}` is not a shipped adapter on a built-in server configuration\n  help: select your own \
              with `--adapter PATH` and `--server RECIPE`; `{} real --list` lists the shipped ones",
             visible(name),
             program::call()
@@ -95,7 +95,7 @@ pub(super) fn check_trusted(Programs { adapter, server, .. }: &Programs) -> Resu
         return Ok(());
     }
     Err(CliError::asked(format!(
-        "the artifact names an adapter or recipe that you have not run on this machine\n  help: if \
+        "the artifact names an adapter or server configuration that you have not run on this machine\n  help: if \
          you trust it, add `{}`",
         arguments(adapter, Some(server))
     )))

@@ -1,0 +1,22 @@
+//! Describes what a fault did.
+
+use locklab_sim::outcome::Bites;
+
+/// Describes the effect of a fault that had one, such as `dropped 3 messages`.
+pub fn fault_effect(hits: &Bites) -> String {
+    let (verb, one, several) = match hits.kind {
+        "cut" | "partition" | "loss" | "renewal-loss" => ("blocked", "message", "messages"),
+        "delay" | "reorder" => ("delayed", "message", "messages"),
+        "duplicate" => ("duplicated", "message", "messages"),
+        "pause" | "slow" => ("delayed", "message or timer", "messages and timers"),
+        "crash" => ("caused", "crash", "crashes"),
+        "disk-stall" | "disk-lie" => ("affected", "disk operation", "disk operations"),
+        "end-session" | "delete-lock" => ("sent", "operator command", "operator commands"),
+        "cancel" => ("cancelled", "call", "calls"),
+        kind if kind.starts_with("clock-") => {
+            ("affected", "clock reading or timer", "clock readings and timers")
+        }
+        _ => ("affected", "event", "events"),
+    };
+    format!("{verb} {} {}", hits.count, if hits.count == 1 { one } else { several })
+}

@@ -1,0 +1,66 @@
+//! Short, readable names for the messages of the built-in locks.
+
+use locklab_sim::trace::gist;
+
+/// The label of each message whose type names would mean little to a reader. Single names such
+/// as `Query` are not listed, because a user's own lock may use them for something else.
+const LABELS: &[(&str, &str)] = &[
+    // Storage.
+    ("Request Read", "read"),
+    ("Request Write", "write"),
+    // Redis.
+    ("Request SetNxPx", "SET NX PX"),
+    ("Request Setnx", "SETNX"),
+    ("Request Expire", "EXPIRE"),
+    ("Request Del", "DEL"),
+    ("Request DelIfMine", "compare-and-delete"),
+    ("Request PexpireIfMine", "renewal"),
+    ("Take SetNxPx", "permit request"),
+    ("Return DelIfMine", "permit release"),
+    ("Reply Taken", "grant"),
+    ("Reply Held", "denial"),
+    ("Reply Expiring", "EXPIRE reply"),
+    ("Reply Deleted", "release reply"),
+    ("Reply Prolonged", "renewal reply"),
+    ("Reply ReadOnly", "READONLY error"),
+    ("Reply NoReplicas", "NOREPLICAS error"),
+    ("Reply Reset", "connection reset"),
+    // Consensus services.
+    ("Propose OpenSession", "session request"),
+    ("Propose KeepAlive", "session renewal"),
+    ("Propose Command", "acquire or release request"),
+    ("Reply Opened", "session reply"),
+    ("Reply Alive", "renewal reply"),
+    ("Reply Answer Granted", "grant"),
+    ("Reply Answer Queued", "queueing confirmation"),
+    ("Reply Answer Refused", "denial"),
+    ("Reply Answer Released", "release reply"),
+    ("Reply Answer Cancelled", "cancellation reply"),
+    ("Watch Query", "blocking query"),
+    ("Watched Holder", "blocking query reply"),
+    ("WatchFailed Query", "blocking query error"),
+    // Two-phase commit and ticket locks.
+    ("Prepare Preparation", "Prepare"),
+    ("Ticket Take", "acquire request"),
+    ("Ticket Serve", "grant"),
+    ("Ticket Return", "release request"),
+    ("Ticket Returned", "release reply"),
+    // Pods.
+    ("Run Pod", "pod start request"),
+    ("Runs Pod", "pod running status"),
+    ("Ready Pod", "capacity report"),
+    ("Ended Pod", "pod exit status"),
+    ("Gone Pod", "pod deletion notice"),
+];
+
+/// Names a message, given its debug output. A message without a label, as of a user's own lock,
+/// keeps the [names of its variants](gist).
+pub fn message_label(message: &str) -> String {
+    let names = gist(message);
+    // A replicated Redis wraps the messages of its clients.
+    let inner = names.strip_prefix("Client ").unwrap_or(&names);
+    match LABELS.iter().find(|(known, _)| *known == inner) {
+        Some((_, label)) => (*label).to_owned(),
+        None => names,
+    }
+}
