@@ -10,9 +10,9 @@ for options in \
     "--hold 10ms" \
     "--hold 1h --fence" \
     "--workload leader --replicas yes"; do
-    printf 'choose --harm damage %s: ' "$options"
+    printf 'choose --impact damage %s: ' "$options"
     # shellcheck disable=SC2086
-    { time "$locklab" choose --harm damage $options > /dev/null 2>&1; } 2>&1
+    { time "$locklab" choose --impact damage $options > /dev/null 2>&1; } 2>&1
 done
 
 # The limits are printed before the catalogue runs, so the benchmark stops `compare` there.

@@ -40,7 +40,7 @@ files! {
     "lease-or-lock"
     "payment"
     "payment-by-a-late-holder"
-    "leader-cut-off"
+    "elected-leader-paused"
     "cache-rebuilt"
     "section-longer-than-lease"
     "two-locks-own-order"

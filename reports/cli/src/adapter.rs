@@ -34,6 +34,7 @@ enum AdapterAction {
     /// Print a built-in server configuration as a starting point
     Servers {
         /// Name of the configuration
+        #[arg(value_name = "CONFIG")]
         recipe: String,
     },
     /// Print the JSON Schema of the line protocol

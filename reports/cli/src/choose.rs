@@ -28,7 +28,7 @@ use std::time::Duration;
 pub(super) struct Choose {
     /// Impact of two clients holding the lock at once. If omitted, `choose` prompts for its inputs
     /// in a terminal, and otherwise defaults to `damage`
-    #[arg(long, value_enum, value_name = "HARM")]
+    #[arg(long = "impact", alias = "harm", value_enum, value_name = "IMPACT")]
     harm: Option<Harm>,
     /// What the lock guards. This sets the default of --hold
     #[arg(long, value_enum, value_name = "KIND")]

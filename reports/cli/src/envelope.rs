@@ -52,8 +52,8 @@ pub(super) struct Envelope {
     /// Kind of fault whose magnitude X is varied (repeatable) [default: all]
     #[arg(long, value_name = "FAULT", value_parser = fault_names())]
     over: Vec<String>,
-    /// Minimum availability, in percent. Availability is the share of all waiting time that ends in a
-    /// timely grant. The time limit is the scenario's `progress_within` setting
+    /// Minimum availability, in percent. Availability is the percentage of lock requests that are
+    /// granted before the scenario's deadline (`progress_within`). Longer waits count for more
     #[arg(long, value_name = "PERCENT", default_value_t = 90, value_parser = availability)]
     availability: u32,
     /// Number of seeds per fault magnitude; with --adapter, the default is 3

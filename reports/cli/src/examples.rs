@@ -15,13 +15,13 @@ After Ctrl-C, the completed runs are printed and saved as a partial report. `rep
 pub(super) const CHOOSE: &str = "Examples:
   locklab choose
       Answer the questions interactively
-  locklab choose --harm waste --have redis,postgres
+  locklab choose --impact waste --have redis,postgres
       Duplicate work is harmless, and you already run Redis and PostgreSQL
-  locklab choose --harm damage --fence --pause 30s
+  locklab choose --impact damage --fence --pause 30s
       No update may be lost, the storage checks fencing tokens, and pauses last up to 30 s
-  locklab choose --harm damage --workload long --hold 20m --have postgres --same-database --replicas no
+  locklab choose --impact damage --workload long --hold 20m --have postgres --same-database --replicas no
       A job of 20 minutes writes to a single PostgreSQL server
-  locklab choose --harm damage --scenarios out
+  locklab choose --impact damage --scenarios out
       Also save the scenarios; run one with `locklab run out/pause.toml --protocol ttl`";
 
 pub(super) const RUN: &str = "Examples:

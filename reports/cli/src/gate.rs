@@ -57,7 +57,7 @@ pub(super) struct Gate {
     /// missing baseline is created from the report, or from all built-in scenarios
     #[arg(long)]
     update: bool,
-    /// List all changes. By default, at most 20 of those that do not fail the gate are listed
+    /// List all changes. By default, at most 20 non-failing changes are listed
     #[arg(long)]
     all: bool,
     /// Hide progress and notes

@@ -32,8 +32,8 @@ pub(super) struct Load {
     #[arg(value_name = "LOCK")]
     protocols: Vec<String>,
     /// Scenario (name or file) that defines the clients, locks, network and servers; its faults are
-    /// ignored [default: 200 clients in one zone, 10,000 locks, 0.1 ms per message and 1 ms per
-    /// disk sync]
+    /// ignored [default: 200 clients in one zone, 10,000 keys, and servers that take 0.1 ms to
+    /// process a message and 1 ms to sync]
     #[arg(long, value_name = "SCENARIO")]
     scenario: Option<String>,
     /// Total lock requests per second (repeatable) [default: increase from 10 until the lock

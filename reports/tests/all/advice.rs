@@ -73,18 +73,18 @@ fn a_lease_that_the_job_outlasts_tolerates_nothing() {
 #[test]
 fn a_database_restart_rules_out_session_locks_at_any_job_length() {
     for hold in ["1ms", "2s", "20m", "30days"] {
-        let options = format!("--harm damage --replicas no --pause 100ms --hold {hold}");
+        let options = format!("--impact damage --replicas no --pause 100ms --hold {hold}");
         assert_eq!(recommended(&options, "rails,select-for-update,innodb"), [""; 0], "{hold}");
     }
-    assert_eq!(recommended("--harm damage", "postgres"), [""; 0]);
-    assert_eq!(recommended("--harm damage --hold 20m", "postgres"), [""; 0]);
+    assert_eq!(recommended("--impact damage", "postgres"), [""; 0]);
+    assert_eq!(recommended("--impact damage --hold 20m", "postgres"), [""; 0]);
     let text = assert_prints("choose --have postgres --hold 20m", 0, &["when a server restarts"]);
     assert_replay_loses_an_update(&text);
 }
 
 #[test]
 fn a_row_lock_is_recommended_only_for_data_in_its_database() {
-    let options = "--harm damage --replicas no --hold 20m";
+    let options = "--impact damage --replicas no --hold 20m";
     assert_eq!(
         recommended(&format!("{options} --same-database"), "postgres"),
         ["select-for-update"]
@@ -94,7 +94,7 @@ fn a_row_lock_is_recommended_only_for_data_in_its_database() {
 
 #[test]
 fn a_limit_is_stated_with_its_margin_and_is_not_exceeded() {
-    let options = "--harm damage --workload short --pause";
+    let options = "--impact damage --workload short --pause";
     let phrases = ["1. etcd", "Safe only while no pause exceeds 39.9 s, a margin of 24.9 s"];
     assert_prints(&format!("choose --have etcd {options} 15s"), 0, &phrases);
     assert_eq!(recommended(&format!("{options} 40s"), "etcd"), [""; 0]);
@@ -117,7 +117,7 @@ fn an_unfenced_answer_counts_a_delayed_write_as_a_pause() {
     let phrases =
         [condition, "safe\u{2021}", "\u{2021} Only while the holder can reach the storage"];
     for harm in ["damage", "waste"] {
-        let line = format!("choose --have hazelcast --workload short --harm {harm}");
+        let line = format!("choose --have hazelcast --workload short --impact {harm}");
         assert_prints(&line, 0, &phrases);
     }
     let text = assert_prints("lease redisson --leases 30s", 0, &[condition]);
@@ -136,7 +136,7 @@ fn a_first_pick_states_its_assumptions_and_suits_the_workload() {
 
 #[test]
 fn fencing_needs_a_token_that_survives_every_fault() {
-    let fenced = "--harm damage --fence --pause 100ms";
+    let fenced = "--impact damage --fence --pause 100ms";
     assert_eq!(recommended(fenced, "redisson,redis-py,redis-py-on-aof,rfencedlock"), [""; 0]);
     assert_eq!(recommended(fenced, "rfencedlock-on-aof,kubernetes"), ["rfencedlock-on-aof"]);
     let phrases = ["Safe at any timing, provided that", "check etcd` model-checks"];
@@ -162,22 +162,28 @@ fn a_failover_is_tested_unless_there_is_no_replica() {
 
 #[test]
 fn the_workload_decides_which_kind_of_lock_fits() {
-    assert_eq!(recommended("--harm damage", "kubernetes,semaphore"), [""; 0]);
-    assert_eq!(recommended("--harm waste --workload short", "statefulset,semaphore"), [""; 0]);
+    assert_eq!(recommended("--impact damage", "kubernetes,semaphore"), [""; 0]);
+    assert_eq!(recommended("--impact waste --workload short", "statefulset,semaphore"), [""; 0]);
     assert_eq!(
-        recommended("--harm damage --workload leader", "statefulset,deployment"),
+        recommended("--impact damage --workload leader", "statefulset,deployment"),
         ["statefulset"]
     );
-    assert_eq!(recommended("--harm waste", "statefulset,client-go"), ["client-go", "statefulset"]);
-    assert_eq!(recommended("--harm waste --workload scheduled", "postgres")[0], "shedlock");
-    assert_eq!(recommended("--harm waste --hold 20m", "redis-py,redisson"), ["redisson"]);
-    assert_eq!(recommended("--harm waste --pause 1s", "pottery,redis-py"), ["redis-py", "pottery"]);
+    assert_eq!(
+        recommended("--impact waste", "statefulset,client-go"),
+        ["client-go", "statefulset"]
+    );
+    assert_eq!(recommended("--impact waste --workload scheduled", "postgres")[0], "shedlock");
+    assert_eq!(recommended("--impact waste --hold 20m", "redis-py,redisson"), ["redisson"]);
+    assert_eq!(
+        recommended("--impact waste --pause 1s", "pottery,redis-py"),
+        ["redis-py", "pottery"]
+    );
 }
 
 #[test]
 fn products_are_accepted_as_people_type_them() {
     let considered = |have| {
-        let candidates = choice("--harm waste --replicas no", have)["candidates"].take();
+        let candidates = choice("--impact waste --replicas no", have)["candidates"].take();
         let locks =
             candidates.as_array().expect("a list").iter().map(|one| one["lock"].to_string());
         locks.collect::<Vec<_>>()

@@ -21,6 +21,7 @@ pub(super) const ALIASES: &[(&str, &str)] = &[
     ("hand-over-interrupted", "shard-transfer-interrupted"),
     ("hand-over-unanswered", "shard-transfer-unacknowledged"),
     ("holders-that-die", "permit-holders-crash"),
+    ("leader-cut-off", "elected-leader-paused"),
     ("machine-of-the-holder-gone", "holder-host-lost"),
     ("owner-asked-from-afar", "ownership-check-across-regions"),
     ("raft-leader-deaf", "raft-leader-cannot-receive"),

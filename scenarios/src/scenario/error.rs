@@ -1,6 +1,7 @@
 //! Errors in a scenario file, with their location.
 
 use super::bounds::numbers;
+use locklab_protocols::text::parse_duration;
 use locklab_sim::names;
 use miette::{Diagnostic, NamedSource, SourceSpan};
 use std::ops::Range;
@@ -110,6 +111,7 @@ impl ScenarioError {
     pub(crate) fn of_toml(file: &str, text: &str, error: &toml::de::Error) -> Self {
         let span = error.span().unwrap_or(0..0);
         let message = beyond_bounds(text, &span)
+            .or_else(|| time_in_wrong_key(text, &span, error.message()))
             .or_else(|| not_a_name(text, &span, error.message()))
             .or_else(|| without_unit(text, &span, error.message()))
             .unwrap_or_else(|| plain(error.message()));
@@ -136,9 +138,19 @@ fn not_a_name(text: &str, span: &Range<usize>, message: &str) -> Option<String> 
     })
 }
 
-/// Returns the message for a bare number that is given as the time or duration of a fault.
+/// Returns the message for a fault whose time is given as `at`, in place of `when` or inside it.
+fn time_in_wrong_key(text: &str, span: &Range<usize>, message: &str) -> Option<String> {
+    let line = text.get(text.get(..span.start)?.rfind('\n').map_or(0, |end| end + 1)..)?;
+    let line: String = line.lines().next()?.split_whitespace().collect();
+    let value = line.strip_prefix("at=\"").or_else(|| line.strip_prefix("when={at=\""))?;
+    let time = value.split('"').next().filter(|time| parse_duration(time).is_ok())?;
+    let is_about_it = message.contains("`when`") || message.starts_with("unknown target");
+    is_about_it.then(|| format!("`at` does not set the time of a fault; write `when = \"{time}\"`"))
+}
+
+/// Returns the message for a bare number that is given as the duration of a fault.
 fn without_unit(text: &str, span: &Range<usize>, message: &str) -> Option<String> {
-    let (_, key) = key_before(text, span).filter(|(_, key)| ["for", "at"].contains(key))?;
+    let (_, key) = key_before(text, span).filter(|(_, key)| *key == "for")?;
     let number = text.get(span.clone()).filter(|value| value.parse::<f64>().is_ok())?;
     let is_type_error = message.starts_with("invalid type");
     is_type_error.then(|| format!("`{key}` needs a unit and quotes, such as \"{number}s\""))
@@ -194,7 +206,8 @@ fn plain(message: &str) -> String {
         }
     }
     if let Some(rest) = message.strip_prefix("missing field `") {
-        return format!("missing key `{}", rest);
+        let example = if rest == "when`" { "; for example, `when = \"2s\"`" } else { "" };
+        return format!("missing key `{rest}{example}");
     }
     message
         .replace("expected usize", "expected a non-negative integer")

@@ -31,7 +31,8 @@ impl StoryWriter<'_> {
                 self.trifle(at, client.into(), || format!("is denied {lock}"));
             }
             LockEvent::Refused { lock, definite: false } => {
-                let text = format!("gives up its request for {lock}; the outcome is unknown");
+                let text =
+                    format!("ends one attempt to acquire {lock} without knowing its outcome");
                 self.consequence(&[Consequence::UnknownOutcome], &[client], here, text);
             }
             LockEvent::Lost { lock } => {

@@ -120,8 +120,8 @@ impl Folded {
         names.dedup();
         let repeats = match (calm, alike) {
             (_, 0) => String::new(),
-            (0, _) => format!(", with more {}", list(names)),
-            (_, alike) => format!(", {alike} of them with more {}", list(names)),
+            (0, _) => format!(", with further {}", list(names)),
+            (_, alike) => format!(", including {alike} with further {}", list(names)),
         };
         let text = format!("{sections} by {} until {last}{repeats}", list(clients));
         Some(StoryLine { at: last, node: None, text, mark: LineKind::Fold })

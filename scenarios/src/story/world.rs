@@ -9,6 +9,7 @@ use super::{fault_effect, message_label};
 use locklab_protocols::contract::HostEvent;
 use locklab_protocols::id::{ClientId, NodeId};
 use locklab_protocols::time::Time;
+use locklab_sim::fault::{Crash, FaultKind};
 use locklab_sim::outcome::{Bites, Fate};
 use std::time::Duration;
 
@@ -106,10 +107,13 @@ impl StoryWriter<'_> {
     }
 
     pub(super) fn fault_begins(&mut self, at: Time, fault: usize, nodes: &[NodeId], what: &str) {
-        if !self.told_by_its_nodes(fault) {
+        // The lines of the crashed nodes do not say what happens to their disks.
+        let is_crash = self.bites.get(fault).is_some_and(|effect| effect.kind == Crash::NAME);
+        if is_crash || !self.told_by_its_nodes(fault) {
             let node = if let [node] = nodes { Some(*node) } else { None };
             let named = match nodes {
                 [] | [_] | [_, _, _, _, _, ..] => String::new(),
+                _ if is_crash => String::new(),
                 few => format!("; affects {}", list(few)),
             };
             let text = format!("fault {} injected: {what}{named}", fault + 1);
@@ -157,7 +161,7 @@ impl StoryWriter<'_> {
         lost.count += 1;
         lost.last = at;
         if lost.count <= LOST_TOLD {
-            let text = format!("message to {to} ({}) {why}", message_label(message));
+            let text = format!("sends a message to {to} ({}), which {why}", message_label(message));
             self.routine(at, from, client, text);
         } else if self.detail == StoryDetail::Everything {
             self.trifle(at, from, || format!("message to {to} {why}: {message}"));

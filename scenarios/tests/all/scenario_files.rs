@@ -342,6 +342,18 @@ fn durations_are_durations() {
             "some.toml:3: the duration `-3s` is negative; use a value such as `15s`",
         ),
         (
+            "[[fault]]\nwhen = \"1s\"\npause = { target = \"holder\", for = 15 }",
+            "some.toml:4: `for` needs a unit and quotes, such as \"15s\"",
+        ),
+        (
+            "[[fault]]\nat = \"45s\"\npause = { target = \"holder\" }",
+            "some.toml:3: `at` does not set the time of a fault; write `when = \"45s\"`",
+        ),
+        (
+            "[[fault]]\nwhen = { at = \"45s\" }\npause = { target = \"holder\" }",
+            "some.toml:3: `at` does not set the time of a fault; write `when = \"45s\"`",
+        ),
+        (
             "settle = \"soon\"",
             "some.toml:2: `soon` is not a duration (expected number at 0); use a value such as \
              `250ms`, `15s` or `1m 30s`",
@@ -491,7 +503,10 @@ fn a_fault_says_when_and_whom() {
             "[[fault]]\nwhen = { event = \"grantd\" }\npause = { target = \"holder\" }",
             "some.toml:3: unknown event `grantd`; did you mean `granted`?",
         ),
-        ("[[fault]]\npause = { target = \"holder\" }", "some.toml:2: missing key `when`"),
+        (
+            "[[fault]]\npause = { target = \"holder\" }",
+            "some.toml:2: missing key `when`; for example, `when = \"2s\"`",
+        ),
         (
             "clients = 2\n[[fault]]\nwhen = \"1s\"\npause = { target = \"client 3\" }",
             "some.toml:3: `client 3` does not exist: the scenario has 2 clients",

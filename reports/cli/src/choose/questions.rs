@@ -90,7 +90,7 @@ impl<R: BufRead, W: Write> Interview<'_, R, W> {
             if self.input.read_until(b'\n', &mut line).map_err(failed)? == 0 {
                 self.write("\n")?;
                 let message =
-                    "the input ended before the last answer; pass `--harm` to use options only";
+                    "the input ended before the last answer; pass `--impact` to use options only";
                 return Err(CliError::Asked(message.to_owned()));
             }
             let line = String::from_utf8_lossy(&line);

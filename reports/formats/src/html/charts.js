@@ -115,7 +115,7 @@ function chartsOf(measures, scenario) {
     of(measures, latency), span, true),
     rowChart("Messages per grant", "Client-server and server-server messages.", of(measures, amount(6)), number, false),
     rowChart("Disk writes per grant", "Server disks only.", of(measures, amount(7)), number, false),
-    rowChart("Availability", "Share of all waiting time that ended in a timely grant. The time limit is the scenario's progress_within setting.",
+    rowChart("Availability", "Percentage of lock requests granted before the scenario's deadline (its progress_within setting). Longer waits count for more.",
       of(measures, amount(5)), (value) => `${value / 10} %`, false),
     faults.length > 0 && rowChart("Recovery", "Time from healing all faults to the first grant, in the median run.",
       of(measures, (row) => row[9] && [[row[9][0], row[10]?.[0], row[10]?.[1]]]), span, true),

@@ -255,7 +255,7 @@ impl<'a> Seen<'a> {
             (0, _) => return None,
             (total, 0) => {
                 let text = format!(
-                    "Its servers never granted the lock to two clients at once ({}).",
+                    "Its servers never recorded two owners at once ({}). This does not cover a grant that they forgot.",
                     many(total, "scenario")
                 );
                 (Rating::Good, text)

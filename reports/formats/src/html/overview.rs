@@ -260,7 +260,7 @@ fn matrix(report: &Report) -> Markup {
                 }
                 li { span class="cell alarm" { "\u{2715} BROKEN" } "violated where it is promised or expected to hold" }
                 li { span class="cell none" { "\u{2013}" } "not exercised" }
-                li { b { "*" } " promised in at least one of the scenarios tested" }
+                li { b { "*" } " promised in some scenarios; only a violation in one of those is a bug" }
             }
         }
     }

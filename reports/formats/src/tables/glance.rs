@@ -117,7 +117,10 @@ impl Seen {
             lines.push("-           not exercised".to_owned());
         }
         if self.promise {
-            lines.push("*           promised in at least one of the scenarios tested".to_owned());
+            lines.push(
+                "*           promised in some scenarios; only a violation in one of those is a bug"
+                    .to_owned(),
+            );
         }
         lines
     }

@@ -8,7 +8,8 @@ use comfy_table::CellAlignment;
 use locklab_scenarios::story::span;
 use std::time::Duration;
 
-const LEGEND: &str = "Availability is the share of waiting time that ended in a timely grant. \
+const LEGEND: &str = "Availability is the percentage of requests granted before the scenario's \
+    deadline; longer waits count for more. \
     Stale rejected counts storage operations with an old fencing token. Recovery is the time to the \
     first grant after all faults are healed.";
 
