@@ -52,8 +52,9 @@ pub(super) struct Envelope {
     /// Kind of fault whose magnitude X is varied (repeatable) [default: all]
     #[arg(long, value_name = "FAULT", value_parser = fault_names())]
     over: Vec<String>,
-    /// Minimum availability, in percent. Availability is the percentage of lock requests that are
-    /// granted before the scenario's deadline (`progress_within`). Longer waits count for more
+    /// Minimum availability, in percent. Availability is the total duration of successful waits,
+    /// divided by the total duration of all waits. A wait is successful if the lock is granted
+    /// within the scenario's `progress_within` (30 s by default)
     #[arg(long, value_name = "PERCENT", default_value_t = 90, value_parser = availability)]
     availability: u32,
     /// Number of seeds per fault magnitude; with --adapter, the default is 3

@@ -32,7 +32,7 @@ impl StoryWriter<'_> {
             }
             LockEvent::Refused { lock, definite: false } => {
                 let text =
-                    format!("ends one attempt to acquire {lock} without knowing its outcome");
+                    format!("abandons one attempt to acquire {lock}; its outcome is unknown");
                 self.consequence(&[Consequence::UnknownOutcome], &[client], here, text);
             }
             LockEvent::Lost { lock } => {

@@ -116,12 +116,12 @@ impl Folded {
             (calm, 0) => count(calm, "uneventful critical section"),
             (calm, alike) => count(calm + alike, "critical section"),
         };
-        let mut names: Vec<&str> = repeated.into_iter().map(Consequence::plural).collect();
+        let mut names: Vec<&str> = repeated.into_iter().map(Consequence::clause).collect();
         names.dedup();
         let repeats = match (calm, alike) {
             (_, 0) => String::new(),
-            (0, _) => format!(", with further {}", list(names)),
-            (_, alike) => format!(", including {alike} with further {}", list(names)),
+            (0, _) => format!(", in which {}", list(names)),
+            (_, alike) => format!("; in {alike} of them, {}", list(names)),
         };
         let text = format!("{sections} by {} until {last}{repeats}", list(clients));
         Some(StoryLine { at: last, node: None, text, mark: LineKind::Fold })

@@ -112,15 +112,9 @@ impl StoryWriter<'_> {
                 }
             }
         }
-        if owners.len() > 1 {
-            let names = list(owners);
-            let text = match node {
-                // In a peer-to-peer lock, each client is also a server with its own records.
-                NodeId::Client(_) => {
-                    format!("is one of the nodes whose records list {names} as owners of {lock}")
-                }
-                _ => format!("records {names} as simultaneous owners of {lock}"),
-            };
+        // In a peer-to-peer lock, each node records only its own holds, and the grant shows the overlap.
+        if owners.len() > 1 && !matches!(node, NodeId::Client(_)) {
+            let text = format!("records {} as simultaneous owners of {lock}", list(owners));
             let concerned: Vec<ClientId> = owners.iter().map(|owner| owner.client).collect();
             self.consequence(&[Consequence::AccountOverlap], &concerned, (at, node), text);
         } else {
@@ -162,9 +156,9 @@ impl StoryWriter<'_> {
                 self.written(at, lock, owner, token, (based_on, version));
             }
             StorageEvent::Rejected { lock, owner, token, newest, write } => {
-                let what = if write { "write" } else { "read" };
+                let what = if write { "write to" } else { "read of" };
                 let text = format!(
-                    "rejects {}'s {what} on {lock} (stale token {token}, highest seen {newest})",
+                    "rejects {}'s {what} {lock} (stale token {token}, highest seen {newest})",
                     self.name(owner)
                 );
                 let kinds = [Consequence::StaleRefused];

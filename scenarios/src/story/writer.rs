@@ -105,27 +105,27 @@ pub(super) enum Consequence {
 }
 
 impl Consequence {
-    /// Names further occurrences, for the summary of the sections that a story omits.
-    pub(super) fn plural(self) -> &'static str {
+    /// Describes it as a clause, for the summary of the sections that a story omits.
+    pub(super) fn clause(self) -> &'static str {
         match self {
-            Self::Overlap => "overlapping holders",
-            Self::AccountOverlap => "simultaneous owners",
-            Self::LeaseEnds | Self::LeaseIdles => "expired leases",
-            Self::AccountForgets => "forgotten grants",
-            Self::FreedByAnother => "releases of another client's lock",
-            Self::Lost => "lost locks",
-            Self::UnknownOutcome => "unknown outcomes",
-            Self::ReleaseFails => "failed releases",
-            Self::TokenRepeats => "reused tokens",
-            Self::NotTheOwner => "grants that the servers do not record",
-            Self::StaleRefused => "rejected stale tokens",
-            Self::StaleApplied => "accepted stale tokens",
-            Self::Overwrites => "lost updates",
-            Self::AfterLoss => "takeovers",
-            Self::SlowRelease => "slow releases",
-            Self::Late => "delayed messages",
-            Self::Deadlock => "deadlocks",
-            Self::SlotMoves => "shard transfers",
+            Self::Overlap => "two clients believed they held the lock",
+            Self::AccountOverlap => "the servers recorded several owners",
+            Self::LeaseEnds | Self::LeaseIdles => "a lease expired",
+            Self::AccountForgets => "the servers forgot a grant",
+            Self::FreedByAnother => "a client released another client's lock",
+            Self::Lost => "a client lost its lock",
+            Self::UnknownOutcome => "a client did not learn whether its request succeeded",
+            Self::ReleaseFails => "a release failed",
+            Self::TokenRepeats => "a token was reused",
+            Self::NotTheOwner => "the servers recorded another client as the owner",
+            Self::StaleRefused => "the storage rejected a stale token",
+            Self::StaleApplied => "the storage accepted a stale token",
+            Self::Overwrites => "an update was lost",
+            Self::AfterLoss => "a client took over a lost lock",
+            Self::SlowRelease => "a release was slow",
+            Self::Late => "a message arrived late",
+            Self::Deadlock => "clients deadlocked",
+            Self::SlotMoves => "a shard moved",
         }
     }
 

@@ -187,9 +187,9 @@ fn a_pause_past_the_lease_with_a_fence() {
     11.150 s  c2       checks that it still holds L1 before writing
     11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
     11.153 s  c2       releases L1
-              ...      2 critical sections by c2 until 13.103 s, with further overlapping holders
+              ...      2 critical sections by c2 until 13.103 s, in which two clients believed they held the lock
     16.100 s  c1       resumes after 15 s and still believes it holds L1 with token 3; its lease expired 5.1 s ago
-    16.101 s  storage  rejects c1's write on L1 (stale token 3, highest seen 6)
+    16.101 s  storage  rejects c1's write to L1 (stale token 3, highest seen 6)
     16.102 s  c1       releases L1
               ...      1 uneventful critical section by c1 until 17.103 s
     ");
@@ -212,7 +212,7 @@ fn a_pause_past_the_lease_without_a_fence() {
     11.150 s  c2       checks that it still holds L1 before writing
     11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
     11.153 s  c2       releases L1
-              ...      1 critical section by c2 until 12.103 s, with further overlapping holders
+              ...      1 critical section by c2 until 12.103 s, in which two clients believed they held the lock
     13.000 s  c2       requests L1
     13.002 s  c2       is granted L1 with token 6 (lease 10 s) while c1 still believes it holds the lock (c1 paused since 1.100 s)
     13.003 s  storage  serves c2's read of L1: version 4
@@ -440,7 +440,7 @@ fn messages_that_are_not_told_one_by_one_are_counted() {
     1.000 s  c1       sends a message to s1 (Ask), which is dropped by the partition
     1.500 s  c1       sends a message to s1 (Ask), which is dropped by the partition
              ...      3 more lost messages to or from c1 until 3.000 s
-    3.500 s  c1       ends one attempt to acquire L1 without knowing its outcome
+    3.500 s  c1       abandons one attempt to acquire L1; its outcome is unknown
     ");
 }
 
@@ -455,7 +455,7 @@ fn an_unknown_outcome_is_not_blamed_on_a_missing_reply() {
         run.happens(13_000, TraceEvent::Delivered { from, to, message, sent });
     }
     let outcome = run.outcome("pause", &[]);
-    assert_eq!(saying(&outcome, "without knowing its outcome").len(), 1);
+    assert_eq!(saying(&outcome, "its outcome is unknown").len(), 1);
     assert_eq!(saying(&outcome, "no answer"), [""; 0]);
 }
 

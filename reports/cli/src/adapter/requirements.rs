@@ -29,7 +29,7 @@ pub(super) struct Requirements {
     /// Shipped adapters, or paths of your own [default: all shipped adapters]
     #[arg(value_name = "ADAPTER")]
     adapters: Vec<String>,
-    /// Install these servers instead of the adapters' own (repeatable)
+    /// Print the commands for these servers instead of the adapters' own (repeatable)
     #[arg(long = "server", value_name = "CONFIG")]
     servers: Vec<String>,
     /// The package manager for servers [default: apt or brew if installed, otherwise conda]

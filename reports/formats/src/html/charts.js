@@ -115,7 +115,7 @@ function chartsOf(measures, scenario) {
     of(measures, latency), span, true),
     rowChart("Messages per grant", "Client-server and server-server messages.", of(measures, amount(6)), number, false),
     rowChart("Disk writes per grant", "Server disks only.", of(measures, amount(7)), number, false),
-    rowChart("Availability", "Percentage of lock requests granted before the scenario's deadline (its progress_within setting). Longer waits count for more.",
+    rowChart("Availability", "Total duration of successful waits, divided by the total duration of all waits. A wait is successful if the lock is granted in time (by default, within 30 s).",
       of(measures, amount(5)), (value) => `${value / 10} %`, false),
     faults.length > 0 && rowChart("Recovery", "Time from healing all faults to the first grant, in the median run.",
       of(measures, (row) => row[9] && [[row[9][0], row[10]?.[0], row[10]?.[1]]]), span, true),

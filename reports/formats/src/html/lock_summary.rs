@@ -134,11 +134,17 @@ impl<'a> Seen<'a> {
             let (tone, headline) = self.without_a_fence(&all);
             (tone, headline, text, all)
         } else if !full.is_empty() {
-            let text = format!(
-                "Updates were lost in {} even with fenced reads and writes: either the tokens \
-                 were wrong, or fencing cannot detect the fault.",
-                many(full.len(), "scenario")
-            );
+            let tokens = self.cells("token-order");
+            let reuses_tokens = |name: &String| {
+                tokens.iter().any(|(cell, scenario)| scenario.name == *name && is_broken(cell))
+            };
+            let cause = match full.iter().all(reuses_tokens) {
+                true => ", because the lock issued tokens that did not increase",
+                false => "",
+            };
+            let scenarios = many(full.len(), "scenario");
+            let text =
+                format!("Updates were lost in {scenarios} despite fenced reads and writes{cause}.");
             let (tone, headline) = self.despite_a_fence(&full);
             (tone, headline, text, full)
         } else {
@@ -354,11 +360,11 @@ fn fencing_result(
     }
     let faults = match untested.is_empty() {
         true => "this workload".to_owned(),
-        false => format!("these faults ({})", Vec::from_iter(untested).join(", ")),
+        false => format!("{} faults", Vec::from_iter(untested).join(" or ")),
     };
     (
-        "unsuitable for protecting data without fencing, and not fully assessed with it.",
-        format!("{lost} This report does not run {faults} with fenced reads and writes."),
+        "loses updates without fencing. More tests are needed to rate it with fencing.",
+        format!("{lost} This report did not test {faults} with fenced reads and writes."),
     )
 }
 
@@ -411,7 +417,7 @@ mod tests {
             let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
             lock_summary(&report, &report.protocols[0]).headline
         };
-        assert!(headline("holder-crash").ends_with("not fully assessed with it."));
+        assert!(headline("holder-crash").contains("More tests are needed"));
         assert!(headline("gc-pause-past-lease").ends_with("only with fencing."));
     }
 

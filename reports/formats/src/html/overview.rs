@@ -149,7 +149,12 @@ fn verdicts(report: &Report) -> Markup {
                     @let made = lock_summary(report, protocol);
                     article class="card" {
                         h3 { (protocol.name) }
-                        p class="about" { (prose(&protocol.about)) }
+                        @let caveats = protocol.caveats();
+                        @let about = caveats.as_ref().and_then(|it| protocol.about.strip_suffix(it));
+                        p class="about" { (prose(about.unwrap_or(&protocol.about).trim_end())) }
+                        @if let Some(caveats) = &caveats {
+                            p class="about" { b { "Limits of the simulation: " } (prose(caveats)) }
+                        }
                         p class="headline" { (made.headline) }
                         ul {
                             @for point in &made.points {
@@ -204,7 +209,9 @@ fn glance(cells: &[&ReportCell]) -> GuaranteeSummary {
     } else {
         ("none", "\u{2013}", String::new())
     };
-    GuaranteeSummary { class, word, count, promised: cells.iter().any(|cell| cell.promised) }
+    let is_kept = matches!(class, "held" | "broken");
+    let promised = is_kept && cells.iter().any(|cell| cell.promised);
+    GuaranteeSummary { class, word, count, promised }
 }
 
 fn matrix(report: &Report) -> Markup {
@@ -260,7 +267,7 @@ fn matrix(report: &Report) -> Markup {
                 }
                 li { span class="cell alarm" { "\u{2715} BROKEN" } "violated where it is promised or expected to hold" }
                 li { span class="cell none" { "\u{2013}" } "not exercised" }
-                li { b { "*" } " promised in some scenarios; only a violation in one of those is a bug" }
+                li { b { "*" } " the lock promises this guarantee under some conditions, and kept that promise" }
             }
         }
     }

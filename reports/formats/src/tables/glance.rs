@@ -118,7 +118,7 @@ impl Seen {
         }
         if self.promise {
             lines.push(
-                "*           promised in some scenarios; only a violation in one of those is a bug"
+                "*           the lock promises this guarantee under some conditions, and kept that promise"
                     .to_owned(),
             );
         }

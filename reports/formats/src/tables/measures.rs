@@ -8,10 +8,10 @@ use comfy_table::CellAlignment;
 use locklab_scenarios::story::span;
 use std::time::Duration;
 
-const LEGEND: &str = "Availability is the percentage of requests granted before the scenario's \
-    deadline; longer waits count for more. \
-    Stale rejected counts storage operations with an old fencing token. Recovery is the time to the \
-    first grant after all faults are healed.";
+const LEGEND: &str = "Availability is the total duration of successful waits, divided by the total \
+    duration of all waits. A wait is successful if the lock is granted in time (by default, within \
+    30 s). \"Stale rejected\" counts storage operations with an old fencing token. Recovery is the \
+    time to the first grant after all faults are healed.";
 
 /// One row for each protocol in each of these scenarios.
 pub fn measures(summary: &SummaryTable<'_>, terminal: &Terminal, scenarios: &[&str]) -> String {
