@@ -1,5 +1,6 @@
 //! Verdicts under a product's name, and the settings that imitate products.
 
+mod error_paths;
 mod validation;
 
 use locklab_protocols::contract::Guarantee::{self, MutualExclusion, NoLostUpdate, Progress};

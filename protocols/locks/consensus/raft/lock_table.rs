@@ -184,7 +184,7 @@ impl LockTable {
     ) {
         match *operation {
             Operation::OpenSession { owner, attempt, instead_of } => {
-                if let Some(before) = instead_of {
+                if let Some(before) = instead_of.filter(|before| self.is_owned(*before, owner)) {
                     self.end(index, before, then);
                 }
                 let session = SessionId(index.0);
@@ -193,7 +193,7 @@ impl LockTable {
                 then.push(Consequence::Prolonged(session, 0));
             }
             Operation::KeepAlive { owner, session, number } => {
-                let reply = if self.keep_alive(session, then) {
+                let reply = if self.is_owned(session, owner) && self.keep_alive(session, then) {
                     Reply::Alive { session, number }
                 } else {
                     Reply::Gone { session }
@@ -201,7 +201,7 @@ impl LockTable {
                 then.push(Consequence::Answered(owner, reply));
             }
             Operation::Command { owner, session, sequence, answered_below, ref request } => {
-                if self.sessions.contains_key(&session) {
+                if self.is_owned(session, owner) {
                     let command = (session, sequence, answered_below);
                     self.command(index, command, (request, same_token), then);
                 } else {
@@ -221,6 +221,12 @@ impl LockTable {
             Operation::Checkpoint(checkpoint) => self.keep_checkpoint(checkpoint),
             Operation::Reap => self.reap(),
         }
+    }
+
+    /// Returns true if the session is open and is this owner's. Servers that have all lost their
+    /// logs reuse session ids, so a client can name a session that is now another client's.
+    fn is_owned(&self, id: SessionId, owner: Owner) -> bool {
+        self.sessions.get(&id).is_some_and(|session| session.owner == owner)
     }
 
     /// Renews a session with all its locks. Returns false if it has ended.

@@ -1,12 +1,11 @@
 //! A service instance: it tries to lock a job's row, runs the job, and frees the row.
 
-use super::{JobMessage, JobRun, ShedLock};
+use super::connection::{Connection, Next};
+use super::statement::{JobStatement, JobStatementId, JobTimes};
+use super::{JobMessage, JobRun, ShedLock, TABLE};
 use locklab_core::prelude::*;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
-
-/// The server of the table.
-const TABLE: ServerId = ServerId(1);
 
 /// The statement about this run has timed out; while the job runs, its next extension is due.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -23,16 +22,6 @@ pub enum JobStage {
     Unlocks,
 }
 
-/// A lock or unlock statement that may have to be retransmitted.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-struct InFlight {
-    /// The time in the statement.
-    now: Option<Reading>,
-    /// What is left of its timeout when the timer fires.
-    remaining: Duration,
-    was_retransmitted: bool,
-}
-
 /// An instance of a service.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct JobClient {
@@ -42,10 +31,11 @@ pub struct JobClient {
     /// The interval between extensions of a running job's lock, if it extends it.
     extend_every: Option<Duration>,
     statement_timeout: Duration,
-    retransmit_every: Option<Duration>,
-    connection_timeout: Option<Duration>,
-    /// The latest statement of each job. Empty without `retransmit_every`.
-    in_flight: BTreeMap<LockId, InFlight>,
+    /// A connection that has not been used, or `None` without `retransmit_every`.
+    new_connection: Option<Connection>,
+    connections: BTreeMap<LockId, Connection>,
+    /// The jobs whose connections wait for a random number, in this order.
+    draws_for: VecDeque<LockId>,
     /// The number of runs that it has tried to begin.
     runs: u64,
     jobs: BTreeMap<LockId, (u64, JobStage)>,
@@ -63,9 +53,9 @@ impl JobClient {
             database_time,
             extend_every,
             statement_timeout,
-            retransmit_every: settings.retransmit_every,
-            connection_timeout: settings.connection_timeout,
-            in_flight: BTreeMap::new(),
+            new_connection: Connection::new(settings),
+            connections: BTreeMap::new(),
+            draws_for: VecDeque::new(),
             runs: 0,
             jobs,
             asks_the_time: VecDeque::new(),
@@ -83,7 +73,7 @@ impl JobClient {
         }
         self.runs += 1;
         self.jobs.insert(lock, (self.runs, JobStage::Locks));
-        self.ask_the_time(lock, fx);
+        self.begin_statement(lock, fx);
     }
 
     fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {
@@ -91,11 +81,18 @@ impl JobClient {
             Some((_, stage @ JobStage::Runs)) => *stage = JobStage::Unlocks,
             _ => return fx.notify(LockEvent::Released { lock, outcome: Completion::Failed }),
         }
+        self.begin_statement(lock, fx);
+    }
+
+    /// Begins the statement that a job's stage calls for.
+    fn begin_statement(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        if let Some(new) = &self.new_connection {
+            self.connections.entry(lock).or_insert_with(|| new.clone()).cancel();
+        }
         self.ask_the_time(lock, fx);
     }
 
     fn ask_the_time(&mut self, lock: LockId, fx: &mut Effects<Self>) {
-        self.in_flight.remove(&lock);
         if self.database_time {
             return self.say(lock, None, fx);
         }
@@ -110,34 +107,79 @@ impl JobClient {
         fx.send(
             TABLE,
             match stage {
+                _ if self.new_connection.is_some() => {
+                    return self.submit(lock, run, stage, now, fx);
+                }
                 JobStage::Locks => JobMessage::Lock(lock, run, now),
                 // Without a reply there is no further extension, so no timeout is needed.
                 JobStage::Runs => return fx.send(TABLE, JobMessage::Extend(lock, run, now)),
                 JobStage::Unlocks => JobMessage::Unlock(lock, run, now),
             },
         );
-        let wait = self.next_wait(lock, now);
-        fx.arm(JobTimeout(lock, number), Clock::Monotonic, wait);
+        fx.arm(JobTimeout(lock, number), Clock::Monotonic, self.statement_timeout);
     }
 
-    /// Returns the time until a statement that was just sent is retransmitted or times out.
-    fn next_wait(&mut self, lock: LockId, now: Option<Reading>) -> Duration {
-        let Some(interval) = self.retransmit_every else { return self.statement_timeout };
-        let before = self.in_flight.get(&lock);
-        let left = before.map_or(self.statement_timeout, |statement| statement.remaining);
-        let (wait, was_retransmitted) = (interval.min(left), before.is_some());
-        self.in_flight.insert(lock, InFlight { now, remaining: left - wait, was_retransmitted });
-        wait
+    fn submit(
+        &mut self,
+        lock: LockId,
+        run: JobRun,
+        stage: JobStage,
+        now: Option<Reading>,
+        fx: &mut Effects<Self>,
+    ) {
+        let times = now.map(JobTimes::from);
+        let statement = match stage {
+            JobStage::Locks => JobStatement::Lock(times),
+            JobStage::Runs => JobStatement::Extend(times),
+            JobStage::Unlocks => JobStatement::Unlock(times),
+        };
+        self.advance(lock, fx, |connection, fx| connection.submit((lock, run), statement, now, fx));
+    }
+
+    /// Passes an input to a job's connection, and acts on the result.
+    fn advance(
+        &mut self,
+        lock: LockId,
+        fx: &mut Effects<Self>,
+        input: impl FnOnce(&mut Connection, &mut Effects<Self>) -> Next,
+    ) {
+        let Some(next) = self.connections.get_mut(&lock).map(|it| input(it, fx)) else { return };
+        let Some((number, stage)) = self.jobs.get(&lock).copied() else { return };
+        let run = JobRun { owner: self.me, number };
+        match (next, stage) {
+            (Next::Draw, _) => {
+                self.draws_for.push_back(lock);
+                fx.draw(2);
+            }
+            (Next::Resubmit, _) => self.ask_the_time(lock, fx),
+            (Next::Executed { done, .. }, JobStage::Locks) => self.locked(lock, run, done, fx),
+            (Next::Executed { done: true, .. }, JobStage::Runs) => {
+                self.schedule_extension(lock, run, fx);
+            }
+            // A failed extension ends the extensions.
+            (Next::Wait, _) | (_, JobStage::Runs) => {}
+            // Before a restart, an earlier copy of the statement may have freed the row.
+            (Next::Fail | Next::Executed { done: false, was_retransmitted: true }, _) => {
+                self.fail(lock, number, fx);
+            }
+            (Next::Executed { done, .. }, JobStage::Unlocks) => self.unlocked(lock, run, done, fx),
+        }
+    }
+
+    fn responded(&mut self, id: JobStatementId, done: bool, fx: &mut Effects<Self>) {
+        if done {
+            fx.send(TABLE, JobMessage::Acknowledge(id));
+        }
+        if id.run.owner == self.me {
+            self.advance(id.lock, fx, |connection, fx| connection.responded(id, done, fx));
+        }
     }
 
     fn timer_fired(&mut self, lock: LockId, number: u64, fx: &mut Effects<Self>) {
-        let job = self.jobs.get(&lock);
-        let is_waiting = job.is_some_and(|(run, stage)| *run == number && *stage != JobStage::Runs);
-        match self.in_flight.get(&lock) {
-            Some(statement) if is_waiting && !statement.remaining.is_zero() => {
-                self.say(lock, statement.now, fx);
-            }
-            _ => self.fail(lock, number, fx),
+        if self.connections.get(&lock).is_some_and(|connection| connection.has_timer(number)) {
+            self.advance(lock, fx, |connection, fx| connection.timer_fired(number, fx));
+        } else {
+            self.fail(lock, number, fx);
         }
     }
 
@@ -161,21 +203,6 @@ impl JobClient {
         }
     }
 
-    /// Sends a lock statement again on a new connection, or skips the job if the pool would have
-    /// stopped waiting for one. The statement keeps its time, so the wait uses up the lease.
-    fn reconnect(&mut self, lock: LockId, run: JobRun, fx: &mut Effects<Self>) {
-        let is_current = self.is_at(lock, run, JobStage::Locks);
-        let Some(&statement) = self.in_flight.get(&lock).filter(|_| is_current) else { return };
-        fx.disarm(JobTimeout(lock, run.number));
-        let waited = self.statement_timeout - statement.remaining;
-        if self.connection_timeout.is_some_and(|timeout| waited > timeout) {
-            return self.fail(lock, run.number, fx);
-        }
-        self.runs += 1;
-        self.jobs.insert(lock, (self.runs, JobStage::Locks));
-        self.say(lock, statement.now, fx);
-    }
-
     fn schedule_extension(&self, lock: LockId, run: JobRun, fx: &mut Effects<Self>) {
         if let Some(interval) = self.extend_every.filter(|_| self.is_at(lock, run, JobStage::Runs))
         {
@@ -187,10 +214,7 @@ impl JobClient {
         if self.is_at(lock, run, JobStage::Unlocks) {
             self.jobs.remove(&lock);
             fx.disarm(JobTimeout(lock, run.number));
-            // An earlier copy of the statement may have freed the row.
-            let is_ambiguous = self.in_flight.get(&lock).is_some_and(|it| it.was_retransmitted);
-            let failed = if is_ambiguous { Completion::Unknown } else { Completion::Failed };
-            let outcome = if done { Completion::Done } else { failed };
+            let outcome = if done { Completion::Done } else { Completion::Failed };
             fx.notify(LockEvent::Released { lock, outcome });
         }
     }
@@ -202,7 +226,7 @@ impl JobClient {
         };
         let event = match stage {
             JobStage::Locks => LockEvent::Refused { lock, definite: false },
-            JobStage::Runs if self.extend_every.is_some() => return self.ask_the_time(lock, fx),
+            JobStage::Runs if self.extend_every.is_some() => return self.begin_statement(lock, fx),
             JobStage::Runs => return,
             JobStage::Unlocks => LockEvent::Released { lock, outcome: Completion::Unknown },
         };
@@ -235,8 +259,18 @@ impl Node for JobClient {
             Input::Message { body: JobMessage::Extended(lock, run, true), .. } => {
                 self.schedule_extension(lock, run, fx);
             }
-            Input::Message { body: JobMessage::Reset(lock, run), .. } => {
-                self.reconnect(lock, run, fx)
+            Input::Message { body: JobMessage::Response(id, done), .. } => {
+                self.responded(id, done, fx);
+            }
+            Input::Message { body: JobMessage::Reset(id), .. } if id.run.owner == self.me => {
+                self.advance(id.lock, fx, |connection, fx| connection.reset(id, fx));
+            }
+            Input::Drawn(draw) => {
+                if let Some(lock) = self.draws_for.pop_front()
+                    && let Some(connection) = self.connections.get_mut(&lock)
+                {
+                    connection.drawn(lock, draw == 0, fx);
+                }
             }
             Input::Fired(JobTimeout(lock, number)) => self.timer_fired(lock, number, fx),
             _ => {}

@@ -48,6 +48,12 @@ impl fmt::Display for JobRun {
     }
 }
 
+impl fmt::Display for super::JobStatementId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "statement {} on {} for {}", self.sequence, self.lock, self.run)
+    }
+}
+
 impl fmt::Display for JobRow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.run {
@@ -69,7 +75,10 @@ impl fmt::Display for JobMessage {
             Self::Extend(lock, run, now) => write!(f, "extend {lock} for {run} {}", at(*now)),
             Self::Extended(lock, run, true) => write!(f, "extended {lock} for {run}"),
             Self::Extended(lock, run, false) => write!(f, "did not extend {lock} for {run}"),
-            Self::Reset(lock, run) => write!(f, "connection reset, {lock} not locked for {run}"),
+            Self::Request(id, statement) => write!(f, "{id}: {statement:?}"),
+            Self::Response(id, done) => write!(f, "{id}: {done}"),
+            Self::Acknowledge(id) => write!(f, "{id}: acknowledged"),
+            Self::Reset(id) => write!(f, "{id}: connection reset"),
             Self::Delete(lock) => write!(f, "delete {lock}"),
         }
     }

@@ -17,10 +17,15 @@
 mod client;
 #[cfg(test)]
 mod conformance;
+mod connection;
 mod models;
+mod responses;
+mod statement;
 mod table;
 
 pub use client::{JobClient, JobStage, JobTimeout};
+pub use responses::JobRetransmission;
+pub use statement::{JobStatement, JobStatementId, JobTimes};
 pub use table::{JobRow, JobTable, JobTableServer};
 
 use locklab_core::contract::Pace;
@@ -30,6 +35,12 @@ use locklab_core::prelude::*;
 use locklab_core::text::{duration, optional_duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+/// The server of the table.
+const TABLE: ServerId = ServerId(1);
+
+/// The shortest `connectionTimeout` that HikariCP accepts.
+const MIN_CONNECTION_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// A lock for scheduled jobs.
 #[derive(
@@ -62,9 +73,9 @@ pub struct ShedLock {
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "10ms", "most" = "1day"))]
     pub retransmit_every: Option<Duration>,
-    /// How long a lock statement waits for a connection to a database that is restarting, before
-    /// the job is skipped. If unset, a restart does not reset connections. Has an effect only with
-    /// `retransmit_every`.
+    /// How long a statement waits for the pool to open a connection or to test an idle one, but at
+    /// least 250 ms. The wait uses up the lease, and a statement that fails is not repeated. If unset,
+    /// connections are never reset. Has an effect only with `retransmit_every`.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days"))]
     pub connection_timeout: Option<Duration>,
@@ -85,6 +96,11 @@ impl Default for ShedLock {
 }
 
 impl ShedLock {
+    /// Returns how long a statement waits for a connection, if there is a pool.
+    fn pool_timeout(&self) -> Option<Duration> {
+        Some(self.retransmit_every.and(self.connection_timeout)?.max(MIN_CONNECTION_TIMEOUT))
+    }
+
     /// Returns the assumption that the clocks that count are set by no more than this.
     fn clocks_jump_at_most(&self, most: Duration) -> Assumption {
         match self.database_time {
@@ -102,8 +118,9 @@ impl ShedLock {
     /// Returns the promise that a job runs once at a time: while it is done long before its lock ends. Half of that time
     /// is for the work, and the rest for the way to the data and back, for pauses and clocks.
     fn exclusion(&self) -> Promise {
-        let share = self.lease / 32;
-        let assumes = [
+        // A pool adds a round trip.
+        let share = self.lease / if self.pool_timeout().is_some() { 40 } else { 32 };
+        let mut assumes = vec![
             Assumption::DisksKeepSyncedWrites,
             Assumption::HoldAtMost(self.lease / 2),
             Assumption::ClientPauseAtMost(share),
@@ -115,7 +132,9 @@ impl ShedLock {
             Assumption::NoLoss,
             Assumption::NoPartition,
         ];
-        Promise::of(Guarantee::MutualExclusion, assumes)
+        // A statement that is retransmitted through an outage arrives with its lease used up.
+        assumes.extend(self.retransmit_every.map(|_| Assumption::ServersStayUp));
+        Promise { guarantee: Guarantee::MutualExclusion, assumes }
     }
 }
 
@@ -125,22 +144,25 @@ impl ShedLock {
     /// locked until a time of day, and to every instance it is due at the same time of day. By the time of the
     /// database all that parts two instances counts, and what their clocks differ by most of all.
     fn single_run(&self) -> Promise {
-        let share = self.lock_at_least.min(self.lease) / 8;
+        // With a pool, an instance reads the time again once it has a connection.
+        let has_pool = self.pool_timeout().is_some();
+        let delays_count = self.database_time || has_pool;
+        let share = self.lock_at_least.min(self.lease) / if has_pool { 12 } else { 8 };
         let mut assumes = vec![
             Assumption::DisksKeepSyncedWrites,
             Assumption::ClientPauseAtMost(share),
             Assumption::ClientClocksJumpAtMost(share),
         ];
-        if self.database_time {
+        assumes.extend(self.database_time.then_some(Assumption::ClocksJumpAtMost(share)));
+        if delays_count {
             assumes.extend([
-                Assumption::ClocksJumpAtMost(share),
                 Assumption::ServerPauseAtMost(share),
                 Assumption::DelayAtMost(share),
                 Assumption::SyncAtMost(share),
                 Assumption::ClockRateWithinPercent(0),
             ]);
         }
-        if self.database_time && self.retransmit_every.is_some() {
+        if delays_count && self.retransmit_every.is_some() {
             // A statement that is retransmitted can arrive at any later time.
             assumes.extend([
                 Assumption::NoPartition,
@@ -178,8 +200,14 @@ pub enum JobMessage {
     Extended(LockId, JobRun, bool),
     /// An operator deletes the row of a job.
     Delete(LockId),
-    /// The lock statement was not executed, because the database has restarted.
-    Reset(LockId, JobRun),
+    /// The connection that carried this statement was reset.
+    Reset(JobStatementId),
+    /// A statement on a connection, or a copy of it.
+    Request(JobStatementId, JobStatement),
+    /// Whether the statement changed the row.
+    Response(JobStatementId, bool),
+    /// The instance has received the response to a statement that changed the row.
+    Acknowledge(JobStatementId),
 }
 
 /// The family: one lock.
@@ -240,9 +268,11 @@ impl Protocol for ShedLock {
 
     fn promises(&self) -> Vec<Promise> {
         let disks = Assumption::DisksKeepSyncedWrites;
+        let timeout = self.statement_timeout.min(self.pool_timeout().unwrap_or(Duration::MAX));
+        let reconnect = self.pool_timeout().map_or(Duration::ZERO, |_| connection::MAX_BACKOFF);
         let pace = Pace {
-            recovery: self.lease * 2 + self.lock_at_least,
-            messages: 4,
+            recovery: self.lease * 2 + self.lock_at_least + reconnect,
+            messages: if self.pool_timeout().is_some() { 8 } else { 4 },
             repeat: self.retransmit_every.unwrap_or(self.statement_timeout),
             patience: Duration::ZERO,
             line: false,
@@ -255,8 +285,8 @@ impl Protocol for ShedLock {
             Assumption::HoldAtMost(Duration::from_secs(60)),
             self.clocks_jump_at_most(Duration::ZERO),
             self.clock_rates(),
-            Assumption::UsualDelayAtMost(self.statement_timeout / 8),
-            Assumption::SyncAtMost(self.statement_timeout / 8),
+            Assumption::UsualDelayAtMost(timeout / 8),
+            Assumption::SyncAtMost(timeout / 8),
             Assumption::UsualLossAtMostPercent(0),
             // The second copy of a statement locks the row for a run that is over, or was told that it may not begin.
             Assumption::NoDuplication,
@@ -275,6 +305,6 @@ impl Protocol for ShedLock {
     }
 
     fn is_renewal(&self, message: &JobMessage) -> bool {
-        matches!(message, JobMessage::Extend(..))
+        matches!(message, JobMessage::Extend(..) | JobMessage::Request(_, JobStatement::Extend(_)))
     }
 }

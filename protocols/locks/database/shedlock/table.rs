@@ -1,5 +1,7 @@
 //! The table: one row for each job.
 
+use super::responses::{JobRetransmission, Responses};
+use super::statement::{JobStatement, JobStatementId, JobTimes};
 use super::{JobMessage, JobRun, ShedLock};
 use locklab_core::prelude::*;
 use serde::{Deserialize, Serialize};
@@ -35,12 +37,9 @@ pub struct JobTableServer {
     table: JobTable,
     /// The statements for which it looks at its clock, in this order.
     asks_the_time: VecDeque<JobMessage>,
-    /// After a restart that reset the connections, the first run for which each instance has tried
-    /// to lock each job. That statement may have waited since before the restart.
-    first_runs: Option<BTreeMap<(LockId, Owner), u64>>,
-    /// The last run of each instance that locked each job, if statements are retransmitted. A copy
-    /// gets the original reply, even after another instance has taken over.
-    granted: BTreeMap<(LockId, Owner), u64>,
+    /// Set if a restart has reset the earlier connections.
+    has_restarted: bool,
+    responses: Responses,
 }
 
 impl JobTableServer {
@@ -49,8 +48,8 @@ impl JobTableServer {
             settings,
             table: disk.clone(),
             asks_the_time: VecDeque::new(),
-            first_runs: None,
-            granted: BTreeMap::new(),
+            has_restarted: false,
+            responses: Responses::new(&settings),
         }
     }
 
@@ -71,48 +70,42 @@ impl JobTableServer {
     }
 
     /// Locks a row whose time is over: `INSERT`, or `UPDATE ... WHERE lock_until <= :now`.
-    fn lock(&mut self, lock: LockId, run: JobRun, now: Reading, fx: &mut Effects<Self>) {
+    fn lock(&mut self, lock: LockId, run: JobRun, at: JobTimes, fx: &mut Effects<Self>) -> bool {
         let before = self.row(lock);
-        let is_free = before.is_none_or(|row| row.until <= now);
+        let is_free = before.is_none_or(|row| row.until <= at.now);
         if is_free {
-            let until = now + self.settings.lease;
-            self.write(lock, JobRow { run: Some(run), since: now, until }, fx);
+            let until = at.started + self.settings.lease;
+            self.write(lock, JobRow { run: Some(run), since: at.started, until }, fx);
             if let Some(JobRun { owner, .. }) = before.and_then(|row| row.run) {
                 fx.notify(LeaseEvent::Expired { lock, owner });
             }
             let lease = Some(self.settings.lease);
             fx.notify(LeaseEvent::Granted { lock, owner: run.owner, lease });
         }
-        if is_free && self.settings.retransmit_every.is_some() {
-            self.granted.insert((lock, run.owner), run.number);
-        }
-        let is_retransmission = self.settings.retransmit_every.is_some()
-            && (before.is_some_and(|row| row.run == Some(run))
-                || self.granted.get(&(lock, run.owner)) == Some(&run.number));
-        fx.send(run.owner.client, JobMessage::Locked(lock, run, is_free || is_retransmission));
+        is_free
     }
 
     /// Frees a row, but not before the shortest time is over: `UPDATE ... WHERE locked_by = :me`.
-    fn unlock(&mut self, lock: LockId, run: JobRun, now: Reading, fx: &mut Effects<Self>) {
+    fn unlock(&mut self, lock: LockId, run: JobRun, now: Reading, fx: &mut Effects<Self>) -> bool {
         let before = self.row(lock).filter(|row| row.run == Some(run));
         if let Some(row) = before {
             let until = now.max(row.since + self.settings.lock_at_least);
             self.write(lock, JobRow { run: None, until, ..row }, fx);
             fx.notify(LeaseEvent::Released { lock, owner: run.owner, by: run.owner });
         }
-        fx.send(run.owner.client, JobMessage::Unlocked(lock, run, before.is_some()));
+        before.is_some()
     }
 
     /// Restarts a lease that has not expired: `UPDATE ... WHERE locked_by = :me AND lock_until > :now`.
-    fn extend(&mut self, lock: LockId, run: JobRun, now: Reading, fx: &mut Effects<Self>) {
-        let held = self.row(lock).filter(|row| row.run == Some(run) && row.until > now);
+    /// After the clock was set back, this shortens the lease.
+    fn extend(&mut self, lock: LockId, run: JobRun, at: JobTimes, fx: &mut Effects<Self>) -> bool {
+        let held = self.row(lock).filter(|row| row.run == Some(run) && row.until > at.now);
         if let Some(row) = held {
             let lease = self.settings.lease;
-            // A reordered extension must not shorten the lease.
-            self.write(lock, JobRow { until: row.until.max(now + lease), ..row }, fx);
+            self.write(lock, JobRow { until: at.started + lease, ..row }, fx);
             fx.notify(LeaseEvent::Renewed { lock, owner: run.owner, lease: Some(lease) });
         }
-        fx.send(run.owner.client, JobMessage::Extended(lock, run, held.is_some()));
+        held.is_some()
     }
 
     /// Deletes a row. To later statements, a missing row is the same as one that was never locked.
@@ -123,25 +116,56 @@ impl JobTableServer {
         fx.notify(LeaseEvent::Expired { lock, owner });
     }
 
-    /// Returns true if a lock statement arrives on a connection from before the restart.
-    fn is_reset(&mut self, lock: LockId, run: JobRun) -> bool {
-        let Some(first_runs) = &mut self.first_runs else { return false };
-        run.number <= *first_runs.entry((lock, run.owner)).or_insert(run.number)
+    /// Executes a statement that arrived on a connection, unless it is a copy.
+    fn serve(
+        &mut self,
+        id: JobStatementId,
+        statement: JobStatement,
+        own: Reading,
+        fx: &mut Effects<Self>,
+    ) {
+        if self.responses.repeat(id, fx) {
+            return;
+        }
+        let JobStatementId { lock, run, .. } = id;
+        let or_own = |times: Option<JobTimes>| times.unwrap_or(own.into());
+        let done = match statement {
+            JobStatement::Connect => false,
+            // The grant was sent before a restart, and the kernel may still have delivered it.
+            JobStatement::Lock(_) if self.row(lock).is_some_and(|row| row.run == Some(run)) => true,
+            _ if self.has_restarted && !self.responses.is_open(id) => {
+                return fx.send(run.owner.client, JobMessage::Reset(id));
+            }
+            JobStatement::Lock(times) => self.lock(lock, run, or_own(times), fx),
+            JobStatement::Extend(times) => self.extend(lock, run, or_own(times), fx),
+            JobStatement::Unlock(times) => self.unlock(lock, run, or_own(times).now, fx),
+        };
+        let is_grant = done && matches!(statement, JobStatement::Lock(_));
+        self.responses.send(id, done, is_grant, fx);
     }
 
-    /// Executes a statement: at the time that it says, or at that of the database.
+    /// Executes a statement at the time that it carries, or else at the database's time `own`.
     fn execute(&mut self, statement: JobMessage, own: Reading, fx: &mut Effects<Self>) {
         match statement {
-            JobMessage::Lock(lock, run, _) if self.is_reset(lock, run) => {
-                fx.send(run.owner.client, JobMessage::Reset(lock, run));
+            JobMessage::Lock(lock, run, now) => {
+                let done = self.lock(lock, run, now.unwrap_or(own).into(), fx);
+                fx.send(run.owner.client, JobMessage::Locked(lock, run, done));
             }
-            JobMessage::Lock(lock, run, now) => self.lock(lock, run, now.unwrap_or(own), fx),
-            JobMessage::Unlock(lock, run, now) => self.unlock(lock, run, now.unwrap_or(own), fx),
-            JobMessage::Extend(lock, run, now) => self.extend(lock, run, now.unwrap_or(own), fx),
+            JobMessage::Unlock(lock, run, now) => {
+                let done = self.unlock(lock, run, now.unwrap_or(own), fx);
+                fx.send(run.owner.client, JobMessage::Unlocked(lock, run, done));
+            }
+            JobMessage::Extend(lock, run, now) => {
+                let done = self.extend(lock, run, now.unwrap_or(own).into(), fx);
+                fx.send(run.owner.client, JobMessage::Extended(lock, run, done));
+            }
+            JobMessage::Request(id, statement) => self.serve(id, statement, own, fx),
+            JobMessage::Acknowledge(id) => self.responses.acknowledged(id, fx),
             JobMessage::Delete(lock) => self.delete(lock, fx),
             JobMessage::Locked(..)
             | JobMessage::Unlocked(..)
             | JobMessage::Extended(..)
+            | JobMessage::Response(..)
             | JobMessage::Reset(..) => {}
         }
     }
@@ -149,14 +173,13 @@ impl JobTableServer {
 
 impl Node for JobTableServer {
     type Message = JobMessage;
-    type Timer = Never;
+    type Timer = JobRetransmission;
     type Disk = JobTable;
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
         match input {
             Input::Started(incarnation) if incarnation > Incarnation(1) => {
-                let resets = self.settings.retransmit_every.and(self.settings.connection_timeout);
-                self.first_runs = resets.map(|_| BTreeMap::new());
+                self.has_restarted = self.settings.pool_timeout().is_some();
             }
             Input::Message { body, .. } if self.settings.database_time => {
                 self.asks_the_time.push_back(body);
@@ -168,7 +191,12 @@ impl Node for JobTableServer {
                     self.execute(statement, now, fx);
                 }
             }
+            Input::Fired(timer) => self.responses.retransmit(timer, fx),
             _ => {}
         }
+    }
+
+    fn closed_connections(&self) -> Vec<(NodeId, JobMessage)> {
+        self.settings.pool_timeout().map(|_| self.responses.resets()).unwrap_or_default()
     }
 }

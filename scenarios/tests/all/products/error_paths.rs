@@ -1,0 +1,85 @@
+//! What real clients do after a timeout, a reset or a late reply, as observed in their libraries.
+
+use super::violates;
+use locklab_protocols::contract::Guarantee::{MutualExclusion, NoDoubleRun, Progress};
+
+/// Returns a scenario in which two clients, each given as its arrival and job length, run one job.
+fn two_jobs(settings: &str, clients: [(&str, &str); 2], faults: &[(&str, &str)]) -> String {
+    let mut text = format!(
+        "name = 'test'\nclients = 2\nfencing = 'none'\nheal_at = '80s'\nsettle = '40s'\n\
+         progress_within = '20s'\n[lock]\n{settings}\n[workload]\nsections = 1\n"
+    );
+    for (number, (think, hold)) in (1..).zip(clients) {
+        text += &format!("[client.{number}]\nthink = '{think}'\nhold = '{hold}'\n");
+    }
+    for (when, what) in faults {
+        text += &format!("[[fault]]\nwhen = '{when}'\n{what}\n");
+    }
+    text
+}
+
+#[test]
+fn an_extension_after_the_clock_was_set_back_shortens_shedlocks_lease() {
+    let jump = [("2s", "clock-jump = { target = 'client 1', by = '-60s' }")];
+    let text = |database_time| {
+        let settings = format!("lease = '30s'\nkeep_alive = true\ndatabase_time = {database_time}");
+        two_jobs(&settings, [("100ms", "25s"), ("18s", "1s")], &jump)
+    };
+    for name in ["shedlock", "cron"] {
+        assert!(violates(&text(false), name, MutualExclusion), "{name}");
+        assert!(!violates(&text(true), name, MutualExclusion), "{name}");
+    }
+}
+
+#[test]
+fn shedlock_does_not_repeat_an_unlock_that_failed() {
+    let text = |outage| {
+        let crash = format!("crash = {{ target = 'servers', for = '{outage}' }}");
+        two_jobs("lease = '10m'", [("1s", "5s"), ("60s", "1s")], &[("2s", &crash)])
+    };
+    assert!(violates(&text("50s"), "cron", Progress));
+    assert!(!violates(&text("20s"), "cron", Progress));
+}
+
+#[test]
+fn a_statement_that_waited_for_a_connection_locks_the_row_with_an_expired_lease() {
+    // Client 2 has run its job by the time client 1 connects, and runs the next during client 1's.
+    let cut = [("0s", "cut = { from = 'client 1', to = 'servers', for = '15s' }")];
+    let text = |settings| {
+        two_jobs(settings, [("1s", "9s"), ("10s", "1s")], &cut)
+            .replace("[client.2]", "[client.2]\nsections = 2")
+    };
+    assert!(violates(&text(""), "cron", MutualExclusion));
+    assert!(!violates(&text("connection_timeout = '300ms'"), "cron", MutualExclusion));
+}
+
+#[test]
+fn a_late_grant_reaches_an_instance_whose_own_packets_are_held_up() {
+    let faults = [
+        ("0s", "cut = { from = 'servers', to = 'client 1', one_way = true, for = '9s' }"),
+        ("2s", "delay = { from = 'client 1', to = 'servers', by = '20s', for = '20s' }"),
+    ];
+    let text = two_jobs("", [("1s", "4s"), ("3s", "4s")], &faults);
+    assert!(violates(&text, "cron", MutualExclusion));
+}
+
+#[test]
+fn a_retransmitted_lock_statement_that_was_denied_does_not_run_the_job() {
+    // Client 2's statement arrives second, and is retransmitted until the row is free again.
+    let text = "name = 'test'\nclients = 2\nheal_at = '14s'\nsettle = '2s'\nprogress_within = '1s'\n\
+                [lock]\nlock_at_least = '500ms'\ndatabase_time = true\nretransmit_every = '200ms'\n\
+                [workload]\narrivals = { scheduled = '10s' }\nhold = '5ms'\n\
+                [[fault]]\nwhen = '9s'\n\
+                delay = { from = 'client 2', to = 'servers', by = '50ms', for = '4s' }\n\
+                [[fault]]\nwhen = '9s'\n\
+                cut = { from = 'servers', to = 'client 2', one_way = true, for = '2s' }";
+    assert!(!violates(text, "shedlock", NoDoubleRun));
+}
+
+#[test]
+fn a_release_returns_after_all_servers_were_wiped() {
+    let text = include_str!("../../../catalogue/server-wiped.toml");
+    for name in ["kazoo", "curator", "zookeeper", "interprocessmutex"] {
+        assert!(!violates(text, name, Progress), "{name}");
+    }
+}
