@@ -159,19 +159,11 @@ fn a_scheduled_job_starts_however_late_its_lock_statement_returns() {
     let pair = Pair { settings: "", job: "8s", second_arrives: "13s", faults: &stall };
     for name in ["cron", "cronjob"] {
         assert!(pair.overlaps(name), "{name}");
-        let impatient = "statement_timeout = '2s'\nconnection_timeout = '2s'";
-        assert!(!pair.with(impatient).overlaps(name), "{name}");
+        assert!(
+            !pair.with("statement_timeout = '2s'\nconnection_timeout = '2s'").overlaps(name),
+            "{name}"
+        );
     }
-}
-
-#[test]
-fn shedlock_skips_a_job_if_a_restart_outlasts_the_pools_timeout() {
-    // The application retries at 31 s, and that statement has enough of its lease left.
-    let restart = [("0s", "crash = { target = 'servers', for = '32s' }")];
-    let pair =
-        Pair { settings: "lease = '20s'", job: "10s", second_arrives: "38s", faults: &restart };
-    assert!(!pair.overlaps("cron"));
-    assert!(pair.with("lease = '20s'\nconnection_timeout = '1m'").overlaps("cron"));
 }
 
 #[test]

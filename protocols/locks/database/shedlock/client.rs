@@ -53,7 +53,7 @@ impl JobClient {
             database_time,
             extend_every,
             statement_timeout,
-            new_connection: Connection::new(settings),
+            new_connection: Connection::new(id, settings),
             connections: BTreeMap::new(),
             draws_for: VecDeque::new(),
             runs: 0,

@@ -79,13 +79,17 @@ pub(super) struct Connection {
 
 impl Connection {
     /// Returns `None` if statements are not retransmitted.
-    pub(super) fn new(settings: &ShedLock) -> Option<Self> {
+    ///
+    /// The first instance starts with a fresh connection. A search for limits runs one seed, and must
+    /// not miss a late grant because that seed's statement timed out in the pool instead.
+    pub(super) fn new(client: ClientId, settings: &ShedLock) -> Option<Self> {
         let connection_timeout = settings.pool_timeout();
+        let is_idle = connection_timeout.is_some() && client != ClientId(1);
         Some(Self {
             retransmit_every: settings.retransmit_every?,
             statement_timeout: settings.statement_timeout,
             connection_timeout,
-            state: if connection_timeout.is_some() { State::Idle } else { State::Fresh },
+            state: if is_idle { State::Idle } else { State::Fresh },
             sequence: 0,
             opened: 0,
             in_flight: None,

@@ -43,14 +43,23 @@ fn shedlock_does_not_repeat_an_unlock_that_failed() {
 
 #[test]
 fn a_statement_that_waited_for_a_connection_locks_the_row_with_an_expired_lease() {
-    // Client 2 has run its job by the time client 1 connects, and runs the next during client 1's.
-    let cut = [("0s", "cut = { from = 'client 1', to = 'servers', for = '15s' }")];
+    // Client 1 has run its job by the time client 2 connects, and runs the next during client 2's.
+    let cut = [("0s", "cut = { from = 'client 2', to = 'servers', for = '15s' }")];
     let text = |settings| {
-        two_jobs(settings, [("1s", "9s"), ("10s", "1s")], &cut)
-            .replace("[client.2]", "[client.2]\nsections = 2")
+        two_jobs(settings, [("10s", "1s"), ("1s", "9s")], &cut)
+            .replace("[client.1]", "[client.1]\nsections = 2")
     };
     assert!(violates(&text(""), "cron", MutualExclusion));
     assert!(!violates(&text("connection_timeout = '300ms'"), "cron", MutualExclusion));
+}
+
+#[test]
+fn shedlock_skips_a_job_if_a_restart_outlasts_the_pools_timeout() {
+    // The application retries at 31 s, and that statement has enough of its lease left.
+    let restart = [("0s", "crash = { target = 'servers', for = '32s' }")];
+    let text = |settings| two_jobs(settings, [("38s", "1s"), ("1s", "10s")], &restart);
+    assert!(!violates(&text("lease = '20s'"), "cron", MutualExclusion));
+    assert!(violates(&text("lease = '20s'\nconnection_timeout = '1m'"), "cron", MutualExclusion));
 }
 
 #[test]
