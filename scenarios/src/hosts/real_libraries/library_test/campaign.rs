@@ -140,7 +140,10 @@ impl Campaign<'_> {
                     if !matches!(run, Err(RealError::Stopped)) {
                         self.tally().count(stage);
                     }
-                    run.and_then(|run| self.evaluate(&mut runner, &run))
+                    run.and_then(|run| {
+                        self.tally().record(&run);
+                        self.evaluate(&mut runner, &run)
+                    })
                 }
             };
             let mut tally = self.tally();
@@ -166,7 +169,6 @@ impl Campaign<'_> {
     fn evaluate(&self, runner: &mut Runner<'_>, run: &Run) -> Result<(), RealError> {
         let behaviours = behaviours(&run.history);
         let mut tally = self.tally();
-        tally.record(run);
         let Some(bug) = run.verdict.bug() else {
             tally.search.observe(&run.case, behaviours);
             return Ok(());

@@ -173,10 +173,20 @@ impl<'a> Checker<'a> {
                 former.record.calls.iter().map(move |call| (former.record, call))
             });
         let margin = self.history.ticks(VALIDITY_MARGIN);
-        calls.find(|(_, call)| {
+        calls.find(|(former, call)| {
+            let ended = call.answered.or_else(|| self.last_effect_of_crashed(former));
             matches!(call.kind, CallKind::Release | CallKind::Extend)
                 && call.asked <= at
-                && call.answered.is_none_or(|answered| answered > hold.granted + margin)
+                && ended.is_none_or(|ended| ended > hold.granted + margin)
         })
+    }
+
+    /// The last time at which a request of a crashed session can have reached a server.
+    fn last_effect_of_crashed(&self, record: &Record) -> Option<Time> {
+        let crashed = record.crashed?;
+        let delays = self.history.disturbances.iter().filter(|it| {
+            it.from <= crashed && it.client.is_none_or(|client| client == record.client)
+        });
+        delays.map(|it| it.to).chain([crashed]).max()
     }
 }

@@ -192,8 +192,12 @@ impl Checker<'_> {
                 call.is_query() && call.outcome == Outcome::Held && call.asked > since
             });
         let violations = wrong.filter_map(|call| {
+            let how = match successor.granted > hold.granted {
+                true => "which had passed to",
+                false => "which had already been granted to",
+            };
             let summary = format!(
-                "{} told {} at {} that it holds the lock, which had passed to {} at {}",
+                "{} told {} at {} that it holds the lock, {how} {} at {}",
                 call.kind.name(),
                 hold.record.name,
                 call.answered?,

@@ -120,3 +120,18 @@ fn a_refusal_is_a_leak_only_once_the_last_release_has_had_time_to_arrive() {
     assert_eq!(refused_at(102), None);
     assert_eq!(refused_at(200), Some(Property::NoLeak));
 }
+
+#[test]
+fn a_crashed_release_is_blamed_only_if_it_can_still_arrive() {
+    let bug_with = |disturbances: &[Disturbance]| {
+        let mut former = record(&[(0, CallKind::Acquire, GRANTED), (100, CallKind::Release, DONE)]);
+        (former.calls[1].answered, former.crashed) = (None, Some(time(100)));
+        let crash = Disturbance { action: Action::Crash, ..pause(100, 0) };
+        let lost = [(1200, CallKind::Acquire, GRANTED), (1900, CallKind::Check, Outcome::Lost)];
+        let records = vec![former, Record { client: 1, ..record(&lost) }];
+        bug_of(records, &[&[crash, pause(50, 10)], disturbances].concat(), &renewed_lease())
+    };
+    assert_eq!(bug_with(&[]), Some(Property::HolderKeepsLock));
+    let delay = Disturbance { action: Action::Delay(1500), ..pause(100, 1500) };
+    assert_eq!(bug_with(&[delay]), Some(Property::OwnerIsolation));
+}
