@@ -4,7 +4,7 @@
 //! long think times. Outside these assumptions a permanent hang would go unnoticed. But if every
 //! client has a fixed number of critical sections, a starved client is served once the others have
 //! finished. The search and the shrinker therefore require progress whenever the bound allows for
-//! all the work.
+//! all the work, unless the lock's readers can deadlock.
 
 use super::{inside, pace, promised as promised_always};
 use crate::any_lock::AnyLock;
@@ -49,7 +49,9 @@ pub fn promised(lock: &dyn AnyLock, scenario: &Scenario) -> Vec<Guarantee> {
         promise.guarantee == Guarantee::Progress
             && progress_bound(promise, scenario).is_some_and(|all| all <= scenario.progress_within)
     };
+    let can_deadlock = lock.semantics().conversions_deadlock && scenario.workload.reads > 0;
     if scenario.workload.sections.is_some()
+        && !can_deadlock
         && let Err(position) = guarantees.binary_search(&Guarantee::Progress)
         && lock.promises().iter().any(finishes)
     {

@@ -13,6 +13,7 @@ mod determinism;
 mod directed_search;
 mod expectations;
 mod field_reports;
+mod finite_work;
 #[cfg(madsim)]
 mod impure_lock;
 mod load;

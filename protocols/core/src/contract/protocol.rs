@@ -185,6 +185,9 @@ pub struct Semantics {
     pub confirms: bool,
     /// Whether a client retries until it gets a response, so that no outcome is ever unknown.
     pub asks_until_answered: bool,
+    /// Whether clients keep shared locks after use and can deadlock when they convert them. A limit
+    /// on readers in a promise of progress then rules out a permanent hang, not just starvation.
+    pub conversions_deadlock: bool,
 }
 
 /// Access to server states that are not stored as typed machines.

@@ -341,6 +341,7 @@ impl Protocol for Dlm {
             sharing: Sharing::Modes,
             all_modes: self.all_modes,
             converts: true,
+            conversions_deadlock: !self.convdeadlk,
             keeps_until_released: self.dead_after.is_zero(),
             asks_until_answered: true,
             ..Semantics::default()
@@ -391,7 +392,7 @@ impl Dlm {
             assumes.push(Assumption::UsualDelayAtMost(self.dead_after / 16));
         }
         if !(self.keep_null && self.quecvt && self.convdeadlk) {
-            // Who converts goes before who waits, or before who converts to more.
+            // Conversions overtake waiting requests or each other, or they deadlock.
             assumes.push(Assumption::ReadsAtMostPercent(0));
         }
         Some(Promise::progress(pace, &[&assumes]))
