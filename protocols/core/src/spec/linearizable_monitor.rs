@@ -72,6 +72,8 @@ enum LostLease {
     Kept,
     /// A server has renewed it while its owner was acquiring the lock again.
     Resumed,
+    /// A server has granted the lock to its owner again, so renewals extend a new hold.
+    Regranted,
     /// A server has reported its end, which the account does not show.
     Expired,
     /// The account has dropped it, or its end is in the history.
@@ -209,7 +211,9 @@ impl Linearizable {
 
     fn crashed(&mut self, at: Time, client: ClientId, run: &RunState) {
         // A release that the client sent on its own may still be in flight.
-        self.lost.retain(|(owner, _), lease| owner.client != client || *lease == LostLease::Kept);
+        self.lost.retain(|(owner, _), lease| {
+            owner.client != client || matches!(lease, LostLease::Kept | LostLease::Regranted)
+        });
         self.owed.retain(|(owner, _)| owner.client != client);
         self.open.retain(|(owner, _), _| owner.client != client);
         self.recorder.crashed(run.life(client), at.0);
@@ -219,7 +223,7 @@ impl Linearizable {
     fn follow_lost_lease(&mut self, event: LeaseEvent, run: &RunState) {
         let (key, next) = match event {
             LeaseEvent::Expired { lock, owner } => ((owner, lock), LostLease::Expired),
-            LeaseEvent::Granted { lock, owner, .. } => ((owner, lock), LostLease::Kept),
+            LeaseEvent::Granted { lock, owner, .. } => ((owner, lock), LostLease::Regranted),
             LeaseEvent::Renewed { lock, owner, .. }
                 if !self.reentrant
                     && run.owns(owner, lock)
@@ -229,8 +233,12 @@ impl Linearizable {
             }
             _ => return,
         };
-        if let Some(lease @ (LostLease::Kept | LostLease::Resumed)) = self.lost.get_mut(&key) {
-            *lease = next;
+        match self.lost.get_mut(&key) {
+            Some(LostLease::Regranted) if next == LostLease::Resumed => {}
+            Some(lease @ (LostLease::Kept | LostLease::Resumed | LostLease::Regranted)) => {
+                *lease = next;
+            }
+            Some(LostLease::Expired | LostLease::Gone) | None => {}
         }
     }
 

@@ -324,3 +324,17 @@ fn the_release_of_a_lost_lock_may_arrive_after_its_client_has_crashed() {
     let history = history.crashes(1).at(6).see(ServerId(1), released);
     assert_eq!(then_granted_to_2(history).judge(plain()), Verdict::Held);
 }
+
+/// While a server is down, its disk may still have a lease that the others have expired.
+#[test]
+fn the_renewal_of_a_new_grant_does_not_resume_a_lost_lease() {
+    let granted = || {
+        let holds = held().owners(1, [1]).host(ServerId(2), HostEvent::Crashed).at(5);
+        let lost = lease_ended(holds.expired(1, 1), 1).owners(1, []).at(6).lost(1, 1);
+        let asks = lost.at(7).acquires(1, 1).at(8).leased(1, 1, 1000).owners(1, [1]);
+        asks.at(9).renewed(1, 1, 1000).at(10).granted(1, 1, None)
+    };
+    let released = granted().at(11).releases(1, 1).at(12).released(1, 1, Completion::Done);
+    assert_eq!(released.judge(plain()), Verdict::Held);
+    assert!(then_granted_to_2(granted()).judge(plain()).is_broken());
+}
