@@ -105,7 +105,7 @@ pub struct AppendEntries {
 pub struct Appended {
     /// The follower's term.
     pub term: Term,
-    /// The broadcast that it answers.
+    /// The broadcast that it answers, or 0 if that was in an earlier term.
     pub round: u64,
     /// The last index at which the logs are known to match, or the reason for a refusal.
     pub result: Result<Index, Conflict>,
@@ -146,7 +146,7 @@ pub struct InstallSnapshot {
 pub struct Installed {
     /// The follower's term.
     pub term: Term,
-    /// The broadcast that it answers.
+    /// The broadcast that it answers, or 0 if that was in an earlier term.
     pub round: u64,
     /// The last entry that the snapshot covers.
     pub last: Index,

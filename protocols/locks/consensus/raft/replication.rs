@@ -5,7 +5,7 @@ mod tests;
 
 use super::disk::RaftChange;
 use super::lock_table::Operation;
-use super::log::{Index, LogEntry, Proposal};
+use super::log::{Index, LogEntry, Proposal, Term};
 use super::message::{AppendEntries, Appended, Conflict, RaftMessage};
 use super::server::{Outbox, RaftServer, RaftTimer};
 use super::state::{Leader, State};
@@ -164,7 +164,8 @@ impl RaftServer {
         append: AppendEntries,
         out: &mut Outbox,
     ) {
-        let (term, round) = (self.kept.current_term, append.round);
+        let (term, round) =
+            (self.kept.current_term, self.round_to_confirm(append.term, append.round));
         // 1. Refuse a leader of an older term.
         let result = if append.term < term {
             let (index, term) = (Index::default(), None);
@@ -175,6 +176,13 @@ impl RaftServer {
         };
         let term = self.kept.current_term;
         out.send(from, RaftMessage::Appended(Appended { term, round, result }));
+    }
+
+    /// Returns the round for the reply to a request: 0 if the request is from an earlier term. The
+    /// reply carries this server's term, in which the sender may lead again and count rounds from
+    /// the start. It would take the old round for a confirmation of its leadership.
+    pub(super) fn round_to_confirm(&self, term: Term, round: u64) -> u64 {
+        if term < self.kept.current_term { 0 } else { round }
     }
 
     /// Applies rules 2 to 5 of `AppendEntries`, and returns the last index that is known to match.

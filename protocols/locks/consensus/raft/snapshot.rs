@@ -76,6 +76,7 @@ impl RaftServer {
         out: &mut Outbox,
     ) {
         let InstallSnapshot { term, last, round, .. } = install;
+        let round = self.round_to_confirm(term, round);
         let wants = if term < self.kept.current_term {
             // 1. Refuse a leader of an older term.
             Some(0)

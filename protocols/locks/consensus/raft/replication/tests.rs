@@ -1,8 +1,11 @@
-//! Tests of one follower, whose leaders overwrite entries and repeat messages.
+//! Tests of replication with overwritten entries, and with repeated or outdated messages.
 
 use super::*;
-use crate::raft::log::{Configuration, Term};
-use crate::raft::testing::{hears, server};
+use crate::raft::log::Configuration;
+use crate::raft::message::{InstallSnapshot, Query};
+use crate::raft::testing::{hears, server, step, vote};
+use locklab_core::contract::{Effect, Effects, Input, Node};
+use locklab_core::id::{ClientId, LockId};
 
 fn append(term: u64, after: (u64, u64), entries: &[(u64, Proposal)]) -> RaftMessage {
     let entry = |(term, proposal): &(u64, Proposal)| {
@@ -42,4 +45,47 @@ fn what_was_discarded_matches() {
     assert_eq!(hears(&mut follower, 2, append(1, (0, 0), &no_ops[..1])), matches(2));
     assert_eq!(hears(&mut follower, 2, append(1, (1, 1), &no_ops[..3])), matches(4));
     assert_eq!(follower.log().last().index, Index(4));
+}
+
+/// Returns the reply of a follower in term 2.
+fn reply_to(request: RaftMessage) -> RaftMessage {
+    let mut fx = Effects::<RaftServer>::default();
+    server(2).step(Input::Message { from: ServerId(2).into(), body: request }, &mut fx);
+    let reply = fx.as_slice().iter().find_map(|effect| match effect {
+        Effect::Send { body, .. } => Some(body.clone()),
+        _ => None,
+    });
+    reply.expect("a reply")
+}
+
+/// A rejection carries the follower's term, in which the same server may lead again.
+#[test]
+fn the_rejection_of_a_request_from_an_earlier_term_confirms_no_read() {
+    let (term, round, empty) = (Term(1), 50, server(1));
+    let RaftMessage::AppendEntries(heartbeat) = append(1, (0, 0), &[]) else { unreachable!() };
+    let (last, configuration) = (empty.log().last(), empty.configuration().clone());
+    let snapshot =
+        InstallSnapshot { term, last, configuration, offset: 0, rows: vec![], done: true, round };
+    for outdated in [
+        RaftMessage::AppendEntries(AppendEntries { round, ..heartbeat }),
+        RaftMessage::InstallSnapshot(snapshot),
+    ] {
+        let mut leader = server(1);
+        step(&mut leader, Input::Fired(RaftTimer::Election));
+        hears(&mut leader, 2, vote(2, true));
+        hears(&mut leader, 2, vote(2, false));
+        let acknowledge = |leader: &mut RaftServer| {
+            step(leader, Input::Fired(RaftTimer::Heartbeat));
+            let (round, result) = (leader.leader().expect("it leads").round, Ok(Index(1)));
+            hears(leader, 3, RaftMessage::Appended(Appended { term: Term(2), round, result }));
+        };
+        acknowledge(&mut leader);
+        let body = RaftMessage::Query(Query { number: 1, lock: LockId(1) });
+        step(&mut leader, Input::Message { from: ClientId(1).into(), body });
+        step(&mut leader, Input::Fired(RaftTimer::Heartbeat));
+        hears(&mut leader, 2, reply_to(outdated.clone()));
+        assert_eq!(leader.reads().len(), 1, "the reply to `{outdated}` confirmed the read");
+        acknowledge(&mut leader);
+        assert!(leader.reads().is_empty());
+    }
 }

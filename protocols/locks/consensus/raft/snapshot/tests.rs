@@ -89,7 +89,7 @@ fn a_snapshot_of_an_older_term_is_not_for_it() {
     let mut follower = server(4);
     let before = follower.clone();
     let all = snapshot().table.rows(0, usize::MAX);
-    let refuses = "to s2: wants row 0 of the snapshot up to 9, term 4, round 1";
+    let refuses = "to s2: wants row 0 of the snapshot up to 9, term 4, round 0";
     assert_eq!(hears(&mut follower, 2, install(3, all.clone(), true)), [refuses]);
     assert_eq!(follower, before);
     let takes = "to s2: has everything up to 9, term 4, round 1";
