@@ -24,10 +24,14 @@ impl RaftSettings {
         // for it in vain.
         let needs_all = self.reconfigure_every.is_some() || self.stale_reads;
         let spare = if needs_all { 0 } else { (servers - 1) / 2 };
-        let link = self.slowest_link();
+        let step = self.slowest_renewal_step();
+        if step.is_zero() {
+            return Vec::new();
+        }
+        let link = self.slowest_link().min(step);
         // Whenever the leader is replaced, clients ask once more for what was under way, so the log has
         // twice as much to write.
-        let sync = self.slowest_sync() / if self.reign().is_some() { 2 } else { 1 };
+        let sync = self.slowest_sync().min(step) / if self.reign().is_some() { 2 } else { 1 };
         let validity = self.validity();
         let fair = [
             Assumption::DisksKeepSyncedWrites,
@@ -62,6 +66,18 @@ impl RaftSettings {
             promises.push(within(session * 2 + self.lock_delay + sleep + elections, &[]));
         }
         promises
+    }
+
+    /// Returns the longest delay, and the longest sync, with which a renewal is answered while the
+    /// previous one is still valid. Otherwise clients abandon their sessions and open new ones,
+    /// which overloads the log for good. A renewal takes four messages and waits for four syncs,
+    /// and a third of the time is left for the queue.
+    fn slowest_renewal_step(&self) -> Duration {
+        match self.belief() {
+            Belief::SinceSent => self.validity().saturating_sub(self.renew_every()) / 12,
+            // A late reply does not shorten the validity.
+            Belief::SinceAnswer(_) | Belief::UntilTold | Belief::UntilUsed => Duration::MAX,
+        }
     }
 
     /// Returns the assumptions of a client that may not get its session back after an outage.
