@@ -1,5 +1,8 @@
 //! The client: watches a record until it may take it over, then keeps it by writing it again and again.
 
+mod stale_reads;
+
+use self::stale_reads::StaleReads;
 use super::{ConditionalWrite, LeaseRecipe, LeaseRecord, RecordHolder, RecordLock, RecordMessage};
 use locklab_core::prelude::*;
 use serde::{Deserialize, Serialize};
@@ -51,6 +54,7 @@ pub struct RecordClient {
     locks: BTreeMap<LockId, RecordStage>,
     /// The number of acquires of each lock, which client-go does not count.
     acquires: BTreeMap<LockId, u64>,
+    stale_reads: StaleReads,
     /// The locks that it is giving up because renewal failed, each with the version in its
     /// [`RecordTimer::Over`]. The application still believes that it holds them.
     abdicating: BTreeMap<LockId, u64>,
@@ -71,6 +75,7 @@ impl RecordClient {
             me,
             locks: BTreeMap::new(),
             acquires: BTreeMap::new(),
+            stale_reads: StaleReads::default(),
             abdicating: BTreeMap::new(),
             deposed: BTreeSet::new(),
             overdue: BTreeSet::new(),
@@ -94,7 +99,7 @@ impl RecordClient {
             return fx.notify(LockEvent::Refused { lock, definite: true });
         }
         if self.settings.recipe == LeaseRecipe::DynamoDb {
-            *self.acquires.entry(lock).or_default() += 1;
+            self.change_identity(lock);
         }
         self.watch(lock, fx);
     }
@@ -173,6 +178,7 @@ impl RecordClient {
 
     /// Writes itself as the holder over this version.
     fn take(&mut self, lock: LockId, version: u64, fx: &mut Effects<Self>) {
+        self.distinguish_write(lock, version);
         self.locks.insert(lock, RecordStage::Takes(version));
         if self.settings.recipe == LeaseRecipe::DynamoDb && !self.settings.never_expires {
             self.count(lock, version, version, fx);
@@ -207,6 +213,9 @@ impl RecordClient {
         let is_done = answered.is_some_and(|(_, is_done)| is_done);
         let LeaseRecord { version, transitions, holder } = record;
         let is_mine = holder == Some(self.holder(lock));
+        if answered.is_some() {
+            self.write_answered(lock, version, is_mine);
+        }
         // Without a lease, a record that an earlier copy of this write created would stay forever.
         let is_done = is_done
             || (self.settings.never_expires && is_mine && matches!(stage, RecordStage::Takes(_)));
@@ -318,7 +327,7 @@ impl RecordClient {
 
     fn step_down(&mut self, lock: LockId, fx: &mut Effects<Self>) {
         if self.settings.new_identity {
-            *self.acquires.entry(lock).or_default() += 1;
+            self.change_identity(lock);
         }
         self.forget(lock, fx);
     }
@@ -393,7 +402,7 @@ impl RecordClient {
                 // The application would discard the grant. The next write names another acquire, so
                 // that a late reply to this one cannot be mistaken for its reply.
                 Some(RecordStage::Takes(over)) if over + 1 == version => {
-                    *self.acquires.entry(lock).or_default() += 1;
+                    self.change_identity(lock);
                     self.watch(lock, fx);
                 }
                 _ => {}
