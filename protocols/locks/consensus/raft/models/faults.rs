@@ -123,6 +123,8 @@ pub(crate) fn service_with_faults(
         configs.push(config);
     }
     configs
+        .extend((size == ModelSize::default()).then(|| with_failover(default).with_acquires(1, 2)));
+    configs
 }
 
 /// Returns the configurations for a lock's session rules: a crashed holder, nested acquires and
@@ -146,7 +148,14 @@ fn sessions(settings: RaftSettings, size: ModelSize) -> Vec<ModelConfig<Raft>> {
 ///
 /// `agreement` is left to the other configurations, because its monitor would take most of the memory.
 pub fn every_fault() -> ModelConfig<Raft> {
-    let config = up_to(u8::MAX, RaftSettings::default(), ModelSize::default());
+    let mut config = with_failover(RaftSettings::default());
+    config.goals.push(Goal::Refused);
+    config
+}
+
+/// Returns the configuration of [`every_fault`] for a lock with these settings.
+fn with_failover(settings: RaftSettings) -> ModelConfig<Raft> {
+    let config = up_to(u8::MAX, settings, ModelSize::default());
     let mut config =
         with_leader_change(config).ignoring(&[Guarantee::Agreement, Guarantee::Progress]);
     config.bounds = Bounds {
@@ -164,7 +173,7 @@ pub fn every_fault() -> ModelConfig<Raft> {
         prompt: true,
         ..Bounds::default()
     };
-    config.goals.extend([Goal::Refused, Goal::LeaseExpiredUnderHolder]);
+    config.goals.push(Goal::LeaseExpiredUnderHolder);
     if let Some(StateConstraint { about, within, .. }) = &mut config.constraint {
         *about += ", 1 session expiry, only s1 restarts, s3 has no election timeout";
         *within = Arc::new(has_one_failover);
