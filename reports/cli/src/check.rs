@@ -10,6 +10,7 @@ use super::note;
 use super::output;
 use clap::{ArgGroup, Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget};
+use locklab_formats::checks::THEOREM;
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::{Terminal, is_watched, many};
 use locklab_models::{Limits, MOST_NODES, ModelCheck, SearchProgress, model_checks};
@@ -102,6 +103,11 @@ pub(super) fn chosen(
     names: &[String],
     size: ModelSize,
 ) -> Result<Vec<Box<dyn ModelCheck>>, CliError> {
+    if names.iter().any(|name| name == THEOREM) {
+        return Err(CliError::Asked(format!(
+            "`{THEOREM}` can only be checked exhaustively; run `locklab check {THEOREM}`"
+        )));
+    }
     let modelled = models(ModelSize::default());
     let meant = |name: &String| match name.as_str() {
         "storage" => Ok("storage"),

@@ -25,15 +25,15 @@ pub use theorem::THEOREM;
 
 use crate::exit::Exit;
 use crate::terminal::many;
-use locklab_models::{CheckOutcome, LandmarkResult, ModelCheck, StoryStep};
-use locklab_protocols::contract::Guarantee;
+use locklab_models::{CheckOutcome, LandmarkResult, ModelCheck};
+use locklab_protocols::contract::{Guarantee, Protocol, Sharing};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use command::Commands;
 pub(crate) use read::sound;
 pub(crate) use wording::current_wording;
-pub use words::moves;
+pub use words::{moves, moves_with_permits};
 
 /// The name and the version of the format.
 pub const SCHEMA: &str = "locklab/check/1";
@@ -142,7 +142,12 @@ impl CheckedLandmark {
 }
 
 impl CheckedGuarantee {
-    fn of(guarantee: Guarantee, finding: &CheckOutcome, breaks: &[Guarantee]) -> Self {
+    fn of(
+        guarantee: Guarantee,
+        finding: &CheckOutcome,
+        breaks: &[Guarantee],
+        sharing: Sharing,
+    ) -> Self {
         let expected = if breaks.contains(&guarantee) {
             CheckVerdict::Broken
         } else {
@@ -167,7 +172,7 @@ impl CheckedGuarantee {
             CheckOutcome::Stopped => quiet(CheckVerdict::Unknown),
             CheckOutcome::Broken { reason, story, .. } => Self {
                 reason: Some(reason.clone()),
-                story: moves(story as &[StoryStep]),
+                story: moves_with_permits(story, sharing),
                 ..quiet(CheckVerdict::Broken)
             },
         }
@@ -193,6 +198,7 @@ impl CheckedConfiguration {
     /// The result of a check of this configuration.
     pub fn of(subject: &dyn ModelCheck, report: &locklab_models::CheckReport) -> Self {
         let count = |states: usize| u64::try_from(states).unwrap_or(u64::MAX);
+        let sharing = subject.system().lock.semantics().sharing;
         let cuts = report.cuts.iter();
         let guarantees = report.outcomes.iter();
         Self {
@@ -206,7 +212,7 @@ impl CheckedConfiguration {
             generated: count(report.generated),
             guarantees: guarantees
                 .map(|(guarantee, finding)| {
-                    CheckedGuarantee::of(*guarantee, finding, subject.breaks())
+                    CheckedGuarantee::of(*guarantee, finding, subject.breaks(), sharing)
                 })
                 .collect(),
             missed: report.missed.iter().map(|goal| goal.name().to_owned()).collect(),
@@ -291,7 +297,12 @@ mod tests {
             cuts: Vec::new(),
             states: 1,
             generated: 1,
-            guarantees: vec![CheckedGuarantee::of(Guarantee::TokenOrder, finding, breaks)],
+            guarantees: vec![CheckedGuarantee::of(
+                Guarantee::TokenOrder,
+                finding,
+                breaks,
+                Sharing::Alone,
+            )],
             missed: Vec::new(),
             landmarks: Vec::new(),
         }

@@ -537,7 +537,7 @@ fn a_check_that_stops_early_says_that_it_does_not_know() {
 fn a_check_of_what_has_no_model_says_so() {
     let crowd = ["check", "--servers", "5", "--clients", "3"];
     let timed = ["check", "ttl", "--timed", "--servers", "5"];
-    let cases: [(&[&str], &str); 9] = [
+    let cases: [(&[&str], &str); 11] = [
         (&timed, "error: `ttl` has no model with 5 servers\n"),
         (
             &crowd,
@@ -550,6 +550,11 @@ fn a_check_of_what_has_no_model_says_so() {
             "error: `calm` is a scenario, not a lock; the scenario comes first: `run calm ttl`\n",
         ),
         (&["check", "theorem", "--clients", "3"], "error: `theorem` has fixed sizes; "),
+        (&["check", "theorem", "--timed"], "error: `theorem` has no timed model, because "),
+        (
+            &["check", "theorem", "--walks", "1"],
+            "error: `theorem` can only be checked exhaustively",
+        ),
         (
             &["check", "redisson", "--servers", "3"],
             "error: `ttl-watchdog-silent` has no model with 3 servers\n",

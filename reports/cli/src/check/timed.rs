@@ -5,6 +5,7 @@ use crate::error::CliError;
 use crate::note;
 use crate::output::{self, Output};
 use locklab_formats::borders::{Borders, LockBorder};
+use locklab_formats::checks::THEOREM;
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::Terminal;
 use locklab_models::timed::border::{borders, draw};
@@ -24,6 +25,12 @@ fn chosen(names: &[String]) -> Result<Vec<Box<dyn ErasedBorder>>, CliError> {
             .find(|border| border.protocol() == name)
         {
             return Ok(border);
+        }
+        if [THEOREM, "storage"].contains(&name.as_str()) {
+            return Err(CliError::Asked(format!(
+                "`{name}` has no timed model, because it does not depend on time; check it without \
+                 `--timed`"
+            )));
         }
         program::locks().entry(name).map_err(CliError::asked)?;
         let there: Vec<&str> = borders(&program::locks().descriptions())

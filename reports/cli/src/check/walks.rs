@@ -4,9 +4,10 @@ use super::{Check, Watch};
 use crate::error::CliError;
 use crate::note;
 use crate::output::{self, Output};
-use locklab_formats::checks::moves;
+use locklab_formats::checks::moves_with_permits;
 use locklab_formats::exit::Exit;
 use locklab_models::{ModelCheck, SearchProgress, WalkLimits, WalkReport};
+use locklab_protocols::contract::Protocol;
 use serde::Serialize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -65,7 +66,10 @@ impl WalkRow {
                 guarantee: stumble.guarantee.name(),
                 walk: stumble.walk,
                 reason: stumble.reason.clone(),
-                story: moves(&stumble.story),
+                story: moves_with_permits(
+                    &stumble.story,
+                    subject.system().lock.semantics().sharing,
+                ),
             }),
         }
     }

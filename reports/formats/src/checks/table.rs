@@ -1,13 +1,16 @@
 //! The table with which `locklab check` starts: for each lock, whether fencing is safe.
 
 use super::{CheckVerdict, CheckedConfiguration, THEOREM};
-use crate::terminal::{Terminal, TextStyle};
+use crate::terminal::{Terminal, TextStyle, many};
 use locklab_models::ModelCheck;
 use locklab_models::fencing::FencingModel;
 use locklab_protocols::contract::{Fencing, Guarantee};
 use locklab_protocols::model::{Bounds, CrashingNodes, FENCING};
 
 const HEADINGS: [&str; 6] = ["lock", "fencing", "clients", "acquires", "faults", "states"];
+
+const NO_ABANDONED_MESSAGES: &str =
+    "no message arrives after its client has stopped waiting for it";
 
 /// What one configuration shows about fencing. The worst one decides for its lock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -27,6 +30,8 @@ struct Row {
     finding: Finding,
     /// The other settings with which fencing is known to be unsafe.
     unsafe_with: Vec<String>,
+    /// The other settings or workloads that were searched, and whether fencing was decided for each.
+    variants: Vec<(String, bool)>,
     /// The clients, acquires and faults of the configuration with the highest rank.
     bounds: [String; 3],
     /// What that configuration excludes, beyond what its cells say.
@@ -76,17 +81,32 @@ fn kinds(bounds: &Bounds) -> Vec<&'static str> {
     kinds.into_iter().filter(|(limit, _)| *limit > 0).map(|(_, kind)| kind).collect()
 }
 
+/// Describes bounds that limit the total number of faults.
+fn counted_faults(bounds: &Bounds) -> String {
+    let messages = match (bounds.delays != Some(0), bounds.drops > 0 && bounds.duplicates > 0) {
+        (true, true) => Some("message faults"),
+        (true, false) => Some("late messages"),
+        (false, _) => None,
+    };
+    let crashes = (bounds.crashes > 0).then_some(match bounds.crashing {
+        CrashingNodes::All => "crashes",
+        CrashingNodes::Servers => "server crashes",
+        CrashingNodes::Clients => "client crashes",
+    });
+    let kinds: Vec<&str> = [Some("timers"), messages, crashes].into_iter().flatten().collect();
+    match kinds[..] {
+        [_, "message faults", "crashes"] => format!("any {}", bounds.faults),
+        _ => format!("up to {} ({})", bounds.faults, kinds.join(", ")),
+    }
+}
+
 /// Describes a configuration's faults, and ranks it by how many kinds and acquires it combines.
 fn faults(bounds: &Bounds) -> (String, usize) {
     let kinds = kinds(bounds);
     let (text, together) = match bounds.faults {
         u8::MAX if kinds.is_empty() => ("delays".to_owned(), 0),
         u8::MAX => (kinds.join(", "), kinds.len()),
-        total if bounds.crashes > 0 && bounds.delays != Some(0) => {
-            (format!("any {total}"), total.into())
-        }
-        total if bounds.crashes > 0 => (format!("{total}, no late messages"), total.into()),
-        total => (format!("{total}, no crashes"), total.into()),
+        total => (counted_faults(bounds), total.into()),
     };
     (text, kinds.len() * 16 + usize::from(bounds.acquires.min(2)) * 4 + together.min(3))
 }
@@ -112,6 +132,9 @@ impl FencingTable {
         let (system, bounds) = (subject.system(), subject.bounds());
         let mut found = finding(checked, system.fencing);
         let row = self.row(&checked.protocol, has_tokens);
+        if let Some(variant) = subject.variant() {
+            row.add_variant(variant, found != Finding::Nothing);
+        }
         // A variant counts for the lock as a whole only if its result is unexpected.
         if let Some(variant) = subject.variant().filter(|_| checked.is_as_expected()) {
             row.unsafe_with.extend((found == Finding::Unsafe).then(|| variant.to_owned()));
@@ -136,8 +159,12 @@ impl FencingTable {
             None => finding(checked, Fencing::ReadsAndWrites),
             Some(_) => Finding::Nothing,
         };
-        let bounds = [model.clients().to_string(), "any".to_owned(), "any".to_owned()];
-        row.add(checked, (found, model.clients()), bounds, Vec::new());
+        let (faults, restrictions) = match model.stragglers() {
+            0 => ("all but abandoned messages".to_owned(), vec![NO_ABANDONED_MESSAGES]),
+            limit => (format!("all, up to {}", many(limit, "abandoned message")), Vec::new()),
+        };
+        let bounds = [model.clients().to_string(), "any".to_owned(), faults];
+        row.add(checked, (found, model.clients()), bounds, restrictions);
     }
 
     fn row(&mut self, lock: &str, has_tokens: Option<bool>) -> &mut Row {
@@ -147,6 +174,7 @@ impl FencingTable {
                 has_tokens,
                 finding: Finding::Nothing,
                 unsafe_with: Vec::new(),
+                variants: Vec::new(),
                 bounds: Default::default(),
                 restrictions: Vec::new(),
                 covers_server_crash: None,
@@ -200,6 +228,13 @@ impl Row {
         }
     }
 
+    fn add_variant(&mut self, variant: &str, is_checked: bool) {
+        match self.variants.iter_mut().find(|(known, _)| known == variant) {
+            Some((_, was_checked)) => *was_checked |= is_checked,
+            None => self.variants.push((variant.to_owned(), is_checked)),
+        }
+    }
+
     fn verdict(&self) -> (&'static str, TextStyle) {
         match (self.finding, self.has_tokens) {
             (_, None) => ("-", TextStyle::Plain),
@@ -228,6 +263,12 @@ impl Row {
         if self.finding == Finding::Safe && !self.restrictions.is_empty() {
             let restrictions = self.restrictions.join(", and ");
             notes.push(format!("{}: in the configuration shown, {restrictions}.", self.lock));
+        }
+        let unchecked = self.variants.iter().filter(|(_, is_checked)| !is_checked);
+        let unchecked: Vec<&str> = unchecked.map(|(variant, _)| variant.as_str()).collect();
+        if self.finding == Finding::Safe && !unchecked.is_empty() {
+            let variants = unchecked.join(", or with ");
+            notes.push(format!("{}: no-lost-update was not checked with {variants}.", self.lock));
         }
         if !self.unsafe_with.is_empty() {
             let variants = self.unsafe_with.join(", or with ");
@@ -261,6 +302,38 @@ mod tests {
             let text = table(&[config], 100_000);
             assert_eq!(text.contains("ttl: server crashes were not checked."), is_noted, "{text}");
         }
+    }
+
+    #[test]
+    fn a_safe_row_names_the_variants_whose_data_was_not_checked() {
+        let safe = ModelConfig::up_to_faults(Ttl::default(), 2, 1);
+        let checked = safe.clone().named("a variant");
+        let skipped = checked.clone().ignoring(&[Guarantee::NoLostUpdate]);
+        let note = "ttl: no-lost-update was not checked with a variant.";
+        assert!(table(&[safe.clone(), skipped.clone()], 100_000).contains(note));
+        assert!(!table(&[safe, checked, skipped], 100_000).contains(note));
+    }
+
+    #[test]
+    fn counted_faults_are_named_unless_every_kind_is_allowed() {
+        let any = || ModelConfig::up_to_faults(Ttl::default(), 2, 2);
+        for (config, expected) in [
+            (any(), "any 2"),
+            (any().with_timers_only(), "up to 2 (timers)"),
+            (any().with_one_late_message(), "up to 2 (timers, late messages)"),
+            (any().with_one_crash(CrashingNodes::Clients), "up to 2 (timers, client crashes)"),
+            (any().with_bounds(|bounds| bounds.crashes = 0), "up to 2 (timers, message faults)"),
+        ] {
+            assert_eq!(faults(&config.bounds).0, expected);
+        }
+    }
+
+    #[test]
+    fn the_theorems_row_says_that_abandoned_messages_are_excluded() {
+        let (mut table, model) = (FencingTable::default(), FencingModel::new(2, 0));
+        table.add_theorem(&model, &CheckedConfiguration::of_theorem(&model, &model.check()));
+        let text = table.text(&Terminal::plain(100));
+        assert!(text.contains("all but abandoned messages"), "{text}");
     }
 
     #[test]

@@ -4,7 +4,8 @@ use super::{CheckVerdict, CheckedConfiguration, CheckedGuarantee};
 use crate::terminal::many;
 use locklab_models::{StepKind, StoryStep};
 use locklab_protocols::contract::{
-    Completion, Event, HostEvent, LeaseEvent, LockEvent, Observation, StorageEvent, WorkEvent,
+    Completion, Event, HostEvent, LeaseEvent, LockEvent, Observation, Sharing, StorageEvent,
+    WorkEvent,
 };
 
 impl CheckedGuarantee {
@@ -55,6 +56,23 @@ pub(super) fn after(moves: usize) -> String {
 #[doc(hidden)]
 pub fn moves(story: &[StoryStep]) -> Vec<String> {
     story.iter().map(told).collect()
+}
+
+/// Like [`moves`]. For a semaphore, a step that changes the owners also counts the permits.
+#[doc(hidden)]
+pub fn moves_with_permits(story: &[StoryStep], sharing: Sharing) -> Vec<String> {
+    let Sharing::Permits(permits) = sharing else { return moves(story) };
+    let line = |step: &StoryStep| {
+        let in_use = step.seen.iter().rev().find_map(|seen| match &seen.event {
+            Event::Owners { owners, .. } => Some(owners.len()),
+            _ => None,
+        });
+        match in_use {
+            Some(in_use) => format!("{} (permits in use: {in_use} of {permits})", told(step)),
+            None => told(step),
+        }
+    };
+    story.iter().map(line).collect()
 }
 
 fn told(step: &StoryStep) -> String {
@@ -120,4 +138,25 @@ fn words(seen: &Observation) -> Option<String> {
         | Event::Slot(_)
         | Event::Session(_) => return None,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use locklab_models::{Limits, ModelCheck};
+    use locklab_protocols::contract::Guarantee;
+    use locklab_protocols::family::Family;
+    use locklab_protocols::locks::semaphore;
+    use locklab_protocols::model::ModelSize;
+
+    #[test]
+    fn the_story_of_a_semaphore_counts_its_permits() {
+        let mut config = semaphore::Locks::models(ModelSize::default()).remove(0);
+        config.watch = vec![Guarantee::GrantExclusion];
+        let subject = config.erased();
+        let report = subject.check(Limits { threads: 1, breadth: 1_000, states: 1 }, &mut |_| true);
+        let story = &CheckedConfiguration::of(&subject, &report).guarantees[0].story;
+        let last = story.last().expect("a counterexample");
+        assert!(last.ends_with("(permits in use: 2 of 1)"), "{story:?}");
+    }
 }
