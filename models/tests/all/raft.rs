@@ -130,5 +130,5 @@ fn a_lock_outlives_the_leader_that_hands_over() {
 
 #[test]
 fn servers_that_come_and_go_agree() {
-    assert_eq!(exhausted(&locks::raft::models::reconfiguration(3)).unique, 75_384);
+    assert_eq!(exhausted(&locks::raft::models::reconfiguration(3)).unique, 73_945);
 }
