@@ -14,6 +14,7 @@
 
 mod file;
 mod product;
+mod shared;
 #[cfg(all(test, feature = "shelf"))]
 mod tests;
 
@@ -21,6 +22,7 @@ pub use file::{
     Behavior, Deployment, KnownBug, Profile, Replicated, SourcedSettings, SourcedValue,
 };
 pub use product::{DEPLOYED_ON, Product, TIMEOUTS};
+pub use shared::SharedDifference;
 
 use crate::family::Description;
 use crate::locks;

@@ -187,7 +187,10 @@ impl<P: Protocol> System<P> {
                 let client = protocol.peer(id, setting.clients, disk);
                 ClientProcess::new(id, client, setting.workload.clone(), protocol)
             }),
-            NodeId::Storage => self.storage.start(|disk| Storage::new(setting.fencing, disk)),
+            NodeId::Storage => {
+                let fencing = protocol.storage_fencing(setting.fencing);
+                self.storage.start(|disk| Storage::new(fencing, disk))
+            }
         }
     }
 

@@ -1,6 +1,6 @@
 //! A profile on a deployment, as a lock that can be built and simulated.
 
-use super::{Deployment, ON, Profile, Replicated, SourcedSettings};
+use super::{Deployment, ON, Profile, Replicated, SharedDifference, SourcedSettings, shared};
 use crate::contract::{Erased, Side};
 use crate::family::{Description, Setting, Values};
 use crate::text::parse_duration;
@@ -109,6 +109,12 @@ impl Product {
             deployment.map(|on| &on.missing),
         ];
         all.into_iter().flatten().map(String::as_str).filter(|text| !text.is_empty()).collect()
+    }
+
+    /// Returns the differences that it shares with other products, because the simulator causes them.
+    pub fn shared_differences(&self) -> impl Iterator<Item = &'static SharedDifference> + use<> {
+        let algorithm = self.algorithm();
+        shared::DIFFERENCES.iter().filter(move |difference| difference.applies_to(algorithm))
     }
 
     /// Returns the settings, with their sources, that are applied to the algorithm.

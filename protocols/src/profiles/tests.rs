@@ -41,6 +41,13 @@ fn names_are_unique_and_resolve() {
 }
 
 #[test]
+fn shared_differences_name_algorithms_that_products_use() {
+    for name in shared::DIFFERENCES.iter().flat_map(|difference| &difference.algorithms) {
+        assert!(products().iter().any(|product| product.algorithm() == name), "{name}");
+    }
+}
+
+#[test]
 fn the_token_setting_agrees_with_the_stated_behavior() {
     for product in products() {
         let fenced = build(product, json!({})).semantics().fenced;

@@ -45,6 +45,15 @@ fn about_shows_the_profile() {
 }
 
 #[test]
+fn about_shows_the_differences_that_the_simulator_causes_for_this_product() {
+    let heading = "Differences that the simulator causes";
+    let sql = assert_prints("about flyway", 0, &[heading, "Round trips:", "Keep-alive probes:"]);
+    assert!(!sql.contains("Leader elections:"), "{sql}");
+    let raft = assert_prints("about etcd", 0, &["Round trips:", "Leader elections:"]);
+    assert!(!raft.contains("Keep-alive probes:"), "{raft}");
+}
+
+#[test]
 fn results_disclose_what_a_profile_omits() {
     let gap = "Only Quartz's row lock is simulated";
     assert_prints("run calm quartz --quiet", 0, &[gap]);

@@ -21,6 +21,7 @@ mod lock_settings;
 mod own_lock;
 mod plans;
 mod product_clients;
+mod product_errors;
 mod product_outages;
 mod products;
 mod properties;

@@ -13,6 +13,7 @@ pub use node::ErasedNode;
 pub use value::{EncodedValue, ErasedChange, ErasedDisk, Value};
 
 use super::facts::Facts;
+use super::fencing::Fencing;
 use super::mode::Mode;
 use super::node::{Disk, Node};
 use super::portable::Portable;
@@ -71,6 +72,7 @@ trait AnyProtocol: Any + Debug + Send + Sync {
     fn is_renewal(&self, message: &Value) -> bool;
     fn is_heartbeat(&self, message: &Value) -> bool;
     fn configured_lease(&self) -> Option<Duration>;
+    fn storage_fencing(&self, requested: Fencing) -> Fencing;
     fn message(&self, bytes: &EncodedValue) -> Result<Value, postcard::Error>;
     fn timer(&self, side: Side, bytes: &EncodedValue) -> Result<Value, postcard::Error>;
     fn change(&self, side: Side, bytes: &EncodedValue) -> Result<ErasedChange, postcard::Error>;
@@ -178,6 +180,10 @@ impl<P: Portable> AnyProtocol for P {
 
     fn configured_lease(&self) -> Option<Duration> {
         Protocol::configured_lease(self)
+    }
+
+    fn storage_fencing(&self, requested: Fencing) -> Fencing {
+        Protocol::storage_fencing(self, requested)
     }
 
     fn message(&self, bytes: &EncodedValue) -> Result<Value, postcard::Error> {
@@ -367,6 +373,10 @@ impl Protocol for Erased {
     fn configured_lease(&self) -> Option<Duration> {
         let own = self.own.values().map(Protocol::configured_lease);
         own.fold(self.usual.configured_lease(), Option::min)
+    }
+
+    fn storage_fencing(&self, requested: Fencing) -> Fencing {
+        self.usual.storage_fencing(requested)
     }
 }
 

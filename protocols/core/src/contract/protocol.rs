@@ -1,6 +1,7 @@
 //! A protocol: the configuration value that builds the nodes of a lock.
 
 use super::facts::Facts;
+use super::fencing::Fencing;
 use super::machine::Machine;
 use super::mode::{Mode, Sharing};
 use super::node::Node;
@@ -104,6 +105,12 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
     /// server cannot excuse an early expiry. With `None`, the servers' reports are trusted.
     fn configured_lease(&self) -> Option<Duration> {
         None
+    }
+
+    /// Returns the fencing that the storage applies when a scenario asks for `requested`. Override
+    /// this only if the token stands for a stronger mechanism, such as the transaction of a row lock.
+    fn storage_fencing(&self, requested: Fencing) -> Fencing {
+        requested
     }
 
     /// Returns true if one `Acquire` may request several locks.

@@ -43,6 +43,9 @@ const RULES: SessionRules = SessionRules {
     sharing: Sharing::Alone,
 };
 
+/// How long a server holds a request while it has no leader (`rpc_hold_timeout`).
+const RPC_HOLD_TIMEOUT: Duration = Duration::from_secs(7);
+
 /// The family of this lock, which has no other member.
 #[derive(Debug)]
 pub struct Locks;
@@ -69,6 +72,7 @@ impl Family for Locks {
         let mut usual = usual();
         usual.settings.pins_holder = true;
         usual.settings.handshakes = true;
+        usual.settings.release_timeout = Some(RPC_HOLD_TIMEOUT);
         vec![ListedLock { about, usual }]
     }
 
@@ -84,6 +88,7 @@ impl Family for Locks {
             "handshakes",
             "lock_delay",
             "pins_holder",
+            "release_timeout",
             "stale_reads",
         ])
     }

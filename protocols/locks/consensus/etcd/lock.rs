@@ -73,9 +73,11 @@ impl Family for Locks {
             "acquire_timeout",
             "checkpoint_every",
             "handshakes",
+            "keeps_waiting",
             "pins_renewals",
             "query_every",
             "rechecks_grant",
+            "release_timeout",
             "stale_reads",
         ])
     }

@@ -8,6 +8,7 @@
 
 mod confirm;
 mod connection;
+mod outage;
 mod recheck;
 mod session;
 #[cfg(test)]
@@ -15,6 +16,7 @@ mod tests;
 pub(super) mod watch;
 
 use self::connection::Connection;
+use self::outage::Outage;
 use self::session::{Attempts, Standing};
 use self::watch::Watch;
 use super::lock_table::{Answer, Operation, RaftRequest, Reply, Sequence, SessionId};
@@ -39,7 +41,7 @@ pub enum RaftClientTimer {
     Validity(u64),
     /// The next question about the holder of a lock that the client waits for.
     Query,
-    /// The time at which the client gives up this acquire.
+    /// The time at which the client gives up this request.
     GiveUp(Sequence),
     /// The end of the time for which the client takes it from memory that it owns this lock.
     Cached(LockId),
@@ -113,6 +115,7 @@ pub struct RaftClient {
     watch_number: u64,
     /// The releases that the application did not request, and is not notified of.
     unreported: BTreeSet<Sequence>,
+    outage: Outage,
 }
 
 type Fx = Effects<RaftClient>;
@@ -141,6 +144,7 @@ impl RaftClient {
             watches: BTreeMap::new(),
             watch_number: 0,
             unreported: BTreeSet::new(),
+            outage: Outage::default(),
         }
     }
 
@@ -168,6 +172,9 @@ impl RaftClient {
     }
 
     fn command(&mut self, command: Command, fx: &mut Fx) {
+        if let Command::Acquire { locks } = &command {
+            self.recover(locks, fx);
+        }
         match command {
             Command::Acquire { locks } if !self.lost.is_empty() => {
                 self.tell_of_losses(fx);
@@ -267,6 +274,10 @@ impl RaftClient {
     /// Handles the answer of a server that does not lead.
     fn redirected(&mut self, from: ServerId, leader: Option<ServerId>, fx: &mut Fx) {
         self.redirect_stream(from, leader, fx);
+        self.redirect_monitors(from, fx);
+        if leader.is_none() {
+            self.limit_releases(fx);
+        }
         if from != self.leader {
             return;
         }
@@ -353,6 +364,7 @@ impl RaftClient {
 
     fn over(&mut self, sequence: Sequence, fx: &mut Fx) {
         self.asked.remove(&sequence);
+        self.outage.limited.remove(&sequence);
         fx.disarm(RaftClientTimer::GiveUp(sequence));
     }
 
@@ -361,6 +373,9 @@ impl RaftClient {
         let Some(asked) = self.asked.get(&sequence).cloned() else {
             return;
         };
+        if let PendingRequest::Release(lock) = asked {
+            return self.fail_release(sequence, lock, fx);
+        }
         let (PendingRequest::Acquire(locks) | PendingRequest::Waits(locks)) = asked else {
             return;
         };

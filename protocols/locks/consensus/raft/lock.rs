@@ -262,7 +262,7 @@ impl Family for Locks {
 }
 
 /// The settings that not every service has.
-const OF_SOME_SERVICES: [&str; 21] = [
+const OF_SOME_SERVICES: [&str; 23] = [
     "abandon_percent",
     "acquire_timeout",
     "blocking_queries",
@@ -272,6 +272,7 @@ const OF_SOME_SERVICES: [&str; 21] = [
     "drift_percent",
     "election_extension",
     "handshakes",
+    "keeps_waiting",
     "listener_delay",
     "lock_delay",
     "max_session",
@@ -282,6 +283,7 @@ const OF_SOME_SERVICES: [&str; 21] = [
     "rechecks_grant",
     "reconfigure_every",
     "reconnect_backoff",
+    "release_timeout",
     "stale_reads",
     "transfer_every",
 ];

@@ -60,7 +60,9 @@ impl RaftSettings {
         let session = self.session_time().longest;
         // A client that backs off can sleep for as long as the outage lasted.
         let wakes = self.reconnect_backoff.is_none();
-        if wakes && self.reign().is_none_or(|reign| reign >= session + elections / 2) {
+        // A release that fails under a live session blocks the lock for good.
+        let releases = self.release_timeout.is_none() || self.blocking_queries;
+        if wakes && releases && self.reign().is_none_or(|reign| reign >= session + elections / 2) {
             let sleep = LOCK_RETRY_TIME + LOCK_WAIT_TIME;
             let sleep = if self.blocking_queries { sleep } else { Duration::ZERO };
             promises.push(within(session * 2 + self.lock_delay + sleep + elections, &[]));

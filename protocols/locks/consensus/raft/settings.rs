@@ -155,6 +155,17 @@ pub struct RaftSettings {
     /// as if it had to reconnect. Its session then expires even if only the replies are lost.
     #[schemars(extend("read_by" = "clients"))]
     pub handshakes: bool,
+    /// Whether a client keeps using its session after `abandon_percent` has stopped the renewals. If
+    /// the session survived the outage, a holder can still release, and a waiter can get the lock.
+    /// It loses the lock when the session expires.
+    #[schemars(extend("read_by" = "clients"))]
+    pub keeps_waiting: bool,
+    /// How long a release waits for a leader before it fails and leaves the lock held. Consul's
+    /// client then stops renewing its session; others keep the lock until they next acquire it. If
+    /// unset, a release is retried for as long as the session lasts.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "clients"))]
+    pub release_timeout: Option<Duration>,
 }
 
 impl Default for RaftSettings {
@@ -193,6 +204,8 @@ impl Default for RaftSettings {
             rechecks_grant: false,
             pins_holder: false,
             handshakes: false,
+            keeps_waiting: false,
+            release_timeout: None,
         }
     }
 }
@@ -218,7 +231,7 @@ impl RaftSettings {
 
     /// Returns true if a live client keeps its session through an outage of the servers.
     pub(super) fn survives_outages(&self) -> bool {
-        self.reconnects_at_once() && self.election_extension.is_none()
+        self.reconnects_at_once() && self.election_extension.or(self.release_timeout).is_none()
     }
 
     /// Returns how long a client relies on its session, on its monotonic clock. The reference

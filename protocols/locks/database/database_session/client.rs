@@ -51,6 +51,17 @@ enum Deadline {
     Passed,
 }
 
+/// The state of the transaction on the client's connection.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Transaction {
+    /// There is none, or it holds no lock.
+    Empty,
+    /// It holds a lock.
+    Locking,
+    /// It has failed. The statement in flight ends it, and the application does not wait for that.
+    RollingBack,
+}
+
 /// A client of a database.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct DatabaseClient {
@@ -68,6 +79,7 @@ pub struct DatabaseClient {
     /// The statements that are to be executed; the first one is on its way.
     waiting: VecDeque<Statement>,
     deadline: Deadline,
+    transaction: Transaction,
     held: BTreeMap<LockId, Hold>,
     /// The connections that it abandoned, until their servers acknowledge the close.
     closing: BTreeSet<(ServerId, ConnectionId)>,
@@ -85,6 +97,7 @@ impl DatabaseClient {
             repeats: 0,
             waiting: VecDeque::new(),
             deadline: Deadline::None,
+            transaction: Transaction::Empty,
             held: BTreeMap::new(),
             closing: BTreeSet::new(),
         }
@@ -300,7 +313,9 @@ impl DatabaseClient {
             return;
         }
         let Some(statement) = self.waiting.pop_front() else { return };
+        let is_rollback = self.track_transaction(statement, result);
         match (statement, result) {
+            _ if is_rollback => {}
             _ if self.deadline == Deadline::Passed => {
                 if self.settings.rolls_back(result) {
                     self.lose_all(connection, fx);
@@ -325,6 +340,26 @@ impl DatabaseClient {
         }
         self.deadline = Deadline::None;
         self.begin(fx);
+    }
+
+    /// Updates the transaction's state, and rolls back a failed one that holds locks. Returns true
+    /// if the statement was such a rollback.
+    fn track_transaction(&mut self, statement: Statement, result: StatementResult) -> bool {
+        let before = self.transaction;
+        self.transaction = match (statement, result) {
+            (_, StatementResult::Locked(_)) if self.settings.in_transaction() => {
+                Transaction::Locking
+            }
+            (_, StatementResult::Committed) => Transaction::Empty,
+            (Statement::Lock(lock) | Statement::Share(lock), _)
+                if before == Transaction::Locking && self.settings.rolls_back(result) =>
+            {
+                self.waiting.push_front(Statement::Commit(lock));
+                Transaction::RollingBack
+            }
+            _ => before,
+        };
+        before == Transaction::RollingBack
     }
 
     fn granted(
@@ -360,10 +395,14 @@ impl DatabaseClient {
         }
         self.link = Link::Down;
         self.idle(fx);
-        if self.settings.watches_connection {
+        let transaction = std::mem::replace(&mut self.transaction, Transaction::Empty);
+        // The error of a blocked statement tells the application that its transaction has ended.
+        let is_blocked = transaction == Transaction::Locking && self.awaited_lock().is_some();
+        if self.settings.watches_connection || is_blocked {
             self.lose_all(connection, fx);
         }
-        if std::mem::replace(&mut self.deadline, Deadline::None) == Deadline::Passed {
+        let deadline = std::mem::replace(&mut self.deadline, Deadline::None);
+        if deadline == Deadline::Passed || transaction == Transaction::RollingBack {
             self.waiting.pop_front();
         }
         let definite = is_sure && !self.settings.is_pooled();

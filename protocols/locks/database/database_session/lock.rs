@@ -28,7 +28,13 @@
 //! In transaction mode, a pooler such as PgBouncer assigns a database session to a client for one
 //! transaction, and the next transaction may use another session. A session-level lock then passes
 //! to that session's next user ([`transaction_pooler`](DatabaseLock::transaction_pooler)). The
-//! simulated pool is never exhausted.
+//! pool grows when statements [overlap](DatabaseLock::statement_time), and is never exhausted.
+//!
+//! # Failed transactions
+//!
+//! A real database frees the locks of a deadlock victim at once, while the victim is still blocked in
+//! its statement and can do no work. Here they are freed when the client has received the error and
+//! rolls back, one round trip later, so that it never counts as a second holder.
 
 mod client;
 #[cfg(test)]
@@ -107,6 +113,11 @@ pub struct DatabaseLock {
     /// The transaction-mode pooler that clients connect through.
     #[schemars(extend("read_by" = "servers"))]
     pub transaction_pooler: TransactionPooler,
+    /// How long a statement keeps a pooled session busy. A statement that arrives meanwhile gets
+    /// another session. Has an effect only with `transaction_pooler`.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "0s", "most" = "1s", "read_by" = "servers"))]
+    pub statement_time: Duration,
     /// Whether the lock is released when its transaction ends, instead of explicitly or with the
     /// session (`pg_advisory_xact_lock`, `@LockOwner = 'Transaction'`).
     pub until_commit: bool,
@@ -256,6 +267,7 @@ impl DatabaseLock {
             watches_connection: false,
             counter: kind == DatabaseLockKind::SelectForUpdate,
             transaction_pooler: TransactionPooler::None,
+            statement_time: Duration::ZERO,
             until_commit: false,
             shared: false,
             engine: RowLockEngine::Postgres,
@@ -358,10 +370,10 @@ impl Family for Locks {
                 vec!["until_commit", "shared", "nodes", "random_order"]
             }
             DatabaseLockKind::MySql => {
-                vec!["transaction_pooler", "until_commit", "shared", "engine"]
+                vec!["transaction_pooler", "statement_time", "until_commit", "shared", "engine"]
             }
             DatabaseLockKind::SqlServer => {
-                vec!["transaction_pooler", "engine", "nodes", "random_order"]
+                vec!["transaction_pooler", "statement_time", "engine", "nodes", "random_order"]
             }
         }
     }
@@ -469,6 +481,14 @@ impl Protocol for DatabaseLock {
 
     fn promises(&self) -> Vec<Promise> {
         self.all_promises()
+    }
+
+    /// A row lock's token stands for its transaction, whose end fails reads and writes alike.
+    fn storage_fencing(&self, requested: Fencing) -> Fencing {
+        match (self.kind, requested) {
+            (DatabaseLockKind::SelectForUpdate, Fencing::Writes) => Fencing::ReadsAndWrites,
+            _ => requested,
+        }
     }
 
     fn sessions(&self, servers: Servers<'_, Self>) -> Vec<(ClientId, u64)> {

@@ -96,6 +96,11 @@ impl LockManager {
         self.0.iter().map(|(id, lock)| (*id, lock))
     }
 
+    /// Returns true if a session holds any lock.
+    pub(super) fn holds_any(&self, backend: Backend) -> bool {
+        self.0.values().flat_map(|lock| &lock.granted).any(|one| one.backend == backend)
+    }
+
     /// Asks for a lock.
     pub(super) fn request(&mut self, lock: LockId, waiter: SessionWaiter) -> LockRequest {
         let managed = self.0.entry(lock).or_default();

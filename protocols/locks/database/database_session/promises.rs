@@ -128,12 +128,16 @@ impl DatabaseLock {
                 let assumes = [disks].iter().chain(assumes).chain(&kept).copied().collect();
                 Promise { guarantee, assumes }
             };
+            let protects_reads = match self.storage_fencing(Fencing::Writes) {
+                Fencing::ReadsAndWrites => Fencing::Writes,
+                _ => Fencing::ReadsAndWrites,
+            };
             let fenced = |least| [data, Assumption::FencingAtLeast(least)];
             promises.extend([
                 with(Guarantee::TokenOrder, &[]),
                 with(Guarantee::FencedWrites, &fenced(Fencing::Writes)),
                 with(Guarantee::OwnerServed, &fenced(Fencing::Writes)),
-                with(Guarantee::NoLostUpdate, &fenced(Fencing::ReadsAndWrites)),
+                with(Guarantee::NoLostUpdate, &fenced(protects_reads)),
             ]);
         }
         if self.client_timeout.is_some() {

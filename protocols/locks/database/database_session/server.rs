@@ -198,10 +198,6 @@ impl DatabaseServer {
     fn fail(&mut self, number: u64, result: StatementResult, fx: &mut Effects<Self>) {
         // Nothing, if it does not wait: a timer may fire late.
         let Some(lock) = self.locks.give_up(number) else { return };
-        let session = self.connections.get(&number).and_then(|connection| connection.backend);
-        if let Some(session) = session.filter(|_| self.settings.rolls_back(result)) {
-            self.free_all(session, None, fx);
-        }
         self.answer(number, result, fx);
         self.serve(lock, fx);
     }
@@ -212,11 +208,17 @@ impl DatabaseServer {
         let Some(connection) = self.connections.get_mut(&number) else { return };
         connection.result = Some(result);
         let to = connection.request.owner.client;
+        // A failed transaction keeps its locks, and so its session, until the client rolls back.
+        let has_locks = || connection.backend.is_some_and(|session| self.locks.holds_any(session));
         let goes_on = self.settings.in_transaction()
             && result != StatementResult::Committed
-            && !self.settings.rolls_back(result);
-        if self.settings.is_pooled() && !goes_on {
-            self.idle.extend(connection.backend.take());
+            && (!self.settings.rolls_back(result) || has_locks());
+        if let Some(session) = connection.backend.take_if(|_| self.settings.is_pooled() && !goes_on)
+        {
+            match self.settings.statement_time {
+                Duration::ZERO => self.idle.push_back(session),
+                busy => fx.arm(SessionTimer::Reusable(session.0), Clock::Monotonic, busy),
+            }
         }
         fx.disarm(SessionTimer::LockTimeout(number));
         fx.disarm(SessionTimer::DeadlockCheck(number));
@@ -345,6 +347,7 @@ impl Node for DatabaseServer {
             }
             Input::Fired(SessionTimer::Probe(number)) => self.probe(number, fx),
             Input::Fired(SessionTimer::Idle(number)) => self.end_if_idle(number, fx),
+            Input::Fired(SessionTimer::Reusable(session)) => self.idle.push_back(Backend(session)),
             Input::Fired(SessionTimer::Heartbeat) => self.beat(fx),
             Input::Fired(SessionTimer::Silence(heard)) => self.take_over(heard, fx),
             Input::Drawn(place) => {

@@ -23,6 +23,8 @@ pub enum SessionTimer {
     Silence(u64),
     /// The session has executed no statement for its idle timeout.
     Idle(u64),
+    /// The pooled session with this number has finished its statement.
+    Reusable(u64),
 }
 
 /// A connection of a client, as the server sees it.

@@ -65,6 +65,8 @@ pub struct RecordClient {
     overdue: BTreeSet<LockId>,
     /// The locks whose lease ended before the acquiring write was answered.
     expired: BTreeSet<LockId>,
+    /// Set if its connection was reset and the database has not replied since.
+    is_reset: bool,
 }
 
 impl RecordClient {
@@ -80,6 +82,7 @@ impl RecordClient {
             deposed: BTreeSet::new(),
             overdue: BTreeSet::new(),
             expired: BTreeSet::new(),
+            is_reset: false,
         }
     }
 
@@ -359,19 +362,33 @@ impl RecordClient {
     }
 
     fn forget(&mut self, lock: LockId, fx: &mut Effects<Self>) {
-        self.locks.remove(&lock);
+        if let Some(RecordStage::Returns(_, true)) = self.locks.remove(&lock) {
+            fx.disarm(RecordTimer::ReleaseTimeout(lock));
+        }
         self.abdicating.remove(&lock);
         self.deposed.remove(&lock);
         self.overdue.remove(&lock);
         fx.disarm(RecordTimer::Next(lock));
     }
 
+    /// Notes that a release got no reply, and starts the library's time limit at the first repeat.
+    fn release_unanswered(&mut self, lock: LockId, fx: &mut Effects<Self>) {
+        let Some(RecordStage::Returns(_, repeated)) = self.locks.get_mut(&lock) else { return };
+        let was_repeated = std::mem::replace(repeated, true);
+        let limit = self.settings.release_limit(self.is_reset);
+        let Some(limit) = limit.filter(|_| !self.abdicating.contains_key(&lock)) else { return };
+        let timer = RecordTimer::ReleaseTimeout(lock);
+        match limit.saturating_sub(self.settings.repeat()) {
+            Duration::ZERO => self.fire(timer, fx),
+            remaining if !was_repeated => fx.arm(timer, Clock::Monotonic, remaining),
+            _ => {}
+        }
+    }
+
     fn fire(&mut self, timer: RecordTimer, fx: &mut Effects<Self>) {
         match timer {
             RecordTimer::Next(lock) => {
-                if let Some(RecordStage::Returns(_, repeated)) = self.locks.get_mut(&lock) {
-                    *repeated = true;
-                }
+                self.release_unanswered(lock, fx);
                 self.next(lock, fx);
             }
             RecordTimer::ReleaseTimeout(lock) => {
@@ -422,8 +439,10 @@ impl Node for RecordClient {
             Input::Command(Command::Acquire { locks }) => self.acquire(locks.only(), fx),
             Input::Command(Command::Release { lock }) => self.release(lock, fx),
             Input::Message { body: RecordMessage::Record(lock, record, answered), .. } => {
+                self.is_reset = false;
                 self.hear(lock, record, answered, fx);
             }
+            Input::Message { body: RecordMessage::Reset, .. } => self.is_reset = true,
             Input::Fired(timer) => self.fire(timer, fx),
             _ => {}
         }

@@ -76,6 +76,7 @@ impl fmt::Display for RecordMessage {
                 write!(f, "not done: {lock} is {record}")
             }
             Self::Record(lock, record, None) => write!(f, "{lock} is {record}"),
+            Self::Reset => write!(f, "connection reset"),
         }
     }
 }

@@ -108,7 +108,8 @@ pub struct RecordLock {
     /// and a crashed holder keeps the lock until an operator deletes it.
     pub never_expires: bool,
     /// How long a client retries a release before it returns an error and leaves the record in
-    /// place. If unset, it retries until the database responds.
+    /// place. If unset, it retries until the database responds, or for 3 s if the database's
+    /// process has died.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "1day", "read_by" = "clients"))]
     pub release_timeout: Option<Duration>,
@@ -201,6 +202,17 @@ impl RecordLock {
         (self.lease * 100 / (100 + rate)).checked_sub(believed * 100 / (100 - rate))
     }
 
+    /// Returns the time after which a release fails without a `release_timeout`, given whether the
+    /// connection was reset. client-go tries once, and waits for up to the renew deadline.
+    pub(crate) fn release_limit(&self, is_reset: bool) -> Option<Duration> {
+        match self.recipe {
+            _ if self.release_timeout.is_some() => None,
+            LeaseRecipe::KubernetesLease if is_reset => Some(Duration::ZERO),
+            LeaseRecipe::KubernetesLease => Some(self.deadline()),
+            LeaseRecipe::DynamoDb => is_reset.then_some(SDK_RETRIES),
+        }
+    }
+
     /// Returns true if a holder that cannot renew tries to release before it reports the loss.
     pub(crate) fn releases_on_failure(&self) -> bool {
         self.recipe == LeaseRecipe::KubernetesLease && self.release_on_cancel
@@ -285,7 +297,12 @@ pub enum RecordMessage {
     Record(LockId, LeaseRecord, Option<(ConditionalWrite, bool)>),
     /// Deletes the record of a lock, whatever is in it: what an operator does.
     Delete(LockId),
+    /// The database's process died, or the connection was reset.
+    Reset,
 }
+
+/// How long the AWS SDK retries a refused connection: 8 times, with a random backoff from 25 ms.
+const SDK_RETRIES: Duration = Duration::from_secs(3);
 
 /// The renew deadlines that a search draws; those that do not fit the lease are drawn again.
 const WITHIN_A_LEASE: DrawnValues = DrawnValues::OneOf(&["500ms", "3s", "6s", "9s"]);

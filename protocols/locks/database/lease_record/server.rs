@@ -64,13 +64,16 @@ pub struct RecordServer {
     read_lag: Duration,
     /// The records that reads show, where these lag behind the writes.
     replica: BTreeMap<LockId, LeaseRecord>,
+    /// Whether a reset connection changes how a holder releases its lock.
+    resets_holders: bool,
 }
 
 impl RecordServer {
     pub(super) fn new(settings: &RecordLock, disk: &LeaseRecords) -> Self {
         let RecordLock { lease, read_lag, never_expires, .. } = *settings;
         let lease = (!never_expires).then_some(lease);
-        Self { records: disk.clone(), lease, read_lag, replica: BTreeMap::new() }
+        let resets_holders = settings.release_on_cancel && !never_expires;
+        Self { records: disk.clone(), lease, read_lag, replica: BTreeMap::new(), resets_holders }
     }
 
     /// Returns the record of a lock; that of one which nobody ever held is empty.
@@ -122,6 +125,13 @@ impl RecordServer {
         true
     }
 
+    /// Returns true if the record is the result of this release, so that the write is a duplicate,
+    /// which TCP would discard. A deletion resets `transitions`, and so does not count.
+    fn is_released_by(&self, lock: LockId, write: ConditionalWrite) -> bool {
+        let LeaseRecord { version, transitions, holder } = self.record(lock);
+        write.holder.is_none() && holder.is_none() && version == write.over + 1 && transitions > 0
+    }
+
     /// Makes a record durable. Reads show the one before it until their lag is over.
     fn keep(&mut self, lock: LockId, record: LeaseRecord, fx: &mut Effects<Self>) {
         if !self.read_lag.is_zero() {
@@ -163,12 +173,19 @@ impl Node for RecordServer {
         let (lock, answered) = match body {
             RecordMessage::Read(lock) => (lock, None),
             RecordMessage::Write(lock, write) => {
-                (lock, Some((write, self.write(from, lock, write, fx))))
+                let is_done = self.is_released_by(lock, write) || self.write(from, lock, write, fx);
+                (lock, Some((write, is_done)))
             }
             RecordMessage::Delete(lock) => return self.delete(lock, fx),
-            RecordMessage::Record(..) => return,
+            RecordMessage::Record(..) | RecordMessage::Reset => return,
         };
         let record = if answered.is_some() { self.record(lock) } else { self.read(lock) };
         fx.send(from, RecordMessage::Record(lock, record, answered));
+    }
+
+    fn closed_connections(&self) -> Vec<(NodeId, RecordMessage)> {
+        let holders = self.records().filter_map(|(_, record)| record.holder);
+        let reset = |holder: RecordHolder| (holder.owner.client.into(), RecordMessage::Reset);
+        holders.filter(|_| self.resets_holders).map(reset).collect()
     }
 }

@@ -62,6 +62,17 @@ pub struct SingleReplica {
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "1ms", "most" = "365days", "read_by" = "servers"))]
     pub rollout_every: Option<Duration>,
+    /// How long an idle node may be unresponsive before no pod is scheduled on it
+    /// (`node-monitor-grace-period`). If unset, any node that was ever ready can get the pod.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "1s", "most" = "365days", "read_by" = "servers"))]
+    pub node_grace_period: Option<Duration>,
+}
+
+impl Default for SingleReplica {
+    fn default() -> Self {
+        Self::of(ReplicaKind::default())
+    }
 }
 
 /// The kinds of workloads.
@@ -79,7 +90,7 @@ pub enum ReplicaKind {
 impl SingleReplica {
     /// Returns a workload of this kind, with the usual settings.
     pub fn of(kind: ReplicaKind) -> Self {
-        Self { kind, lease: Duration::from_secs(10), rollout_every: None }
+        Self { kind, lease: Duration::from_secs(10), rollout_every: None, node_grace_period: None }
     }
 }
 
@@ -127,7 +138,11 @@ impl Family for Locks {
     type Protocol = SingleReplica;
 
     fn locks() -> Vec<ListedLock<SingleReplica>> {
-        let lock = |kind, about| ListedLock { about, usual: SingleReplica::of(kind) };
+        let node_grace_period = Some(Duration::from_secs(40));
+        let lock = |kind, about| ListedLock {
+            about,
+            usual: SingleReplica { node_grace_period, ..SingleReplica::of(kind) },
+        };
         vec![
             lock(
                 ReplicaKind::Deployment,

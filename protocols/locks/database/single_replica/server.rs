@@ -11,6 +11,8 @@ pub enum ControlTimer {
     Silent(Pod),
     /// The next rollout.
     Rollout,
+    /// The node that made this offer was silent for the grace period.
+    Idle(Pod),
 }
 
 /// A workload, as the control plane knows it.
@@ -43,11 +45,13 @@ impl Disk for Replicas {
 pub struct ControlPlane {
     settings: SingleReplica,
     replicas: Replicas,
+    /// The offers of nodes that have been silent for the grace period. No pod is scheduled there.
+    unreachable: BTreeSet<Pod>,
 }
 
 impl ControlPlane {
     pub(super) fn new(settings: SingleReplica, disk: &Replicas) -> Self {
-        Self { settings, replicas: disk.clone() }
+        Self { settings, replicas: disk.clone(), unreachable: BTreeSet::new() }
     }
 
     /// Returns the pod that is to run.
@@ -74,7 +78,17 @@ impl ControlPlane {
         }
     }
 
+    /// Restarts the grace period of a node that waits for a pod.
+    fn watch_idle(&self, offer: Pod, fx: &mut Effects<Self>) {
+        if let Some(period) = self.settings.node_grace_period {
+            fx.arm(ControlTimer::Idle(offer), Clock::Monotonic, period);
+        }
+    }
+
     fn start(&mut self, fx: &mut Effects<Self>) {
+        for offer in self.replicas.0.values().flat_map(|replica| &replica.line) {
+            self.watch_idle(*offer, fx);
+        }
         let running: Vec<Pod> = self.replicas.0.values().filter_map(|one| one.current).collect();
         for pod in running {
             self.watch(pod, fx);
@@ -98,6 +112,11 @@ impl ControlPlane {
                 fx.send(node, PodMessage::Stop(pod));
             } else if replica.current == Some(pod) {
                 fx.send(node, PodMessage::Run(pod));
+            } else if replica.line.contains(&pod) {
+                self.watch_idle(pod, fx);
+                if self.unreachable.remove(&pod) {
+                    self.keep(pod.lock, replica, None, fx);
+                }
             }
             return;
         }
@@ -107,6 +126,8 @@ impl ControlPlane {
         replica.leaving.retain(is_of_others);
         replica.current = replica.current.filter(is_of_others);
         replica.line.push(pod);
+        self.unreachable.retain(|other| other.lock != pod.lock || is_of_others(other));
+        self.watch_idle(pod, fx);
         self.keep(pod.lock, replica, None, fx);
     }
 
@@ -178,7 +199,7 @@ impl ControlPlane {
         self.plan_rollout(fx);
     }
 
-    /// Writes down how things are with a workload. If no pod is to run, the first node in line gets one. A pod that has
+    /// Writes down how things are with a workload. If no pod is to run, the first reachable node in line gets one. A pod that has
     /// ended was given back, if its owner says so.
     fn keep(
         &mut self,
@@ -188,8 +209,9 @@ impl ControlPlane {
         fx: &mut Effects<Self>,
     ) {
         let before = self.current(lock);
-        if replica.current.is_none() && !replica.line.is_empty() {
-            replica.current = Some(replica.line.remove(0));
+        let next = replica.line.iter().position(|offer| !self.unreachable.contains(offer));
+        if let Some(next) = next.filter(|_| replica.current.is_none()) {
+            replica.current = Some(replica.line.remove(next));
         }
         let now = replica.current;
         self.replicas.apply((lock, replica.clone()));
@@ -207,6 +229,9 @@ impl ControlPlane {
             });
         }
         if let Some(pod) = now {
+            if self.settings.node_grace_period.is_some() {
+                fx.disarm(ControlTimer::Idle(pod));
+            }
             fx.notify(LeaseEvent::Granted { lock, owner: pod.owner, lease: self.lease() });
             fx.send(pod.owner.client, PodMessage::Run(pod));
             self.watch(pod, fx);
@@ -227,6 +252,7 @@ impl Node for ControlPlane {
             Input::Message { body: PodMessage::Ended(pod), .. } => self.ended(pod, fx),
             Input::Message { body: PodMessage::Evict(pod), .. } => self.evict(pod, fx),
             Input::Fired(ControlTimer::Silent(pod)) => self.silent(pod, fx),
+            Input::Fired(ControlTimer::Idle(offer)) => _ = self.unreachable.insert(offer),
             Input::Fired(ControlTimer::Rollout) => self.roll_out(fx),
             _ => {}
         }

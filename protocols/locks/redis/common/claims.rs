@@ -95,6 +95,8 @@ pub(crate) struct Claims {
     lost: BTreeMap<LockId, u32>,
     /// The lock for whose next wait it draws a number.
     draws_for: Option<LockId>,
+    /// Set if the server has reset the connection and has not replied since.
+    is_reset: bool,
 }
 
 /// The effects of a client.
@@ -111,6 +113,7 @@ impl Claims {
             claims: BTreeMap::new(),
             lost: BTreeMap::new(),
             draws_for: None,
+            is_reset: false,
         }
     }
 
@@ -190,7 +193,7 @@ impl Claims {
         claim.copies = 0;
         let (serial, renewal) = (claim.serial, claim.renewal);
         fx.disarm(RedisClientTimer::Validity(lock, serial, renewal));
-        let patience = self.settings.release_timeout;
+        let patience = self.settings.release_limit(self.is_reset);
         fx.arm(RedisClientTimer::ReleaseOver(lock, serial), Clock::Monotonic, patience);
         self.repeat(lock, fx);
     }
@@ -202,6 +205,7 @@ impl Claims {
         fx: &mut Fx<M>,
     ) -> bool {
         let RedisReply { lock, value, answer } = *reply;
+        self.is_reset = answer == RedisAnswer::Reset;
         let phase = self
             .claims
             .get(&lock)
@@ -231,6 +235,10 @@ impl Claims {
                 self.wait(lock, fx);
             }
             (RedisAnswer::Deleted(done), Some(Phase::Releasing)) => self.released(lock, done, fx),
+            (RedisAnswer::Reset, Some(Phase::Releasing)) => {
+                let timer = RedisClientTimer::ReleaseOver(lock, value.serial);
+                fx.arm(timer, Clock::Monotonic, self.settings.release_limit(true));
+            }
             _ => {}
         }
         false

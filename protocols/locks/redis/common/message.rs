@@ -113,10 +113,10 @@ impl RedisRequest {
     }
 
     /// Returns true if a server with a [`reply_timeout`](super::RedisSettings::reply_timeout)
-    /// executes only the first copy of this request. That applies to acquires and renewals.
+    /// executes only the first copy of this request. The exceptions are an operator's deletion, and
+    /// a conditional one, which a client repeats on purpose if it overtook the acquire.
     pub fn is_deduplicated(&self) -> bool {
-        self.is_renewal()
-            || matches!(self.command, RedisCommand::SetNxPx { .. } | RedisCommand::Setnx)
+        self.command != RedisCommand::DelIfMine && !self.is_eviction()
     }
 }
 

@@ -48,7 +48,9 @@ impl Retransmissions {
 
     /// Records the response to a request that was executed.
     pub(crate) fn record(&mut self, request: &RedisRequest, response: RedisAnswer) {
-        let Some(all) = self.0.as_mut().filter(|_| request.is_deduplicated()) else { return };
+        let is_release = response == RedisAnswer::Deleted(true) && !request.is_eviction();
+        let is_kept = is_release || request.is_deduplicated();
+        let Some(all) = self.0.as_mut().filter(|_| is_kept) else { return };
         let responses = all.entry((request.value.owner.client, request.lock)).or_default();
         responses.insert(*request, response);
         if responses.len() > CAPACITY {

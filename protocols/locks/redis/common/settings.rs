@@ -13,6 +13,9 @@ use std::time::Duration;
 /// The part of the margin that is the same for every lease: Redis expires keys to the millisecond.
 const ROUNDING: Duration = Duration::from_millis(2);
 
+/// The longest time for which a driver retries a command while the server refuses connections.
+pub(crate) const REFUSED_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// The settings of a lock with a lease.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize, JsonSchema,
@@ -43,8 +46,10 @@ pub struct RedisSettings {
     #[serde(with = "duration")]
     #[schemars(with = "String", extend("least" = "0s", "most" = "365days", "read_by" = "clients"))]
     pub acquire_timeout: Duration,
-    /// How long a client waits for a release response before reporting the outcome as unknown.
-    #[schemars(skip)]
+    /// How long a client resends a release before it reports the outcome as unknown and leaves the
+    /// key in place. After the process of a single server has died, the limit is at most 5 s.
+    #[serde(with = "duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "365days"))]
     pub release_timeout: Duration,
     /// Response timeout after which a client resends a request.
     #[schemars(skip)]
@@ -79,8 +84,8 @@ pub struct RedisSettings {
     /// How long a client waits for the reply to one request, even beyond `acquire_timeout`: its
     /// driver's timeout. A grant that arrives after the lease has ended is accepted unless the
     /// client checks its validity. If unset, an acquire waits until `acquire_timeout` (100 ms in
-    /// Redlock), and a renewal fails after 500 ms. If set, repeating an acquire or a renewal
-    /// stands for a TCP retransmission, so the server executes it only once.
+    /// Redlock), and a renewal fails after 500 ms. If set, repeating a request stands for a TCP
+    /// retransmission, so the server executes it only once.
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days"))]
     pub reply_timeout: Option<Duration>,
@@ -93,7 +98,8 @@ pub struct RedisSettings {
     #[schemars(with = "String", extend("least" = "100ms", "most" = "365days", "read_by" = "clients"))]
     pub renewal_timeout: Option<Duration>,
     /// Whether a client deletes the key of an acquire that timed out. If false, a grant whose reply
-    /// was lost blocks every client until the key expires.
+    /// was lost blocks every client until the key expires. In Redlock, this applies to an attempt
+    /// that outlasts its validity.
     #[schemars(extend("read_by" = "clients"))]
     pub deletes_orphans: bool,
 }
@@ -206,6 +212,16 @@ impl RedisSettings {
     /// Returns true if `reply_timeout` has not passed for a request that was sent `copies` times.
     pub(crate) fn awaits_reply(&self, copies: u32) -> bool {
         self.reply_timeout.is_some_and(|timeout| self.request_timeout * copies < timeout)
+    }
+
+    /// Returns the time after which a release fails, given whether the server has reset the connection.
+    pub(crate) fn release_limit(&self, is_reset: bool) -> Duration {
+        if is_reset { self.release_timeout.min(REFUSED_TIMEOUT) } else { self.release_timeout }
+    }
+
+    /// Returns true if a client treats a dead server process differently from a silent server.
+    pub(crate) fn notices_resets(&self) -> bool {
+        self.release_timeout > REFUSED_TIMEOUT
     }
 
     /// Returns true if grants carry a fencing token.

@@ -120,12 +120,14 @@ pub struct RedlockClient {
     checks_validity: bool,
     extension_attempts: u32,
     awaits_all_votes: bool,
+    awaits_deciding_vote: bool,
     /// The servers that reset their connections and have not replied since.
     down: Votes,
     me: Owner,
     serial: u32,
     ballots: BTreeMap<LockId, Ballot>,
-    /// For each lock, the number of the last ballot that was won and whose lock was then lost.
+    /// For each lock, the number of the last ballot whose votes are left to expire: its lock was
+    /// lost, or it outlasted its validity and the client does not delete orphans.
     lost: BTreeMap<LockId, u32>,
     /// The lock for whose ballot it looks at its clock.
     looks_for: Option<LockId>,
@@ -147,6 +149,7 @@ impl RedlockClient {
             checks_validity: redlock.checks_validity,
             extension_attempts: redlock.extension_attempts,
             awaits_all_votes: redlock.awaits_all_votes,
+            awaits_deciding_vote: redlock.awaits_deciding_vote,
             down: Votes::default(),
             serial: 0,
             ballots: BTreeMap::new(),
@@ -226,8 +229,21 @@ impl RedlockClient {
                 self.ask_all(lock, fx);
             }
             Some(began) if now < began + self.settings.validity() => self.granted(lock, fx),
-            Some(_) => self.lose_ballot(lock, fx),
+            Some(_) => self.outlasted(lock, fx),
         }
+    }
+
+    /// Handles a ballot that outlasted its validity. rslock returns `TtlExceeded` once all servers
+    /// have voted, and deletes nothing.
+    fn outlasted(&mut self, lock: LockId, fx: &mut Fx) {
+        let ballot = self.ballots[&lock];
+        if !self.settings.deletes_orphans {
+            self.lost.insert(lock, ballot.serial);
+            if self.lacks_a_vote(&ballot) && self.settings.awaits_reply(ballot.repeats + 1) {
+                return;
+            }
+        }
+        self.lose_ballot(lock, fx);
     }
 
     /// Asks all servers at once. The validity counts from before the first request leaves.
@@ -261,8 +277,24 @@ impl RedlockClient {
 
     /// Returns true if the client waits for all votes, and a server that may be up has not voted.
     fn lacks_a_vote(&self, ballot: &Ballot) -> bool {
-        let is_silent = |server| !ballot.has_vote(server) && !self.down.contains(server);
-        self.awaits_all_votes && (0..self.servers).map(ServerId::at).any(is_silent)
+        self.awaits_all_votes && self.silent_servers(ballot) > 0
+    }
+
+    /// Returns the number of servers that have not voted and may be up.
+    fn silent_servers(&self, ballot: &Ballot) -> usize {
+        let is_silent =
+            |server: &ServerId| !ballot.has_vote(*server) && !self.down.contains(*server);
+        (0..self.servers).map(ServerId::at).filter(is_silent).count()
+    }
+
+    /// Returns true if the client would wait for more votes.
+    fn is_open(&self, ballot: &Ballot) -> bool {
+        if self.awaits_all_votes {
+            return self.lacks_a_vote(ballot);
+        }
+        // By default a split vote is retried at once: the missing servers are more likely down than slow.
+        let can_win = || ballot.yes.count() + self.silent_servers(ballot) >= self.quorum;
+        ballot.no.count() == 0 || (self.awaits_deciding_vote && can_win())
     }
 
     fn hear(&mut self, server: ServerId, reply: &RedisReply, fx: &mut Fx) {
@@ -347,11 +379,8 @@ impl RedlockClient {
             return;
         };
         let current = ballot.serial == serial;
-        // A split vote is retried at once: the missing servers are more likely down than slow.
-        let is_open =
-            if self.awaits_all_votes { self.lacks_a_vote(&ballot) } else { ballot.no.count() == 0 };
         let awaits_votes = ballot.stage == Stage::Asking
-            && is_open
+            && self.is_open(&ballot)
             && self.settings.awaits_reply(ballot.repeats + 1);
         let must_finish = awaits_votes || (self.awaits_all_votes && ballot.stage == Stage::Asking);
         match (timer, ballot.stage) {
@@ -363,10 +392,8 @@ impl RedlockClient {
                 self.close_ballot(lock, fx);
             }
             (RedlockTimer::Validity(..), Stage::Asking) if !self.checks_validity => {}
-            // Too few votes, or no validity left: either way, the ballot is lost.
-            (RedlockTimer::Answers(..) | RedlockTimer::Validity(..), Stage::Asking) if current => {
-                self.lose_ballot(lock, fx);
-            }
+            (RedlockTimer::Validity(..), Stage::Asking) if current => self.outlasted(lock, fx),
+            (RedlockTimer::Answers(..), Stage::Asking) if current => self.lose_ballot(lock, fx),
             (RedlockTimer::Retry(..), Stage::Waiting) if current => self.ask(lock, fx),
             (RedlockTimer::GiveUp(..), Stage::Asking | Stage::Waiting)
                 if ballot.first == serial =>
@@ -415,7 +442,9 @@ impl RedlockClient {
         let serial = ballot.serial;
         fx.disarm(RedlockTimer::Answers(lock, serial));
         fx.disarm(RedlockTimer::Validity(lock, serial));
-        self.send_all(lock, serial, RedisCommand::DelIfMine, fx);
+        if self.lost.get(&lock) != Some(&serial) {
+            self.send_all(lock, serial, RedisCommand::DelIfMine, fx);
+        }
         match wait {
             Wait::For(span) => fx.arm(RedlockTimer::Retry(lock, serial), Clock::Monotonic, span),
             Wait::Draw(choices) => {
@@ -468,11 +497,13 @@ impl RedlockClient {
     /// Repeats the release at the servers that have not answered, unless a majority of deletions
     /// has become impossible, whatever they answer.
     fn delete_again(&mut self, lock: LockId, fx: &mut Fx) {
+        let lacks_a_vote = self.ballots.get(&lock).is_some_and(|ballot| self.lacks_a_vote(ballot));
         let Some(ballot) = self.ballots.get_mut(&lock) else {
             return;
         };
         let serial = ballot.serial;
-        if ballot.no.count() > self.servers - self.quorum {
+        let has_failed = ballot.no.count() > self.servers - self.quorum;
+        if !lacks_a_vote && (has_failed || self.awaits_all_votes) {
             self.end_release(lock, serial, Completion::Unknown, fx);
             return;
         }
@@ -496,7 +527,9 @@ impl RedlockClient {
     fn judge_release(&mut self, lock: LockId, fx: &mut Fx) {
         let ballot = self.ballots[&lock];
         let (yes, no) = (ballot.yes.count(), ballot.no.count());
-        let outcome = if yes >= self.quorum {
+        let outcome = if self.lacks_a_vote(&ballot) {
+            return;
+        } else if yes >= self.quorum {
             Completion::Done
         } else if yes + no < self.servers {
             return;

@@ -79,8 +79,12 @@ pub struct Redlock {
     #[schemars(extend("read_by" = "clients"))]
     pub extension_attempts: u32,
     /// Whether an attempt waits for every server, for up to `reply_timeout`, even after a majority
-    /// has voted. A server whose process has died fails at once; a silent one uses up the lease.
+    /// has voted. A server whose process has died fails at once; a silent one uses up the lease. A
+    /// release waits in the same way, for up to `release_timeout`.
     pub awaits_all_votes: bool,
+    /// Whether an attempt with a split vote waits for the servers that can still decide it, for up
+    /// to `reply_timeout`. If false, it is abandoned after 100 ms.
+    pub awaits_deciding_vote: bool,
 }
 
 impl Default for Redlock {
@@ -97,6 +101,7 @@ impl Default for Redlock {
             checks_validity: true,
             extension_attempts: 0,
             awaits_all_votes: false,
+            awaits_deciding_vote: false,
         }
     }
 }
@@ -105,6 +110,11 @@ impl Redlock {
     /// Returns the number of servers that are a majority.
     pub fn quorum(&self) -> usize {
         self.servers / 2 + 1
+    }
+
+    /// Returns true if one silent server can stall an attempt.
+    fn awaits_silent_servers(&self) -> bool {
+        self.awaits_all_votes || self.awaits_deciding_vote
     }
 
     /// Returns the number of servers that are not needed for a majority.
@@ -158,7 +168,7 @@ impl Family for Locks {
     }
 
     fn unused(_: &Redlock) -> Vec<&'static str> {
-        vec!["token", "retries_renewal", "never_expires", "renewal_timeout", "deletes_orphans"]
+        vec!["token", "retries_renewal", "never_expires", "renewal_timeout"]
     }
 
     fn settled(protocol: Redlock) -> Result<Redlock, (String, String)> {
@@ -203,7 +213,7 @@ impl Protocol for Redlock {
     fn server(&self, _: ServerId, disk: &Keys) -> Redis {
         Redis::new(&self.settings, disk)
             .delayed(self.restart_delay)
-            .with_resets(self.awaits_all_votes)
+            .with_resets(self.awaits_silent_servers())
     }
 
     fn client(&self, id: ClientId, (): &()) -> RedlockClient {
@@ -238,11 +248,12 @@ impl Protocol for Redlock {
         let has_deadline = self.checks_validity && self.extension_attempts == 0;
         let reports_loss = self.settings.reports_loss && has_deadline;
         let settings = &RedisSettings { reports_loss, ..self.settings };
+        let spare = if self.awaits_silent_servers() { 0 } else { self.spare() };
         let mut progress = settings.progress(self.restart_delay);
         for promise in &mut progress {
             promise.assumes.retain(|one| !matches!(one, Assumption::ServersGoneAtMost(_)));
             promise.assumes.extend([
-                Assumption::ServersGoneAtMost(if self.awaits_all_votes { 0 } else { self.spare() }),
+                Assumption::ServersGoneAtMost(spare),
                 Assumption::DelayAtMost(settings.request_timeout / 4),
                 Assumption::SyncAtMost(settings.request_timeout / 4),
                 Assumption::UsualLossAtMostPercent(self.most_loss()),

@@ -130,7 +130,7 @@ impl Family for Locks {
         let deadline = ["reports_loss", "never_expires"];
         match protocol.policy {
             Policy::Naive => [
-                &["drift_percent", "backoff", "retry_every", "reply_timeout", "token"][..],
+                &["drift_percent", "backoff", "retry_every", "token"][..],
                 &["deletes_orphans"],
                 &renewal,
                 &deadline,
@@ -175,7 +175,7 @@ impl Protocol for Ttl {
     }
 
     fn server(&self, _: ServerId, disk: &Keys) -> Redis {
-        Redis::new(&self.settings, disk)
+        Redis::new(&self.settings, disk).with_resets(self.settings.notices_resets())
     }
 
     fn aged_disk(&self, _: ServerId) -> Keys {

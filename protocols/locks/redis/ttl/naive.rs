@@ -63,19 +63,21 @@ struct Pass {
     doubtful: bool,
 }
 
-/// The code that is copied, as a state machine. It ignores the drift, and the request timeout when
-/// it deletes: a `DEL` is sent once.
+/// The code that is copied, as a state machine. It ignores the drift. A `DEL` is sent once, unless
+/// a `reply_timeout` makes the repeats stand for TCP retransmissions.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct NaiveClient {
     settings: RedisSettings,
     me: Owner,
     serial: u32,
     passes: BTreeMap<LockId, Pass>,
+    /// Set if the server has reset the connection and has not replied since.
+    is_reset: bool,
 }
 
 impl NaiveClient {
     pub(super) fn new(settings: RedisSettings, id: ClientId) -> Self {
-        Self { settings, me: Owner::first(id), serial: 0, passes: BTreeMap::new() }
+        Self { settings, me: Owner::first(id), serial: 0, passes: BTreeMap::new(), is_reset: false }
     }
 
     pub(super) fn step(&mut self, input: InputOf<TtlClient>, fx: &mut Effects<TtlClient>) {
@@ -145,16 +147,28 @@ impl NaiveClient {
             Line::Del => (
                 RedisCommand::Del,
                 RedisClientTimer::ReleaseOver(lock, serial),
-                self.settings.release_timeout,
+                self.settings.release_limit(self.is_reset),
             ),
             Line::Sleep | Line::Section => return,
         };
         let value = self.value(serial);
         send(lock, value, command, fx);
         fx.arm(timer, Clock::Monotonic, patience);
+        if line == Line::Del {
+            self.retransmit_later(lock, serial, fx);
+        }
+    }
+
+    /// Schedules a retransmission of `DEL`, if the connection is open and the server discards duplicates.
+    fn retransmit_later(&self, lock: LockId, serial: u32, fx: &mut Fx<RedisMessage>) {
+        if self.settings.reply_timeout.is_some() && !self.is_reset {
+            let timer = RedisClientTimer::Repeat(lock, serial);
+            fx.arm(timer, Clock::Monotonic, self.settings.request_timeout);
+        }
     }
 
     fn hear(&mut self, reply: &RedisReply, fx: &mut Fx<RedisMessage>) {
+        self.is_reset = reply.answer == RedisAnswer::Reset;
         let lock = reply.lock;
         let pass = self.passes.get(&lock).copied();
         let pass = pass.filter(|pass| self.value(pass.serial) == reply.value);
@@ -174,6 +188,15 @@ impl NaiveClient {
             (RedisAnswer::Expiring(_), Some(Line::Expire)) => {
                 fx.disarm(repeat);
                 self.enter(lock, fx);
+            }
+            // The driver raises an error, and a key that was set gets no expiry.
+            (RedisAnswer::Reset, Some(Line::Setnx | Line::Expire)) => {
+                fx.disarm(repeat);
+                self.passes.remove(&lock);
+                fx.notify(LockEvent::Refused { lock, definite: false });
+            }
+            (RedisAnswer::Reset, Some(Line::Del)) => {
+                self.fire(RedisClientTimer::ReleaseOver(lock, reply.value.serial), fx);
             }
             (RedisAnswer::Deleted(done), Some(Line::Del)) => {
                 self.passes.remove(&lock);
@@ -220,7 +243,16 @@ impl NaiveClient {
             (RedisClientTimer::Repeat(..), line @ (Line::Setnx | Line::Expire)) if current => {
                 self.go(lock, line, fx);
             }
+            (RedisClientTimer::Repeat(..), Line::Del) if current => {
+                send(lock, self.value(serial), RedisCommand::Del, fx);
+                self.retransmit_later(lock, serial, fx);
+            }
             (RedisClientTimer::Retry(..), Line::Sleep) if current => self.setnx(lock, fx),
+            (RedisClientTimer::GiveUp(..), Line::Setnx | Line::Expire)
+                if pass.first == serial && self.settings.awaits_reply(pass.copies) =>
+            {
+                fx.arm(timer, Clock::Monotonic, self.settings.request_timeout);
+            }
             (RedisClientTimer::GiveUp(..), Line::Setnx | Line::Sleep | Line::Expire)
                 if pass.first == serial =>
             {

@@ -6,17 +6,11 @@ use locklab_scenarios::scenario::SettingsTable;
 /// A heading with its list items.
 pub(super) type Section = (String, Vec<String>);
 
-/// How the simulated network differs from TCP, which affects every profile.
-const NETWORK_DIFFERENCE: &str = "The simulated network drops messages, and clients resend them at \
-    a steady rate. TCP backs off and then delivers the old data, so a real client can need as long \
-    again to recover from a partition, and can receive a reply from before it. A verdict can \
-    differ for an outage of more than half the time that is left of the lease.";
-
 /// Returns the sections of a profile that have content.
 pub(super) fn sections(product: &Product) -> Vec<Section> {
     let profile = product.profile();
     let caveats = product.caveats(&SettingsTable::new()).into_iter().map(str::to_owned);
-    let differences = profile.differences.iter().cloned().chain([NETWORK_DIFFERENCE.to_owned()]);
+    let shared = product.shared_differences().map(|one| format!("{}: {}", one.topic, one.text));
     let section = |heading: &str, items| (heading.to_owned(), items);
     let mut sections = vec![
         section("Profile", identity(product)),
@@ -25,7 +19,8 @@ pub(super) fn sections(product: &Product) -> Vec<Section> {
         section("Default timeouts", timeouts(&profile.timeouts)),
         section("Settings of the simulation", sourced(&product.settings())),
         section("Known bugs", profile.bugs.iter().map(bug).collect()),
-        section("Known differences", differences.collect()),
+        section("Known differences", profile.differences.clone()),
+        section("Differences that the simulator causes", shared.collect()),
         section("Deployments", deployments(product)),
         section("Sources of the profile", profile.sources.clone()),
     ];

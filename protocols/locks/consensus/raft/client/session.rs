@@ -4,6 +4,7 @@ use super::super::lock_table::{Operation, SessionId};
 use super::super::message::RaftMessage;
 use super::super::service::Belief;
 use super::connection::HANDSHAKE;
+use super::outage::Outage;
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
 use locklab_core::contract::{Clock, Completion, LockEvent};
 use locklab_core::id::ServerId;
@@ -84,6 +85,7 @@ impl RaftClient {
 
     pub(super) fn renew_in_time(&mut self, fx: &mut Fx) {
         match self.standing {
+            Standing::Open(_) if self.outage.is_unrenewed => self.poll_session(fx),
             Standing::Open(_) => self.attempt(fx),
             // A short session may take longer to open than until its first renewal, and must not go without.
             Standing::Opening => {
@@ -151,6 +153,11 @@ impl RaftClient {
         if let Standing::Open(session) = self.standing
             && self.attempts.relied_on == number
         {
+            if self.waits_without_renewals() {
+                self.attempts.valid.clear();
+                self.attempts.unanswered = None;
+                return;
+            }
             // The session may outlive its validity. Close it, unless the holder is still working.
             if self.settings.abandons_after().is_none() {
                 fx.send(self.leader, RaftMessage::Propose(Operation::CloseSession { session }));
@@ -172,6 +179,7 @@ impl RaftClient {
         self.attempts.given_up = self.session();
         self.standing = Standing::None;
         self.connection.stream = None;
+        self.outage = Outage::default();
         self.confirms = None;
         for number in std::mem::take(&mut self.attempts.valid) {
             fx.disarm(RaftClientTimer::Validity(number));

@@ -5,7 +5,8 @@
 //! A holder keeps watching, and reports the lock as lost as soon as the key is not its own or the
 //! query fails (`monitorLock`). That query has no deadline and stays on its connection, and failed
 //! renewals are not reported. A holder behind a silent partition therefore keeps working
-//! (hashicorp/consul#18271).
+//! (hashicorp/consul#18271). After a reset, Go's HTTP client repeats the query on a new connection,
+//! and the holder gives up only if that fails too.
 
 use super::super::message::{Holder, Query, RaftMessage};
 use super::session::Standing;
@@ -22,6 +23,12 @@ pub(in super::super) const LOCK_WAIT_TIME: Duration = Duration::from_secs(15);
 
 /// The same for a holder's query, which sets no wait time and gets the server's default.
 const DEFAULT_QUERY_TIME: Duration = Duration::from_secs(300);
+
+/// The time after which TCP repeats an attempt to connect.
+const CONNECT_RETRY_TIME: Duration = Duration::from_secs(1);
+
+/// The number of attempts to connect after which a holder takes its server for dead.
+const CONNECT_ATTEMPTS: u8 = 2;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Stage {
@@ -48,6 +55,8 @@ pub(super) struct Watch {
     /// The server that the query was last sent to.
     server: ServerId,
     answered: bool,
+    /// The number of unanswered attempts to repeat a holder's query after an error.
+    reconnects: u8,
 }
 
 impl Watch {
@@ -76,7 +85,8 @@ impl RaftClient {
         }
         let unlocks = self.asked.values().any(|asked| *asked == PendingRequest::Release(lock));
         let stage = if unlocks { Stage::Unlocking } else { Stage::Waiting };
-        self.watches.insert(lock, Watch { stage, number: 0, server: self.leader, answered: false });
+        let watch = Watch { stage, number: 0, server: self.leader, answered: false, reconnects: 0 };
+        self.watches.insert(lock, watch);
         self.enter(lock, stage, fx);
     }
 
@@ -140,7 +150,7 @@ impl RaftClient {
         let Some(watch) = self.watches.get_mut(&lock).filter(|watch| watch.number == number) else {
             return;
         };
-        watch.answered = true;
+        (watch.answered, watch.reconnects) = (true, 0);
         let is_mine = holder.is_some_and(|(_, owner, ..)| Some(owner) == session);
         match (watch.stage, holder) {
             (Stage::Waiting, None) => self.enter(lock, Stage::Acquiring, fx),
@@ -163,6 +173,9 @@ impl RaftClient {
         if (watch.number, watch.server) != (query.number, from) {
             return;
         }
+        if self.settings.handshakes && watch.is_monitoring() && watch.reconnects == 0 {
+            return self.reconnect(query.lock, fx);
+        }
         // That server knows of no leader, or is gone.
         self.leader = ServerId::at((from.index() + 1) % self.servers);
         match watch.stage {
@@ -172,10 +185,32 @@ impl RaftClient {
         }
     }
 
+    /// Repeats a holder's query at the same server, or gives up after the last attempt.
+    fn reconnect(&mut self, lock: LockId, fx: &mut Fx) {
+        let Some(watch) = self.watches.get_mut(&lock) else { return };
+        if watch.reconnects == CONNECT_ATTEMPTS {
+            return self.abandon(lock, fx);
+        }
+        watch.reconnects += 1;
+        fx.send(watch.server, RaftMessage::Watch(Query { number: watch.number, lock }));
+        let wait = CONNECT_RETRY_TIME.min(self.settings.lease / 10) / u32::from(watch.reconnects);
+        fx.arm(RaftClientTimer::Watch(lock), Clock::Monotonic, wait);
+    }
+
+    /// Gives up the locks whose repeated query reached a server that no longer leads.
+    pub(super) fn redirect_monitors(&mut self, from: ServerId, fx: &mut Fx) {
+        let failed = |watch: &Watch| watch.reconnects > 0 && watch.server == from;
+        let locks = self.watches.iter().filter(|(_, watch)| failed(watch)).map(|(lock, _)| *lock);
+        for lock in locks.collect::<Vec<_>>() {
+            self.abandon(lock, fx);
+        }
+    }
+
     /// Handles the end of a query's wait time, or of the sleep during a lock delay.
     pub(super) fn watch_again(&mut self, lock: LockId, fx: &mut Fx) {
         match self.watches.get(&lock) {
             Some(watch) if watch.stage == Stage::Delayed => self.enter(lock, Stage::Waiting, fx),
+            Some(watch) if watch.reconnects > 0 => self.reconnect(lock, fx),
             Some(watch) if watch.is_querying() => self.send_watch(lock, fx),
             _ => {}
         }

@@ -1,0 +1,90 @@
+//! What a long outage leaves behind in a real client.
+//!
+//! - etcd's client stops renewing after a lease without a reply, but `Mutex.Lock` does not watch the
+//!   session and keeps waiting. A new leader restarts the lease, so the waiter can get a lock that
+//!   nothing renews. See [`keeps_waiting`](crate::raft::RaftSettings::keeps_waiting).
+//! - Neither `Mutex.Unlock` nor Consul's `Lock.Unlock` retries a request that a server without a
+//!   leader has failed. See [`release_timeout`](crate::raft::RaftSettings::release_timeout).
+
+use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
+use crate::raft::lock_table::Sequence;
+use locklab_core::contract::{Clock, Completion, LockEvent, LockSet};
+use locklab_core::id::LockId;
+use std::collections::BTreeSet;
+
+/// The effects of an outage on the current session.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Outage {
+    /// Set if the session is still in use although its renewals have stopped.
+    pub(super) is_unrenewed: bool,
+    /// The releases whose timeout is running.
+    pub(super) limited: BTreeSet<Sequence>,
+    /// The locks whose release failed, and which the session may still hold.
+    stranded: BTreeSet<LockId>,
+}
+
+impl RaftClient {
+    /// Stops renewing the session but keeps it, if it holds or awaits a lock. Returns true if so.
+    pub(super) fn waits_without_renewals(&mut self) -> bool {
+        let uses =
+            |request| matches!(request, &PendingRequest::Waits(_) | &PendingRequest::Release(_));
+        let waits = self.settings.keeps_waiting
+            && self.settings.abandons_after().is_some()
+            && (!self.held.is_empty() || self.asked.values().any(uses));
+        self.outage.is_unrenewed |= waits;
+        waits
+    }
+
+    /// Repeats the waiting acquires in place of a renewal, to find out if the session has expired.
+    pub(super) fn poll_session(&mut self, fx: &mut Fx) {
+        for request in self.asked.values_mut() {
+            if let PendingRequest::Waits(locks) = request {
+                *request = PendingRequest::Acquire(locks.clone());
+            }
+        }
+        self.retry_later(fx);
+        fx.arm(RaftClientTimer::Renew, Clock::Monotonic, self.settings.renew_every());
+    }
+
+    /// Starts the timeout of each pending release, because a server has no leader.
+    pub(super) fn limit_releases(&mut self, fx: &mut Fx) {
+        let Some(timeout) = self.settings.release_timeout else { return };
+        for (sequence, request) in &self.asked {
+            if matches!(request, PendingRequest::Release(_))
+                && self.outage.limited.insert(*sequence)
+            {
+                fx.arm(RaftClientTimer::GiveUp(*sequence), Clock::Monotonic, timeout);
+            }
+        }
+    }
+
+    /// Gives up a release. Consul's `Unlock` also ends the renewals of its session.
+    pub(super) fn fail_release(&mut self, sequence: Sequence, lock: LockId, fx: &mut Fx) {
+        if self.settings.blocking_queries && self.held.is_empty() {
+            return self.lose_session(fx);
+        }
+        if self.settings.blocking_queries {
+            // Each real lock has its own session. This one is shared, so the release is retried.
+            return;
+        }
+        self.over(sequence, fx);
+        self.outage.stranded.insert(lock);
+        if !self.unreported.remove(&sequence) {
+            fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
+        }
+    }
+
+    /// Prepares an acquire: replaces a session that is not renewed, and frees a stranded lock. A real
+    /// `Lock` finds its own key and reuses it, so that the next `Unlock` deletes it.
+    pub(super) fn recover(&mut self, locks: &LockSet, fx: &mut Fx) {
+        if self.outage.is_unrenewed && self.held.is_empty() {
+            self.lose_session(fx);
+        }
+        for lock in locks.iter() {
+            if self.outage.stranded.remove(&lock) {
+                let release = self.ask(PendingRequest::Release(lock), fx);
+                self.unreported.insert(release);
+            }
+        }
+    }
+}
