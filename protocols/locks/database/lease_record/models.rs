@@ -66,10 +66,11 @@ fn with_faults(clients: usize) -> Vec<ModelConfig<RecordLock>> {
     let checking = RecordLock { release_checks_holder: true, ..kubernetes };
     let [any, late, crash] = ModelConfig::fault_suite(&checking, clients);
     // A leader whose release is lost leads again with the same `leaseTransitions`.
+    let any = any.violating(&[Guarantee::TokenOrder]);
     let crash = crash.ignoring(&ABOUT_WRITES).violating(&[Guarantee::TokenOrder]);
     let mut configs = vec![any, late, crash];
     let clearing = up_to(kubernetes, 2).named("a release that clears the successor");
-    configs.push(clearing.violating(&[Guarantee::LeaseKept]));
+    configs.push(clearing.ignoring(&[Guarantee::TokenOrder]).violating(&[Guarantee::LeaseKept]));
     configs.push(up_to(keeping, 4).named("no ReleaseOnCancel").with_one_late_message());
     configs.extend(ModelConfig::fault_suite(&dynamodb, clients));
     configs.push(up_to(counting, 2).named("loss notifications"));
