@@ -38,6 +38,9 @@ pub(super) enum Position {
     Stalled(Duration),
     /// Just after the grant, so that the release is delayed until another client has the lock.
     BeforeRelease,
+    /// The same, for a release that times out: the job takes this long, so that the release is
+    /// still pending when the lease ends.
+    BeforeReleaseOf(Duration),
 }
 
 /// What is known about a lock before any fault is injected.
@@ -75,6 +78,9 @@ impl Planner {
         }
         if hazard == Hazard::Partition && !self.conditions.fenced && self.cycle.lease.is_some() {
             positions.push(Position::BeforeRelease);
+            let lease = self.cycle.lease.filter(|_| self.semantics.waiters_end_leases);
+            let job = lease.map(|lease| self.job.min(lease * 3 / 4));
+            positions.extend(job.map(Position::BeforeReleaseOf));
         }
         let injections = self.injections(hazard);
         let with = |position| injections.iter().map(move |injection| (*injection, position));
@@ -219,10 +225,11 @@ impl Planner {
         };
         // A second waiter would get a new token even if the first got the holder's again.
         timing.late = (!self.conditions.fenced).then_some(late.max(granted) + MILLI);
-        if position == Position::BeforeRelease {
+        if matches!(position, Position::BeforeRelease | Position::BeforeReleaseOf(_)) {
             let arrival = (fault + size).saturating_sub(self.acquire_latency() * 2).max(granted);
             (timing.successor, timing.late) = (Some(arrival), Some(arrival + self.successor_job()));
-            (timing.early, timing.crowd) = (Some(granted + MILLI), false);
+            timing.early = Some(granted + MILLI);
+            timing.crowd = position != Position::BeforeRelease;
         }
         self.rounded(injection, size, timing)
     }
@@ -264,6 +271,7 @@ impl Planner {
             Position::BeforeRelease => {
                 Timing { job: self.job.min(self.successor_job()), ..during(Duration::ZERO) }
             }
+            Position::BeforeReleaseOf(job) => Timing { job, ..during(Duration::ZERO) },
             Position::BeforeWrite => before_write(job_until_oldest.unwrap_or(self.horizon)),
             Position::BeforeWriteOf(job) => before_write(job),
             Position::Stalled(stall) => Timing { stall: Some(stall), ..before_write(MILLI * 10) },
@@ -328,6 +336,10 @@ impl Planner {
         use Injection::*;
         let lease = self.cycle.lease.unwrap_or(self.window());
         let between = [1, 2, 3, 4].map(|quarters| lease * quarters / 4);
+        if let Position::BeforeReleaseOf(job) = position {
+            let sizes = [3, 4, 5].map(|eighths| job + lease * eighths / 8);
+            return sizes.into_iter().filter(|size| *size > lease).collect();
+        }
         match injection {
             _ if position == Position::BeforeRelease => vec![self.window() + lease / 2],
             _ if matches!(position, Position::Request(_)) => {
