@@ -66,6 +66,9 @@ pub struct RecordServer {
     replica: BTreeMap<LockId, LeaseRecord>,
     /// Whether a reset connection changes how a holder releases its lock.
     resets_holders: bool,
+    /// The version that each client's last release replaced, to recognise a duplicate after a
+    /// successor has written. `None` if a release that seems to fail does no harm.
+    releases: Option<BTreeMap<(LockId, NodeId), u64>>,
 }
 
 impl RecordServer {
@@ -73,7 +76,9 @@ impl RecordServer {
         let RecordLock { lease, read_lag, never_expires, .. } = *settings;
         let lease = (!never_expires).then_some(lease);
         let resets_holders = settings.release_on_cancel && !never_expires;
-        Self { records: disk.clone(), lease, read_lag, replica: BTreeMap::new(), resets_holders }
+        let releases = settings.releases_on_failure().then(BTreeMap::new);
+        let (records, replica) = (disk.clone(), BTreeMap::new());
+        Self { records, lease, read_lag, replica, resets_holders, releases }
     }
 
     /// Returns the record of a lock; that of one which nobody ever held is empty.
@@ -84,6 +89,24 @@ impl RecordServer {
     /// Returns the records that were ever written, in the order of their locks.
     pub fn records(&self) -> impl Iterator<Item = (LockId, &LeaseRecord)> {
         self.records.0.iter().map(|(lock, record)| (*lock, record))
+    }
+
+    /// Like [`write`](Self::write), but a duplicate of a successful release succeeds too.
+    fn write_once(
+        &mut self,
+        from: NodeId,
+        lock: LockId,
+        write: ConditionalWrite,
+        fx: &mut Effects<Self>,
+    ) -> bool {
+        let is_done = self.is_released_by(lock, write) || self.write(from, lock, write, fx);
+        let Some(releases) = self.releases.as_mut().filter(|_| write.holder.is_none()) else {
+            return is_done;
+        };
+        if is_done {
+            releases.insert((lock, from), write.over);
+        }
+        releases.get(&(lock, from)) == Some(&write.over)
     }
 
     /// Writes a holder over a version. Returns false if the record has another one.
@@ -173,8 +196,7 @@ impl Node for RecordServer {
         let (lock, answered) = match body {
             RecordMessage::Read(lock) => (lock, None),
             RecordMessage::Write(lock, write) => {
-                let is_done = self.is_released_by(lock, write) || self.write(from, lock, write, fx);
-                (lock, Some((write, is_done)))
+                (lock, Some((write, self.write_once(from, lock, write, fx))))
             }
             RecordMessage::Delete(lock) => return self.delete(lock, fx),
             RecordMessage::Record(..) | RecordMessage::Reset => return,
