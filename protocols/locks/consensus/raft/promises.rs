@@ -43,7 +43,7 @@ impl RaftSettings {
             Assumption::ClientsAtMost(if self.blocking_queries { 2 } else { CONTENDERS }),
             Assumption::SyncAtMost(sync),
             Assumption::UsualDelayAtMost(link),
-            Assumption::UsualLossAtMostPercent(MOST_LOSS),
+            Assumption::UsualLossAtMostPercent(self.tolerated_loss()),
         ];
         let within = |recovery, others: &[Assumption]| {
             Promise::progress(self.pace(recovery), &[&fair, others])
@@ -82,6 +82,12 @@ impl RaftSettings {
         }
     }
 
+    /// Returns the percentage of lost messages with which the log keeps up. Each loss stalls a
+    /// follower until the next heartbeat, and small batches cannot make up for that.
+    fn tolerated_loss(&self) -> u32 {
+        u32::try_from(self.append_limit).unwrap_or(u32::MAX).saturating_mul(5).min(MOST_LOSS)
+    }
+
     /// Returns the assumptions of a client that may not get its session back after an outage.
     fn no_outage(&self) -> &'static [Assumption] {
         match self.survives_outages() {
@@ -100,7 +106,8 @@ impl RaftSettings {
             messages: if self.rechecks_grant { 10 } else { 6 },
             repeat: self.request_timeout,
             patience: self.acquire_timeout,
-            line: true,
+            // A waiter loses its place with its session, which each change of leader may end.
+            line: self.reign().is_none() || self.outlives_elections(),
             poll: Some(if hardly { self.election_timeout } else { Duration::ZERO }),
         }
     }
@@ -305,3 +312,36 @@ impl RaftSettings {
 
 /// The number of messages in a hundred that may be lost: leaders are heard all the same.
 const MOST_LOSS: u32 = 20;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn all_progress_assumes(settings: RaftSettings, is_it: impl Fn(&Assumption) -> bool) -> bool {
+        let promises = settings.progress(3);
+        !promises.is_empty() && promises.iter().all(|promise| promise.assumes.iter().any(&is_it))
+    }
+
+    #[test]
+    fn a_log_with_small_batches_tolerates_less_loss() {
+        for (append_limit, percent) in [(1, 5), (4, 20), (64, 20)] {
+            let settings = RaftSettings { append_limit, ..RaftSettings::default() };
+            let limit = Assumption::UsualLossAtMostPercent(percent);
+            assert!(all_progress_assumes(settings, |one| *one == limit), "{append_limit}");
+        }
+    }
+
+    #[test]
+    fn waiters_lose_their_place_if_leader_changes_end_their_sessions() {
+        let every = Some(Duration::from_secs(3));
+        for (lease, transfer_every, keeps_place) in
+            [(1, None, true), (10, every, true), (1, every, false)]
+        {
+            let lease = Duration::from_secs(lease);
+            let settings = RaftSettings { lease, transfer_every, ..RaftSettings::default() };
+            let is_it =
+                |one: &_| matches!(one, Assumption::TimeFor(pace) if pace.line == keeps_place);
+            assert!(all_progress_assumes(settings, is_it), "{lease:?}, {transfer_every:?}");
+        }
+    }
+}
