@@ -14,6 +14,7 @@ use locklab_core::contract::{Clock, Disk, Effects, Event, Span};
 use locklab_core::id::{ClientId, Incarnation, LockId, NodeId, ServerId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The timers of a server, all on its monotonic clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -47,7 +48,8 @@ pub enum RaftTimer {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct RaftServer {
     pub(super) id: ServerId,
-    pub(super) settings: RaftSettings,
+    /// Shared, because the model checker keeps millions of copies of a server.
+    pub(super) settings: Arc<RaftSettings>,
     /// All servers, voters or not.
     pub(super) everybody: Configuration,
     pub(super) life: Incarnation,
@@ -136,7 +138,7 @@ impl RaftServer {
         let applied = snapshot.map_or_else(Index::default, |snapshot| snapshot.last.index);
         let mut server = Self {
             id,
-            settings,
+            settings: Arc::new(settings),
             configuration: (Index::default(), everybody.clone()),
             everybody,
             life: Incarnation::default(),
