@@ -59,6 +59,9 @@ const TRIES: u32 = 24;
 /// Each so many-th scenario has no faults: it is the control of the others.
 const CONTROLS: u64 = 16;
 
+/// One scenario in this many is a partition schedule.
+const PARTITIONS: u64 = 8;
+
 /// Each so many-th scenario may have [anything](draw_anything) in it.
 const ANYTHING: u64 = 5;
 
@@ -117,9 +120,15 @@ const RARE: [RareFaults; 4] = [
     },
 ];
 
-/// Returns the scenario that a search runs with this seed. Two in three are
-/// [directed](draw_directed), where the lock allows it; the others are [random](draw).
+/// Returns the scenario that a search runs with this seed. Where the lock allows it, one in eight
+/// is a schedule of changing partitions, and two in three of the rest are
+/// [directed](draw_directed). The others are [random](draw).
 pub fn generate(entry: &RegisteredLock, seed: u64) -> Scenario {
+    if seed % PARTITIONS == PARTITIONS - 1
+        && let Some(scenario) = directed::draw_partitions(entry, seed)
+    {
+        return scenario;
+    }
     let is_directed = !seed.is_multiple_of(3) && !seed.is_multiple_of(CONTROLS);
     is_directed.then(|| draw_directed(entry, seed)).flatten().unwrap_or_else(|| draw(entry, seed))
 }
@@ -249,7 +258,11 @@ struct Draw {
 
 impl Draw {
     fn one_of<T: Copy>(&mut self, all: &[T]) -> T {
-        all[self.chance.below(all.len() as u64) as usize]
+        all[self.position(all.len())]
+    }
+
+    fn position(&mut self, length: usize) -> usize {
+        self.chance.below(length as u64) as usize
     }
 
     fn sometimes<T>(&mut self, percent: u32, what: impl FnOnce(&mut Self) -> T) -> Option<T> {

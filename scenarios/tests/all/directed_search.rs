@@ -1,6 +1,7 @@
 //! Directed scenarios are valid, cover settings and promises, and find seeded bugs in a custom lock.
 
 mod journal;
+mod partitions;
 
 use journal::{Bug, Journal};
 use locklab_protocols::contract::{Event, WorkEvent};

@@ -11,6 +11,9 @@
 //! 5. [Survey](locklab_sim::survey) the run, inject a fault at an unusual step, and repeat from that
 //!    point. End with faults that expose hidden state, such as a leader change or a power failure.
 //!
+//! A [partition schedule](partitions) replaces the last two steps with partitions that change in
+//! rounds.
+//!
 //! # Design
 //!
 //! Adding a fault changes nothing before it, so a run can be continued from any state by running it
@@ -18,17 +21,20 @@
 //! on the lock and the number. A search can therefore still be sharded.
 
 mod assumptions;
+mod partitions;
 mod planner;
 mod settings;
 mod strikes;
 mod workload;
+
+pub(super) use partitions::draw_partitions;
 
 use super::{AT_THE_BORDER, Draw, TRIES, millis};
 use crate::any_lock::AnyLock;
 use crate::promise;
 use crate::registry::RegisteredLock;
 use crate::scenario::{KnownLocks, Scenario};
-use locklab_protocols::contract::Fencing;
+use locklab_protocols::contract::{Fencing, Promise};
 use locklab_protocols::time::Time;
 use locklab_sim::chance::Chance;
 use planner::Planner;
@@ -48,11 +54,8 @@ pub fn draw_directed(entry: &RegisteredLock, number: u64) -> Option<Scenario> {
     let mut draw = Draw { chance: Chance::new(number, &("directed", entry.name())) };
     let (scenario, lock) = draw.configured(entry, number)?;
     let lock = lock.as_ref();
-    let (mut scenario, aim) = draw.within_a_promise(scenario, lock);
-    if draw.chance.percent(AT_THE_BORDER) {
-        let bound = scenario.progress_within;
-        scenario = Scenario { progress_within: bound, ..draw.at_the_border(scenario, &aim) };
-    }
+    let (scenario, aim) = draw.within_a_promise(scenario, &lock.promises());
+    let scenario = draw.sometimes_at_the_border(scenario, &aim);
     let mut planner = Planner::new(&mut draw, scenario, lock, &aim, number);
     planner.add_background();
     if planner.draw.chance.percent(70) {
@@ -139,6 +142,15 @@ impl Draw {
             }
         }
         None
+    }
+
+    /// Moves some scenarios to the limits of their promise, and keeps their progress bound.
+    fn sometimes_at_the_border(&mut self, scenario: Scenario, aim: &Promise) -> Scenario {
+        if !self.chance.percent(AT_THE_BORDER) {
+            return scenario;
+        }
+        let bound = scenario.progress_within;
+        Scenario { progress_within: bound, ..self.at_the_border(scenario, aim) }
     }
 
     fn environment(&mut self, scenario: &mut Scenario) {

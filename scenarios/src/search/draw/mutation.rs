@@ -45,10 +45,6 @@ pub fn mutate(
 }
 
 impl Draw {
-    fn position(&mut self, length: usize) -> usize {
-        self.chance.below(length as u64) as usize
-    }
-
     /// One small change.
     fn changed(
         &mut self,

@@ -20,14 +20,13 @@ const SHORTEST_BOUND: Duration = Duration::from_secs(30);
 const LONGEST_BOUND: Duration = Duration::from_secs(600);
 
 impl Draw {
-    /// Chooses a promise and adapts the scenario to it. Returns the scenario, and the assumptions
-    /// that its faults must respect.
+    /// Chooses one of the promises and adapts the scenario to it. Returns the scenario, and the
+    /// assumptions that its faults must respect.
     pub(super) fn within_a_promise(
         &mut self,
         mut scenario: Scenario,
-        lock: &dyn AnyLock,
+        promises: &[Promise],
     ) -> (Scenario, Promise) {
-        let promises = lock.promises();
         let (liveness, mut safety): (Vec<&Promise>, Vec<&Promise>) =
             promises.iter().partition(|promise| promise.guarantee == Guarantee::Progress);
         // Promises with the same assumptions are tested by the same runs.

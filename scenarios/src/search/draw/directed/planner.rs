@@ -51,7 +51,7 @@ impl<'a> Planner<'a> {
 
     /// Adds a fault, shortened to end by the heal. Returns false if the lock does not support it
     /// or the promise does not allow it.
-    fn add(&mut self, mut fault: Fault) -> bool {
+    pub(super) fn add(&mut self, mut fault: Fault) -> bool {
         let left = self.scenario.heal_at.saturating_sub(fault.when.delay());
         if let FaultDuration::For(time) = fault.kind.lasting_mut() {
             *time = left.min(*time);
