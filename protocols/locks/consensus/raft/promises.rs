@@ -24,7 +24,7 @@ impl RaftSettings {
         // for it in vain.
         let needs_all = self.reconfigure_every.is_some() || self.stale_reads;
         let spare = if needs_all { 0 } else { (servers - 1) / 2 };
-        let step = self.slowest_renewal_step();
+        let step = self.slowest_renewal_step().min(self.slowest_checkpoint_step());
         if step.is_zero() {
             return Vec::new();
         }
@@ -80,6 +80,14 @@ impl RaftSettings {
             // A late reply does not shorten the validity.
             Belief::SinceAnswer(_) | Belief::UntilTold | Belief::UntilUsed => Duration::MAX,
         }
+    }
+
+    /// Returns the longest delay, and the longest sync, with which the log takes a checkpoint of
+    /// every session in each interval. A batch takes two messages and two syncs.
+    fn slowest_checkpoint_step(&self) -> Duration {
+        let batch = u32::try_from(self.append_limit).unwrap_or(u32::MAX);
+        let step = |every: Duration| every.saturating_mul(batch) / (4 * CONTENDERS);
+        self.checkpoint_interval().map_or(Duration::MAX, step)
     }
 
     /// Returns the percentage of lost messages with which the log keeps up. Each loss stalls a
@@ -327,6 +335,17 @@ mod tests {
         for (append_limit, percent) in [(1, 5), (4, 20), (64, 20)] {
             let settings = RaftSettings { append_limit, ..RaftSettings::default() };
             let limit = Assumption::UsualLossAtMostPercent(percent);
+            assert!(all_progress_assumes(settings, |one| *one == limit), "{append_limit}");
+        }
+    }
+
+    #[test]
+    fn frequent_checkpoints_in_small_batches_need_fast_links() {
+        let checkpoint_every = Some(Duration::from_millis(500));
+        for (append_limit, millis) in [(4, 50), (64, 100)] {
+            let settings =
+                RaftSettings { append_limit, checkpoint_every, ..RaftSettings::default() };
+            let limit = Assumption::UsualDelayAtMost(Duration::from_millis(millis));
             assert!(all_progress_assumes(settings, |one| *one == limit), "{append_limit}");
         }
     }
