@@ -49,6 +49,8 @@ pub enum RaftClientTimer {
     Watch(LockId),
     /// The time at which a connection listener tells the application of a loss.
     Listener,
+    /// The time at which the client closes a silent connection.
+    ReadTimeout,
 }
 
 /// A request that is not over yet.
@@ -116,6 +118,8 @@ pub struct RaftClient {
     /// The releases that the application did not request, and is not notified of.
     unreported: BTreeSet<Sequence>,
     outage: Outage,
+    /// The grants that wait for a renewal, each with the first attempt that confirms it.
+    unconfirmed: BTreeMap<Sequence, (u64, Answer)>,
 }
 
 type Fx = Effects<RaftClient>;
@@ -145,6 +149,7 @@ impl RaftClient {
             watch_number: 0,
             unreported: BTreeSet::new(),
             outage: Outage::default(),
+            unconfirmed: BTreeMap::new(),
         }
     }
 
@@ -251,6 +256,7 @@ impl RaftClient {
             RaftMessage::Reply(Reply::Opened { owner, attempt, session }) if owner == self.me => {
                 self.opened(attempt, session, fx);
             }
+            RaftMessage::Reply(Reply::Alive { .. }) if self.has_timed_out() => return,
             RaftMessage::Reply(Reply::Alive { session, number }) => self.alive(session, number, fx),
             RaftMessage::Reply(Reply::Gone { session }) if self.session() == Some(session) => {
                 self.session_gone(fx);
@@ -453,7 +459,8 @@ impl RaftClient {
             return;
         }
         if !self.heard {
-            self.connection.is_down = self.settings.handshakes && self.session().is_some();
+            self.connection.is_down =
+                self.settings.handshakes && self.session().is_some() && !self.connection.is_kept;
             self.leader = ServerId::at((self.leader.index() + 1) % self.servers);
             if !slept && self.backs_off(fx) {
                 return;
@@ -504,6 +511,7 @@ impl Node for RaftClient {
                 RaftClientTimer::GiveUp(sequence) => self.give_up(sequence, fx),
                 RaftClientTimer::Cached(lock) => _ = self.cached.remove(&lock),
                 RaftClientTimer::Watch(lock) => self.watch_again(lock, fx),
+                RaftClientTimer::ReadTimeout => self.connection.is_kept = false,
                 RaftClientTimer::Listener => self.tell_of_losses(fx),
             },
             _ => {}

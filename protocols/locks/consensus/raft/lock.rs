@@ -262,7 +262,7 @@ impl Family for Locks {
 }
 
 /// The settings that not every service has.
-const OF_SOME_SERVICES: [&str; 23] = [
+const OF_SOME_SERVICES: [&str; 25] = [
     "abandon_percent",
     "acquire_timeout",
     "blocking_queries",
@@ -279,7 +279,9 @@ const OF_SOME_SERVICES: [&str; 23] = [
     "pins_holder",
     "pins_renewals",
     "query_every",
+    "read_timeout_percent",
     "reap_every",
+    "rechecks_every_grant",
     "rechecks_grant",
     "reconfigure_every",
     "reconnect_backoff",

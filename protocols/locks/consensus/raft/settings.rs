@@ -146,6 +146,15 @@ pub struct RaftSettings {
     /// before it takes the lock. If false, it accepts a grant that was sent while it was paused.
     #[schemars(extend("read_by" = "clients"))]
     pub rechecks_grant: bool,
+    /// Whether every acquire ends with a round trip that renews the session, even if the lock was
+    /// free, as ZooKeeper's listing of the queue does. Has an effect only with `rechecks_grant`.
+    #[schemars(extend("read_by" = "clients"))]
+    pub rechecks_every_grant: bool,
+    /// The percentage of the lease, from the last reply to a renewal, for which a client keeps
+    /// renewing on a silent connection. Has an effect only with `handshakes`.
+    #[schemars(range(min = 0, max = 100))]
+    #[schemars(extend("read_by" = "clients"))]
+    pub read_timeout_percent: u32,
     /// Whether a holder renews its session through the server that has its blocking query, as a
     /// client with one address does. If that server is isolated, the session expires unnoticed. Has
     /// an effect only with `blocking_queries`.
@@ -202,6 +211,8 @@ impl Default for RaftSettings {
             max_session: None,
             election_extension: None,
             rechecks_grant: false,
+            rechecks_every_grant: false,
+            read_timeout_percent: 0,
             pins_holder: false,
             handshakes: false,
             keeps_waiting: false,

@@ -3,6 +3,7 @@
 mod stale_reads;
 
 use self::stale_reads::StaleReads;
+use super::handshake::Handshakes;
 use super::{ConditionalWrite, LeaseRecipe, LeaseRecord, RecordHolder, RecordLock, RecordMessage};
 use locklab_core::prelude::*;
 use serde::{Deserialize, Serialize};
@@ -67,6 +68,7 @@ pub struct RecordClient {
     expired: BTreeSet<LockId>,
     /// Set if its connection was reset and the database has not replied since.
     is_reset: bool,
+    handshakes: Handshakes,
 }
 
 impl RecordClient {
@@ -83,6 +85,7 @@ impl RecordClient {
             overdue: BTreeSet::new(),
             expired: BTreeSet::new(),
             is_reset: false,
+            handshakes: Handshakes::default(),
         }
     }
 
@@ -142,6 +145,16 @@ impl RecordClient {
         let Some(stage) = self.locks.get(&lock).copied() else { return };
         if let RecordStage::Holds { version, rests_on, renews: false } = stage {
             self.begin_renewal(lock, version, rests_on, fx);
+        }
+        if let (RecordStage::Holds { renews, .. }, Some(timeout)) =
+            (stage, self.settings.connect_timeout)
+        {
+            if !renews {
+                self.handshakes.begin(lock);
+            }
+            if self.handshakes.proceed(lock, timeout, fx) {
+                return;
+            }
         }
         let (message, again) = match self.writes(lock, stage) {
             None => (RecordMessage::Read(lock), self.settings.poll()),
@@ -368,6 +381,7 @@ impl RecordClient {
         self.abdicating.remove(&lock);
         self.deposed.remove(&lock);
         self.overdue.remove(&lock);
+        self.handshakes.cancel(lock);
         fx.disarm(RecordTimer::Next(lock));
     }
 
@@ -443,6 +457,13 @@ impl Node for RecordClient {
                 self.hear(lock, record, answered, fx);
             }
             Input::Message { body: RecordMessage::Reset, .. } => self.is_reset = true,
+            Input::Message { body: RecordMessage::Connected(lock, attempt), .. } => {
+                self.is_reset = false;
+                let holds = matches!(self.locks.get(&lock), Some(RecordStage::Holds { .. }));
+                if self.handshakes.complete(lock, attempt) && holds {
+                    self.next(lock, fx);
+                }
+            }
             Input::Fired(timer) => self.fire(timer, fx),
             _ => {}
         }

@@ -76,6 +76,8 @@ impl fmt::Display for RecordMessage {
                 write!(f, "not done: {lock} is {record}")
             }
             Self::Record(lock, record, None) => write!(f, "{lock} is {record}"),
+            Self::Connect(lock, attempt) => write!(f, "connect for {lock}, attempt {attempt}"),
+            Self::Connected(lock, attempt) => write!(f, "connected for {lock}, attempt {attempt}"),
             Self::Reset => write!(f, "connection reset"),
         }
     }

@@ -36,6 +36,7 @@
 mod client;
 #[cfg(test)]
 mod conformance;
+mod handshake;
 mod models;
 mod server;
 
@@ -113,6 +114,11 @@ pub struct RecordLock {
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "100ms", "most" = "1day", "read_by" = "clients"))]
     pub release_timeout: Option<Duration>,
+    /// If set, each heartbeat opens a new connection, and tries again if that takes longer than
+    /// this. If unset, the connection stays open.
+    #[serde(with = "optional_duration")]
+    #[schemars(with = "String", extend("least" = "100ms", "most" = "1day", "read_by" = "clients"))]
+    pub connect_timeout: Option<Duration>,
 }
 
 impl Default for RecordLock {
@@ -150,6 +156,7 @@ impl RecordLock {
             reports_loss: recipe == LeaseRecipe::KubernetesLease,
             never_expires: false,
             release_timeout: None,
+            connect_timeout: None,
         }
     }
 
@@ -226,6 +233,7 @@ impl RecordLock {
         if self.recipe == LeaseRecipe::DynamoDb {
             // The second copy of a heartbeat fails, which ends the heartbeats.
             share = share.min(self.repeat() / 8);
+            share = share.min(self.connect_timeout.unwrap_or(Duration::MAX) / 8);
             assumes.push(Assumption::NoDuplication);
         }
         assumes.extend([
@@ -299,6 +307,10 @@ pub enum RecordMessage {
     Delete(LockId),
     /// The database's process died, or the connection was reset.
     Reset,
+    /// The attempt with this number to open a connection for a heartbeat.
+    Connect(LockId, u64),
+    /// That connection is open.
+    Connected(LockId, u64),
 }
 
 /// How long the AWS SDK retries a refused connection: 8 times, with a random backoff from 25 ms.
@@ -345,7 +357,7 @@ impl Family for Locks {
     fn unused(protocol: &RecordLock) -> Vec<&'static str> {
         match protocol.recipe {
             LeaseRecipe::KubernetesLease => {
-                vec!["reports_loss", "never_expires", "release_timeout"]
+                vec!["reports_loss", "never_expires", "release_timeout", "connect_timeout"]
             }
             LeaseRecipe::DynamoDb => {
                 vec![
@@ -361,7 +373,7 @@ impl Family for Locks {
     }
 
     fn voids() -> &'static [(&'static str, &'static [&'static str])] {
-        &[("never_expires", &["lease", "reports_loss"])]
+        &[("never_expires", &["lease", "reports_loss", "connect_timeout"])]
     }
 
     /// Refuses the times that client-go refuses (`NewLeaderElector`).
@@ -455,6 +467,7 @@ impl Protocol for RecordLock {
         if self.recipe == LeaseRecipe::DynamoDb {
             // The second copy of a write fails, and who hears that first leaves its own item alone for a whole lease.
             served.push(Assumption::NoDuplication);
+            served.extend(self.connect_timeout.map(|it| Assumption::UsualDelayAtMost(it / 4)));
         }
         let mut promises = vec![Promise::of(Guarantee::GrantExclusion, [disks])];
         promises.extend(self.exclusion());

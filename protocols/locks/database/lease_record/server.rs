@@ -199,7 +199,12 @@ impl Node for RecordServer {
                 (lock, Some((write, self.write_once(from, lock, write, fx))))
             }
             RecordMessage::Delete(lock) => return self.delete(lock, fx),
-            RecordMessage::Record(..) | RecordMessage::Reset => return,
+            RecordMessage::Connect(lock, attempt) => {
+                return fx.send(from, RecordMessage::Connected(lock, attempt));
+            }
+            RecordMessage::Record(..) | RecordMessage::Connected(..) | RecordMessage::Reset => {
+                return;
+            }
         };
         let record = if answered.is_some() { self.record(lock) } else { self.read(lock) };
         fx.send(from, RecordMessage::Record(lock, record, answered));

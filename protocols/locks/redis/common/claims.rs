@@ -232,6 +232,10 @@ impl Claims {
             (RedisAnswer::Held, Some(Phase::Asking)) => self.wait(lock, fx),
             (RedisAnswer::NoReplicas, Some(Phase::Asking)) => {
                 self.abandon(lock, fx);
+                // This hold is known, so a client that counts holds releases it too.
+                if self.settings.leaks_holds() {
+                    self.send(lock, value, RedisCommand::DelIfMine, fx);
+                }
                 self.wait(lock, fx);
             }
             (RedisAnswer::Deleted(done), Some(Phase::Releasing)) => self.released(lock, done, fx),
@@ -469,7 +473,7 @@ impl Claims {
         value: RedisValue,
         fx: &mut Fx<M>,
     ) {
-        if self.settings.deletes_orphans {
+        if self.settings.deletes_orphans && !self.settings.leaks_holds() {
             self.send(lock, value, RedisCommand::DelIfMine, fx);
         }
     }

@@ -223,6 +223,33 @@ impl Keys {
         }
     }
 
+    /// Returns the outcome of an acquire by the owner of the key, if the server counts holds. The key
+    /// takes the newer value, because the client waits only for its latest request.
+    pub(crate) fn reenter(
+        &self,
+        request: &RedisRequest,
+        key: &Key,
+        lease: Duration,
+        end: Option<KeyExpiry>,
+    ) -> CommandOutcome {
+        let token = key.token.map(|_| self.tokens.next());
+        let key = Key { value: key.value.max(request.value), token, ..*key };
+        let change = Some(self.prolong(request.lock, &key, lease, end));
+        CommandOutcome { answer: RedisAnswer::Taken { token }, change }
+    }
+
+    /// Returns the outcome of a release that leaves another hold: the lease restarts.
+    pub(crate) fn leave(
+        &self,
+        lock: LockId,
+        key: &Key,
+        lease: Duration,
+        end: Option<KeyExpiry>,
+    ) -> CommandOutcome {
+        let change = Some(self.prolong(lock, key, lease, end));
+        CommandOutcome { answer: RedisAnswer::Deleted(true), change }
+    }
+
     fn prolong(
         &self,
         lock: LockId,

@@ -240,6 +240,28 @@ impl RedisSettings {
         Promise { guarantee: Guarantee::Linearizable, assumes }
     }
 
+    /// Narrows the promises that need a release to free the lock, if holds can leak. A client that
+    /// has leaked one keeps the lock for as long as it acquires it again within each lease.
+    pub(crate) fn unless_holds_leak(&self, mut promise: Promise) -> Promise {
+        let needs_release =
+            matches!(promise.guarantee, Guarantee::Progress | Guarantee::Linearizable);
+        if let Some(timeout) = self.reply_timeout.filter(|_| self.counts_holds && needs_release) {
+            let share = timeout / 16;
+            promise.assumes.extend([
+                Assumption::ServersStayUp,
+                Assumption::NoPartition,
+                Assumption::NoLoss,
+                Assumption::ServerPauseAtMost(share),
+                Assumption::DelayAtMost(share),
+                Assumption::ClientPauseAtMost(share),
+            ]);
+            promise.assumes.sort_unstable();
+            // Of two bounds of one kind, the first is the tighter.
+            promise.assumes.dedup_by_key(|assumption| std::mem::discriminant(assumption));
+        }
+        promise
+    }
+
     /// Iterates over pairs of a rate and a share of the slack that it leaves, best clocks first.
     fn trade(&self, shares: u32) -> impl Iterator<Item = (u32, Duration)> + '_ {
         self.margin().trade().map(move |(rate, slack)| (rate, slack / shares))

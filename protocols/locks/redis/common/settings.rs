@@ -102,6 +102,10 @@ pub struct RedisSettings {
     /// that outlasts its validity.
     #[schemars(extend("read_by" = "clients"))]
     pub deletes_orphans: bool,
+    /// Whether the server counts each acquire by the owner as a hold, including one that timed out at
+    /// the client. A release then leaves the lock held until it expires. Has an effect only with
+    /// `reply_timeout`.
+    pub counts_holds: bool,
 }
 
 /// When a server's writes become durable.
@@ -152,6 +156,7 @@ impl Default for RedisSettings {
             reply_timeout: None,
             renewal_timeout: None,
             deletes_orphans: true,
+            counts_holds: false,
         }
     }
 }
@@ -222,6 +227,11 @@ impl RedisSettings {
     /// Returns true if a client treats a dead server process differently from a silent server.
     pub(crate) fn notices_resets(&self) -> bool {
         self.release_timeout > REFUSED_TIMEOUT
+    }
+
+    /// Returns true if an acquire that timed out can leave a hold that is never released.
+    pub(crate) fn leaks_holds(&self) -> bool {
+        self.counts_holds && self.reply_timeout.is_some()
     }
 
     /// Returns true if grants carry a fencing token.

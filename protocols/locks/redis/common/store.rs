@@ -3,12 +3,13 @@
 //! With a lock delay ([`RedisSettings::lock_delay`]), an expired lease leaves a block, which
 //! expires later. A block has the same durability and uses the same clock as a key.
 
-use super::keys::{Key, KeyExpiry, Keys, KeysChange, LockDelay};
-use super::message::{RedisAnswer, RedisRequest};
+use super::keys::{CommandOutcome, Key, KeyExpiry, Keys, KeysChange, LockDelay};
+use super::message::{RedisAnswer, RedisCommand, RedisRequest};
 use super::settings::{RedisSettings, SyncPolicy};
 use locklab_core::contract::{Clock, Disk, EffectList, LeaseEvent, Reading};
 use locklab_core::id::LockId;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The time after which a server with [`SyncPolicy::EverySecond`] syncs its writes.
@@ -34,6 +35,10 @@ pub(crate) struct Store {
     keys: Keys,
     /// Set while writes wait for the next flush.
     dirty: bool,
+    /// The lease, if the server counts holds.
+    counted_lease: Option<Duration>,
+    /// The locks with more holds than their owner will release.
+    leaked: BTreeSet<LockId>,
 }
 
 impl Store {
@@ -44,6 +49,8 @@ impl Store {
             lock_delay: settings.lock_delay,
             keys: disk.clone(),
             dirty: false,
+            counted_lease: settings.leaks_holds().then_some(settings.lease),
+            leaked: BTreeSet::new(),
         }
     }
 
@@ -91,7 +98,38 @@ impl Store {
     /// Returns true if this request needs a reading of the wall clock: Redis keeps the end of a
     /// lease as a time of day, which means the same after a restart.
     pub(crate) fn needs_reading(&self, request: &RedisRequest) -> bool {
-        self.expiry == Clock::Wall && self.keys.lease(request).is_some()
+        self.expiry == Clock::Wall && self.lease(request).is_some()
+    }
+
+    /// Returns the length of the lease that this request would begin now, if it would begin one.
+    fn lease(&self, request: &RedisRequest) -> Option<Duration> {
+        self.keys.lease(request).or(self.nested(request).map(|(_, lease)| lease))
+    }
+
+    /// Returns the key and the lease, if the request only changes the hold count.
+    fn nested(&self, request: &RedisRequest) -> Option<(Key, Duration)> {
+        let (lease, key) = (self.counted_lease?, *self.keys.get(request.lock)?);
+        let is_nested = match request.command {
+            RedisCommand::SetNxPx { .. } => {
+                key.value.owner == request.value.owner && key.value != request.value
+            }
+            RedisCommand::DelIfMine => {
+                key.value == request.value && self.leaked.contains(&request.lock)
+            }
+            _ => false,
+        };
+        is_nested.then_some((key, lease))
+    }
+
+    fn decide(&mut self, request: &RedisRequest, end: Option<KeyExpiry>) -> CommandOutcome {
+        let Some((key, lease)) = self.nested(request) else {
+            return self.keys.decide(request, end);
+        };
+        if request.command == RedisCommand::DelIfMine {
+            return self.keys.leave(request.lock, &key, lease, end);
+        }
+        self.leaked.insert(request.lock);
+        self.keys.reenter(request, &key, lease, end)
     }
 
     /// Executes a request in one step. `now` is the reading of the wall clock, if one is needed. As Redis does,
@@ -113,11 +151,11 @@ impl Store {
         if let Some(number) = self.keys.get(request.lock).filter(is_over).map(|key| key.number) {
             self.expire(request.lock, number, fx);
         }
-        let end = self.keys.lease(request).map(|lease| match now {
+        let end = self.lease(request).map(|lease| match now {
             Some(now) => KeyExpiry::At(now + lease),
             None => KeyExpiry::After(lease),
         });
-        let decision = self.keys.decide(request, end);
+        let decision = self.decide(request, end);
         if let Some((change, event)) = decision.change {
             fx.notify(event);
             self.apply(change, fx);
@@ -181,6 +219,7 @@ impl Store {
             fx.disarm(timer.into());
         }
         self.keys.apply(change);
+        self.leaked.retain(|lock| self.keys.get(*lock).is_some());
         if let Some((timer, end)) = self.end_of(change.lock()) {
             arm(timer, end, fx);
         }
@@ -198,6 +237,7 @@ impl Store {
             fx.disarm(timer.into());
         }
         self.keys = keys;
+        self.leaked.clear();
         self.run(fx);
         self.persist(record, fx);
     }

@@ -172,7 +172,8 @@ impl Protocol for ReadWrite {
                 }
             }
         }
-        promises.into_iter().map(Promise::unless_deleted).collect()
+        let narrowed = promises.into_iter().map(|promise| self.settings.unless_holds_leak(promise));
+        narrowed.map(Promise::unless_deleted).collect()
     }
 
     fn configured_lease(&self) -> Option<Duration> {

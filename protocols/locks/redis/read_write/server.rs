@@ -7,6 +7,7 @@ use crate::common::message::{RedisAnswer, RedisCommand, RedisRequest, RedisValue
 use locklab_core::contract::AGED;
 use locklab_core::prelude::*;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// The hold of one owner.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -79,6 +80,10 @@ pub struct ReadWriteServer {
     in_memory: bool,
     locks: SharedLocks,
     retransmissions: Retransmissions,
+    lease: Duration,
+    counts_holds: bool,
+    /// The owners that have more holds than they will release.
+    leaked: BTreeSet<(LockId, Owner)>,
     /// A request that waits for a reading of the wall clock, which is the next input.
     asked: Option<(NodeId, RedisRequest, Mode)>,
 }
@@ -87,7 +92,16 @@ impl ReadWriteServer {
     pub(super) fn new(lock: &ReadWrite, disk: &SharedLocks) -> Self {
         let (expiry, in_memory) = (lock.settings.expiry, lock.in_memory);
         let retransmissions = Retransmissions::new(&lock.settings);
-        Self { expiry, in_memory, locks: disk.clone(), retransmissions, asked: None }
+        Self {
+            expiry,
+            in_memory,
+            locks: disk.clone(),
+            retransmissions,
+            lease: lock.settings.lease,
+            counts_holds: lock.settings.leaks_holds(),
+            leaked: BTreeSet::new(),
+            asked: None,
+        }
     }
 
     /// Returns the locks that somebody has, as they are in memory.
@@ -119,6 +133,10 @@ impl ReadWriteServer {
                 let mine = self.renew(lock, value, (lease, end(lease)), fx);
                 RedisAnswer::Prolonged { renewal, mine }
             }
+            RedisCommand::DelIfMine if self.leaked.contains(&(lock, value.owner)) => {
+                // Another hold remains, and the lease restarts.
+                RedisAnswer::Deleted(self.renew(lock, value, (self.lease, end(self.lease)), fx))
+            }
             RedisCommand::DelIfMine => RedisAnswer::Deleted(self.free(lock, value, fx)),
             RedisCommand::Del if request.is_eviction() => return self.evict(lock, fx),
             // Its clients use scripts only.
@@ -140,6 +158,9 @@ impl ReadWriteServer {
         let RedisValue { owner, serial } = value;
         match self.hold(lock, owner) {
             Some(hold) if hold.serial == serial => return RedisAnswer::Taken { token: None },
+            Some(_) if self.counts_holds => {
+                return self.reenter(lock, value, mode, (lease, end), fx);
+            }
             // A late copy of a request that its owner gave up.
             Some(hold) if hold.serial > serial => return RedisAnswer::Held,
             // The owner gave up the older request, or it would not ask.
@@ -156,6 +177,34 @@ impl ReadWriteServer {
         fx.notify(LeaseEvent::Granted { lock, owner, lease: Some(lease) });
         arm(HoldExpiry(lock, number), end, fx);
         self.change(lock, shared, fx);
+        RedisAnswer::Taken { token: None }
+    }
+
+    /// Counts another hold of an owner. For a writer, Redisson adds a lease to the remaining time.
+    fn reenter(
+        &mut self,
+        lock: LockId,
+        RedisValue { owner, serial }: RedisValue,
+        mode: Mode,
+        (lease, end): (Duration, KeyExpiry),
+        fx: &mut Effects<Self>,
+    ) -> RedisAnswer {
+        let mut shared = self.shared(lock);
+        let Some(hold) = shared.holds.get_mut(&owner).filter(|_| shared.mode == mode) else {
+            return RedisAnswer::Held;
+        };
+        let end = match hold.end.filter(|_| mode != Mode::READ) {
+            Some(KeyExpiry::At(reading)) => KeyExpiry::At(reading + lease),
+            Some(KeyExpiry::After(span)) => KeyExpiry::After(span + lease),
+            None => end,
+        };
+        let number = self.locks.timeouts + 1;
+        fx.disarm(HoldExpiry(lock, hold.number));
+        *hold = SharedHold { serial: serial.max(hold.serial), end: Some(end), number };
+        fx.notify(LeaseEvent::Renewed { lock, owner, lease: Some(lease) });
+        arm(HoldExpiry(lock, number), end, fx);
+        self.change(lock, shared, fx);
+        self.leaked.insert((lock, owner));
         RedisAnswer::Taken { token: None }
     }
 
@@ -258,6 +307,7 @@ impl ReadWriteServer {
 
     fn change(&mut self, lock: LockId, shared: SharedLock, fx: &mut Effects<Self>) {
         self.locks.apply((lock, shared.clone()));
+        self.leaked.retain(|(leaked, owner)| *leaked != lock || shared.holds.contains_key(owner));
         if !self.in_memory {
             fx.write((lock, shared));
             fx.sync();

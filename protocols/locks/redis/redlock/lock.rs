@@ -168,7 +168,7 @@ impl Family for Locks {
     }
 
     fn unused(_: &Redlock) -> Vec<&'static str> {
-        vec!["token", "retries_renewal", "never_expires", "renewal_timeout"]
+        vec!["token", "retries_renewal", "never_expires", "renewal_timeout", "counts_holds"]
     }
 
     fn settled(protocol: Redlock) -> Result<Redlock, (String, String)> {

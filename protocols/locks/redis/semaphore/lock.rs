@@ -93,7 +93,7 @@ impl Family for Locks {
     fn unused(_: &Semaphore) -> Vec<&'static str> {
         let server = ["persist", "lock_delay", "expiry", "token", "never_expires"];
         let client = ["reports_loss", "renew_percent", "retries_renewal", "retry_every"];
-        [&server[..], &client, &["deletes_orphans", "renewal_timeout"]].concat()
+        [&server[..], &client, &["deletes_orphans", "counts_holds", "renewal_timeout"]].concat()
     }
 
     fn settled(protocol: Semaphore) -> Result<Semaphore, (String, String)> {

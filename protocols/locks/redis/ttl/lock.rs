@@ -131,12 +131,12 @@ impl Family for Locks {
         match protocol.policy {
             Policy::Naive => [
                 &["drift_percent", "backoff", "retry_every", "token"][..],
-                &["deletes_orphans"],
+                &["deletes_orphans", "counts_holds"],
                 &renewal,
                 &deadline,
             ]
             .concat(),
-            Policy::Plain => renewal.to_vec(),
+            Policy::Plain => [&renewal[..], &["counts_holds"]].concat(),
             Policy::Watchdog | Policy::WatchdogSilent => deadline.to_vec(),
         }
     }
@@ -197,7 +197,8 @@ impl Protocol for Ttl {
             Policy::Watchdog => watchdog::promises(&self.settings),
             Policy::WatchdogSilent => silent::promises(&self.settings),
         };
-        promises.into_iter().map(Promise::unless_deleted).collect()
+        let narrowed = promises.into_iter().map(|promise| self.settings.unless_holds_leak(promise));
+        narrowed.map(Promise::unless_deleted).collect()
     }
 
     fn configured_lease(&self) -> Option<Duration> {

@@ -333,7 +333,8 @@ impl Protocol for TtlReplicated {
             promise.assumes.push(Assumption::UsualLossAtMostPercent(MOST_LOSS));
         }
         promises.extend(progress.into_iter().filter(|_| !self.settings.never_expires));
-        promises.into_iter().map(Promise::unless_deleted).collect()
+        let narrowed = promises.into_iter().map(|promise| self.settings.unless_holds_leak(promise));
+        narrowed.map(Promise::unless_deleted).collect()
     }
 
     fn configured_lease(&self) -> Option<Duration> {

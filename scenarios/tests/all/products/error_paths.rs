@@ -1,7 +1,7 @@
 //! What real clients do after a timeout, a reset or a late reply, as observed in their libraries.
 
 use super::violates;
-use locklab_protocols::contract::Guarantee::{MutualExclusion, NoDoubleRun, Progress};
+use locklab_protocols::contract::Guarantee::{self, MutualExclusion, NoDoubleRun, Progress};
 
 /// Returns a scenario in which two clients, each given as its arrival and job length, run one job.
 fn two_jobs(settings: &str, clients: [(&str, &str); 2], faults: &[(&str, &str)]) -> String {
@@ -90,5 +90,68 @@ fn a_release_returns_after_all_servers_were_wiped() {
     let text = include_str!("../../../catalogue/server-wiped.toml");
     for name in ["kazoo", "curator", "zookeeper", "interprocessmutex"] {
         assert!(!violates(text, name, Progress), "{name}");
+    }
+}
+
+/// Checks that a violation occurs, but not with the setting `unset`.
+#[track_caller]
+fn assert_caused_by(text: &str, name: &str, guarantee: Guarantee, unset: &str) {
+    assert!(violates(text, name, guarantee), "{name}");
+    assert!(!violates(&with(text, unset), name, guarantee), "{name} with {unset}");
+}
+
+fn with(text: &str, setting: &str) -> String {
+    text.replace("[lock]\n", &format!("[lock]\n{setting}\n"))
+}
+
+const PRODUCT_TIMEOUTS: &str = "timeouts = 'product'";
+
+#[test]
+fn an_acquire_that_timed_out_leaves_redisson_a_hold_that_is_never_released() {
+    let late = [("0s", "delay = { from = 'servers', to = 'client 1', by = '4s', for = '5s' }")];
+    let text = two_jobs("lease = '120s'", [("1s", "1s"), ("20s", "1s")], &late);
+    for name in ["redisson", "rfencedlock", "rreadwritelock"] {
+        assert_caused_by(&text, name, Progress, "counts_holds = false");
+    }
+}
+
+#[test]
+fn each_surplus_hold_adds_a_lease_to_redissons_write_lock() {
+    // The attempts that timed out arrive after the release.
+    let late = [("0s", "delay = { from = 'client 1', to = 'servers', by = '30s', for = '20s' }")];
+    let text = two_jobs(PRODUCT_TIMEOUTS, [("1s", "1s"), ("40s", "1s")], &late);
+    assert!(violates(&text, "rreadwritelock", Progress));
+    assert!(!violates(&text, "redisson", Progress));
+}
+
+#[test]
+fn delayed_replies_keep_a_dynamodb_heartbeat_from_connecting() {
+    let late = [("2s", "delay = { from = 'servers', to = 'client 1', by = '4s', for = '25s' }")];
+    let text = two_jobs(PRODUCT_TIMEOUTS, [("1s", "40s"), ("3s", "1s")], &late);
+    assert_caused_by(&text, "dynamodb", MutualExclusion, "connect_timeout = '5s'");
+}
+
+#[test]
+fn a_curator_waiter_can_get_the_lock_just_before_its_abandoned_session_expires() {
+    let cut = [("9s", "cut = { from = 'servers', to = 'client 2', one_way = true, for = '58s' }")];
+    let text = two_jobs(PRODUCT_TIMEOUTS, [("1s", "20s"), ("5s", "10s")], &cut)
+        .replace("clients = 2", "clients = 3")
+        + "[client.3]\nthink = '6s'\nhold = '1s'\n";
+    for unset in ["keeps_waiting = false", "read_timeout_percent = 0"] {
+        assert_caused_by(&text, "interprocessmutex", MutualExclusion, unset);
+    }
+}
+
+#[test]
+fn a_pause_in_the_first_round_trip_of_a_zookeeper_acquire_precedes_the_grant() {
+    let pause = "[[fault]]\nwhen = { event = 'acquires', at = 'client 1', nth = 2, after = '8ms' }\n\
+                 pause = { target = 'subject', for = '15s' }\n[network]\ndelay = '5ms'";
+    let text = two_jobs("", [("1s", "1s"), ("10s", "15s")], &[])
+        .replace("[client.1]", "[client.1]\nsections = 2")
+        + pause;
+    for name in ["kazoo", "interprocessmutex"] {
+        assert!(!violates(&text, name, MutualExclusion), "{name}");
+        let unchecked = with(&text, "rechecks_every_grant = false");
+        assert!(violates(&unchecked, name, MutualExclusion), "{name}");
     }
 }

@@ -11,6 +11,8 @@
 //!   [`pins_holder`](crate::raft::RaftSettings::pins_holder).
 //! - A new connection carries no renewal until the server has answered its handshake, and Consul's
 //!   client sends one renewal at a time. See [`handshakes`](crate::raft::RaftSettings::handshakes).
+//! - ZooKeeper's Java client keeps pinging on a silent connection until its read timeout. See
+//!   [`read_timeout_percent`](crate::raft::RaftSettings::read_timeout_percent).
 
 use super::{Fx, RaftClient, RaftClientTimer, Retry};
 use crate::raft::message::{Query, RaftMessage};
@@ -42,16 +44,33 @@ pub(super) struct Connection {
     slept: Duration,
     /// Set while renewals wait for a response to the [`HANDSHAKE`].
     pub(super) is_down: bool,
+    /// Set until the read timeout.
+    pub(super) is_kept: bool,
 }
 
 impl RaftClient {
     /// Records a response from a server.
     pub(super) fn connected(&mut self, server: ServerId, fx: &mut Fx) {
-        let was_down = self.connection.is_down;
+        let Connection { is_down: was_down, is_kept, .. } = self.connection;
         let stream = self.connection.stream.or(self.settings.pins_renewals.then_some(server));
-        self.connection = Connection { stream, ..Connection::default() };
+        self.connection = Connection { stream, is_kept, ..Connection::default() };
         if was_down {
+            self.keep_connection(fx);
             self.send_attempt(server, fx);
+        }
+    }
+
+    /// Returns true if the read timeout has closed the connection, so that late pongs are lost.
+    pub(super) fn has_timed_out(&self) -> bool {
+        self.connection.is_down && self.settings.read_timeout_percent > 0
+    }
+
+    /// Restarts the read timeout, if the client has one.
+    pub(super) fn keep_connection(&mut self, fx: &mut Fx) {
+        let timeout = percent(self.settings.lease, self.settings.read_timeout_percent, 100);
+        if self.settings.handshakes && !timeout.is_zero() {
+            self.connection.is_kept = true;
+            fx.arm(RaftClientTimer::ReadTimeout, Clock::Monotonic, timeout);
         }
     }
 

@@ -4,6 +4,9 @@
 //! and the waiter then reads its own key again (`concurrency.Mutex.Lock`; Curator's `LockInternals`;
 //! kazoo's `Lock`). A waiter that was paused until its session expired therefore gets an error
 //! instead of the lock. See [`rechecks_grant`](crate::raft::RaftSettings::rechecks_grant).
+//!
+//! ZooKeeper's recipe lists the queue after it has created its node too, and every request renews
+//! the session. See [`rechecks_every_grant`](crate::raft::RaftSettings::rechecks_every_grant).
 
 use super::{Fx, PendingRequest, RaftClient};
 use crate::raft::lock_table::{Answer, Sequence};
@@ -12,7 +15,11 @@ impl RaftClient {
     /// Handles a server's answer to a request, which may be the notification of a waiter.
     pub(super) fn replied(&mut self, sequence: Sequence, answer: Answer, fx: &mut Fx) {
         let rechecks = self.settings.rechecks_grant && matches!(answer, Answer::Granted { .. });
+        let renews = self.settings.rechecks_every_grant && !self.outage.is_unrenewed;
         match self.asked.get(&sequence).filter(|_| rechecks) {
+            Some(PendingRequest::Acquire(_) | PendingRequest::Waits(_)) if renews => {
+                self.renew_before_grant(sequence, answer, fx);
+            }
             // The servers answer the repeated request with the grant, or say that the session is gone.
             Some(PendingRequest::Waits(locks)) => {
                 self.asked.insert(sequence, PendingRequest::Acquire(locks.clone()));
@@ -22,6 +29,24 @@ impl RaftClient {
             // The answer to the pending cancellation does the same.
             Some(PendingRequest::GivenUp(_)) => {}
             _ => self.answered(sequence, answer, fx),
+        }
+    }
+
+    fn renew_before_grant(&mut self, sequence: Sequence, grant: Answer, fx: &mut Fx) {
+        if !self.unconfirmed.contains_key(&sequence) {
+            self.attempt(fx);
+            self.unconfirmed
+                .extend(self.attempts.unanswered.map(|first| (sequence, (first, grant))));
+        }
+    }
+
+    /// Takes the locks that were granted before the renewal with this number was sent.
+    pub(super) fn confirm_grants(&mut self, renewal: u64, fx: &mut Fx) {
+        for (sequence, (first, grant)) in self.unconfirmed.clone() {
+            if first <= renewal {
+                self.unconfirmed.remove(&sequence);
+                self.answered(sequence, grant, fx);
+            }
         }
     }
 }

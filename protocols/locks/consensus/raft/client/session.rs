@@ -120,11 +120,13 @@ impl RaftClient {
     pub(super) fn alive(&mut self, session: SessionId, number: u64, fx: &mut Fx) {
         if self.standing == Standing::Open(session) && self.attempts.valid.contains(&number) {
             self.rely_on(number, fx);
+            self.confirm_grants(number, fx);
         }
     }
 
     /// Makes the session's time count from this attempt: from when it was sent, or from now.
     fn rely_on(&mut self, number: u64, fx: &mut Fx) {
+        self.keep_connection(fx);
         let attempts = &mut self.attempts;
         let later = attempts.valid.split_off(&(number + 1));
         for older in std::mem::replace(&mut attempts.valid, later) {
@@ -180,6 +182,7 @@ impl RaftClient {
         self.standing = Standing::None;
         self.connection.stream = None;
         self.outage = Outage::default();
+        self.unconfirmed.clear();
         self.confirms = None;
         for number in std::mem::take(&mut self.attempts.valid) {
             fx.disarm(RaftClientTimer::Validity(number));
