@@ -24,6 +24,9 @@ type Fx = Effects<JobClient>;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum State {
+    /// Never used. The first statement is sent at once, but after a reset within the pool's timeout
+    /// it counts as still waiting for a connection. Either can use up the lease.
+    New,
     /// Used a moment ago, so the pool does not test it.
     Fresh,
     /// Not used by this job lately. Other code that shares the pool may have used it.
@@ -80,16 +83,20 @@ pub(super) struct Connection {
 impl Connection {
     /// Returns `None` if statements are not retransmitted.
     ///
-    /// The first instance starts with a fresh connection. A search for limits runs one seed, and must
-    /// not miss a late grant because that seed's statement timed out in the pool instead.
+    /// The first instance starts in [`State::New`]. A search for limits runs one seed, and must not
+    /// miss a late grant because of a draw.
     pub(super) fn new(client: ClientId, settings: &ShedLock) -> Option<Self> {
         let connection_timeout = settings.pool_timeout();
-        let is_idle = connection_timeout.is_some() && client != ClientId(1);
+        let state = match connection_timeout {
+            None => State::Fresh,
+            Some(_) if client == ClientId(1) => State::New,
+            Some(_) => State::Idle,
+        };
         Some(Self {
             retransmit_every: settings.retransmit_every?,
             statement_timeout: settings.statement_timeout,
             connection_timeout,
-            state: if is_idle { State::Idle } else { State::Fresh },
+            state,
             sequence: 0,
             opened: 0,
             in_flight: None,
@@ -114,6 +121,11 @@ impl Connection {
             return self.send(lock, run, waited.sent_at(now), fx);
         }
         match self.state {
+            State::New => {
+                let timeout = self.connection_timeout.unwrap_or_default();
+                fx.arm(JobTimeout(lock, IDLE), Clock::Monotonic, timeout);
+                self.send(lock, run, statement, fx)
+            }
             State::Fresh => self.send(lock, run, statement, fx),
             State::Broken => {
                 self.state = State::Closed;
@@ -195,7 +207,7 @@ impl Connection {
 
     fn become_idle(&mut self) {
         self.state = match self.state {
-            State::Fresh | State::Idle => State::Idle,
+            State::New | State::Fresh | State::Idle => State::Idle,
             State::Broken | State::Closed => State::Closed,
         };
     }
@@ -205,12 +217,17 @@ impl Connection {
         if id.sequence < self.opened {
             return Next::Wait;
         }
-        if self.in_flight.is_some_and(|sent| sent.statement != JobStatement::Connect) {
-            return self.close(fx);
+        match self.in_flight.filter(|sent| sent.statement != JobStatement::Connect) {
+            Some(InFlight { id, statement, .. }) if self.state == State::New => {
+                (self.state, self.waiting) = (State::Closed, Some((id.run, statement)));
+                return self.send(id.lock, id.run, JobStatement::Connect, fx);
+            }
+            Some(_) => return self.close(fx),
+            None => {}
         }
         self.state = match self.state {
             State::Fresh | State::Broken => State::Broken,
-            State::Idle | State::Closed => State::Closed,
+            State::New | State::Idle | State::Closed => State::Closed,
         };
         Next::Wait
     }

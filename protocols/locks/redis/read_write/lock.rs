@@ -20,6 +20,7 @@
 //! - A reader that requests the write lock, or a writer that requests the read lock, is denied.
 //!   Redisson grants the latter.
 
+mod batch;
 mod client;
 #[cfg(test)]
 mod conformance;
@@ -61,6 +62,10 @@ pub struct ReadWrite {
     /// syncs every write.
     #[schemars(extend("read_by" = "servers"))]
     pub in_memory: bool,
+    /// Whether requests that queued up, as in a pause, are served one client at a time, starting
+    /// with any of them. Otherwise they are served in the order of their arrival.
+    #[schemars(extend("read_by" = "servers"))]
+    pub reorders_clients: bool,
 }
 
 /// The messages between clients and the server.

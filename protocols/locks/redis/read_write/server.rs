@@ -1,5 +1,6 @@
 //! The server: a hash for each held lock, behind Redisson's scripts.
 
+use super::batch::Batch;
 use super::{ReadWrite, ReadWriteMessage};
 use crate::common::Retransmissions;
 use crate::common::keys::KeyExpiry;
@@ -73,6 +74,9 @@ impl Disk for SharedLocks {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct HoldExpiry(LockId, u64);
 
+/// The timer that serves a [`Batch`]. Timeouts are numbered from 1.
+const SERVE: HoldExpiry = HoldExpiry(LockId(1), 0);
+
 /// The server.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct ReadWriteServer {
@@ -80,6 +84,8 @@ pub struct ReadWriteServer {
     in_memory: bool,
     locks: SharedLocks,
     retransmissions: Retransmissions,
+    /// `None` if requests are served as they arrive.
+    batch: Option<Batch>,
     lease: Duration,
     counts_holds: bool,
     /// The owners that have more holds than they will release.
@@ -97,6 +103,7 @@ impl ReadWriteServer {
             in_memory,
             locks: disk.clone(),
             retransmissions,
+            batch: lock.reorders_clients.then(Batch::default),
             lease: lock.settings.lease,
             counts_holds: lock.settings.leaks_holds(),
             leaked: BTreeSet::new(),
@@ -107,6 +114,22 @@ impl ReadWriteServer {
     /// Returns the locks that somebody has, as they are in memory.
     pub fn locks(&self) -> &SharedLocks {
         &self.locks
+    }
+
+    /// Serves the batch, starting with the client at this position.
+    fn begin_batch(&mut self, first: u32, fx: &mut Effects<Self>) {
+        self.batch.iter_mut().for_each(|batch| batch.first = first);
+        match self.expiry {
+            Clock::Wall => fx.read_clock(Clock::Wall),
+            Clock::Monotonic => self.execute_batch(None, fx),
+        }
+    }
+
+    fn execute_batch(&mut self, now: Option<Reading>, fx: &mut Effects<Self>) {
+        let batch = self.batch.as_mut().map(std::mem::take).unwrap_or_default();
+        for (from, request, mode) in batch.into_requests() {
+            self.execute(from, request, mode, now, fx);
+        }
     }
 
     fn execute(
@@ -343,6 +366,12 @@ impl Node for ReadWriteServer {
                 locks.into_iter().for_each(|lock| self.expire_if_over(lock, fx));
             }
             Input::Message { from, body: ReadWriteMessage::Request(request, mode) } => {
+                if let Some(batch) = &mut self.batch {
+                    if batch.push(from, request, mode) {
+                        fx.arm(SERVE, Clock::Monotonic, Duration::ZERO);
+                    }
+                    return;
+                }
                 match self.expiry {
                     Clock::Wall => {
                         self.asked = Some((from, request, mode));
@@ -355,7 +384,13 @@ impl Node for ReadWriteServer {
                 if let Some((from, request, mode)) = self.asked.take() {
                     self.execute(from, request, mode, Some(now), fx);
                 }
+                self.execute_batch(Some(now), fx);
             }
+            Input::Fired(SERVE) => match self.batch.as_ref().map_or(0, Batch::clients) {
+                0 | 1 => self.begin_batch(0, fx),
+                clients => fx.draw(clients),
+            },
+            Input::Drawn(first) => self.begin_batch(first, fx),
             Input::Fired(timer) => self.expire(timer, fx),
             _ => {}
         }

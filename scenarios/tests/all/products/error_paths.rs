@@ -125,6 +125,17 @@ fn each_surplus_hold_adds_a_lease_to_redissons_write_lock() {
 }
 
 #[test]
+fn a_redis_that_resumes_can_serve_a_later_client_first() {
+    // Client 2 asks last. Its attempts keep the lock for a lease each only if they are served first.
+    let faults = [
+        ("0s", "pause = { target = 'servers', for = '32s' }"),
+        ("0s", "delay = { from = 'client 2', to = 'servers', by = '28s', for = '30s' }"),
+    ];
+    let text = two_jobs(PRODUCT_TIMEOUTS, [("1s", "1s"), ("2s", "1s")], &faults);
+    assert_caused_by(&text, "rreadwritelock", Progress, "reorders_clients = false");
+}
+
+#[test]
 fn delayed_replies_keep_a_dynamodb_heartbeat_from_connecting() {
     let late = [("2s", "delay = { from = 'servers', to = 'client 1', by = '4s', for = '25s' }")];
     let text = two_jobs(PRODUCT_TIMEOUTS, [("1s", "40s"), ("3s", "1s")], &late);
