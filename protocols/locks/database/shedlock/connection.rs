@@ -24,8 +24,8 @@ type Fx = Effects<JobClient>;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum State {
-    /// Never used. The first statement is sent at once, but after a reset within the pool's timeout
-    /// it counts as still waiting for a connection. Either can use up the lease.
+    /// Never used. If the first statement is reset within the pool's timeout, it counts as still
+    /// waiting for a connection.
     New,
     /// Used a moment ago, so the pool does not test it.
     Fresh,
@@ -72,6 +72,7 @@ pub(super) struct Connection {
     /// Set if there is a pool.
     connection_timeout: Option<Duration>,
     state: State,
+    starts_fresh: bool,
     sequence: u64,
     /// The sequence number of the last `Connect`. Resets of earlier connections are ignored.
     opened: u64,
@@ -83,20 +84,16 @@ pub(super) struct Connection {
 impl Connection {
     /// Returns `None` if statements are not retransmitted.
     ///
-    /// The first instance starts in [`State::New`]. A search for limits runs one seed, and must not
-    /// miss a late grant because of a draw.
+    /// The first instance sends its first statement at once. A search for limits runs one seed, and
+    /// must not miss a late grant because of a draw.
     pub(super) fn new(client: ClientId, settings: &ShedLock) -> Option<Self> {
         let connection_timeout = settings.pool_timeout();
-        let state = match connection_timeout {
-            None => State::Fresh,
-            Some(_) if client == ClientId(1) => State::New,
-            Some(_) => State::Idle,
-        };
         Some(Self {
             retransmit_every: settings.retransmit_every?,
             statement_timeout: settings.statement_timeout,
             connection_timeout,
-            state,
+            state: if connection_timeout.is_some() { State::New } else { State::Fresh },
+            starts_fresh: client == ClientId(1),
             sequence: 0,
             opened: 0,
             in_flight: None,
@@ -120,18 +117,17 @@ impl Connection {
         if let Some((run, waited)) = self.waiting.take() {
             return self.send(lock, run, waited.sent_at(now), fx);
         }
+        if let (State::New, Some(timeout)) = (self.state, self.connection_timeout) {
+            fx.arm(JobTimeout(lock, IDLE), Clock::Monotonic, timeout);
+        }
         match self.state {
-            State::New => {
-                let timeout = self.connection_timeout.unwrap_or_default();
-                fx.arm(JobTimeout(lock, IDLE), Clock::Monotonic, timeout);
-                self.send(lock, run, statement, fx)
-            }
+            State::New if self.starts_fresh => self.send(lock, run, statement, fx),
             State::Fresh => self.send(lock, run, statement, fx),
             State::Broken => {
                 self.state = State::Closed;
                 Next::Fail
             }
-            State::Idle => {
+            State::New | State::Idle => {
                 self.waiting = Some((run, statement));
                 Next::Draw
             }
