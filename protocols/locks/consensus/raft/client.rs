@@ -287,6 +287,8 @@ impl RaftClient {
         if from != self.leader {
             return;
         }
+        // A server that has crashed or has no leader closes its connections.
+        self.connection.is_kept &= leader.is_some();
         match leader {
             // Servers that are not up to date may send a client in circles.
             Some(leader) if self.redirections < self.servers => {

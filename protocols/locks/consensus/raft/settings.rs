@@ -153,7 +153,6 @@ pub struct RaftSettings {
     /// The percentage of the lease, from the last reply to a renewal, for which a client keeps
     /// renewing on a silent connection. Has an effect only with `handshakes`.
     #[schemars(range(min = 0, max = 100))]
-    #[schemars(extend("read_by" = "clients"))]
     pub read_timeout_percent: u32,
     /// Whether a holder renews its session through the server that has its blocking query, as a
     /// client with one address does. If that server is isolated, the session expires unnoticed. Has

@@ -50,7 +50,7 @@ impl Node for RaftServer {
 
     fn closed_connections(&self) -> Vec<(NodeId, RaftMessage)> {
         let mut errors = self.watch_errors();
-        if self.settings.pins_renewals {
+        if self.settings.pins_renewals || self.settings.read_timeout_percent > 0 {
             let clients = self.table.sessions().map(|(_, session)| session.owner.client);
             errors.extend(clients.map(|client| (client.into(), RaftMessage::Redirect(None))));
         }

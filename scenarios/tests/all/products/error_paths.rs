@@ -154,6 +154,16 @@ fn a_curator_waiter_can_get_the_lock_just_before_its_abandoned_session_expires()
 }
 
 #[test]
+fn a_restart_ends_curators_pings_before_the_read_timeout() {
+    let faults = [
+        ("16s", "crash = { target = 'servers', for = '16s' }"),
+        ("22s", "delay = { from = 'servers', to = 'client 1', by = '58s', for = '58s' }"),
+    ];
+    let text = two_jobs(PRODUCT_TIMEOUTS, [("1s", "79s"), ("5s", "1s")], &faults);
+    assert!(violates(&text, "interprocessmutex", MutualExclusion));
+}
+
+#[test]
 fn a_pause_in_the_first_round_trip_of_a_zookeeper_acquire_precedes_the_grant() {
     let pause = "[[fault]]\nwhen = { event = 'acquires', at = 'client 1', nth = 2, after = '8ms' }\n\
                  pause = { target = 'subject', for = '15s' }\n[network]\ndelay = '5ms'";
