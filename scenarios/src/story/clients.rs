@@ -97,7 +97,10 @@ impl StoryWriter<'_> {
         }
         let mut consequences = Vec::new();
         let mut concerned = vec![client];
-        let others = self.state.others(client, lock);
+        let (sharers, others) = self.other_holders(client, lock);
+        if !sharers.is_empty() {
+            text += &format!(", shared with {}", list(sharers));
+        }
         if !others.is_empty() {
             consequences.push(Consequence::Overlap);
             let since: Vec<String> =
@@ -152,7 +155,18 @@ impl StoryWriter<'_> {
         (belief.token, belief.mode) = (token, mode);
     }
 
-    /// The cause that keeps a holder from knowing better, or since when it is one.
+    /// Returns the other holders of a lock: those whose modes are compatible with this client's
+    /// request, and those that conflict with it.
+    fn other_holders(&mut self, client: ClientId, lock: LockId) -> (Vec<ClientId>, Vec<ClientId>) {
+        let requested = self.state.client(client).modes.get(&lock).copied();
+        let is_compatible = |other: &ClientId| {
+            let held = self.state.belief(*other, lock).and_then(|belief| belief.mode);
+            requested.zip(held).is_some_and(|(requested, held)| requested.goes_with(held))
+        };
+        self.state.others(client, lock).into_iter().partition(is_compatible)
+    }
+
+    /// Says since when a holder has been paused, or else since when it has held the lock.
     fn as_holder(&self, client: ClientId, lock: LockId) -> String {
         let since = self.state.belief(client, lock).map_or(Time::ZERO, |belief| belief.since);
         match self.state.paused.get(&client.into()) {
