@@ -246,12 +246,18 @@ impl DlmResource {
         if rules.keep_null && wants.is_some() {
             lock.granted.get_or_insert(Mode::Null);
         }
-        match (lock.wants, lock.granted) {
+        let state = (lock.wants, lock.granted);
+        self.locks.insert(node, lock);
+        match state {
             (None, _) => {}
+            // A node reports its mode during a conversion only if that mode is in use. It learns of
+            // the refusal when it repeats its request.
+            (Some(_), Some(_)) if rules.convdeadlk && self.would_deadlock(node) => {
+                self.refuse(node, &mut Vec::new());
+            }
             (Some(_), Some(_)) => self.converting.push(node),
             (Some(_), None) => self.waiting.push(node),
         }
-        self.locks.insert(node, lock);
     }
 
     /// Goes on once all nodes have said what they have.

@@ -188,3 +188,16 @@ fn of_two_readers_in_use_that_want_to_write_one_is_refused() {
     assert!(ask(C2, 3, Some(Null)).contains(&(C1, DlmNotice::Granted(2, Some(0)))));
     assert_eq!(resource.owners(), [(C1, Exclusive)]);
 }
+
+#[test]
+fn a_new_master_refuses_one_of_two_reported_upgrades() {
+    let (mut resource, rules) = (DlmResource::default(), Dlm::default());
+    for node in [C1, C2] {
+        let (granted, wants) = (Some(ProtectedRead), Some(Exclusive));
+        let lock = LockId(1);
+        resource.restore(rules, node, ReportedLock { lock, number: 2, granted, wants, value: 0 });
+    }
+    resource.resume(rules);
+    let repeated = DlmRequest { number: 2, mode: Some(Exclusive), value: 0, in_use: true };
+    assert!(resource.request(rules, C2, repeated).contains(&(C2, DlmNotice::Refused(2))));
+}
