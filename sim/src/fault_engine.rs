@@ -150,6 +150,8 @@ pub struct Engine {
     active: BTreeMap<u64, Strike>,
     strikes: u64,
     struck: Vec<Option<Time>>,
+    /// The node at which the trigger of the latest injection occurred.
+    pub(crate) subject: Option<usize>,
     ended: Vec<Option<Time>>,
     /// The number of times that each struck after the first.
     again: Vec<u64>,
@@ -178,6 +180,7 @@ impl Engine {
             active: BTreeMap::new(),
             strikes: 0,
             struck: vec![None; count],
+            subject: None,
             ended: vec![None; count],
             again: vec![0; count],
             cut_short: vec![None; count],
@@ -374,6 +377,7 @@ fn strike<E>(
         return Ok(());
     }
     host.engine_mut().struck[fault].get_or_insert(now);
+    host.engine_mut().subject = subject;
     host.begins(fault, &touched);
     for (of, heard_by) in &resets {
         let closed = host.reset_connections(of, heard_by);

@@ -125,9 +125,20 @@ impl FromStr for Target {
             _ => match text.split_once(' ') {
                 Some(("server", number)) => Self::Server(ServerId(parse_number(text, number)?)),
                 Some(("client", number)) => Self::Client(ClientId(parse_number(text, number)?)),
-                _ => return Err(names::unknown("target", text, NAMES)),
+                _ => return Err(unknown_target(text)),
             },
         })
+    }
+}
+
+/// Explains an unknown target. Stories abbreviate node names, so users often write `s1` or `c1`.
+fn unknown_target(text: &str) -> String {
+    let spelled_out = [("s", "server"), ("c", "client")].into_iter().find_map(|(short, role)| {
+        Some(format!("{role} {}", text.strip_prefix(short)?.parse::<u32>().ok()?))
+    });
+    match spelled_out {
+        Some(target) => format!("unknown target `{text}`; did you mean `{target}`?"),
+        None => names::unknown("target", text, NAMES),
     }
 }
 
@@ -194,7 +205,7 @@ impl From<Target> for Targets {
 
 impl Target {
     /// Describes the target for a sentence, with node names as in stories.
-    fn prose(self) -> String {
+    pub(crate) fn prose(self) -> String {
         let text = match self {
             Self::Server(id) => return id.to_string(),
             Self::Client(id) => return id.to_string(),

@@ -354,6 +354,10 @@ fn durations_are_durations() {
             "some.toml:3: `at` does not set the time of a fault; write `when = \"45s\"`",
         ),
         (
+            "[[fault]]\nwhen = \"1s\"\npause = { target = \"s2\" }",
+            "some.toml:4: unknown target `s2`; did you mean `server 2`?",
+        ),
+        (
             "settle = \"soon\"",
             "some.toml:2: `soon` is not a duration (expected number at 0); use a value such as \
              `250ms`, `15s` or `1m 30s`",

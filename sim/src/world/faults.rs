@@ -8,6 +8,7 @@ use crate::fault_engine::{self, Engine, Host, ScheduledAction};
 use crate::links::LinkRule;
 use crate::node_set::NodeSet;
 use crate::outcome::TraceEvent;
+use crate::target::Target;
 use crate::text::SignedDuration;
 use locklab_core::contract::{Clock, Event, HostEvent, Trigger};
 use locklab_core::id::NodeId;
@@ -118,7 +119,14 @@ impl Host for World {
         let kind = &plan.faults[fault].kind;
         self.observer.watched.struck(kind.name(), self.observer.standing());
         let nodes = touched.slots().map(|slot| self.nodes[slot].id).collect();
-        self.trace(|| TraceEvent::FaultBegins { fault, nodes, what: kind.to_string() });
+        let subject = self.faults.subject.map(|slot| self.nodes[slot].id);
+        self.trace(|| {
+            let what = match subject {
+                Some(node) => kind.to_string().replace(&Target::Subject.prose(), &node.to_string()),
+                None => kind.to_string(),
+            };
+            TraceEvent::FaultBegins { fault, nodes, what }
+        });
     }
 
     fn ends(&mut self, fault: usize) {

@@ -107,8 +107,8 @@ impl Missing {
         let Self { owner, since, until } = *self;
         is_early(until, at, margin).then(|| {
             let why = why_too_early(until);
-            let reason = format!("the servers revoked {lock} from {owner} at {since}, {why}");
-            format!("{reason} ({how} at {at})")
+            let reason = format!("the servers dropped {owner}'s grant of {lock} at {since}, {why}");
+            format!("{reason}; {how} at {at}")
         })
     }
 }
@@ -119,7 +119,7 @@ fn is_early(until: Option<Time>, at: Time, margin: Duration) -> bool {
 
 fn why_too_early(until: Option<Time>) -> String {
     until.map_or_else(
-        || "although it had not released the lock and had no lease to expire".to_owned(),
+        || "although the holder had not released it and had no lease to expire".to_owned(),
         |until| format!("although its lease was valid until {until}"),
     )
 }
@@ -203,7 +203,7 @@ impl LeaseKept {
         }
         missing.retain(|missing| !owners.contains(&missing.owner));
         if let Some(other) = owners.first() {
-            self.taken(lock, at, &format!("{other} owned it"));
+            self.taken(lock, at, &format!("{other} became the owner"));
         }
     }
 
@@ -229,7 +229,7 @@ impl LeaseKept {
         let mut missing = leases.missing.iter();
         if let Some(missing) = missing.find(|missing| missing.owner == life).copied() {
             self.ends(client, lock);
-            let how = "its client reported the loss";
+            let how = "the client reported the loss";
             if let Some(reason) = missing.taken(lock, at, lease / 4, how) {
                 self.broken.set(at, reason);
             }

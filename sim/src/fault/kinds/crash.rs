@@ -18,7 +18,7 @@ pub struct Crash {
     /// What happens to their disks.
     #[serde(default)]
     pub disk: DiskLoss,
-    /// On real servers, run the recipe's `flush` command, such as `FLUSHALL`, instead of crashing
+    /// On real servers, run the server configuration's `flush` command, such as `FLUSHALL`, instead of crashing
     /// them. Built-in locks still crash.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub flush: bool,

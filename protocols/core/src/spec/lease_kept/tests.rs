@@ -205,8 +205,8 @@ fn a_server_that_forgets_its_leases_breaks_it() {
     let other = forgets().at(4000).owners(1, [2]);
     assert_eq!(
         other.break_of(plain()),
-        "4.000 s: the servers revoked L1 from c1 at 2.000 s, although its lease was valid until \
-         10.000 s (c2 owned it at 4.000 s)"
+        "4.000 s: the servers dropped c1's grant of L1 at 2.000 s, although its lease was valid until \
+         10.000 s; c2 became the owner at 4.000 s"
     );
     let told = forgets().at(4500).lost(1, 1).break_of(plain());
     assert!(told.starts_with("4.500 s: ") && told.ends_with("the loss at 4.500 s)"), "{told}");

@@ -143,7 +143,7 @@ impl Facts {
             }
             Cause::StillHeld => format!(
                 "{process}'s release of {lock} failed at {at} although it had held the lock{} \
-                 and its lease had not ended",
+                 and its lease had not expired",
                 self.since(process),
             ),
             Cause::NotBusy => format!(
@@ -177,14 +177,14 @@ impl Facts {
             }) => {
                 format!(
                     "{by}, which acquired it at {}, had not called release and its lease had not \
-                     ended",
+                     expired",
                     Time(*at),
                 )
             }
             Some(ProcessHistory { granted: Some(at), depth: 1.., lease_ended: None, .. }) => {
                 format!(
                     "{by}, which acquired it at {}, had not released it as often as it had acquired \
-                 it and its lease had not ended",
+                 it and its lease had not expired",
                     Time(*at),
                 )
             }
@@ -252,7 +252,7 @@ mod tests {
         assert_eq!(
             reason(text, MutexSemantics::PLAIN),
             "c2's acquire of L1 returned at 11.000 s although c1, which acquired it at 0.003 s, \
-             had not called release and its lease had not ended"
+             had not called release and its lease had not expired"
         );
     }
 
@@ -265,7 +265,7 @@ mod tests {
         assert_eq!(
             reason(text, MutexSemantics::REENTRANT),
             "c2's acquire of L1 returned at 0.011 s although c1, which acquired it at 0.003 s, had \
-             not released it as often as it had acquired it and its lease had not ended"
+             not released it as often as it had acquired it and its lease had not expired"
         );
     }
 
@@ -346,7 +346,7 @@ mod tests {
         assert_eq!(
             reason(text, MutexSemantics::PLAIN),
             "c1's release of L1 failed at 0.005 s although it had held the lock since 0.003 s and \
-             its lease had not ended"
+             its lease had not expired"
         );
     }
 
@@ -385,7 +385,7 @@ mod tests {
         assert_eq!(
             reason(text, MutexSemantics::READ_WRITE),
             "c3's acquire of L1 returned at 0.009 s although c2, which acquired it at 0.005 s, had \
-             not called release and its lease had not ended"
+             not called release and its lease had not expired"
         );
     }
 }
