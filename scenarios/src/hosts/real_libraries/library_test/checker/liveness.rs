@@ -8,7 +8,7 @@ use super::holds::Hold;
 use super::{Assumption, Checker, Verdict, Violation};
 use crate::declaration::LockClass;
 use crate::real::library_test::case::{Action, BRIEF, LEASE, Ticks};
-use crate::real::library_test::history::{Call, CallKind, Outcome, Record};
+use crate::real::library_test::history::{Call, CallKind, Disturbance, Outcome, Record};
 use crate::real::line_protocol::ReleaseOutcome;
 use crate::real::line_protocol::v2::Mode;
 use crate::test_report::Property;
@@ -96,12 +96,15 @@ impl<'a> Checker<'a> {
         match (call.kind, call.outcome) {
             (_, Outcome::Refused { definite }) => !definite,
             (CallKind::Acquire, Outcome::Cancelled) => true,
-            // Without an error, the library merely does not report the outcome. An error is an excuse
-            // only if a fault can have caused it.
+            // An error is an excuse only if a fault can have caused it. Without an error, the library
+            // does not report the outcome, and its one attempt may have used a broken connection.
             (_, Outcome::Released(ReleaseOutcome::Unknown)) => {
-                let mut faults = self.history.disturbances.iter();
-                call.error.is_some() && faults.any(|fault| Some(fault.from) <= call.answered)
-                    || may_have_expired
+                let explains = |fault: &Disturbance| {
+                    let is_own_reset =
+                        fault.action == Action::Reset && fault.client == Some(record.client);
+                    Some(fault.from) <= call.answered && (call.error.is_some() || is_own_reset)
+                };
+                may_have_expired || self.history.disturbances.iter().any(explains)
             }
             (_, Outcome::Released(ReleaseOutcome::Failed)) => may_have_expired,
             _ => false,

@@ -135,3 +135,19 @@ fn a_crashed_release_is_blamed_only_if_it_can_still_arrive() {
     let delay = Disturbance { action: Action::Delay(1500), ..pause(100, 1500) };
     assert_eq!(bug_with(&[delay]), Some(Property::OwnerIsolation));
 }
+
+#[test]
+fn a_release_without_a_result_may_leave_a_fixed_lease_only_after_a_reset() {
+    let mut profile = Profile::default();
+    profile.description.leases = true;
+    let bug_with = |outcome, disturbances: &[Disturbance]| {
+        let release = (100, CallKind::Release, Outcome::Released(outcome));
+        let holder = record(&[(0, CallKind::Acquire, GRANTED), release]);
+        let next = record(&[(200, CallKind::Acquire, Outcome::Refused { definite: true })]);
+        bug_of(vec![holder, Record { client: 1, ..next }], disturbances, &profile)
+    };
+    let reset = Disturbance { action: Action::Reset, ..pause(50, 0) };
+    assert_eq!(bug_with(ReleaseOutcome::Unknown, &[reset]), None);
+    assert_eq!(bug_with(ReleaseOutcome::Unknown, &[]), Some(Property::NoLeak));
+    assert_eq!(bug_with(ReleaseOutcome::Done, &[reset]), Some(Property::NoLeak));
+}
