@@ -224,12 +224,19 @@ fn follow(
         }
         if !first {
             let followed = follower.step(&sight);
-            // Where the run ends while a disk syncs or a process stands still, the rest of the step
-            // is missing, as if the process had died in it.
-            let cut =
-                TraceStep { crash: Some(CrashPoint { power: false, torn: true }), ..sight.clone() };
+            // If the run ends during a sync or a pause, the rest of the step is missing, as after
+            // a crash. It looks like a power failure for a node whose crash would close connections.
+            let cut = |power| TraceStep {
+                crash: Some(CrashPoint { power, torn: true }),
+                ..sight.clone()
+            };
             let is_cut = followed.is_err() && sight.crash.is_none() && last[&sight.node] == place;
-            let followed = if is_cut { follower.step(&cut).or(followed) } else { followed };
+            let followed = match is_cut {
+                true => {
+                    follower.step(&cut(false)).or_else(|_| follower.step(&cut(true))).or(followed)
+                }
+                false => followed,
+            };
             followed.map_err(wrong)?;
             looked.cut += usize::from(is_cut);
             looked.most = looked.most.max(follower.states().len());
