@@ -39,9 +39,8 @@ pub(super) struct Compare {
     /// scenarios; with --adapter, nine standard scenarios]
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
-    /// Number of seeds per lock and scenario. By default, Locklab starts with 5, and runs 20 where
-    /// more seeds could change a verdict. The default is always 5 with --adapter, and otherwise
-    /// always 20 with --scenario
+    /// Number of seeds per lock and scenario. The default is 5 with --adapter, and 20 with
+    /// --scenario alone. With neither, Locklab runs 5 seeds, and 20 where more could change a verdict
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
     seeds: Option<u64>,
     /// First seed

@@ -74,7 +74,7 @@ const EXIT_CODES: &str = "Exit codes:
   0    All results are as expected
   1    A promised guarantee was violated, or an expected violation was not found
   2    Invalid usage or input, or an output cannot be written
-  3    No failure, but a result is unknown or was not exercised
+  3    No failure, but a result is unknown, was not exercised, or needs more seeds
   130  Interrupted by Ctrl-C, SIGTERM or SIGHUP
   141  No failure, but the output pipe was closed early";
 

@@ -173,7 +173,7 @@ fn table(report: &Report, page: &mut String) {
         let _ = writeln!(page, "| **{}** | {} |", escaped(&protocol.name), said.join(" | "));
     }
     let legend = "\nheld: in every run that exercised it. broken 2/9: violated in 2 of 9 scenarios, where \
-         it is not promised. \\*: the lock promises this guarantee under some conditions, and kept that promise.";
+         it is not promised. \\*: promised under some conditions; no violation occurred under those conditions.";
     let _ = writeln!(page, "{legend}");
 }
 

@@ -202,7 +202,8 @@ fn plain(message: &str) -> String {
         if let Some(rest) = message.strip_prefix(opening) {
             let mut names = rest.split('`').step_by(2);
             let typed = names.next().unwrap_or_default();
-            return names::unknown(kind, typed, names);
+            // The `most_*` keys are hidden aliases of `max_*`.
+            return names::unknown(kind, typed, names.filter(|name| !name.starts_with("most_")));
         }
     }
     if let Some(rest) = message.strip_prefix("missing field `") {

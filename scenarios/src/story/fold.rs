@@ -120,8 +120,8 @@ impl Folded {
         names.dedup();
         let repeats = match (calm, alike) {
             (_, 0) => String::new(),
-            (0, _) => format!(", in which {}", list(names)),
-            (_, alike) => format!("; in {alike} of them, {}", list(names)),
+            (0, _) => format!(", in which {}", names.join(" or ")),
+            (_, alike) => format!("; in {alike} of them, {}", names.join(" or ")),
         };
         let text = format!("{sections} by {} until {last}{repeats}", list(clients));
         Some(StoryLine { at: last, node: None, text, mark: LineKind::Fold })

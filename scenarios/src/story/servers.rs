@@ -100,7 +100,7 @@ impl StoryWriter<'_> {
                 if self.state.believes(gone, lock) {
                     // A server that is down may still have the grant on its disk.
                     let dropped = match self.state.down.contains_key(&node) {
-                        true => "is down, so the running servers no longer list",
+                        true => "is down, so too few running servers list",
                         false => "no longer lists",
                     };
                     let text = format!(

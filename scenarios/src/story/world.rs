@@ -42,7 +42,12 @@ impl StoryWriter<'_> {
             HostEvent::Resumed => self.resumes(at, node),
             HostEvent::Healed => {
                 self.state.healed = at;
-                self.always(at, None, "all faults are healed".to_owned(), LineKind::Fault);
+                // Nodes restart after this event, unless their crash is permanent.
+                let text = match self.state.down.is_empty() {
+                    true => "all faults are healed",
+                    false => "all faults are healed, except permanent crashes",
+                };
+                self.always(at, None, text.to_owned(), LineKind::Fault);
             }
             HostEvent::Afflicted => self.trifle(at, node, || "fault starts".to_owned()),
             HostEvent::Relieved => self.trifle(at, node, || "fault ends".to_owned()),

@@ -190,7 +190,10 @@ fn compare_verdicts(pair: &Pair, runs: &Runs, evidence: &mut Evidence) {
             subject,
             library: library.describe(),
             profile: profile.describe(),
-            cause: pair.cause(subject, &runs.case.fault_classes()),
+            // Recorded causes explain false alarms, never a missed violation.
+            cause: pair
+                .cause(subject, &runs.case.fault_classes())
+                .filter(|_| kind != DifferenceKind::Optimistic),
         });
     }
     let is_random = random_number(&runs.case.name).is_some();
@@ -238,7 +241,7 @@ fn compare_limit(
             subject,
             library: library.to_string(),
             profile: profile.to_string(),
-            cause: pair.cause(subject, &case.fault_classes()),
+            cause: pair.cause(subject, &case.fault_classes()).filter(|_| !is_worse),
         });
     }
     Some(Measured { library, profile })

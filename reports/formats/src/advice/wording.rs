@@ -152,7 +152,9 @@ pub(crate) fn conditions<'a>(locks: impl IntoIterator<Item = &'a LockLimits>) ->
     }
     let validated = list(locks.iter().filter(|lock| lock.validated).map(|lock| &lock.lock));
     if !validated.is_empty() {
-        notes.push(format!("Validated against the real product: {validated}."));
+        notes.push(format!(
+            "Validated against the real product (except for failovers): {validated}."
+        ));
     }
     if locks.iter().any(|lock| lock.validation.is_some() && !lock.validated) {
         let which = if validated.is_empty() { "These" } else { "The other" };

@@ -118,7 +118,7 @@ impl Seen {
         }
         if self.promise {
             lines.push(
-                "*           the lock promises this guarantee under some conditions, and kept that promise"
+                "*           promised under some conditions; no violation occurred under those conditions"
                     .to_owned(),
             );
         }

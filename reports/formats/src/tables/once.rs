@@ -181,6 +181,7 @@ fn row(one: &ReportCell, last: String) -> Vec<comfy_table::Cell> {
     let expected = match (one.expected.filter(|_| !by_rule && !by_goal), one.promised) {
         (None, true) => "promised".to_owned(),
         (None, false) => "not promised".to_owned(),
+        (Some(ReportVerdict::NotExercised), true) => "promised".to_owned(),
         (Some(verdict), true) => format!("{} (promised)", verdict.name()),
         (Some(ReportVerdict::Broken), false) => "violation".to_owned(),
         (Some(ReportVerdict::Held), false) => "required".to_owned(),
