@@ -42,7 +42,7 @@ impl StoryWriter<'_> {
             HostEvent::Resumed => self.resumes(at, node),
             HostEvent::Healed => {
                 self.state.healed = at;
-                // Nodes restart after this event, unless their crash is permanent.
+                // Nodes restart before this event, unless their crash is permanent.
                 let text = match self.state.down.is_empty() {
                     true => "all faults are healed",
                     false => "all faults are healed, except permanent crashes",

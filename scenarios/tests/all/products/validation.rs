@@ -66,7 +66,9 @@ fn a_recorded_cause_does_not_excuse_an_optimistic_difference() {
                 settings = { persist = 'always' }\n\
                 [[pair.difference]]\nsubjects = ['mutual-exclusion', 'no-lost-update']\ncause = 'Known.'";
     let evidence = compared(&Pair::parse_all("test", text).unwrap()[0], &records("redis-py"));
-    assert!(evidence.differences.iter().all(|it| it.cause.is_none()));
+    for difference in &evidence.differences {
+        assert_eq!(difference.cause.is_none(), difference.kind == DifferenceKind::Optimistic);
+    }
     assert!(evidence.differences.iter().any(|it| it.kind == DifferenceKind::Optimistic));
     assert!(evidence.fails());
 }
