@@ -72,14 +72,14 @@ fn a_baseline_with_an_alias_is_compared_with_the_renamed_scenario() {
             &ReportContext { registry: &registry, scenarios: &scenarios, seeds, calls },
         )
     };
-    let mut baseline = Baseline::of(&report("asks-then-stands-still"), Tolerances::default());
+    let mut baseline = Baseline::of(&report("tokens-begin-anew"), Tolerances::default());
     let regressions = |baseline: &Baseline| {
-        let all = changes(baseline, &report("check-then-pause")).expect("they are comparable");
+        let all = changes(baseline, &report("token-counter-reset")).expect("they are comparable");
         all.into_iter().filter(|it| it.why.is_regression()).map(|it| it.what).collect::<Vec<_>>()
     };
     assert_eq!(regressions(&baseline), []);
-    baseline.pairs[0].cells.insert(Guarantee::MutualExclusion, cell(1, 0));
-    assert_eq!(regressions(&baseline), [Some("mutual-exclusion".to_owned())]);
+    baseline.pairs[0].cells.insert(Guarantee::TokenOrder, cell(1, 0));
+    assert_eq!(regressions(&baseline), [Some("token-order".to_owned())]);
 }
 
 /// A comparison gives a pair three runs or twenty, also by what other locks did.
