@@ -26,6 +26,7 @@ use locklab_protocols::contract::Protocol;
 use locklab_protocols::family::{Family, build};
 use locklab_protocols::locks::{redlock, ttl};
 use locklab_protocols::redis::Redis;
+use locklab_protocols::redis::message::RedisAnswer;
 use locklab_protocols::redis::message::RedisMessage;
 use locklab_sim::Recording;
 use locklab_sim::fault::{FaultAction, FaultSpec, NodeFault};
@@ -105,6 +106,8 @@ where
         // Redis has neither: it counts leases by the time of day, and nothing keeps a free lock from anybody.
         values.remove("lock_delay");
         values.remove("expiry");
+        // The replayed scripts do not count holds.
+        values.remove("counts_holds");
         build::<F>(&usual, &values, scenario.servers).unwrap_or_else(|_| usual.clone())
     };
     let scenario = draw(entry, seed);
@@ -120,12 +123,15 @@ where
     DrawnRun { lock: description.name, servers, clocks_go_on }
 }
 
-/// Removes repeated acquires and renewals. With `reply_timeout` they stand for TCP retransmissions,
-/// which the simulated server does not execute and a real one never receives.
+/// Removes repeated acquires, renewals and successful releases. With `reply_timeout` they stand for
+/// TCP retransmissions, which the simulated server does not execute and a real one never receives.
 fn discard_retransmissions(steps: &mut Vec<ServerStep>) {
     let mut executed = std::collections::BTreeSet::new();
     steps.retain(|step| match step {
-        ServerStep::Command { request, .. } if request.is_deduplicated() => {
+        ServerStep::Command { request, answer, .. }
+            if request.is_deduplicated()
+                || *answer == RedisAnswer::Deleted(true) && !request.is_eviction() =>
+        {
             executed.insert(*request)
         }
         ServerStep::Started(_) => {
@@ -177,7 +183,6 @@ impl ModelComparison {
 mod tests {
     use super::*;
     use crate::hosts::real_libraries::Site;
-    use locklab_protocols::redis::message::RedisAnswer;
     use std::path::Path;
 
     /// Starts a real Redis.
