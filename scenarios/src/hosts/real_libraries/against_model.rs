@@ -26,8 +26,8 @@ use locklab_protocols::contract::Protocol;
 use locklab_protocols::family::{Family, build};
 use locklab_protocols::locks::{redlock, ttl};
 use locklab_protocols::redis::Redis;
-use locklab_protocols::redis::message::RedisAnswer;
 use locklab_protocols::redis::message::RedisMessage;
+use locklab_protocols::redis::message::{RedisAnswer, RedisCommand};
 use locklab_sim::Recording;
 use locklab_sim::fault::{FaultAction, FaultSpec, NodeFault};
 use recording::RecordingLock;
@@ -130,7 +130,8 @@ fn discard_retransmissions(steps: &mut Vec<ServerStep>) {
     steps.retain(|step| match step {
         ServerStep::Command { request, answer, .. }
             if request.is_deduplicated()
-                || *answer == RedisAnswer::Deleted(true) && !request.is_eviction() =>
+                || (request.command, *answer)
+                    == (RedisCommand::DelIfMine, RedisAnswer::Deleted(true)) =>
         {
             executed.insert(*request)
         }
