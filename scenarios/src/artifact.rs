@@ -198,7 +198,10 @@ fn read_json<T: serde::de::DeserializeOwned>(folder: &Path, name: &str) -> Resul
     let file = folder.join(name);
     let path = file.display();
     let text = read_input(&file).map_err(|error| {
-        format!("cannot read `{path}`: {error}; expected the directory of a recorded failure")
+        format!(
+            "cannot read `{path}`: {error}; pass the directory of a failure that `search`, `test` \
+             or `check` saved"
+        )
     })?;
     serde_json::from_slice(&text).map_err(|error| format!("`{path}`: {error}"))
 }

@@ -17,6 +17,7 @@ mod kind;
 mod kinds;
 mod lasting;
 mod node_faults;
+mod prose;
 mod sampler;
 mod strike_time;
 mod struck;

@@ -19,9 +19,9 @@ pub enum Target {
     Leader,
     /// The storage.
     Storage,
-    /// One server.
+    /// One server. `s1` is short for `server 1`.
     Server(ServerId),
-    /// One client.
+    /// One client. `c1` is short for `client 1`.
     Client(ClientId),
     /// A minority of the servers: the highest-numbered ones.
     Minority,
@@ -122,24 +122,20 @@ impl FromStr for Target {
             "other-minority" => Self::OtherMinority,
             "client-minority" => Self::ClientMinority,
             "client-majority" => Self::ClientMajority,
-            _ => match text.split_once(' ') {
+            _ => match text.split_once(' ').or_else(|| split_short_name(text)) {
                 Some(("server", number)) => Self::Server(ServerId(parse_number(text, number)?)),
                 Some(("client", number)) => Self::Client(ClientId(parse_number(text, number)?)),
-                _ => return Err(unknown_target(text)),
+                _ => return Err(names::unknown("target", text, NAMES)),
             },
         })
     }
 }
 
-/// Explains an unknown target. Stories abbreviate node names, so users often write `s1` or `c1`.
-fn unknown_target(text: &str) -> String {
-    let spelled_out = [("s", "server"), ("c", "client")].into_iter().find_map(|(short, role)| {
-        Some(format!("{role} {}", text.strip_prefix(short)?.parse::<u32>().ok()?))
-    });
-    match spelled_out {
-        Some(target) => format!("unknown target `{text}`; did you mean `{target}`?"),
-        None => names::unknown("target", text, NAMES),
-    }
+/// Splits a node name as stories print it, such as `s1` or `c1`, into its role and number.
+fn split_short_name(text: &str) -> Option<(&str, &str)> {
+    [("s", "server"), ("c", "client")].into_iter().find_map(|(short, role)| {
+        Some((role, text.strip_prefix(short).filter(|number| number.parse::<u32>().is_ok())?))
+    })
 }
 
 fn parse_number(text: &str, number: &str) -> Result<u32, String> {

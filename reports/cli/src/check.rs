@@ -130,7 +130,7 @@ pub(super) fn chosen(
     if let Some(name) = names.iter().find(|name| !sized.contains(name)) {
         let servers = size.servers.unwrap_or_default();
         return Err(CliError::Asked(format!(
-            "`{name}` has no model with {}",
+            "`{name}` has no model with {}; omit `--servers` to check its default size",
             many(servers, "server")
         )));
     }

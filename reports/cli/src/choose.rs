@@ -54,8 +54,8 @@ pub(super) struct Choose {
     /// Number of seeds for each combination of lock, fault and injection time
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u64).range(1..=100_000))]
     seeds: u64,
-    /// Write the standard failure scenarios and each counterexample to this directory, as scenario
-    /// files for `run` and `compare`
+    /// Write scenario files for `run` and `compare` to this directory: one for each kind of fault,
+    /// and one for each counterexample
     #[arg(long, value_name = "DIR")]
     scenarios: Option<PathBuf>,
     /// Write the recommendation as JSON to FILE, or to standard output if FILE is omitted

@@ -39,12 +39,12 @@ pub(super) struct Compare {
     #[command(flatten)]
     library: LibraryOptions,
     /// Built-in scenario name or path to a scenario file (repeatable) [default: all built-in
-    /// scenarios; with --adapter, nine standard scenarios]
+    /// scenarios; with --adapter, faults that are common in production]
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
     /// Number of seeds per lock and scenario [default: 3; 20 with --scenario or --shard; 5 with
-    /// --adapter]. With the default of 3, doubtful results, such as unexpected ones, are checked
-    /// again with 20 seeds
+    /// --adapter]. With the default of 3, up to 20 seeds are used where a result is
+    /// unexpected or needs more evidence
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
     seeds: Option<u64>,
     /// First seed
@@ -64,7 +64,8 @@ pub(super) struct Compare {
     /// Output format
     #[arg(long, value_enum, default_value = "table")]
     format: Format,
-    /// Retry an inconclusive linearizability check with the step limit multiplied by FACTOR
+    /// If the linearizability check reaches its step limit, retry it with FACTOR times as many
+    /// steps; 1 means no retry
     #[arg(long, value_name = "FACTOR", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
     budget: u32,
     #[command(flatten)]

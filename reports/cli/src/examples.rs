@@ -3,7 +3,7 @@
 pub(super) const COMPARE: &str = "Examples:
   locklab compare
       Run every lock in every scenario
-  locklab compare --protocol ttl --protocol raft --scenario gc-pause-past-lease --seeds 100
+  locklab compare ttl raft --scenario gc-pause-past-lease --seeds 100
       Run two locks in one scenario with more seeds
   locklab compare --json report.json --html report.html
       Write JSON and HTML reports
@@ -22,19 +22,22 @@ pub(super) const CHOOSE: &str = "Examples:
   locklab choose --impact damage --workload long --have postgres --same-database --replicas no
       A long job writes to a single PostgreSQL server
   locklab choose --impact damage --scenarios out
-      Also save the scenarios; run one with `locklab run out/pause.toml --protocol ttl`";
+      Also save the scenarios; run one with `locklab run out/pause.toml ttl`";
 
 pub(super) const RUN: &str = "Examples:
   locklab run gc-pause-past-lease ttl
       Print the story of one run: its significant events, in order
   locklab run gc-pause-past-lease-unfenced --adapter redis-py
       Run the real redis-py against a real Redis, in virtual time
-  locklab run gc-pause-past-lease --protocol ttl --html run.html
+  locklab run gc-pause-past-lease ttl --html run.html
       Also write an HTML page with a timeline
-  locklab run my-scenario.toml --protocol raft --seeds 100
+  locklab run my-scenario.toml raft --seeds 100
       Count the violations in 100 runs
-  locklab run delayed-write-unfenced --protocol ttl --seeds 100 --guarantee no-lost-update
-      Show the first run that loses an update";
+  locklab run delayed-write-unfenced ttl --seeds 100 --guarantee no-lost-update
+      Show the first run that loses an update
+
+One seed can miss a violation that the scenario expects. Without --seeds, the exit code is then 3
+(inconclusive) instead of 1.";
 
 pub(super) const REPORT: &str = "Examples:
   locklab report report.json
@@ -51,7 +54,7 @@ pub(super) const SEARCH: &str = "Examples:
       Test all locks for violations of their promised guarantees
   locklab search --adapter ./my-lock --time 10m
       Test your own library with random scenarios, on a simulated clock and network
-  locklab search --protocol raft --runs 2000 --out findings
+  locklab search raft --runs 2000 --out findings
       Search for violations in one lock and save the failures
 
 Exit codes:
@@ -184,7 +187,7 @@ An adapter is a small program that wraps a lock client. See `locklab adapter --h
 
 pub(super) const VALIDATE: &str = "Examples:
   locklab validate redis-py --scenarios 5 --seeds 1
-      Compare one profile with its library, in the standard scenarios and five random ones
+      Compare one profile with its library, in the fixed scenarios and five random ones
   locklab validate --shard 3/8
       Run an eighth of the whole suite. An interrupted run continues where it stopped
   locklab validate redisson --recorded --set renew_percent=50

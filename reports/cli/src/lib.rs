@@ -74,10 +74,10 @@ struct Arguments {
 
 const EXIT_CODES: &str = "Exit codes:
   0    All results are as expected
-  1    A promised or required guarantee was violated, or no seed showed an expected violation
+  1    A promised or required guarantee was violated, or an expected violation was not found
   2    Invalid usage or input, or an output cannot be written
-  3    No failure, but the test was inconclusive: a verdict is unknown, a scenario exercised no
-       guarantee or missed its goal, or `run` without --seeds did not show an expected violation
+  3    No failure, but the test was inconclusive: a verdict is unknown, or a scenario exercised no
+       guarantee or missed its goal
   130  Interrupted by Ctrl-C, SIGTERM or SIGHUP
   141  No failure, but the output pipe was closed early";
 
@@ -88,7 +88,7 @@ which guarantees are violated, and how.
 Get started:
   locklab choose                                    find a lock for your requirements
   locklab compare                                   run every lock in every scenario
-  locklab run gc-pause-past-lease --protocol ttl    follow one run, event by event
+  locklab run gc-pause-past-lease ttl               follow one run, event by event
   locklab about redisson                            see how a product is modelled
   locklab lease --pause 12s                         choose a lease duration
   locklab list scenarios                            list the fault scenarios

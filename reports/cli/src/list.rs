@@ -81,7 +81,7 @@ impl List {
         } else {
             let widest = listed.iter().map(|one| one.name.len()).max().unwrap_or(0);
             let line = |one: &Listed| {
-                // Colours are put on afterwards, so that they do not count as width.
+                // Colours are applied after wrapping, so that they do not count as width.
                 let line =
                     terminal.wrap(&format!("{:widest$}  {}", one.name, one.about), widest + 2);
                 let (name, rest) = line.split_at(one.name.len());
@@ -90,6 +90,9 @@ impl List {
             listed.iter().map(line).collect()
         };
         output::print(&text);
+        if matches!(self.what, ListKind::Protocols) && !self.json {
+            output::tell("note: `list products` shows more product profiles; each works as a lock");
+        }
         Ok(Exit::Fine)
     }
 }

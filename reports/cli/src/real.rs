@@ -44,11 +44,10 @@ pub(super) struct Real {
     /// common in production]
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
-    /// How long to inject faults before healing them, overriding the scenario; --lease does not
-    /// scale it
+    /// How long to inject faults before healing them, overriding the scenario
     #[arg(long = "for", value_name = "TIME", value_parser = parse_duration)]
     lasts: Option<Duration>,
-    /// Lease duration; all other durations in the scenario are scaled in proportion
+    /// Lease duration; the scenario's other durations are scaled in proportion, but --for is not
     #[arg(long, value_name = "TIME", value_parser = lease)]
     lease: Option<Duration>,
     /// Number of runs per scenario. Runs on real servers are not deterministic, so results are
@@ -153,6 +152,8 @@ impl Real {
             Some(name) => vec![host::adapter(name).map_err(CliError::asked)?],
             None => host::adapters(),
         };
+        // Report a misspelled server even if the adapter is not installed.
+        self.server.as_deref().map(host::recipe).transpose().map_err(CliError::asked)?;
         for adapter in adapters {
             if let Some(why) = site.why_not(&adapter) {
                 skipped.push(format!("skipped: {} ({why})", adapter.about.name));
@@ -188,7 +189,7 @@ impl Real {
             }
         }
         if let (true, Some(why)) = (tasks.is_empty() && self.adapter.is_some(), skipped.first()) {
-            return Err(CliError::Asked(why.clone()));
+            return Err(CliError::Asked(format!("nothing to run; {why}")));
         }
         Ok((tasks, skipped))
     }

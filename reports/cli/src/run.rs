@@ -60,7 +60,8 @@ pub(super) struct Run {
     guarantee: Option<String>,
     #[command(flatten)]
     require: Require,
-    /// Retry an inconclusive linearizability check with the step limit multiplied by FACTOR
+    /// If the linearizability check reaches its step limit, retry it with FACTOR times as many
+    /// steps; 1 means no retry
     #[arg(long, value_name = "FACTOR", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
     budget: u32,
     #[command(flatten)]
@@ -365,7 +366,7 @@ impl Run {
     }
 }
 
-/// Says whether fencing protects the data, which a scenario's description cannot know for every lock.
+/// Describes the fencing of a run, which depends on both the scenario and the lock.
 fn storage_line(fencing: Fencing, has_tokens: bool) -> &'static str {
     match fencing {
         _ if !has_tokens => "Fencing: not possible, because this lock issues no tokens.",

@@ -72,7 +72,8 @@ pub(super) struct Search {
     /// Write a self-contained HTML report to FILE
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// Retry an inconclusive linearizability check with the step limit multiplied by FACTOR
+    /// If the linearizability check reaches its step limit, retry it with FACTOR times as many
+    /// steps; 1 means no retry
     #[arg(long, value_name = "FACTOR", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1000))]
     budget: u32,
     #[command(flatten)]

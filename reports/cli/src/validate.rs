@@ -32,7 +32,7 @@ pub(super) struct Validate {
     /// are reused
     #[arg(long, value_name = "DIR", default_value = "validation")]
     dir: PathBuf,
-    /// Number of random scenarios for each product, in addition to the standard ones
+    /// Number of random scenarios for each product, in addition to a fixed set of common faults
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = value_parser!(u32).range(..=10_000))]
     scenarios: u32,
     /// Number of the first random scenario

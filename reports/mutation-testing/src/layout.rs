@@ -39,8 +39,8 @@ impl Layout {
         let no_tree = |why: String| {
             let name = manifest.display();
             format!(
-                "`{name}` is not the source tree of a lock: {why}; run this command in one, or \
-                 pass --tree"
+                "cannot read `{name}`: {why}; run `mutants` in the source tree of Locklab or of \
+                 your own lock, or pass --tree"
             )
         };
         let text = fs::read_to_string(&manifest).map_err(|error| no_tree(error.to_string()))?;

@@ -371,9 +371,9 @@ fn many_runs_say_what_kept_them_from_testing() {
         page.contains("goal NOT reached: the storage rejects an operation with a stale"),
         "{page}"
     );
-    assert_eq!(page.matches("no run reached the goal stale-rejected").count(), 1, "{page}");
+    assert_eq!(page.matches("no run reached the goal `stale-rejected`").count(), 1, "{page}");
     let page = stdout(&locklab(&["compare", "ttl", "--scenario", &file, "--seeds", "2", "-q"]));
-    assert_eq!(page.matches("no run reached the goal stale-rejected").count(), 1, "{page}");
+    assert_eq!(page.matches("no run reached the goal `stale-rejected`").count(), 1, "{page}");
     let fault = "\n[[fault]]\nwhen = { event = \"lost\" }\npause = { target = \"subject\", for = \"1s\" }\n";
     std::fs::write(&file, format!("name = \"mine\"\n{fault}")).expect("written");
     let page = stdout(&locklab(&["run", &file, "--protocol", "ttl", "--seeds", "2", "-q"]));
@@ -553,7 +553,7 @@ fn a_check_of_what_has_no_model_says_so() {
     let crowd = ["check", "--servers", "5", "--clients", "3"];
     let timed = ["check", "ttl", "--timed", "--servers", "5"];
     let cases: [(&[&str], &str); 11] = [
-        (&timed, "error: `ttl` has no model with 5 servers\n"),
+        (&timed, "error: `ttl` has no model with 5 servers; omit `--servers`"),
         (
             &crowd,
             "error: 5 servers, 3 clients and the storage make 9 nodes, but a model supports at \
@@ -572,9 +572,12 @@ fn a_check_of_what_has_no_model_says_so() {
         ),
         (
             &["check", "redisson", "--servers", "3"],
-            "error: `ttl-watchdog-silent` has no model with 3 servers\n",
+            "error: `ttl-watchdog-silent` has no model with 3 servers; omit `--servers`",
         ),
-        (&["check", "ttl", "--servers", "3"], "error: `ttl` has no model with 3 servers\n"),
+        (
+            &["check", "ttl", "--servers", "3"],
+            "error: `ttl` has no model with 3 servers; omit `--servers`",
+        ),
         (&["check", "--clients", "1"], "error: invalid value '1' for '--clients <N>'"),
         (
             &["explore", "ttl", "--configuration", "99"],

@@ -26,7 +26,7 @@ fn what_is_not_there_is_bad_input() {
     assert!(stderr(&output).contains("unknown mutant `T99`; expected one of: "));
     let output = locklab(&["mutants", "--tree", "/nowhere"]);
     assert_eq!(output.status.code(), Some(2));
-    assert!(stderr(&output).contains("`/nowhere/Cargo.toml` is not the source tree of a lock"));
+    assert!(stderr(&output).contains("cannot read `/nowhere/Cargo.toml`"));
 }
 
 #[test]

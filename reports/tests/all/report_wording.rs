@@ -62,8 +62,35 @@ fn a_lost_update_is_not_blamed_on_missing_tokens_if_the_scenario_adds_them() {
 fn a_lock_that_needed_fencing_is_not_credited_with_protecting_the_data() {
     let (_, page) = compare("ttl --scenario calm --scenario gc-pause-past-lease");
     assert!(page.contains("but fencing protected the data"));
+}
+
+#[test]
+fn a_lock_is_rated_for_protecting_data_only_under_faults() {
     let (_, page) = compare("ttl --scenario calm");
-    assert!(page.contains("suitable for protecting data, as far as"));
+    assert!(page.contains("not assessed for protecting data, because no fault was tested"));
+    let (_, page) = compare("ttl --scenario calm --scenario pause-within-lease");
+    assert!(page.contains("it lost no updates under the faults tested here"));
+}
+
+fn story(scenario: &str, lock: &str) -> String {
+    let directory = tempfile::tempdir().expect("a directory");
+    let story = stdout(&locklab_in(directory.path(), &["run", scenario, lock, "--seed", "1"]));
+    story.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_story_calls_a_grant_expired_only_if_it_is() {
+    let expired = "the grant has already expired";
+    // These clients wait for longer than a lease, but their grants are new.
+    let long_wait = story("two-phase-deadlock", "two-phase");
+    assert!(!long_wait.contains(expired) && !long_wait.contains("which began"), "{long_wait}");
+    assert!(story("clock-freeze", "hazelcast").contains(expired));
+}
+
+#[test]
+fn a_story_names_the_sides_of_a_predefined_partition() {
+    let story = story("partition-bridge", "raft");
+    assert!(story.contains("reaches both; {s1, s2} cannot reach {s4, s5}"), "{story}");
 }
 
 #[test]

@@ -24,7 +24,7 @@ impl Assessment {
         let Cell { verdict, expected, guarantee, runs, .. } = cell;
         let reason = &cell.reason;
         match (verdict, expected) {
-            // Somebody has written down that this promise is not kept.
+            // The scenario declares that this promise is violated.
             (Judgement::Broken, Some(ExpectedVerdict::Broken)) => Self::AsExpected,
             (Judgement::Broken, _) if cell.promised => {
                 Self::Regression(format!("{guarantee} is promised here but was violated: {reason}"))
@@ -39,7 +39,8 @@ impl Assessment {
             (Judgement::Unknown, None) if cell.promised => Self::open(cell),
             (_, None) => Self::AsExpected,
             (Judgement::Held, Some(ExpectedVerdict::Held)) if !missed.is_empty() => {
-                let names: Vec<&str> = missed.iter().map(|goal| goal.name()).collect();
+                let names: Vec<String> =
+                    missed.iter().map(|goal| format!("`{}`", goal.name())).collect();
                 Self::Blind(format!("no run reached the goal {}", names.join(" or ")))
             }
             // `not-exercised` also declares that this lock is known to miss the scenario's goals.
@@ -63,7 +64,7 @@ impl Assessment {
         }
     }
 
-    /// Some run could not decide it.
+    /// At least one run was inconclusive.
     fn open(cell: &Cell) -> Self {
         Self::Undecided(format!("{} is inconclusive: {}", cell.guarantee, cell.reason))
     }

@@ -19,7 +19,8 @@ impl StoryWriter<'_> {
         self.consequence(&[Consequence::Deadlock], &clients, (at, node), text);
     }
 
-    pub(super) fn told(&mut self, at: Time, client: ClientId, event: LockEvent) {
+    /// The library reported a lock event to the application.
+    pub(super) fn lock_event(&mut self, at: Time, client: ClientId, event: LockEvent) {
         let here = (at, client.into());
         let open = match event {
             LockEvent::Released { lock, .. } => self.state.client(client).releases.remove(&lock),
@@ -92,7 +93,10 @@ impl StoryWriter<'_> {
             false => format!("learns that it has lost {lock}"),
         };
         if self.state.client(client).phase == Phase::Checked {
-            text += ", too late to stop its write";
+            text += match is_owner {
+                true => "; it is too late to stop its write",
+                false => ", too late to stop its write",
+            };
         }
         self.consequence(&[Consequence::Lost], &[client], (at, client.into()), text);
         // The lock may have been revoked and granted again before the client learned of it.
@@ -122,7 +126,13 @@ impl StoryWriter<'_> {
         self.state.lock(lock).last_granted = Some(at);
         self.state.lock(lock).failed_releases.remove(&me);
         let mut text = format!("is granted {lock}{}", with(token));
-        let mut aside = Vec::from_iter(self.lease_at_grant(at, lock, me));
+        // In two-phase commit, a client can get its grant before any server reports it. The lease
+        // on record then belongs to an earlier grant.
+        let lease = self.state.lease(lock, me);
+        let is_known = lease.end.is_none_or(|(end, _)| Some(end) >= waited);
+        let is_known = is_known && lease.granted.is_none_or(|granted| Some(granted) >= waited);
+        let has_expired = is_known && matches!(lease.end, Some((_, LeaseEnd::Expired)));
+        let mut aside = Vec::from_iter(self.lease_at_grant(at, lock, me, is_known));
         if let Some(since) = waited.filter(|since| at.since(*since) >= WORTH_A_WORD) {
             aside.push(format!("waited {}", span(at.since(since))));
         }
@@ -150,33 +160,42 @@ impl StoryWriter<'_> {
         }
         let owners = self.state.other_owners(me, lock);
         let is_recorded = self.state.lock(lock).owners.contains(&me);
-        let length = self.state.lease(lock, me).length.filter(|_| self.state.sees_servers);
-        let outwaited_lease = waited.zip(length).is_some_and(|(since, it)| at.since(since) >= it);
+        let lease = self.state.lease(lock, me);
+        let age = lease.granted.filter(|_| is_known).map(|granted| at.since(granted));
+        let has_expired = has_expired || age.zip(lease.length).is_some_and(|(age, it)| age >= it);
         if !is_recorded && !owners.is_empty() {
             consequences.push(Consequence::NotTheOwner);
             text += &format!("; the servers record {} as owner", list(&owners));
             concerned.extend(owners.iter().map(|owner| owner.client));
-        } else if !is_recorded && outwaited_lease {
+        } else if !is_recorded && has_expired && self.state.sees_servers {
             consequences.push(Consequence::NotTheOwner);
-            text += "; it counted server grants that had expired during its wait, so it is not the owner";
+            text += &format!("; the grant has already expired, so {client} is not the owner");
         }
         if let (Some(token), Some((newest, whose))) = (token, self.state.lock(lock).newest_grant)
             && token <= newest
             && self.state.belief(client, lock).is_none()
         {
             consequences.push(Consequence::TokenRepeats);
-            text += &format!("; {whose} has already received token {newest}");
+            text +=
+                &format!("; the token has not increased ({whose} received token {newest} earlier)");
         }
         self.consequence(&consequences, &concerned, (at, client.into()), text);
         self.believes_from_now(at, client, lock, token);
     }
 
     /// Describes the lease of a grant, and its age if the grant has arrived late.
-    fn lease_at_grant(&mut self, at: Time, lock: LockId, owner: Owner) -> Option<String> {
+    fn lease_at_grant(
+        &mut self,
+        at: Time,
+        lock: LockId,
+        owner: Owner,
+        is_known: bool,
+    ) -> Option<String> {
         let lease = self.state.lease(lock, owner);
         let length = span(lease.length?);
-        Some(match lease.granted.map(|since| at.since(since)).filter(|age| *age >= WORTH_A_WORD) {
-            Some(age) => format!("lease {length}, running for {} already", span(age)),
+        let age = lease.granted.filter(|_| is_known).map(|since| at.since(since));
+        Some(match age.filter(|age| *age >= WORTH_A_WORD) {
+            Some(age) => format!("lease {length}, which began {} ago", span(age)),
             None => format!("lease {length}"),
         })
     }
@@ -199,7 +218,7 @@ impl StoryWriter<'_> {
         let mode = state.modes.get(&lock).copied();
         let new = Holding { depth: 0, since: at, token, mode };
         let belief = state.beliefs.entry(lock).or_insert(new);
-        // Who has it in another mode now converted it, and gives it back once.
+        // A grant in another mode is a conversion, which needs no additional release.
         belief.depth += u32::from(belief.depth == 0 || belief.mode == mode);
         (belief.token, belief.mode) = (token, mode);
     }
@@ -229,7 +248,7 @@ impl StoryWriter<'_> {
         others.into_iter().partition(is_compatible)
     }
 
-    /// Says since when a holder has been paused, or else since when it has held the lock.
+    /// Describes when a holder was paused, or else when it acquired the lock.
     fn as_holder(&self, client: ClientId, lock: LockId) -> String {
         let since = self.state.belief(client, lock).map_or(Time::ZERO, |belief| belief.since);
         match self.state.paused.get(&client.into()) {
@@ -240,7 +259,7 @@ impl StoryWriter<'_> {
 
     pub(super) fn works(&mut self, at: Time, client: ClientId, event: WorkEvent) {
         match event {
-            WorkEvent::Acquires { lock } => self.asks(at, client, lock),
+            WorkEvent::Acquires { lock } => self.requests(at, client, lock),
             WorkEvent::Checked { lock } => {
                 self.state.client(client).phase = Phase::Checked;
                 let text = format!(
@@ -305,7 +324,7 @@ impl StoryWriter<'_> {
         }
     }
 
-    fn asks(&mut self, at: Time, client: ClientId, lock: LockId) {
+    fn requests(&mut self, at: Time, client: ClientId, lock: LockId) {
         if self.state.client(client).phase == Phase::Outside {
             let section = self.begin_section(client);
             self.state.client(client).section = Some(section);
@@ -330,18 +349,24 @@ impl StoryWriter<'_> {
             [owner] if self.is_stale_owner(*owner, lock) => {
                 format!(", which a server still records as owned by {owner} after a failed release")
             }
-            [owner] if self.state.waits_for(*owner, lock) => {
-                format!(
-                    ", owned by {} after a request whose reply has not arrived",
-                    self.name(*owner)
-                )
-            }
-            [owner] => format!(", owned by {}", self.name(*owner)),
-            owners => format!(", held by {}", list(owners.iter().map(|it| self.name(*it)))),
+            [owner] => self.describe_owner(*owner, lock),
+            owners => format!(", owned by {}", list(owners.iter().map(|it| self.name(*it)))),
         };
         let mode = self.state.client(client).modes.get(&lock);
-        let mode = mode.map_or_else(String::new, |mode| format!(" ({mode})"));
+        let mode = mode.map_or_else(String::new, |mode| format!(" in {mode} mode"));
         self.routine(at, client.into(), client, format!("requests {lock}{mode}{has}"));
+    }
+
+    /// Describes the only owner of a requested lock. Its grant may be missing from the story, so
+    /// this includes the time of the grant.
+    fn describe_owner(&mut self, owner: Owner, lock: LockId) -> String {
+        let (name, since) = (self.name(owner), self.state.lock(lock).owner_since);
+        let is_unaware = self.state.waits_for(owner, lock) && !self.state.believes(owner, lock);
+        let remark = match is_unaware {
+            true => format!("; {name} is still waiting for a reply"),
+            false => String::new(),
+        };
+        format!(", owned by {name} since {since}{remark}")
     }
 
     /// Returns true if the recorded owner has been told that its release failed, and has not been
@@ -350,7 +375,7 @@ impl StoryWriter<'_> {
         self.state.lock(lock).failed_releases.contains(&owner)
     }
 
-    /// Takes some of a client's grants of a lock away; its section ends with the last lock.
+    /// Removes some of a client's grants of a lock. Its critical section ends with its last lock.
     fn stops_believing(&mut self, client: ClientId, lock: LockId, grants: u32) {
         let state = self.state.client(client);
         if let Some(belief) = state.beliefs.get_mut(&lock) {
@@ -366,11 +391,11 @@ impl StoryWriter<'_> {
         }
     }
 
-    /// Everything that a client believes, and what has become of it.
+    /// Describes each lock that a client believes it holds, and how its grant ended, if it has.
     pub(super) fn beliefs(&self, at: Time, client: ClientId) -> Vec<String> {
         let Some(state) = self.state.clients.get(&client) else { return Vec::new() };
         let me = self.state.life(client);
-        let mut said = Vec::new();
+        let mut descriptions = Vec::new();
         for (lock, belief) in &state.beliefs {
             let mut text = format!("{lock}{}", with(belief.token));
             let known = self.state.locks.get(lock);
@@ -389,9 +414,9 @@ impl StoryWriter<'_> {
                     text += &format!(", and the recorded owner is now {}", list(others));
                 }
             }
-            said.push(text);
+            descriptions.push(text);
         }
-        said
+        descriptions
     }
 }
 

@@ -6,7 +6,7 @@ use super::writer::StoryWriter;
 use locklab_protocols::contract::Milestone;
 use locklab_protocols::id::{ClientId, NodeId};
 use locklab_protocols::time::Time;
-use locklab_sim::fault::{Crash, DeleteLock, EndSession, FaultKind};
+use locklab_sim::fault::{Crash, DeleteLock, EndSession, FaultKind, Partition};
 use locklab_sim::outcome::Bites;
 
 /// A fault's first injection shows the critical sections in progress, if there are at most this many.
@@ -35,7 +35,11 @@ impl StoryWriter<'_> {
             let is_named = |node: &NodeId| what.contains(&node.to_string());
             let named = match nodes {
                 [] | [_] | [_, _, _, _, _, ..] => String::new(),
-                _ if is_crash || what.contains("all ") || nodes.iter().all(is_named) => {
+                _ if is_crash
+                    || kind == Partition::NAME
+                    || what.contains("all ")
+                    || nodes.iter().all(is_named) =>
+                {
                     String::new()
                 }
                 few => format!("; affects {}", list(few)),

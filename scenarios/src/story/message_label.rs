@@ -2,6 +2,9 @@
 
 use locklab_sim::trace::gist;
 
+/// The label of a reply that grants a lock.
+pub(super) const GRANT: &str = "grant";
+
 /// The label of each message whose type names would mean little to a reader. A user's own lock may
 /// use the same names, so a single name gets only a label that fits any lock.
 const LABELS: &[(&str, &str)] = &[
@@ -22,9 +25,15 @@ const LABELS: &[(&str, &str)] = &[
     ("Probe", "keep-alive probe"),
     ("Redirect", "redirect to another server"),
     ("Holder", "current holder"),
+    ("Query", "query"),
+    ("Request", "request"),
+    ("Reply", "reply"),
     // Storage.
     ("Request Read", "read"),
     ("Request Write", "write"),
+    // Databases.
+    ("Execute", "statement"),
+    ("Result", "statement result"),
     // Redis.
     ("Request SetNxPx", "SET NX PX"),
     ("Request Setnx", "SETNX"),
@@ -34,7 +43,7 @@ const LABELS: &[(&str, &str)] = &[
     ("Request PexpireIfMine", "renewal"),
     ("Take SetNxPx", "permit request"),
     ("Return DelIfMine", "permit release"),
-    ("Reply Taken", "grant"),
+    ("Reply Taken", GRANT),
     ("Reply Held", "denial"),
     ("Reply Expiring", "EXPIRE reply"),
     ("Reply Deleted", "release reply"),
@@ -49,7 +58,7 @@ const LABELS: &[(&str, &str)] = &[
     ("Propose Command", "acquire or release request"),
     ("Reply Opened", "session reply"),
     ("Reply Alive", "renewal reply"),
-    ("Reply Answer Granted", "grant"),
+    ("Reply Answer Granted", GRANT),
     ("Reply Answer Queued", "queueing confirmation"),
     ("Reply Answer Refused", "denial"),
     ("Reply Answer Released", "release reply"),
@@ -60,7 +69,7 @@ const LABELS: &[(&str, &str)] = &[
     // Two-phase commit and ticket locks.
     ("Prepare Preparation", "Prepare"),
     ("Ticket Take", "acquire request"),
-    ("Ticket Serve", "grant"),
+    ("Ticket Serve", GRANT),
     ("Ticket Return", "release request"),
     ("Ticket Returned", "release reply"),
     // Pods.

@@ -101,8 +101,10 @@ pub(super) struct Holding {
 /// The state of a lock and the data that it guards.
 #[derive(Debug, Default)]
 pub(super) struct LockState {
-    /// By the servers' account.
+    /// The owners that the servers record.
     pub(super) owners: Vec<Owner>,
+    /// When the newest of them became an owner.
+    pub(super) owner_since: Time,
     pub(super) leases: BTreeMap<Owner, LeaseState>,
     pub(super) newest_grant: Option<(Token, ClientId)>,
     pub(super) last_granted: Option<Time>,

@@ -89,9 +89,7 @@ impl StoryWriter<'_> {
                     format!("{revokes}; {client} is still working")
                 }
                 true => {
-                    format!(
-                        "{revokes}; {client} is outside its critical section, waiting for the lock"
-                    )
+                    format!("{revokes}; {client} is not a holder, and is waiting for a new grant")
                 }
                 false => format!("{revokes}; {client} is no longer using the lock"),
             };
@@ -116,6 +114,7 @@ impl StoryWriter<'_> {
         self.state.lock(lock).is_kept_by_servers |= matches!(node, NodeId::Server(_));
         let before = std::mem::replace(&mut self.state.lock(lock).owners, owners.to_vec());
         for returned in owners.iter().filter(|owner| !before.contains(owner)) {
+            self.state.lock(lock).owner_since = at;
             self.restore_lease(at, node, lock, *returned);
         }
         for gone in before.into_iter().filter(|owner| !owners.contains(owner)) {

@@ -58,7 +58,7 @@ impl RunState {
             (Some(at), _) => format!("starvation (another client was granted {lock} at {at})"),
             (None, Some(holder)) => format!("a long hold by {holder}"),
             (None, None) if is_owned => {
-                format!("a leaked lock (no running client is using {lock})")
+                format!("a leaked lock ({lock} has an owner but no holder)")
             }
             (None, None) => "undetermined (a deadlock, a leaked lock or an outage)".to_owned(),
         })

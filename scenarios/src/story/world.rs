@@ -2,7 +2,7 @@
 
 use super::LineKind;
 use super::StoryDetail;
-use super::message_label;
+use super::message_label::{GRANT, message_label};
 use super::run_state::Phase;
 use super::words::{list, span};
 use super::writer::{Awaited, Consequence, Importance, LOST_TOLD, StoryWriter};
@@ -113,7 +113,7 @@ impl StoryWriter<'_> {
     /// The activity that a client is in the middle of.
     fn circumstances(&self, node: NodeId) -> String {
         if self.state.commit.coordinators.contains(&node) {
-            return " (it is a coordinator)".to_owned();
+            return " while acting as a coordinator".to_owned();
         }
         let NodeId::Client(client) = node else { return String::new() };
         let Some(state) = self.state.clients.get(&client) else { return String::new() };
@@ -162,7 +162,13 @@ impl StoryWriter<'_> {
         lost.count += 1;
         lost.last = at;
         if lost.count <= LOST_TOLD {
-            let text = format!("sends a message to {to} ({}), which {why}", message_label(message));
+            let label = message_label(message);
+            let receiver = self.state.client(client);
+            let has_grant = receiver.waits.is_empty() && !receiver.beliefs.is_empty();
+            let text = match has_grant && label == GRANT {
+                true => format!("resends {to}'s existing grant; the message {why}"),
+                false => format!("sends a message to {to} ({label}), which {why}"),
+            };
             self.routine(at, from, client, text);
         } else if self.detail == StoryDetail::Everything {
             self.trifle(at, from, || format!("message to {to} {why}: {message}"));

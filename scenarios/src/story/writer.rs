@@ -272,7 +272,7 @@ impl<'a> StoryWriter<'a> {
 
     fn seen(&mut self, at: Time, seen: &Observation) {
         match (&seen.event, seen.node) {
-            (Event::Lock(event), NodeId::Client(client)) => self.told(at, client, *event),
+            (Event::Lock(event), NodeId::Client(client)) => self.lock_event(at, client, *event),
             (Event::Work(event), NodeId::Client(client)) => self.works(at, client, *event),
             (Event::Lease(event), node) => self.leases(at, node, *event),
             (Event::Owners { lock, owners }, node) => self.owned(at, node, *lock, owners),

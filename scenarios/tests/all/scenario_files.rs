@@ -289,6 +289,15 @@ fn what_is_built_in_rust_keeps_the_same_rules() {
     assert_eq!(error.message(), "`clients` is 0, but must be at least 1");
 }
 
+#[test]
+fn targets_accept_the_node_names_that_stories_print() {
+    let with = |from: &str, to: &str| {
+        let cut = format!("cut = {{ from = '{from}', to = '{to}' }}");
+        read(&format!("name = 'some'\n[[fault]]\nwhen = '1s'\n{cut}")).expect("valid").faults
+    };
+    assert_eq!(with("c2", "s1"), with("client 2", "server 1"));
+}
+
 /// The complaint about a file that begins with a good name.
 pub(crate) fn complaint(rest: &str) -> String {
     let text = format!("name = \"some\"\n{rest}");
@@ -354,8 +363,8 @@ fn durations_are_durations() {
             "some.toml:3: `at` does not set the time of a fault; write `when = \"45s\"`",
         ),
         (
-            "[[fault]]\nwhen = \"1s\"\npause = { target = \"s2\" }",
-            "some.toml:4: unknown target `s2`; did you mean `server 2`?",
+            "[[fault]]\nwhen = \"1s\"\npause = { target = \"s0\" }",
+            "some.toml:4: `s0` is not a node; numbers start at 1",
         ),
         (
             "settle = \"soon\"",
@@ -552,8 +561,8 @@ fn a_fault_heals() {
         ),
         (
             "[[fault]]\nwhen = \"20s\"\npause = { target = \"holder\", for = \"ever\" }",
-            "some.toml:2: a pause cannot have `for = \"ever\"`; only a crash or a cut or a \
-             partition can be permanent",
+            "some.toml:2: a pause cannot have `for = \"ever\"`; only these faults can be \
+             permanent: crash, cut, partition",
         ),
         ("heal_at = \"0s\"", "some.toml:2: `heal_at` is zero, so no fault can be injected"),
         (

@@ -509,7 +509,7 @@ fn a_progress_violation_names_its_cause() {
         run.granted(100, 2, 1);
         run.see(200, client(2), HostEvent::Crashed);
     };
-    assert_eq!(cause(crash), "a leaked lock (no running client is using L1)");
+    assert_eq!(cause(crash), "a leaked lock (L1 has an owner but no holder)");
     let free_until_late = |run: &mut Run| {
         run.section(100, 2, 1);
         run.section(6000, 2, 2);

@@ -286,8 +286,10 @@ fn check_lasting(kind: &FaultSpec) -> Result<(), String> {
         return Ok(());
     }
     let those: Vec<&str> = FaultSpec::ALL.iter().filter(may).map(|info| info.name).collect();
-    let those = those.join(" or a ");
-    Err(format!("a {name} cannot have `for = \"ever\"`; only a {those} can be permanent"))
+    let those = those.join(", ");
+    Err(format!(
+        "a {name} cannot have `for = \"ever\"`; only these faults can be permanent: {those}"
+    ))
 }
 
 /// Rejects a recurring fault that does not end before its next injection.

@@ -17,16 +17,16 @@ pub enum FaultDuration {
 }
 
 impl FaultDuration {
-    /// No time at all.
+    /// A duration of zero.
     pub(super) const fn at_once() -> Self {
         Self::For(Duration::ZERO)
     }
 
-    /// The end of a sentence about a fault that lasts so long.
+    /// Returns the phrase that ends the description of a fault with this duration.
     pub(super) fn words(self) -> String {
         match self {
             Self::UntilHeal => " until faults are healed".to_owned(),
-            Self::For(duration) => format!(" for {}", humantime::format_duration(duration)),
+            Self::For(duration) => format!(" for {}", super::prose::duration(duration)),
             Self::ForEver => " permanently".to_owned(),
         }
     }

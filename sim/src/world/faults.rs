@@ -2,8 +2,8 @@
 
 use super::node::Busy;
 use super::{Next, World};
-use crate::fault::LinkFault;
 use crate::fault::{DiskLoss, FaultSpec, NodeFault, PartitionShape, Targets};
+use crate::fault::{FaultAction, LinkFault, LinkSelector};
 use crate::fault_engine::{self, Engine, Host, ScheduledAction};
 use crate::links::LinkRule;
 use crate::node_set::NodeSet;
@@ -25,15 +25,30 @@ impl World {
         groups.retain(|group| group.0.iter().any(is_indirect));
         // "the leader" is part of "a minority with the leader".
         groups.sort_by_key(|group| Reverse(group.prose().len()));
-        groups.into_iter().fold(kind.to_string(), |text, group| {
-            let selected = self.aim(group, self.faults.subject);
-            let names: Vec<_> = selected.slots().map(|at| self.nodes[at].id.to_string()).collect();
-            match names.as_slice() {
-                [] => text,
-                [name] => text.replace(&group.prose(), name),
-                _ => text.replace(&group.prose(), &format!("{{{}}}", names.join(", "))),
+        let text = groups.into_iter().fold(kind.to_string(), |text, group| {
+            match self.name_nodes(&self.aim(group, self.faults.subject)) {
+                Some(names) => text.replace(&group.prose(), &names),
+                None => text,
             }
-        })
+        });
+        text + &self.describe_sides(kind).unwrap_or_default()
+    }
+
+    /// Names the two sides of a predefined partition, if it has exactly two.
+    fn describe_sides(&self, kind: &FaultSpec) -> Option<String> {
+        let FaultAction::ToLinks(LinkSelector::Shape(shape), _) = kind.does() else { return None };
+        let [(one, other)] = &self.apart(shape)[..] else { return None };
+        Some(format!("; {} cannot reach {}", self.name_nodes(one)?, self.name_nodes(other)?))
+    }
+
+    /// Returns `s1` or `{s1, s2}`, or `None` for an empty set.
+    fn name_nodes(&self, nodes: &NodeSet) -> Option<String> {
+        let names: Vec<_> = nodes.slots().map(|at| self.nodes[at].id.to_string()).collect();
+        match names.as_slice() {
+            [] => None,
+            [name] => Some(name.clone()),
+            _ => Some(format!("{{{}}}", names.join(", "))),
+        }
     }
 
     /// Schedules the faults that have a fixed time.

@@ -194,19 +194,20 @@ impl Search<'_> {
     }
 }
 
-/// Describes a circle: each client holds the lock that the one before it waits for.
+/// Describes a cycle: each client holds the lock that the one before it waits for.
 fn describe(path: &[(ClientId, LockId)]) -> String {
     let before = path.iter().cycle().skip(path.len() - 1);
     let links: Vec<String> = before
         .zip(path)
-        .map(|((_, held), (client, wanted))| {
-            format!("{client} holds {held} and waits for {wanted}")
+        .map(|((_, held), (client, wanted))| match held == wanted {
+            true => format!("{client} holds {held} and waits to upgrade it"),
+            false => format!("{client} holds {held} and waits for {wanted}"),
         })
         .collect();
     links.join("; ")
 }
 
-/// Describes a circle through the queues of servers.
+/// Describes a cycle through the queues of servers.
 fn describe_lines(path: &[(ServerId, QueueEntry)]) -> String {
     let links = path.iter().map(|(server, QueueEntry { waiter, lock, holder })| {
         let (waiter, holder) = (waiter.owner, holder.owner);

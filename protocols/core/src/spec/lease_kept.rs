@@ -108,7 +108,7 @@ impl Missing {
         is_early(until, at, margin).then(|| {
             let why = why_too_early(until);
             format!(
-                "{how} at {at}, because a server failure at {since} had erased {owner}'s grant of {lock}, {why}"
+                "a server failure at {since} erased {owner}'s grant of {lock}, {why}; {how} at {at}"
             )
         })
     }
@@ -120,7 +120,7 @@ fn is_early(until: Option<Time>, at: Time, margin: Duration) -> bool {
 
 fn why_too_early(until: Option<Time>) -> String {
     until.map_or_else(
-        || "although the holder had not released it, and the grant had no expiry time".to_owned(),
+        || "although the grant had no expiry time and had not been released".to_owned(),
         |until| {
             format!(
                 "although the lease, with any renewals, should have lasted until at least {until}"
@@ -329,7 +329,7 @@ impl LeaseKept {
 impl Watches for LeaseKept {
     const ABOUT: About = About {
         name: "lease-kept",
-        sentence: "a lease that is renewed in time is not revoked",
+        sentence: "the servers never revoke or forget a lease that is renewed in time",
         shared: "each owner has its own lease",
         letter: 'K',
         heading: "lease-\nkept",

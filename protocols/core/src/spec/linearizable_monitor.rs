@@ -359,9 +359,9 @@ impl Monitor for Linearizable {
             HistoryVerdict::Broken { at, reason, .. } => Verdict::broken(Time(at), reason),
             HistoryVerdict::Unknown { reason } => Verdict::Unknown { reason },
             HistoryVerdict::Fits if self.contended => Verdict::Held,
-            HistoryVerdict::Fits => Verdict::not_exercised(
-                "no lock ever passed from one client to another, except between readers",
-            ),
+            HistoryVerdict::Fits => {
+                Verdict::not_exercised("no exclusive lock passed from one client to another")
+            }
         }
     }
 }

@@ -125,8 +125,7 @@ impl Monitor for MutualExclusion {
 
     fn verdict(&self, _: Time, run: &RunState) -> Verdict {
         let exercised = self.contended || run.keeps_standby_out();
-        let idle = (!exercised)
-            .then_some("no lock ever passed from one client to another, except between readers");
+        let idle = (!exercised).then_some("no exclusive lock passed from one client to another");
         self.broken.verdict_unless(idle)
     }
 }

@@ -181,7 +181,7 @@ impl Progress {
         if self.healed.is_none() {
             Some("the run ended before faults were healed")
         } else if self.aborts.without_success().is_some() {
-            Some("no job finished after the heal, and one was aborted")
+            Some("after faults were healed, no job finished and one was aborted")
         } else if self.served || has_leader {
             None
         } else if self.waited {
@@ -238,7 +238,7 @@ fn describe_owners(lock: LockId, run: &RunState) -> String {
         "no client owns it".to_owned()
     } else if names.len() > 1 && names.iter().all(|name| name.ends_with(RUNNING)) {
         let names: Vec<&str> = names.iter().map(|name| name.trim_end_matches(RUNNING)).collect();
-        format!("it is owned by the running clients {}", names.join(", "))
+        format!("it is owned by {}, which are running", names.join(" and "))
     } else {
         format!("it is owned by {}", names.join(", and by "))
     }
@@ -341,7 +341,7 @@ impl Monitor for Progress {
         last.look(end, run);
         if let Some((count @ 2.., latest)) = self.aborts.without_success() {
             let reason = format!(
-                "no job finished after the heal: all {count} were aborted because the lock was lost"
+                "no job finished after faults were healed: all {count} were aborted because the lock was lost"
             );
             last.broken.set(latest, reason);
         }

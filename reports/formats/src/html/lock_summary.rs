@@ -185,8 +185,8 @@ impl<'a> Seen<'a> {
             (0, _) => return None,
             (total, 0) => {
                 let text = format!(
-                    "Its servers never recorded two owners at once ({}). Servers that lose a \
-                     grant and then grant the lock again still pass this check; see `lease-kept`.",
+                    "Its servers never recorded two owners at once ({}). They could still have \
+                     forgotten one owner and then recorded another; `lease-kept` checks for that.",
                     many(total, "scenario")
                 );
                 (Rating::Good, text)

@@ -72,7 +72,7 @@ fn expectations(report: &Report) -> Markup {
         p class="dim" {
             "Each lock promises certain guarantees under certain conditions. A result is unexpected \
              if it breaks such a promise, or differs from what the scenario expects. Outside those \
-             conditions, a lock can lose updates without any unexpected result."
+             conditions, violations do not count as unexpected, even if updates are lost."
         }
         p {
             (many(report.protocols.len(), "lock")) " tested in " (many(report.scenarios.len(), "scenario"))
@@ -263,7 +263,7 @@ fn matrix(report: &Report) -> Markup {
                 }
             }
             ul class="legend" {
-                li { span class="cell held" { "\u{2713} held M" } "in every run of the M scenarios that exercised it" }
+                li { span class="cell held" { "\u{2713} held N" } "held in every run of the N scenarios that exercised it" }
                 li {
                     span class="cell broken" { "! broken N/M" }
                     "violated in N of the M scenarios that exercised it, but not promised in those N"

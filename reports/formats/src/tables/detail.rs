@@ -66,8 +66,8 @@ fn legend(summary: &SummaryTable<'_>, terminal: &Terminal, in_words: bool) -> St
     if shown.iter().any(|cell| cell.verdict == ReportVerdict::Unknown) {
         text += "`?`: not violated, but a check was inconclusive. ";
     }
-    text += "Dot: no violation. Dash: not exercised. Blank: the scenario does not apply. A table \
-             omits the scenarios in which its locks have no violation.";
+    text += "Dot: no violation. Dash: not exercised. Blank: the scenario does not apply. \
+             Rows without violations are omitted.";
     terminal.paint(TextStyle::Dim, &terminal.wrap(&text, 0)) + "\n"
 }
 

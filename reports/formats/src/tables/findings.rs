@@ -82,7 +82,7 @@ fn tell(
             protocol = &first.protocol;
             page += &format!("\n{}\n", terminal.paint(TextStyle::Bold, protocol));
         }
-        // A goal that no run reached gives the same line for every guarantee.
+        // A missed goal produces the same line for every guarantee.
         let mut lines: Vec<String> = together.iter().map(&text).collect();
         lines.dedup();
         for line in lines {

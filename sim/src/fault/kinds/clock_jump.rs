@@ -1,6 +1,7 @@
 //! Wall clocks jump forward or backward.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::prose;
 use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
 use crate::text::SignedDuration;
 use serde::{Deserialize, Serialize};
@@ -42,7 +43,9 @@ impl FaultKind for ClockJump {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("wall clock of {} shifted by {}{time}", self.target.prose(), self.by)
+        let direction = if self.by.back { "back" } else { "forward" };
+        let (target, by) = (self.target.prose(), prose::duration(self.by.by));
+        format!("wall clock of {target} set {direction} by {by}{time}")
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

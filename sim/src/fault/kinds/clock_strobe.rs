@@ -1,6 +1,7 @@
 //! Wall clocks jump back and forth.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::prose;
 use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
 use crate::text::{SignedDuration, duration};
 use locklab_core::text::UsageError;
@@ -47,11 +48,9 @@ impl FaultKind for ClockStrobe {
     }
 
     fn words(&self, time: &str) -> String {
-        let (target, by) = (self.target.prose(), self.by);
-        let every = humantime::format_duration(self.every);
-        format!(
-            "wall clock of {target} jumps back and forth by {by} every {every}; this continues{time}"
-        )
+        let (by, every) = (prose::duration(self.by.by), prose::duration(self.every));
+        let target = self.target.prose();
+        format!("wall clock of {target} jumps back and forth by {by} every {every} (active{time})")
     }
 
     fn check(&self) -> Result<(), UsageError> {

@@ -2,6 +2,7 @@
 
 use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::prose;
 use crate::fault::{
     FaultAction, FaultDuration, LinkSelector, Sampler, StrikeTime, Target, Targets, Tier,
 };
@@ -82,7 +83,8 @@ impl FaultKind for Cut {
     fn words(&self, time: &str) -> String {
         let (way, link) = if self.one_way { ("from", "to") } else { ("between", "and") };
         let reset = if self.reset.is_some() { " reset and" } else { "" };
-        format!("links {way} {} {link} {}{reset} cut{time}", self.from.prose(), self.to.prose())
+        let (from, to) = prose::link_ends(&self.from, &self.to);
+        format!("links {way} {from} {link} {to}{reset} cut{time}")
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

@@ -2,6 +2,7 @@
 
 use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::prose;
 use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
 use crate::network::Delay;
 use serde::{Deserialize, Serialize};
@@ -46,12 +47,10 @@ impl FaultKind for SlowLinks {
     }
 
     fn words(&self, time: &str) -> String {
-        let most = humantime::format_duration(self.by.most());
-        format!(
-            "messages from {} to {} delayed by up to {most}; this continues{time}",
-            self.from.prose(),
-            self.to.prose()
-        )
+        let bound = if matches!(self.by, Delay::Constant(_)) { "" } else { "up to " };
+        let (messages, by) =
+            (prose::messages(&self.from, &self.to), prose::duration(self.by.most()));
+        format!("{messages} delayed by {bound}{by} (active{time})")
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

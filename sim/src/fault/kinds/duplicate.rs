@@ -3,6 +3,7 @@
 use crate::bounds::DUPLICATE;
 use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::prose;
 use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
 use locklab_core::text::UsageError;
 use locklab_core::text::percent::{self, Percent};
@@ -49,10 +50,8 @@ impl FaultKind for Duplicate {
     }
 
     fn words(&self, time: &str) -> String {
-        let Self { from, to, percent, .. } = self;
-        let (from, to) = (from.prose(), to.prose());
-        let percent = Percent::from_field(*percent);
-        format!("{percent} % of messages from {from} to {to} duplicated{time}")
+        let percent = Percent::from_field(self.percent);
+        format!("{percent} % of {} duplicated{time}", prose::messages(&self.from, &self.to))
     }
 
     fn check(&self) -> Result<(), UsageError> {

@@ -9,6 +9,8 @@ use locklab_core::id::{ClientId, ServerId};
 use locklab_core::text::UsageError;
 use serde::{Deserialize, Serialize};
 
+const ISOLATE: &str = "to isolate one node, use `cut = { from = \"holder\", to = \"all\" }`";
+
 /// The network is partitioned. Set exactly one of `sides` and `shape`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -55,7 +57,9 @@ impl FaultKind for Partition {
         match self.shape {
             Some(PartitionShape::Halves) => format!("servers split into two groups{time}"),
             Some(PartitionShape::Bridge) => {
-                format!("servers split into two groups, with one server that reaches both,{time}")
+                format!(
+                    "servers split into two groups{time}, with one bridge server that reaches both"
+                )
             }
             Some(PartitionShape::MajoritiesRing) => {
                 format!("servers partitioned so that each reaches a different majority{time}")
@@ -70,8 +74,8 @@ impl FaultKind for Partition {
     fn check(&self) -> Result<(), UsageError> {
         match (self.sides.len(), self.shape) {
             (0, Some(_)) | (2.., None) => Ok(()),
-            (0, None) => Err("a partition needs `sides` or a `shape`".to_owned().into()),
-            (1, None) => Err("a partition needs at least two `sides`".to_owned().into()),
+            (0, None) => Err(format!("a partition needs `sides` or a `shape`; {ISOLATE}").into()),
+            (1, None) => Err(format!("a partition needs at least two `sides`; {ISOLATE}").into()),
             (_, Some(_)) => Err("a partition has `sides` or a `shape`, not both".to_owned().into()),
         }
     }
@@ -107,7 +111,7 @@ impl FaultKind for Partition {
         Self { sides, shape: None, lasting }
     }
 
-    /// Each member of a side in turn is left out.
+    /// Omits each member of a side in turn.
     fn weaker(&self) -> Vec<Self> {
         let mut weaker = Vec::new();
         for (side, members) in self.sides.iter().enumerate().filter(|(_, side)| side.0.len() > 1) {

@@ -44,7 +44,12 @@ impl FaultKind for RenewalLoss {
     }
 
     fn words(&self, time: &str) -> String {
-        format!("renewals from {} to {} lost{time}", self.from.prose(), self.to.prose())
+        let to = if self.to == Targets::default() {
+            String::new()
+        } else {
+            format!(" to {}", self.to.prose())
+        };
+        format!("renewals from {}{to} lost{time}", self.from.prose())
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, _: bool) -> Self {

@@ -3,6 +3,7 @@
 use crate::bounds::REORDER;
 use crate::fault::LinkFault;
 use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::prose;
 use crate::fault::{Extremes, FaultAction, FaultDuration, LinkSelector, Sampler, Targets, Tier};
 use crate::text::duration;
 use locklab_core::text::UsageError;
@@ -54,12 +55,9 @@ impl FaultKind for Reorder {
     }
 
     fn words(&self, time: &str) -> String {
-        let (Self { from, to, percent, .. }, by) = (self, humantime::format_duration(self.by));
-        let (from, to) = (from.prose(), to.prose());
-        let percent = Percent::from_field(*percent);
-        format!(
-            "{percent} % of messages from {from} to {to} reordered by up to {by}; this continues{time}"
-        )
+        let (messages, by) = (prose::messages(&self.from, &self.to), prose::duration(self.by));
+        let percent = Percent::from_field(self.percent);
+        format!("{percent} % of {messages} reordered by delays of up to {by} (active{time})")
     }
 
     fn check(&self) -> Result<(), UsageError> {

@@ -1,6 +1,7 @@
 //! Nodes take longer to process each step.
 
 use crate::fault::kind::{FaultGroup, FaultKind};
+use crate::fault::prose;
 use crate::fault::{Extremes, FaultAction, FaultDuration, NodeFault, Sampler, Targets, Tier};
 use crate::text::duration;
 use serde::{Deserialize, Serialize};
@@ -42,11 +43,8 @@ impl FaultKind for Slow {
     }
 
     fn words(&self, time: &str) -> String {
-        let step = humantime::format_duration(self.step);
-        format!(
-            "{} slowed by {step} per message or timer; this continues{time}",
-            self.target.prose()
-        )
+        let (target, step) = (self.target.prose(), prose::duration(self.step));
+        format!("{target} slowed by {step} per message or timer (active{time})")
     }
 
     fn draw(from: &mut Sampler<'_>, lasting: FaultDuration, by_event: bool) -> Self {

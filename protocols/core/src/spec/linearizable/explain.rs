@@ -124,12 +124,12 @@ impl Facts {
                 let why = self.not_holding(process);
                 let other = holder.map(|holder| format!("; {holder} held it"));
                 format!(
-                    "{process}'s release of {lock} returned ok at {at} although {why}{}",
+                    "{process}'s release of {lock} succeeded at {at} although {why}{}",
                     other.unwrap_or_default(),
                 )
             }
             Cause::NotHeld => {
-                format!("{process}'s release of {lock} returned ok at {at} although it was free")
+                format!("{process}'s release of {lock} succeeded at {at} although it was free")
             }
             Cause::NoneLeft(permits) => {
                 let held = match permits {
@@ -275,7 +275,7 @@ mod tests {
                     c2 release 8..9 ok";
         assert_eq!(
             reason(text, MutexSemantics::PLAIN),
-            "c1's release of L1 returned ok at 0.007 s although it had never been granted it; \
+            "c1's release of L1 succeeded at 0.007 s although it had never been granted it; \
              c2 held it"
         );
     }
@@ -317,7 +317,7 @@ mod tests {
         let hold = "c1 acquire 0..3 ok\n";
         assert_eq!(
             reason(&format!("{hold} c2 release 4..5 ok"), MutexSemantics::PLAIN),
-            "c2's release of L1 returned ok at 0.005 s although it had never been granted it; \
+            "c2's release of L1 succeeded at 0.005 s although it had never been granted it; \
              c1 held it"
         );
         assert_eq!(
@@ -325,7 +325,7 @@ mod tests {
                 &format!("{hold} c1 release 4..5 ok\n c1 release 6..7 ok"),
                 MutexSemantics::PLAIN
             ),
-            "c1's release of L1 returned ok at 0.007 s although it had already released it at \
+            "c1's release of L1 succeeded at 0.007 s although it had already released it at \
              0.005 s"
         );
         assert_eq!(
@@ -333,7 +333,7 @@ mod tests {
                 &format!("{hold} c1 lease-ended 4..4 ok\n c1 release 6..7 ok"),
                 MutexSemantics::PLAIN
             ),
-            "c1's release of L1 returned ok at 0.007 s although it had lost the lock at 0.004 s"
+            "c1's release of L1 succeeded at 0.007 s although it had lost the lock at 0.004 s"
         );
     }
 

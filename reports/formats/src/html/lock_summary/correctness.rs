@@ -64,8 +64,12 @@ impl Seen<'_> {
         let is_fenced = |scenario: &ReportScenario| {
             scenario.fencing != "none" && tokens.iter().any(|(_, it)| it.name == scenario.name)
         };
-        if overlaps.is_empty() {
-            "suitable for protecting data, as far as these runs show."
+        // A guarantee counts as exercised only if the scenario's faults took effect.
+        let had_faults = self.cells("no-lost-update").iter().any(|(_, it)| !it.faults.is_empty());
+        if overlaps.is_empty() && !had_faults {
+            "not assessed for protecting data, because no fault was tested."
+        } else if overlaps.is_empty() {
+            "it lost no updates under the faults tested here."
         } else if overlaps.iter().all(|(_, scenario)| is_fenced(scenario)) {
             "it had two holders at times, but fencing protected the data in these runs."
         } else {
@@ -120,11 +124,11 @@ impl Seen<'_> {
         match self.most_frequent(lossy) {
             Some(Tier::Disaster) => (
                 Rating::Notable,
-                "suitable for protecting data with fencing, except in disasters such as wiped disks.",
+                "it lost updates despite fencing, but only in disasters such as wiped disks.",
             ),
             Some(Tier::Rare) => (
                 Rating::Notable,
-                "suitable for protecting data with fencing, except under faults that Locklab rates as rare.",
+                "it lost updates despite fencing, but only under faults that Locklab rates as rare.",
             ),
             Some(Tier::Calm | Tier::Everyday) | None => {
                 (Rating::Bad, "unsuitable for protecting data, even with fencing.")
