@@ -46,10 +46,10 @@ pub(super) struct Mutants {
     /// Maximum number of runs per search [default: a few seconds' worth, depending on the lock]
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=100_000))]
     runs: Option<u64>,
-    /// State limit per model, in thousands
+    /// The model checker's state limit per configuration, in thousands
     #[arg(long, value_name = "N", default_value_t = 400, value_parser = value_parser!(u32).range(1..=3000))]
     thousand_states: u32,
-    /// Number of trials (test runs of one mutant) to execute in parallel [default: one per core]
+    /// Number of parallel trials; a trial tests one mutant [default: one per core]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
     /// Timeout per trial; a mutant that exceeds it counts as caught

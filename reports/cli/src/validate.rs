@@ -41,7 +41,7 @@ pub(super) struct Validate {
     /// Number of runs of the library in each scenario
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = value_parser!(u64).range(1..=1000))]
     seeds: u64,
-    /// Record only shard I of N of the library runs. To compare, copy all shards into one directory
+    /// Split the library runs into N shards and record shard I. To compare, copy all shards into one directory
     /// and run with --recorded
     #[arg(long, value_name = "I/N")]
     shard: Option<Shard>,

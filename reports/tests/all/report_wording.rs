@@ -67,9 +67,9 @@ fn a_lock_that_needed_fencing_is_not_credited_with_protecting_the_data() {
 #[test]
 fn a_lock_is_rated_for_protecting_data_only_under_faults() {
     let (_, page) = compare("ttl --scenario calm");
-    assert!(page.contains("not assessed for protecting data, because no fault was tested"));
+    assert!(page.contains("Not assessed for protecting data, because no fault was tested"));
     let (_, page) = compare("ttl --scenario calm --scenario pause-within-lease");
-    assert!(page.contains("it lost no updates under the faults tested here"));
+    assert!(page.contains("No update was lost under the faults tested here"));
 }
 
 fn story(scenario: &str, lock: &str) -> String {
@@ -83,8 +83,14 @@ fn a_story_calls_a_grant_expired_only_if_it_is() {
     let expired = "the grant has already expired";
     // These clients wait for longer than a lease, but their grants are new.
     let long_wait = story("two-phase-deadlock", "two-phase");
-    assert!(!long_wait.contains(expired) && !long_wait.contains("which began"), "{long_wait}");
+    assert!(!long_wait.contains(expired) && !long_wait.contains("starting"), "{long_wait}");
     assert!(story("clock-freeze", "hazelcast").contains(expired));
+}
+
+#[test]
+fn a_story_tells_an_undelivered_grant_from_an_abandoned_one() {
+    assert!(story("dynamodb-late-grant", "dynamodb").contains("L1; c1 has not yet received that"));
+    assert!(story("raft-leader-alone-with-holder", "raft").contains("no longer uses that grant"));
 }
 
 #[test]

@@ -70,9 +70,14 @@ impl StoryWriter<'_> {
                 self.consequence(&[Consequence::ReleaseFails], &[client], here, text);
             }
             LockEvent::Released { lock, outcome: Completion::Unknown } => {
+                let me = self.state.life(client);
+                let has_ended = self.state.lease(lock, me).end.is_some();
                 let text = match open == Some(at) {
+                    true if has_ended => {
+                        format!("sends no release request; it no longer owns {lock}")
+                    }
                     true => format!(
-                        "sends no release to the servers; {lock} may stay locked until it expires"
+                        "sends no release request, so {lock} may stay locked until its lease expires"
                     ),
                     false => format!("does not know whether its release of {lock} succeeded"),
                 };
@@ -195,7 +200,7 @@ impl StoryWriter<'_> {
         let length = span(lease.length?);
         let age = lease.granted.filter(|_| is_known).map(|since| at.since(since));
         Some(match age.filter(|age| *age >= WORTH_A_WORD) {
-            Some(age) => format!("lease {length}, which began {} ago", span(age)),
+            Some(age) => format!("lease {length} starting {} ago", span(age)),
             None => format!("lease {length}"),
         })
     }
@@ -347,10 +352,17 @@ impl StoryWriter<'_> {
             [] => String::new(),
             // As when a pooled session keeps the lock after its last user has finished.
             [owner] if self.is_stale_owner(*owner, lock) => {
-                format!(", which a server still records as owned by {owner} after a failed release")
+                format!("; a server still records {owner} as its owner after a failed release")
             }
             [owner] => self.describe_owner(*owner, lock),
-            owners => format!(", owned by {}", list(owners.iter().map(|it| self.name(*it)))),
+            owners => {
+                let names = list(owners.iter().map(|it| self.name(*it)));
+                match self.state.lock(lock).is_kept_by_servers {
+                    true => format!("; its owners are {names}"),
+                    // Each peer records only its own grant, so these are beliefs.
+                    false => format!("; {names} each believe that they have it"),
+                }
+            }
         };
         let mode = self.state.client(client).modes.get(&lock);
         let mode = mode.map_or_else(String::new, |mode| format!(" in {mode} mode"));
@@ -362,11 +374,8 @@ impl StoryWriter<'_> {
     fn describe_owner(&mut self, owner: Owner, lock: LockId) -> String {
         let (name, since) = (self.name(owner), self.state.lock(lock).owner_since);
         let is_unaware = self.state.waits_for(owner, lock) && !self.state.believes(owner, lock);
-        let remark = match is_unaware {
-            true => format!("; {name} is still waiting for a reply"),
-            false => String::new(),
-        };
-        format!(", owned by {name} since {since}{remark}")
+        let remark = if is_unaware { ", but has not yet received the grant" } else { "" };
+        format!("; {name} has owned it since {since}{remark}")
     }
 
     /// Returns true if the recorded owner has been told that its release failed, and has not been

@@ -113,7 +113,11 @@ impl Folded {
             1 => ("critical section", format!(", which had {}", list(repeated.keys()))),
             _ => {
                 let counts =
-                    repeated.iter().map(|(anomaly, times)| format!("{times} had {anomaly}"));
+                    repeated.iter().map(|(anomaly, times)| match (*times == sections, times) {
+                        (true, 2) => format!("both had {anomaly}"),
+                        (true, _) => format!("all had {anomaly}"),
+                        (false, _) => format!("{times} had {anomaly}"),
+                    });
                 ("critical section", format!("; of these, {}", list(counts)))
             }
         };

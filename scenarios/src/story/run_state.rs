@@ -136,6 +136,8 @@ pub(super) struct LeaseState {
     pub(super) length: Option<Duration>,
     /// When a server last granted it, unless it has been renewed since.
     pub(super) granted: Option<Time>,
+    /// When a server last granted it, regardless of renewals.
+    pub(super) began: Time,
     pub(super) end: Option<(Time, LeaseEnd)>,
 }
 

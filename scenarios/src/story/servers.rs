@@ -14,7 +14,7 @@ impl StoryWriter<'_> {
         match event {
             LeaseEvent::Granted { lock, owner, lease } => {
                 *self.state.lease(lock, owner) =
-                    LeaseState { length: lease, granted: Some(at), end: None };
+                    LeaseState { length: lease, granted: Some(at), began: at, end: None };
                 let length =
                     lease.map_or_else(String::new, |lease| format!(" for {}", span(lease)));
                 self.trifle(at, node, || format!("grants {lock} to {owner}{length}"));
@@ -54,7 +54,7 @@ impl StoryWriter<'_> {
         let lease = self.state.lease(lock, owner);
         lease.end = Some((at, LeaseEnd::Expired));
         // A grant without a lease ends with its session or connection.
-        let length = lease.length;
+        let (length, began) = (lease.length, lease.began);
         let has_faulty_clock = self.state.faulty_clocks.values().any(|nodes| nodes.contains(&node));
         let revokes = match length {
             _ if self.state.client(client).is_evicted => {
@@ -84,14 +84,18 @@ impl StoryWriter<'_> {
             self.state.lock(lock).lost_by = Some(owner);
         } else {
             // A lost release or an abandoned grant kept the lock unavailable until now.
-            let text = match self.state.waits_for(owner, lock) {
-                _ if self.state.client(client).works_after_loss => {
+            let state = self.state.client(client);
+            let text = match state.waits.get(&lock) {
+                _ if state.works_after_loss => {
                     format!("{revokes}; {client} is still working")
                 }
-                true => {
-                    format!("{revokes}; {client} is not a holder, and is waiting for a new grant")
+                Some(since) if began >= *since => {
+                    format!("{revokes}; {client} has not yet received that grant")
                 }
-                false => format!("{revokes}; {client} is no longer using the lock"),
+                Some(_) => format!(
+                    "{revokes}; {client} no longer uses that grant, and has requested {lock} again"
+                ),
+                None => format!("{revokes}; {client} is no longer using the lock"),
             };
             self.consequence(&[Consequence::LeaseIdles], &[client], (at, node), text);
             self.state.lock(lock).lost_by = Some(owner);

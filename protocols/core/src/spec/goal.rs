@@ -79,7 +79,7 @@ impl Goal {
         match self {
             Self::Granted => "a client is granted a lock",
             Self::Contention => "two clients contend for a lock",
-            Self::LeaseExpired => "a lock is taken from its owner, as when a lease expires",
+            Self::LeaseExpired => "an owner loses a lock without releasing it",
             Self::LeaseExpiredUnderHolder => {
                 "a lock is taken from a holder that still relies on it"
             }

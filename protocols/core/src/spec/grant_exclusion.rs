@@ -99,8 +99,7 @@ impl Monitor for GrantExclusion {
     fn verdict(&self, _: Time, run: &RunState) -> Verdict {
         let has_owner = || self.first.iter().any(|(_, first)| first.is_some());
         let exercised = self.contended || run.keeps_standby_out() && has_owner();
-        let idle =
-            (!exercised).then_some("no server reported that the lock passed to another owner");
+        let idle = (!exercised).then_some("no change of owner was recorded");
         self.broken.verdict_unless(idle)
     }
 }

@@ -158,7 +158,7 @@ pub struct RaftSettings {
     /// is blocked while that server is down or isolated. Client 1 uses server 1, and so on. If false,
     /// a client finds the leader itself, much as a local agent does.
     pub home_server: bool,
-    /// Whether a client whose renewal got no reply must hear from a server before it renews again,
+    /// Whether a client whose renewal got no reply must receive one from a server before it renews again,
     /// as if it had to reconnect. Its session then expires even if only the replies are lost.
     #[schemars(extend("read_by" = "clients"))]
     pub handshakes: bool,

@@ -63,7 +63,7 @@ pub struct RedisSettings {
     #[serde(with = "optional_duration")]
     #[schemars(with = "String", extend("least" = "1ms", "most" = "1h", "read_by" = "clients"))]
     pub retry_every: Option<Duration>,
-    /// Whether the client tracks its lease and tells the application to stop before it expires.
+    /// Whether the client tracks its lease and notifies the application to stop before it expires.
     /// Most libraries do not, and their holders keep working.
     #[schemars(extend("read_by" = "clients"))]
     pub reports_loss: bool,

@@ -64,7 +64,7 @@ pub struct TtlReplicated {
     /// Whether the primary acknowledges a grant only after replicating it.
     #[schemars(extend("read_by" = "servers"))]
     pub wait_for_replica: bool,
-    /// Whether the client renews its lease while it holds the lock, and is reentrant, like that of
+    /// Whether the client renews its lease while it holds the lock, and is reentrant, as in
     /// `ttl-watchdog`.
     #[schemars(extend("read_by" = "clients"))]
     pub renews: bool,

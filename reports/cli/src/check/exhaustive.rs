@@ -16,10 +16,10 @@ use locklab_scenarios::program;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-const LEGEND: &str = "The fencing column says whether the lock loses no update when the storage \
-    checks tokens on reads and writes; that check needs a lock that issues tokens. A lock is checked \
-    in several configurations. Its row shows the bounds of one of them, and the states of all. \
-    `--details` prints each configuration, with its other guarantees and its counterexamples.";
+const LEGEND: &str = "The fencing column shows whether checking tokens on reads and writes prevents \
+    lost updates. Each lock is checked in several configurations. The states column is their total; \
+    clients, acquires and faults are the bounds of the broadest configuration that supports the \
+    verdict. `--details` prints each configuration, with its other guarantees and its counterexamples.";
 
 /// Returns the instances of the theorem: two with all premises, and one without each.
 fn theorem_instances() -> Vec<FencingModel> {

@@ -261,7 +261,7 @@ impl Row {
 
     fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
-        // The fencing column says nothing about a lock without tokens.
+        // The fencing column does not apply to a lock without tokens.
         if self.has_tokens == Some(false) && !self.violated.is_empty() {
             let violated = Vec::from_iter(self.violated.iter().map(String::as_str)).join(", ");
             notes.push(format!("{}: counterexamples were found for {violated}.", self.lock));

@@ -45,7 +45,7 @@ const MIN_AVAILABILITY: u64 = 500;
 
 /// The headline of a lock whose losses without fencing have no fenced counterpart in the report.
 const UNRATED: &str =
-    "loses updates without fencing. More tests are needed to rate it with fencing.";
+    "It loses updates without fencing. More tests are needed to rate it with fencing.";
 
 struct Seen<'a> {
     report: &'a Report,
@@ -77,7 +77,7 @@ impl<'a> Seen<'a> {
         {
             let text = format!("Even without faults, availability was only {} %.", share / 10);
             let headline =
-                "Unsuitable even for avoiding duplicate work, because clients starve;".to_owned();
+                "Unsuitable even for avoiding duplicate work, because clients starve.".to_owned();
             let scenarios = vec![scenario.to_owned()];
             return (headline, SummaryPoint { tone: Rating::Bad, text, scenarios });
         }
@@ -85,13 +85,13 @@ impl<'a> Seen<'a> {
         let ran_twice = self.cells("no-double-run").iter().any(|(cell, _)| is_broken(cell));
         let unless_twice = |headline: &str| match ran_twice {
             true => {
-                "Did not always avoid duplicate work, because a scheduled job ran twice;".to_owned()
+                "Did not always avoid duplicate work, because a scheduled job ran twice.".to_owned()
             }
             false => headline.to_owned(),
         };
         if calm.is_empty() {
             let text = "No fault-free scenario exercised mutual exclusion.".to_owned();
-            let headline = unless_twice("Not assessed for avoiding duplicate work;");
+            let headline = unless_twice("Not assessed for avoiding duplicate work.");
             return (headline, SummaryPoint { tone: Rating::Dim, text, scenarios: Vec::new() });
         }
         if broken.is_empty() {
@@ -100,12 +100,12 @@ impl<'a> Seen<'a> {
                 many(calm.len(), "scenario")
             );
             let point = SummaryPoint { tone: Rating::Good, text, scenarios: Vec::new() };
-            (unless_twice("Suitable for avoiding duplicate work;"), point)
+            (unless_twice("Suitable for avoiding duplicate work."), point)
         } else {
             let text = "Two clients held the lock at once even without faults.".to_owned();
             let point = SummaryPoint { tone: Rating::Bad, text, scenarios: broken };
             (
-                "Avoids some duplicate work, but two clients can hold it without any fault;"
+                "Avoids some duplicate work, but two clients can hold it without any fault."
                     .to_owned(),
                 point,
             )
@@ -280,12 +280,12 @@ fn fencing_result(
     let untested = untested_with_fencing(cells);
     let (headline, lost) = match lost_with_fenced_writes {
         true => (
-            "suitable for protecting data only if both reads and writes are fenced.",
+            "Suitable for protecting data only if both reads and writes are fenced.",
             "Updates were lost when only writes were fenced, because a stale holder can write \
              between the next holder's read and write.",
         ),
         false => (
-            "suitable for protecting data only with fencing.",
+            "Suitable for protecting data only with fencing.",
             "Updates were lost without fencing.",
         ),
     };

@@ -19,7 +19,7 @@ impl Seen<'_> {
             (cells.len(), cells.iter().filter(|(cell, _)| is_broken(cell)).count());
         let (tone, headline, text, scenarios) = if cells.is_empty() {
             let text = "No scenario exercised concurrent updates.".to_owned();
-            (Rating::Dim, "not assessed for protecting data.", text, Vec::new())
+            (Rating::Dim, "Not assessed for protecting data.", text, Vec::new())
         } else if broken == 0 {
             let text = format!("No update was lost ({}).", many(total, "scenario"));
             (Rating::Good, self.without_losses(), text, Vec::new())
@@ -44,7 +44,7 @@ impl Seen<'_> {
             let (tone, headline) = match untested_with_fencing(&cells).is_empty() {
                 false if self.despite_a_fence(&full).0 != Rating::Bad => (
                     Rating::Notable,
-                    "loses updates without fencing, and under some faults even with it.",
+                    "It loses updates without fencing, and under some faults even with it.",
                 ),
                 _ => self.despite_a_fence(&full),
             };
@@ -67,13 +67,13 @@ impl Seen<'_> {
         // A guarantee counts as exercised only if the scenario's faults took effect.
         let had_faults = self.cells("no-lost-update").iter().any(|(_, it)| !it.faults.is_empty());
         if overlaps.is_empty() && !had_faults {
-            "not assessed for protecting data, because no fault was tested."
+            "Not assessed for protecting data, because no fault was tested."
         } else if overlaps.is_empty() {
-            "it lost no updates under the faults tested here."
+            "No update was lost under the faults tested here; other faults may still lose data."
         } else if overlaps.iter().all(|(_, scenario)| is_fenced(scenario)) {
-            "it had two holders at times, but fencing protected the data in these runs."
+            "It had two holders at times, but fencing protected the data in these runs."
         } else {
-            "no update was lost in these runs, but it had two holders without fencing."
+            "No update was lost in these runs, but it had two holders without fencing."
         }
     }
 
@@ -107,14 +107,14 @@ impl Seen<'_> {
     fn without_a_fence(&self, lossy: &[String]) -> (Rating, &'static str) {
         match self.most_frequent(lossy) {
             Some(Tier::Disaster) => {
-                (Rating::Notable, "it lost updates, but only in disasters such as wiped disks.")
+                (Rating::Notable, "It lost updates, but only in disasters such as wiped disks.")
             }
             Some(Tier::Rare) => (
                 Rating::Notable,
-                "it lost updates, but only under faults that Locklab rates as rare.",
+                "It lost updates, but only under faults that Locklab rates as rare.",
             ),
             Some(Tier::Calm | Tier::Everyday) | None => {
-                (Rating::Bad, "unsuitable for protecting data.")
+                (Rating::Bad, "Unsuitable for protecting data.")
             }
         }
     }
@@ -124,14 +124,14 @@ impl Seen<'_> {
         match self.most_frequent(lossy) {
             Some(Tier::Disaster) => (
                 Rating::Notable,
-                "it lost updates despite fencing, but only in disasters such as wiped disks.",
+                "It lost updates despite fencing, but only in disasters such as wiped disks.",
             ),
             Some(Tier::Rare) => (
                 Rating::Notable,
-                "it lost updates despite fencing, but only under faults that Locklab rates as rare.",
+                "It lost updates despite fencing, but only under faults that Locklab rates as rare.",
             ),
             Some(Tier::Calm | Tier::Everyday) | None => {
-                (Rating::Bad, "unsuitable for protecting data, even with fencing.")
+                (Rating::Bad, "Unsuitable for protecting data, even with fencing.")
             }
         }
     }

@@ -58,7 +58,7 @@ fn a_summary_agrees_with_the_first_screen() {
     let (seeds, calls) = (Seeds::all(1, 20), &ReplayCommands::default());
     let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
     for (protocol, words) in
-        report.protocols.iter().zip(["unsuitable for protecting data", "only in disasters"])
+        report.protocols.iter().zip(["Unsuitable for protecting data", "only in disasters"])
     {
         let headline = lock_summary(&report, protocol).headline;
         assert!(headline.contains(words), "{headline}");
