@@ -48,7 +48,7 @@ fn the_legend_lists_only_the_guarantees_that_were_violated() {
 #[test]
 fn a_scenario_without_faults_has_no_recovery_time() {
     let (text, _) = compare("ttl --scenario calm");
-    assert!(text.contains(" 0 - A wait succeeds"), "{text}");
+    assert!(text.contains(" 0 - A client's wait"), "{text}");
 }
 
 #[test]

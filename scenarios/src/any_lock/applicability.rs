@@ -72,8 +72,11 @@ fn missing_nodes(fault: &Fault, lock: &dyn AnyLock) -> Option<String> {
     groups.find_map(|group| {
         let target = group.iter().min_by_key(|target| servers_needed(**target))?;
         let needed = servers_needed(*target);
-        (needed > servers).then(|| {
-            format!("`{target}` needs {needed} or more servers, but the lock has {servers}")
+        (needed > servers).then(|| match target {
+            Target::Server(_) => {
+                format!("`{target}` does not exist, because the lock has only {servers}")
+            }
+            _ => format!("`{target}` needs {needed} or more servers, but the lock has {servers}"),
         })
     })
 }

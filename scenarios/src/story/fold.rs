@@ -7,10 +7,10 @@ use locklab_protocols::id::ClientId;
 use locklab_protocols::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Hands on the lines of a story, in order.
+/// Emits the lines of a story, in order.
 pub(super) struct StoryLines<'a> {
     tell: &'a mut dyn FnMut(StoryLine),
-    /// The lines of the last moment: the next line may join one of them.
+    /// The lines with the latest time. The next line may be merged into one of them.
     moment: Vec<StoryLine>,
     folded: Folded,
 }
@@ -20,12 +20,12 @@ impl<'a> StoryLines<'a> {
         Self { tell, moment: Vec::new(), folded: Folded::default() }
     }
 
-    /// These lines are left out before the next one.
+    /// Records the sections that are omitted before the next line.
     pub(super) fn leave_out(&mut self, folded: Folded) {
         self.folded.merge(folded);
     }
 
-    /// Tells a line. What a fault does to several nodes at once is one line, at the first of them.
+    /// Emits a line. If a fault affects several nodes at once, their lines are merged into one.
     pub(super) fn tell(&mut self, line: StoryLine) {
         if let Some(fold) = std::mem::take(&mut self.folded).into_line() {
             self.push(fold);
@@ -50,7 +50,7 @@ impl<'a> StoryLines<'a> {
         }
     }
 
-    /// The story is over.
+    /// Emits the remaining lines.
     pub(super) fn finish(mut self) {
         if let Some(fold) = std::mem::take(&mut self.folded).into_line() {
             self.push(fold);
@@ -66,15 +66,15 @@ impl<'a> StoryLines<'a> {
     }
 }
 
-/// Opens the list of the other nodes to which the same happens.
+/// Starts the list of the other nodes in a merged line.
 const TOO: &str = " (also: ";
 
 /// The critical sections omitted since the last line.
 #[derive(Debug, Default)]
 pub(super) struct Folded {
     sections: usize,
-    /// How many sections repeat each anomaly that the story has already shown.
-    repeated: BTreeMap<&'static str, usize>,
+    /// How often they repeat each anomaly that the story has already shown, by its summary.
+    repeated: BTreeMap<(&'static str, &'static str), usize>,
     clients: BTreeSet<ClientId>,
     last: Time,
 }
@@ -85,12 +85,13 @@ impl Folded {
         &mut self,
         client: Option<ClientId>,
         ended: Time,
-        repeated: Option<&BTreeSet<Consequence>>,
+        repeated: Option<&BTreeMap<Consequence, usize>>,
     ) {
         self.sections += 1;
-        let anomalies = repeated.into_iter().flatten().filter_map(|kind| kind.summary());
-        for anomaly in anomalies.collect::<BTreeSet<_>>() {
-            *self.repeated.entry(anomaly).or_default() += 1;
+        for (kind, times) in repeated.into_iter().flatten() {
+            if let Some(anomaly) = kind.summary() {
+                *self.repeated.entry(anomaly).or_default() += times;
+            }
         }
         self.clients.extend(client);
         self.last = ended;
@@ -98,8 +99,8 @@ impl Folded {
 
     pub(super) fn merge(&mut self, other: Self) {
         self.sections += other.sections;
-        for (anomaly, sections) in other.repeated {
-            *self.repeated.entry(anomaly).or_default() += sections;
+        for (anomaly, times) in other.repeated {
+            *self.repeated.entry(anomaly).or_default() += times;
         }
         self.clients.extend(other.clients);
         self.last = self.last.max(other.last);
@@ -110,15 +111,10 @@ impl Folded {
         let (noun, repeats) = match sections {
             0 => return None,
             _ if repeated.is_empty() => ("uneventful critical section", String::new()),
-            1 => ("critical section", format!(", which had {}", list(repeated.keys()))),
             _ => {
                 let counts =
-                    repeated.iter().map(|(anomaly, times)| match (*times == sections, times) {
-                        (true, 2) => format!("both had {anomaly}"),
-                        (true, _) => format!("all had {anomaly}"),
-                        (false, _) => format!("{times} had {anomaly}"),
-                    });
-                ("critical section", format!("; of these, {}", list(counts)))
+                    repeated.iter().map(|((noun, rest), times)| count(*times, noun) + rest);
+                ("critical section", format!("; not shown: {}", Vec::from_iter(counts).join(", ")))
             }
         };
         let sections = count(sections, noun);

@@ -25,7 +25,7 @@ const LABELS: &[(&str, &str)] = &[
     ("Probe", "keep-alive probe"),
     ("Redirect", "redirect to another server"),
     ("Holder", "current holder"),
-    ("Query", "query"),
+    ("Query", "status query"),
     ("Request", "request"),
     ("Reply", "reply"),
     // Storage.

@@ -105,27 +105,28 @@ pub(super) enum Consequence {
 }
 
 impl Consequence {
-    /// Names it in the summary of the sections that a story omits; `None` if it follows from another.
-    pub(super) fn summary(self) -> Option<&'static str> {
+    /// Names it in the summary of omitted sections, as a noun and the words that follow the noun.
+    /// Returns `None` if it follows from another consequence.
+    pub(super) fn summary(self) -> Option<(&'static str, &'static str)> {
         Some(match self {
-            Self::Overlap => "a conflicting holder",
-            Self::AccountOverlap => "conflicting grants on the servers",
-            Self::LeaseEnds | Self::LeaseIdles => "an expired or revoked grant",
-            Self::AccountForgets => "a grant that the servers forgot",
-            Self::FreedByAnother => "a release of another client's lock",
-            Self::Lost => "a holder that gave up its lock as lost",
-            Self::UnknownOutcome => "an acquire or release with an unknown outcome",
-            Self::ReleaseFails => "a failed release",
-            Self::TokenRepeats => "a repeated or out-of-order token",
-            Self::NotTheOwner => "a holder that was not the recorded owner",
-            Self::StaleRefused => "a stale token that the storage rejected",
-            Self::StaleApplied => "a stale token that the storage accepted",
-            Self::Overwrites => "a lost update",
+            Self::Overlap => ("grant", " while another client still held the lock"),
+            Self::AccountOverlap => ("conflict", " between recorded owners"),
+            Self::LeaseEnds | Self::LeaseIdles => ("expired or revoked grant", ""),
+            Self::AccountForgets => ("grant", " that the servers forgot"),
+            Self::FreedByAnother => ("release", " of another client's lock"),
+            Self::Lost => ("lock", " given up as lost"),
+            Self::UnknownOutcome => ("operation", " with an unknown outcome"),
+            Self::ReleaseFails => ("failed release", ""),
+            Self::TokenRepeats => ("repeated or out-of-order token", ""),
+            Self::NotTheOwner => ("grant", " that the servers did not have on record"),
+            Self::StaleRefused => ("stale token", " that the storage rejected"),
+            Self::StaleApplied => ("stale token", " that the storage accepted"),
+            Self::Overwrites => ("lost update", ""),
             Self::AfterLoss => return None,
-            Self::SlowRelease => "a slow release",
-            Self::Late => "a late message",
-            Self::Deadlock => "a deadlock",
-            Self::SlotMoves => "a shard transfer",
+            Self::SlowRelease => ("slow release", ""),
+            Self::Late => ("late message", ""),
+            Self::Deadlock => ("deadlock", ""),
+            Self::SlotMoves => ("shard transfer", ""),
         })
     }
 
@@ -176,8 +177,8 @@ pub(super) struct StorySections {
     pub(super) clients: BTreeMap<usize, ClientId>,
     /// Those from which something came.
     pub(super) told: BTreeSet<usize>,
-    /// The consequences of each section that the story has already shown for other sections.
-    pub(super) repeats: BTreeMap<usize, BTreeSet<Consequence>>,
+    /// For each section, the counts of its consequences that the story has already shown.
+    pub(super) repeats: BTreeMap<usize, BTreeMap<Consequence, usize>>,
 }
 
 /// Hears a trace and drafts lines.
@@ -398,7 +399,10 @@ impl<'a> StoryWriter<'a> {
         if new {
             self.sections.told.extend(section.iter().chain(&beside));
         } else if let Some(section) = section.filter(|_| !kinds.is_empty()) {
-            self.sections.repeats.entry(section).or_default().extend(kinds);
+            let repeats = self.sections.repeats.entry(section).or_default();
+            for kind in kinds {
+                *repeats.entry(*kind).or_default() += 1;
+            }
         }
         self.draft(at, Some(node), text, mark, weight, section);
         if let Some(draft) = self.drafts.last_mut() {

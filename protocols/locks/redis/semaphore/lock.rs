@@ -81,7 +81,7 @@ impl Family for Locks {
     type Protocol = Semaphore;
 
     fn locks() -> Vec<ListedLock<Semaphore>> {
-        let about = "a semaphore whose permits expire by client clocks; known to be flawed";
+        let about = "a semaphore that admits two holders by default and expires them by client clocks; known to be flawed";
         vec![ListedLock { about, usual: Semaphore::default() }]
     }
 

@@ -118,7 +118,7 @@ function chartsOf(measures, scenario) {
     of(measures, latency), span, true),
     rowChart("Messages per grant", "Client-server and server-server messages.", of(measures, amount(6)), number, false),
     rowChart("Disk writes per grant", "Server disks only.", of(measures, amount(7)), number, false),
-    rowChart("Availability", "A wait succeeds if it ends in a grant within the scenario's time limit (usually 30 s). Availability is the time spent in successful waits, divided by the total waiting time.",
+    rowChart("Availability", "A client's wait for the lock succeeds if it ends in a grant within the scenario's time limit (usually 30 s). Availability is the time spent in successful waits, divided by the total waiting time, so one long outage outweighs many quick grants.",
       of(measures, amount(5)), (value) => `${value / 10} %`, false),
     faults.length > 0 && rowChart("Recovery", "Time from healing all faults to the first grant, in the median run.",
       of(measures, (row) => row[9] && [[row[9][0], row[10]?.[0], row[10]?.[1]]]), span, true),

@@ -45,7 +45,7 @@ const MIN_AVAILABILITY: u64 = 500;
 
 /// The headline of a lock whose losses without fencing have no fenced counterpart in the report.
 const UNRATED: &str =
-    "It loses updates without fencing. More tests are needed to rate it with fencing.";
+    "Without fencing, it loses updates. More tests are needed to rate it with fencing.";
 
 struct Seen<'a> {
     report: &'a Report,
@@ -96,13 +96,13 @@ impl<'a> Seen<'a> {
         }
         if broken.is_empty() {
             let text = format!(
-                "Without faults, two clients never held the lock at once ({}).",
+                "Without faults, it never had conflicting holders ({}).",
                 many(calm.len(), "scenario")
             );
             let point = SummaryPoint { tone: Rating::Good, text, scenarios: Vec::new() };
             (unless_twice("Suitable for avoiding duplicate work."), point)
         } else {
-            let text = "Two clients held the lock at once even without faults.".to_owned();
+            let text = "It had conflicting holders even without faults.".to_owned();
             let point = SummaryPoint { tone: Rating::Bad, text, scenarios: broken };
             (
                 "Avoids some duplicate work, but two clients can hold it without any fault."
@@ -185,7 +185,7 @@ impl<'a> Seen<'a> {
             (0, _) => return None,
             (total, 0) => {
                 let text = format!(
-                    "Its servers never recorded two owners at once ({}). They could still have \
+                    "Its servers never recorded conflicting owners ({}). They could still have \
                      forgotten one owner and then recorded another; `lease-kept` checks for that.",
                     many(total, "scenario")
                 );
@@ -193,7 +193,7 @@ impl<'a> Seen<'a> {
             }
             (total, count) => {
                 let text = format!(
-                    "Its servers granted the lock to two clients at once in {count} of {}.",
+                    "Its servers recorded conflicting owners in {count} of {}.",
                     many(total, "scenario")
                 );
                 (Rating::Bad, text)

@@ -9,10 +9,11 @@ use comfy_table::CellAlignment;
 use locklab_scenarios::story::span;
 use std::time::Duration;
 
-const LEGEND: &str = "A wait succeeds if it ends in a grant within the scenario's time limit \
-    (`progress_within`, usually 30 s). Availability is the time spent in successful waits, divided by \
-    the total waiting time. \"Stale rejected\" counts the operations that the storage rejected for a \
-    stale fencing token. Recovery is the time to the first grant after all faults are healed.";
+const LEGEND: &str = "A client's wait for the lock succeeds if it ends in a grant within the \
+    scenario's time limit (`progress_within`, usually 30 s). Availability is the time spent in \
+    successful waits, divided by the total waiting time, so one long outage outweighs many quick \
+    grants. \"Stale rejected\" counts the operations that the storage rejected for a stale fencing \
+    token. Recovery is the time to the first grant after all faults are healed.";
 
 /// One row for each protocol in each of these scenarios.
 pub fn measures(summary: &SummaryTable<'_>, terminal: &Terminal, scenarios: &[&str]) -> String {

@@ -74,11 +74,11 @@ fn goals(report: &Report, terminal: &Terminal) -> String {
             let meaning = known.map_or(goal.as_str(), |known| known.about());
             let (paint, result, name) = match row.reached.contains(goal) {
                 true => (TextStyle::Good, "reached", String::new()),
-                false if is_expected => (
-                    TextStyle::Dim,
-                    "not reached (the scenario does not require it of this lock)",
-                    String::new(),
-                ),
+                false if is_expected => {
+                    let result = terminal.paint(TextStyle::Dim, "was not reached");
+                    page += &format!("the optional goal \"{meaning}\" {result}\n");
+                    continue;
+                }
                 false => (TextStyle::Bad, "NOT reached", format!(" (`{goal}`)")),
             };
             page += &format!("goal {}: {meaning}{name}\n", terminal.paint(paint, result));
