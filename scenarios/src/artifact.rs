@@ -138,6 +138,9 @@ impl Artifact {
     ///
     /// Returns a message that names the invalid file and the problem.
     pub fn load(folder: &Path, locks: &KnownLocks<'_>) -> Result<Self, UsageError> {
+        if folder.is_file() {
+            return Err(format!("`{}` is a file; {PASS_A_DIRECTORY}", folder.display()).into());
+        }
         let finding: FailureRecord = read_json(folder, "finding.json")?;
         if finding.schema != SCHEMA {
             let (path, schema) = (folder.display(), &finding.schema);
@@ -194,15 +197,14 @@ fn pretty(to: &mut dyn Write, value: &impl Serialize) -> io::Result<()> {
     to.write_all(b"\n")
 }
 
+const PASS_A_DIRECTORY: &str =
+    "pass the directory of a failure that `search`, `test` or `check` saved";
+
 fn read_json<T: serde::de::DeserializeOwned>(folder: &Path, name: &str) -> Result<T, String> {
     let file = folder.join(name);
     let path = file.display();
-    let text = read_input(&file).map_err(|error| {
-        format!(
-            "cannot read `{path}`: {error}; pass the directory of a failure that `search`, `test` \
-             or `check` saved"
-        )
-    })?;
+    let text = read_input(&file)
+        .map_err(|error| format!("cannot read `{path}`: {error}; {PASS_A_DIRECTORY}"))?;
     serde_json::from_slice(&text).map_err(|error| format!("`{path}`: {error}"))
 }
 

@@ -128,7 +128,7 @@ enum Command {
     /// Measure throughput and acquire latency, locally and across regions
     #[command(after_help = examples::LOAD)]
     Load(load::Load),
-    /// Compare results with a baseline, and fail if anything got worse
+    /// Compare results with a baseline, and fail on regressions
     #[command(after_help = examples::GATE)]
     Gate(gate::Gate),
     /// Run mutation tests: insert known bugs into the built-in locks, and check that the tests

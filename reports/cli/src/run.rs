@@ -342,8 +342,10 @@ impl Run {
         let title = format!("{} in {}, seed {}", pair.name, scenario.name, run.outcome().seed);
         let mut page = format!("{}\n", terminal.paint(TextStyle::Bold, &title));
         let storage = storage_line(scenario.fencing, pair.lock.semantics().fenced).to_owned();
+        let peers = if pair.lock.servers() == 0 { NO_SERVERS } else { "" }.to_owned();
+        let (about, source) = (&scenario.about, &scenario.source);
         for (label, text) in
-            [("Scenario: ", &scenario.about), ("Based on: ", &scenario.source), ("", &storage)]
+            [("Scenario: ", about), ("Based on: ", source), ("Servers: ", &peers), ("", &storage)]
         {
             if !text.trim().is_empty() {
                 page += &format!("{}\n", terminal.wrap(&format!("{label}{}", one_line(text)), 0));
@@ -365,6 +367,10 @@ impl Run {
         output::print(&(page + "\n"));
     }
 }
+
+/// Explains how the guarantees about servers apply to a peer-to-peer lock.
+const NO_SERVERS: &str =
+    "none. The clients grant the lock to each other, so they also act as its servers.";
 
 /// Describes the fencing of a run, which depends on both the scenario and the lock.
 fn storage_line(fencing: Fencing, has_tokens: bool) -> &'static str {

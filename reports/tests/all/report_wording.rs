@@ -94,6 +94,13 @@ fn a_story_tells_an_undelivered_grant_from_an_abandoned_one() {
 }
 
 #[test]
+fn a_story_shows_that_peers_dropped_a_holder() {
+    let story = story("recovered-before-fenced", "dlm");
+    assert_eq!(story.matches("no longer lists c3 as the owner of L1").count(), 1, "{story}");
+    assert_eq!(story.matches("tokens have jumped").count(), 1, "{story}");
+}
+
+#[test]
 fn a_story_names_the_sides_of_a_predefined_partition() {
     let story = story("partition-bridge", "raft");
     assert!(story.contains("reaches both; {s1, s2} cannot reach {s4, s5}"), "{story}");

@@ -184,6 +184,9 @@ impl StoryWriter<'_> {
             text +=
                 &format!("; the token has not increased ({whose} received token {newest} earlier)");
         }
+        if self.state.lock(lock).newest_grant.zip(token).is_some_and(is_new_range) {
+            text += "; tokens have jumped to a higher range, as after a recovery";
+        }
         self.consequence(&consequences, &concerned, (at, client.into()), text);
         self.believes_from_now(at, client, lock, token);
     }
@@ -427,6 +430,11 @@ impl StoryWriter<'_> {
         }
         descriptions
     }
+}
+
+/// Returns true if a token is so far above the previous one that it could look like an error.
+fn is_new_range(((previous, _), token): ((Token, ClientId), Token)) -> bool {
+    token.0 > 1_000_000 && token.0 / 1_000 > previous.0
 }
 
 /// ` with token 7`, or nothing.

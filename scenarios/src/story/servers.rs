@@ -5,7 +5,7 @@ use super::clients::with;
 use super::run_state::{KnownWrite, LeaseEnd, LeaseState, Phase};
 use super::words::{list, span};
 use super::writer::{Consequence, StoryWriter};
-use locklab_protocols::contract::{Guarantee, LeaseEvent, SlotEvent, StorageEvent};
+use locklab_protocols::contract::{Guarantee, LeaseEvent, Mode, SlotEvent, StorageEvent};
 use locklab_protocols::id::{ClientId, LockId, NodeId, Owner, ServerId, Token, Version};
 use locklab_protocols::time::Time;
 
@@ -126,21 +126,7 @@ impl StoryWriter<'_> {
             if lease.end.is_none() {
                 lease.end = Some((at, LeaseEnd::Forgotten));
                 if self.state.believes(gone, lock) {
-                    // A server that is down may still have the grant on its disk.
-                    let dropped = match self.state.down.contains_key(&node) {
-                        true if self.state.started.contains_key(&ServerId(3).into()) => format!(
-                            "is down, so no quorum of running servers lists {gone} as the owner of {lock}"
-                        ),
-                        true => {
-                            format!(
-                                "is down, so no running server lists {gone} as the owner of {lock}"
-                            )
-                        }
-                        false => format!("no longer lists {gone} as the owner of {lock}"),
-                    };
-                    let text = format!("{dropped}; {gone} still believes it holds the lock");
-                    let kinds = [Consequence::AccountForgets];
-                    self.consequence(&kinds, &[gone.client], (at, node), text);
+                    self.forgets(at, node, lock, gone);
                     self.state.lock(lock).lost_by = Some(gone);
                 }
             }
@@ -157,6 +143,44 @@ impl StoryWriter<'_> {
             self.consequence(&[Consequence::AccountOverlap], &concerned, (at, node), text);
         } else {
             self.trifle(at, node, || format!("{lock} is now owned by {}", list(owners)));
+        }
+    }
+
+    /// The servers no longer list a holder as an owner, although its grant has not ended.
+    fn forgets(&mut self, at: Time, node: NodeId, lock: LockId, gone: Owner) {
+        let still = format!("{gone} still believes it holds the lock");
+        // A server that is down may still have the grant on its disk.
+        let (node, text) = if self.state.down.contains_key(&node) {
+            let has_quorum = self.state.started.contains_key(&ServerId(3).into());
+            let why = if has_quorum { "too many servers are down" } else { "the server is down" };
+            (
+                gone.client.into(),
+                format!("is not the recorded owner of {lock} while {why}; {still}"),
+            )
+        } else {
+            (node, format!("no longer lists {gone} as the owner of {lock}; {still}"))
+        };
+        self.consequence(&[Consequence::AccountForgets], &[gone.client], (at, node), text);
+    }
+
+    /// A peer that manages a lock has updated its table of owners. After declaring a holder dead,
+    /// it omits that holder.
+    pub(super) fn peer_lists(
+        &mut self,
+        at: Time,
+        node: NodeId,
+        lock: LockId,
+        listed: &[(Owner, Mode)],
+    ) {
+        for owner in self.state.lock(lock).owners.clone() {
+            let is_omitted = !listed.is_empty() && listed.iter().all(|(it, _)| *it != owner);
+            if is_omitted
+                && self.state.believes(owner, lock)
+                && self.state.lease(lock, owner).end.is_none()
+            {
+                self.state.lease(lock, owner).end = Some((at, LeaseEnd::Forgotten));
+                self.forgets(at, node, lock, owner);
+            }
         }
     }
 

@@ -157,10 +157,8 @@ impl StoryWriter<'_> {
         let more = lost.count - LOST_TOLD;
         let (messages, are) = if more == 1 { ("message", "is") } else { ("messages", "are") };
         let client = self.sections.clients[&section];
-        draft.line.text = format!(
-            "{more} more {messages} to or from {client} {are} lost, the last at {}",
-            lost.last
-        );
+        draft.line.text =
+            format!("{more} more {messages} to or from {client} {are} lost by {}", lost.last);
         draft.awaits = None;
     }
 

@@ -30,7 +30,7 @@ impl StoryWriter<'_> {
                             text += &format!(" as a new incarnation, {}", self.state.life(client));
                         }
                         if self.was_not_replaced(node, since) {
-                            text += "; no other server has taken over its role";
+                            text += "; it was the leader, and no other server has replaced it yet";
                         }
                         self.always(at, Some(node), text, LineKind::Fault);
                     }

@@ -277,6 +277,9 @@ impl<'a> StoryWriter<'a> {
             (Event::Work(event), NodeId::Client(client)) => self.works(at, client, *event),
             (Event::Lease(event), node) => self.leases(at, node, *event),
             (Event::Owners { lock, owners }, node) => self.owned(at, node, *lock, owners),
+            (Event::Modes { lock, owners }, NodeId::Client(_)) => {
+                self.peer_lists(at, seen.node, *lock, owners);
+            }
             (Event::LeaseEnded { lock, owner }, node) => {
                 self.lease_ended(at, node, *lock, *owner);
             }

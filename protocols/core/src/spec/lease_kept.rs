@@ -329,7 +329,7 @@ impl LeaseKept {
 impl Watches for LeaseKept {
     const ABOUT: About = About {
         name: "lease-kept",
-        sentence: "the servers never revoke or forget a lease that is renewed in time",
+        sentence: "the servers never revoke or forget a grant before it is released or due to expire",
         shared: "each owner has its own lease",
         letter: 'K',
         heading: "lease-\nkept",

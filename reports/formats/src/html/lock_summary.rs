@@ -45,7 +45,7 @@ const MIN_AVAILABILITY: u64 = 500;
 
 /// The headline of a lock whose losses without fencing have no fenced counterpart in the report.
 const UNRATED: &str =
-    "Without fencing, it loses updates. More tests are needed to rate it with fencing.";
+    "Without fencing, it loses updates. This report does not show whether fencing prevents that.";
 
 struct Seen<'a> {
     report: &'a Report,
