@@ -97,6 +97,9 @@ fn fault_names() -> PossibleValuesParser {
                                     servers take 5 ms per message"
                     .to_owned()
             }
+            ScalableFault::ClockRate
+            | ScalableFault::ClientClockRate
+            | ScalableFault::CutOffClockRate => format!("{} X % each", fault.about()),
             _ => format!("{} X", fault.about()),
         })
     };

@@ -189,7 +189,7 @@ pub(super) const VALIDATE: &str = "Examples:
   locklab validate redis-py --scenarios 5 --seeds 1
       Compare one profile with its library, in the fixed scenarios and five random ones
   locklab validate --shard 3/8
-      Run an eighth of the whole suite. An interrupted run continues where it stopped
+      Run shard 3 of 8; repeat the command to resume after an interruption
   locklab validate redisson --recorded --set renew_percent=50
       Check a changed profile against the runs that were recorded earlier";
 

@@ -288,6 +288,6 @@ mod tests {
     #[test]
     fn what_is_no_tree_is_said() {
         let wrong = Batch::default().write(Path::new("/nowhere"), Path::new("/nowhere/copy"));
-        assert!(wrong.unwrap_err().contains("run this command in one, or pass --tree"));
+        assert!(wrong.unwrap_err().contains("your own lock, or pass --tree"));
     }
 }

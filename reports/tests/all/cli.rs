@@ -44,7 +44,7 @@ fn without_arguments_it_says_what_to_try_first() {
     Get started:
       locklab choose                                    find a lock for your requirements
       locklab compare                                   run every lock in every scenario
-      locklab run gc-pause-past-lease --protocol ttl    follow one run, event by event
+      locklab run gc-pause-past-lease ttl               follow one run, event by event
       locklab about redisson                            see how a product is modelled
       locklab lease --pause 12s                         choose a lease duration
       locklab list scenarios                            list the fault scenarios
@@ -413,7 +413,7 @@ fn a_run_tells_its_story() {
        0.608 s  c2       requests L1
        0.618 s  c2       is granted L1 with token 1 (lease 10 s)
        0.622 s  storage  serves c2's read of L1: version 0
-       0.653 s  c1       requests L1, owned by c2
+       0.653 s  c1       requests L1; c2 has owned it since 0.616 s
        1.072 s  c2       checks its local state before writing: it still believes it holds L1
        1.072 s  c2       pauses while holding L1, after its check and before its write
       10.616 s  s1       expires c2's lease on L1; c2 is still paused
@@ -425,14 +425,14 @@ fn a_run_tells_its_story() {
       11.093 s  c1       checks its local state before writing: it still believes it holds L1
       11.102 s  storage  accepts c1's write to L1 with token 2 as version 1
       11.108 s  c1       calls release on L1
-                ...      9 critical sections by c1 and c3 until 15.666 s; of these, 9 had a conflicting
-                         holder
+                ...      9 critical sections by c1 and c3 until 15.666 s; not shown: 9 grants while
+                         another client still held the lock
       16.072 s  c2       resumes after 15 s and still believes it holds L1 with token 1; its lease
                          expired 5.5 s ago, and the recorded owner is now c1
       16.072 s  c2       learns that it has lost L1, too late to stop its write
       16.076 s  storage  rejects c2's write to L1 (stale token 1; highest seen 12, from c1)
-                ...      32 critical sections by c1, c2 and c3 until 29.905 s; of these, 1 had a
-                         conflicting holder
+                ...      32 critical sections by c1, c2 and c3 until 29.905 s; not shown: 1 grant while
+                         another client still held the lock
       30.000 s           all faults are healed; the progress check begins
                 ...      101 uneventful critical sections by c1, c2 and c3 until 74.545 s
 
@@ -623,6 +623,6 @@ fn the_explorer_answers_a_browser() {
 fn story_shows_that_a_grant_survives_a_server_restart() {
     let output = locklab(&["run", "server-crash", "ttl", "--hold", "3s"]);
     let story = stdout(&output);
-    assert!(story.contains("is down, so no running server lists c2 as the owner of L1"), "{story}");
+    assert!(story.contains("but s1, which recorded its grant, is down"), "{story}");
     assert!(story.contains("lists c2 as the owner of L1 again"), "{story}");
 }

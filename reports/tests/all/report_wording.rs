@@ -96,7 +96,7 @@ fn a_story_tells_an_undelivered_grant_from_an_abandoned_one() {
 #[test]
 fn a_story_shows_that_peers_dropped_a_holder() {
     let story = story("recovered-before-fenced", "dlm");
-    assert_eq!(story.matches("no longer lists c3 as the owner of L1").count(), 1, "{story}");
+    assert_eq!(story.matches("drops c3 as its owner").count(), 1, "{story}");
     assert_eq!(story.matches("tokens have jumped").count(), 1, "{story}");
 }
 

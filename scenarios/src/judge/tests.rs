@@ -98,7 +98,7 @@ fn a_missed_goal_fails_the_expectation_but_keeps_the_verdict() {
     assert_eq!(with(Some(ExpectedVerdict::Held), &[Goal::Granted]), "as-expected");
     assert_eq!(
         with(Some(ExpectedVerdict::Held), &missed),
-        "blind: no run reached the goal loss-told"
+        "blind: no run reached the goal `loss-told`"
     );
     assert_eq!(with(Some(ExpectedVerdict::NotExercised), &missed), "as-expected");
 }

@@ -231,7 +231,7 @@ fn a_storage_that_forgets() {
     broken(
         keeps,
         &crash("storage", "wiped"),
-        "the storage loses no write: the scenario has this fault: crash of the storage for 1s, disk \
+        "the storage loses no write: the scenario has this fault: crash of the storage for 1 s, disk \
          wiped",
     );
     let found_out = lie("storage") + &crash("storage", "unsynced-lost");

@@ -185,7 +185,7 @@ impl StoryWriter<'_> {
                 &format!("; the token has not increased ({whose} received token {newest} earlier)");
         }
         if self.state.lock(lock).newest_grant.zip(token).is_some_and(is_new_range) {
-            text += "; tokens have jumped to a higher range, as after a recovery";
+            text += "; tokens have jumped to a higher range";
         }
         self.consequence(&consequences, &concerned, (at, client.into()), text);
         self.believes_from_now(at, client, lock, token);

@@ -69,29 +69,63 @@ impl<'a> StoryLines<'a> {
 /// Starts the list of the other nodes in a merged line.
 const TOO: &str = " (also: ";
 
+/// Anomalies of a kind that the story has already shown.
+#[derive(Debug, Default)]
+pub(super) struct Repeats {
+    /// How often each occurred, by its [summary](Consequence::summary).
+    counts: BTreeMap<(&'static str, &'static str), usize>,
+    first: Option<Time>,
+}
+
+impl Repeats {
+    pub(super) fn add(&mut self, at: Time, kinds: &[Consequence]) {
+        for anomaly in kinds.iter().filter_map(|kind| kind.summary()) {
+            *self.counts.entry(anomaly).or_default() += 1;
+            self.first.get_or_insert(at);
+        }
+    }
+
+    fn merge(&mut self, other: &Self) {
+        for (anomaly, times) in &other.counts {
+            *self.counts.entry(*anomaly).or_default() += times;
+        }
+        self.first = self.first.into_iter().chain(other.first).min();
+    }
+
+    /// A section is summarized when it ends, so its anomalies can precede the previous line. The
+    /// time of the first one makes that visible.
+    fn describe(&self) -> Option<String> {
+        let first = self.first?;
+        let counts = self.counts.iter().map(|((noun, rest), times)| count(*times, noun) + rest);
+        let counts = Vec::from_iter(counts).join(", ");
+        let is_single = self.counts.values().sum::<usize>() == 1;
+        Some(match is_single {
+            true => format!("{counts} (at {first})"),
+            false => format!("{counts} (from {first} on)"),
+        })
+    }
+}
+
 /// The critical sections omitted since the last line.
 #[derive(Debug, Default)]
 pub(super) struct Folded {
     sections: usize,
-    /// How often they repeat each anomaly that the story has already shown, by its summary.
-    repeated: BTreeMap<(&'static str, &'static str), usize>,
+    repeats: Repeats,
     clients: BTreeSet<ClientId>,
     last: Time,
 }
 
 impl Folded {
-    /// Counts a section that ended at this time, with the consequences that it repeats.
+    /// Counts a section that ended at this time, with the anomalies that it repeats.
     pub(super) fn add_section(
         &mut self,
         client: Option<ClientId>,
         ended: Time,
-        repeated: Option<&BTreeMap<Consequence, usize>>,
+        repeats: Option<&Repeats>,
     ) {
         self.sections += 1;
-        for (kind, times) in repeated.into_iter().flatten() {
-            if let Some(anomaly) = kind.summary() {
-                *self.repeated.entry(anomaly).or_default() += times;
-            }
+        if let Some(repeats) = repeats {
+            self.repeats.merge(repeats);
         }
         self.clients.extend(client);
         self.last = ended;
@@ -99,23 +133,17 @@ impl Folded {
 
     pub(super) fn merge(&mut self, other: Self) {
         self.sections += other.sections;
-        for (anomaly, times) in other.repeated {
-            *self.repeated.entry(anomaly).or_default() += times;
-        }
+        self.repeats.merge(&other.repeats);
         self.clients.extend(other.clients);
         self.last = self.last.max(other.last);
     }
 
     fn into_line(self) -> Option<StoryLine> {
-        let Self { sections, repeated, clients, last } = self;
-        let (noun, repeats) = match sections {
-            0 => return None,
-            _ if repeated.is_empty() => ("uneventful critical section", String::new()),
-            _ => {
-                let counts =
-                    repeated.iter().map(|((noun, rest), times)| count(*times, noun) + rest);
-                ("critical section", format!("; not shown: {}", Vec::from_iter(counts).join(", ")))
-            }
+        let Self { sections, repeats, clients, last } = self;
+        let (noun, repeats) = match repeats.describe() {
+            _ if sections == 0 => return None,
+            None => ("uneventful critical section", String::new()),
+            Some(repeats) => ("critical section", format!("; not shown: {repeats}")),
         };
         let sections = count(sections, noun);
         let text = format!("{sections} by {} until {last}{repeats}", list(clients));

@@ -148,17 +148,21 @@ impl StoryWriter<'_> {
 
     /// The servers no longer list a holder as an owner, although its grant has not ended.
     fn forgets(&mut self, at: Time, node: NodeId, lock: LockId, gone: Owner) {
-        let still = format!("{gone} still believes it holds the lock");
         // A server that is down may still have the grant on its disk.
         let (node, text) = if self.state.down.contains_key(&node) {
-            let has_quorum = self.state.started.contains_key(&ServerId(3).into());
-            let why = if has_quorum { "too many servers are down" } else { "the server is down" };
-            (
-                gone.client.into(),
-                format!("is not the recorded owner of {lock} while {why}; {still}"),
-            )
+            let servers = match self.state.started.contains_key(&ServerId(3).into()) {
+                true => "too many of the servers that recorded its grant are".to_owned(),
+                false => format!("{node}, which recorded its grant, is"),
+            };
+            (gone.client.into(), format!("still believes it holds {lock}, but {servers} down"))
         } else {
-            (node, format!("no longer lists {gone} as the owner of {lock}; {still}"))
+            let drops = match node {
+                NodeId::Client(_) => {
+                    format!("acts as the server for {lock}, and drops {gone} as its owner")
+                }
+                _ => format!("no longer lists {gone} as the owner of {lock}"),
+            };
+            (node, format!("{drops}; {gone} still believes it holds the lock"))
         };
         self.consequence(&[Consequence::AccountForgets], &[gone.client], (at, node), text);
     }

@@ -30,7 +30,12 @@ impl StoryWriter<'_> {
                             text += &format!(" as a new incarnation, {}", self.state.life(client));
                         }
                         if self.was_not_replaced(node, since) {
-                            text += "; it was the leader, and no other server has replaced it yet";
+                            text += match self.state.commit.coordinators.contains(&node) {
+                                true => "; no other server has taken over as coordinator",
+                                false => {
+                                    "; it was the leader, and no other server has replaced it yet"
+                                }
+                            };
                         }
                         self.always(at, Some(node), text, LineKind::Fault);
                     }

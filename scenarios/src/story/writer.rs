@@ -1,6 +1,6 @@
 //! Turns trace events into draft story lines.
 
-use super::fold::{Folded, StoryLines};
+use super::fold::{Folded, Repeats, StoryLines};
 use super::programs::ShownOutput;
 use super::run_state::RunState;
 use super::{LineKind, StoryDetail, StoryLine};
@@ -124,7 +124,7 @@ impl Consequence {
             Self::Overwrites => ("lost update", ""),
             Self::AfterLoss => return None,
             Self::SlowRelease => ("slow release", ""),
-            Self::Late => ("late message", ""),
+            Self::Late => ("message", " that arrived over 1 s after it was sent"),
             Self::Deadlock => ("deadlock", ""),
             Self::SlotMoves => ("shard transfer", ""),
         })
@@ -177,8 +177,8 @@ pub(super) struct StorySections {
     pub(super) clients: BTreeMap<usize, ClientId>,
     /// Those from which something came.
     pub(super) told: BTreeSet<usize>,
-    /// For each section, the counts of its consequences that the story has already shown.
-    pub(super) repeats: BTreeMap<usize, BTreeMap<Consequence, usize>>,
+    /// The consequences of each section that the story has already shown for other sections.
+    pub(super) repeats: BTreeMap<usize, Repeats>,
 }
 
 /// Hears a trace and drafts lines.
@@ -402,10 +402,7 @@ impl<'a> StoryWriter<'a> {
         if new {
             self.sections.told.extend(section.iter().chain(&beside));
         } else if let Some(section) = section.filter(|_| !kinds.is_empty()) {
-            let repeats = self.sections.repeats.entry(section).or_default();
-            for kind in kinds {
-                *repeats.entry(*kind).or_default() += 1;
-            }
+            self.sections.repeats.entry(section).or_default().add(at, kinds);
         }
         self.draft(at, Some(node), text, mark, weight, section);
         if let Some(draft) = self.drafts.last_mut() {

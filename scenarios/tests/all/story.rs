@@ -179,7 +179,7 @@ fn a_pause_past_the_lease_with_a_fence() {
      1.003 s  storage  serves c1's read of L1: version 2
      1.100 s  c1       checks its local state before writing: it still believes it holds L1
      1.100 s  c1       pauses while holding L1, after its check and before its write
-     1.300 s  c2       requests L1, owned by c1
+     1.300 s  c2       requests L1; c1 has owned it since 1.001 s
     11.001 s  s1       expires c1's lease on L1; c1 is still paused
     11.051 s  c2       is granted L1 with token 4 (lease 10 s, waited 9.8 s) while c1 still believes it holds the lock (c1 paused since 1.100 s)
               ^^^      mutual-exclusion violated: c2 was granted L1 while c1 held it
@@ -187,7 +187,7 @@ fn a_pause_past_the_lease_with_a_fence() {
     11.150 s  c2       checks its local state before writing: it still believes it holds L1
     11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
     11.153 s  c2       calls release on L1
-              ...      2 critical sections by c2 until 13.103 s; of these, 2 had a conflicting holder
+              ...      2 critical sections by c2 until 13.103 s; not shown: 2 grants while another client still held the lock
     16.100 s  c1       resumes after 15 s and still believes it holds L1 with token 3; its lease expired 5.1 s ago
     16.101 s  storage  rejects c1's write to L1 (stale token 3; highest seen 6, from c2)
     16.102 s  c1       calls release on L1
@@ -204,7 +204,7 @@ fn a_pause_past_the_lease_without_a_fence() {
      1.003 s  storage  serves c1's read of L1: version 2
      1.100 s  c1       checks its local state before writing: it still believes it holds L1
      1.100 s  c1       pauses while holding L1, after its check and before its write
-     1.300 s  c2       requests L1, owned by c1
+     1.300 s  c2       requests L1; c1 has owned it since 1.001 s
     11.001 s  s1       expires c1's lease on L1; c1 is still paused
     11.051 s  c2       is granted L1 with token 4 (lease 10 s, waited 9.8 s) while c1 still believes it holds the lock (c1 paused since 1.100 s)
               ^^^      mutual-exclusion violated: c2 was granted L1 while c1 held it
@@ -212,7 +212,7 @@ fn a_pause_past_the_lease_without_a_fence() {
     11.150 s  c2       checks its local state before writing: it still believes it holds L1
     11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
     11.153 s  c2       calls release on L1
-              ...      1 critical section by c2 until 12.103 s, which had a conflicting holder
+              ...      1 critical section by c2 until 12.103 s; not shown: 1 grant while another client still held the lock
     13.000 s  c2       requests L1
     13.002 s  c2       is granted L1 with token 6 (lease 10 s) while c1 still believes it holds the lock (c1 paused since 1.100 s)
     13.003 s  storage  serves c2's read of L1: version 4
@@ -300,11 +300,11 @@ fn a_failover_that_forgets() {
     1.000 s  c1       requests L1
     1.002 s  c1       is granted L1 with token 34 (lease 10 s)
     2.000 s  s1       crashes
-    2.000 s  s1       is down, so no running server lists c1 as the owner of L1; c1 still believes it holds the lock
+    2.000 s  c1       is not the recorded owner of L1 while the server is down; c1 still believes it holds the lock
     2.500 s  c2       requests L1
     2.500 s  c2       sends a message to s1 (Ask), which is dropped because the link is cut
     3.000 s  s1       restarts after 1 s
-    3.101 s  c2       is granted L1 with token 34 (lease 10 s) while c1 still believes it holds the lock (c1 acquired it at 1.002 s); c1 has already received token 34
+    3.101 s  c2       is granted L1 with token 34 (lease 10 s) while c1 still believes it holds the lock (c1 acquired it at 1.002 s); the token has not increased (c1 received token 34 earlier)
              ^^^      mutual-exclusion violated: c2 was granted L1 while c1 held it
              ^^^      token-order violated: token 34 was granted twice
     3.500 s  c1       crashes while holding L1
@@ -438,7 +438,7 @@ fn messages_that_are_not_told_one_by_one_are_counted() {
     1.000 s  c1       requests L1
     1.000 s  c1       sends a message to s1 (Ask), which is dropped because the link is cut
     1.500 s  c1       sends a message to s1 (Ask), which is dropped because the link is cut
-             ...      3 more messages to or from c1 are lost, the last at 3.000 s
+             ...      3 more messages to or from c1 are lost by 3.000 s
     3.500 s  c1       gets an error or timeout from its acquire of L1, which may have taken effect
     ");
 }

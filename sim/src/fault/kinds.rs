@@ -348,8 +348,8 @@ mod tests {
             toml::from_str::<Fault>("when = \"1s\"\npause = { target = \"all\", for = \"ever\" }");
         let error = refused.expect_err("it never heals").to_string();
         assert!(error.contains(
-            "a pause cannot have `for = \"ever\"`; only a crash or a cut or a partition can be \
-             permanent"
+            "a pause cannot have `for = \"ever\"`; only these faults can be permanent: crash, \
+             cut, partition"
         ));
         let crash = "when = \"1s\"\ncrash = { target = \"all\", for = \"ever\" }";
         assert_eq!(

@@ -96,7 +96,9 @@ impl<P: Portable> ErasedBorder for TimedBorder<P> {
     fn on_servers(&mut self, servers: usize) -> Result<(), String> {
         if !self.chooses_servers && self.axes.servers != servers {
             let name = self.protocol();
-            return Err(format!("`{name}` has no model with {servers} servers"));
+            return Err(format!(
+                "`{name}` has no model with {servers} servers; omit `--servers` to check its default size"
+            ));
         }
         self.axes.servers = servers;
         Ok(())

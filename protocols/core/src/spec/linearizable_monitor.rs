@@ -295,7 +295,7 @@ impl Linearizable {
 impl Watches for Linearizable {
     const ABOUT: About = About {
         name: "linearizable",
-        sentence: "the history of operations is linearizable with respect to a sequential lock",
+        sentence: "the acquires and releases are consistent with a single lock, whose leases may expire at any time",
         shared: "the sequential lock admits all compatible modes, or one holder per permit",
         letter: 'L',
         heading: "linear-\nizable",

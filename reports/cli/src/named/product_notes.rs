@@ -31,8 +31,12 @@ fn lease_note(
     let (common, own) = (span(common), span(own));
     let value = own.replace(' ', "");
     let used = match is_one_scenario {
-        true => format!("The configured TTL or timeout is {common} in this scenario"),
-        false => format!("The configured TTL or timeout is {common} unless a scenario sets it"),
+        true => format!(
+            "The timeout after which an unresponsive holder loses its lock is set to {common} in this scenario"
+        ),
+        false => format!(
+            "The timeout after which an unresponsive holder loses its lock is set to {common}, unless a scenario overrides it"
+        ),
     };
     Some(format!("{used}. To use the product's default of {own}, pass `--lease {value}`."))
 }

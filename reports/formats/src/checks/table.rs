@@ -96,7 +96,7 @@ fn counted_faults(bounds: &Bounds) -> String {
         CrashingNodes::Servers => "server crashes",
         CrashingNodes::Clients => "client crashes",
     });
-    let kinds: Vec<&str> = [Some("timers"), messages, crashes].into_iter().flatten().collect();
+    let kinds: Vec<&str> = [Some("timeouts"), messages, crashes].into_iter().flatten().collect();
     match kinds[..] {
         [_, "message faults", "crashes"] => format!("up to {} (any kind)", bounds.faults),
         _ => format!("up to {} ({})", bounds.faults, kinds.join(", ")),
@@ -346,10 +346,10 @@ mod tests {
         let any = || ModelConfig::up_to_faults(Ttl::default(), 2, 2);
         for (config, expected) in [
             (any(), "up to 2 (any kind)"),
-            (any().with_timers_only(), "up to 2 (timers)"),
-            (any().with_one_late_message(), "up to 2 (timers, late messages)"),
-            (any().with_one_crash(CrashingNodes::Clients), "up to 2 (timers, client crashes)"),
-            (any().with_bounds(|bounds| bounds.crashes = 0), "up to 2 (timers, message faults)"),
+            (any().with_timers_only(), "up to 2 (timeouts)"),
+            (any().with_one_late_message(), "up to 2 (timeouts, late messages)"),
+            (any().with_one_crash(CrashingNodes::Clients), "up to 2 (timeouts, client crashes)"),
+            (any().with_bounds(|bounds| bounds.crashes = 0), "up to 2 (timeouts, message faults)"),
         ] {
             assert_eq!(faults(&config.bounds).0, expected);
         }

@@ -143,7 +143,7 @@ fn verdicts(report: &Report) -> Markup {
                 b { "protects data" } ", it must never have two holders, unless the storage rejects the stale one. \
                      These summaries are based only on this report's runs"
                 @if !report.checks.is_empty() { " and model checks" }
-                "."
+                ". In them, \u{2713} marks a good result, ! a limitation and \u{2715} a serious weakness, even an expected one."
             }
             div class="cards" {
                 @for protocol in &report.protocols {
@@ -227,7 +227,7 @@ fn matrix(report: &Report) -> Markup {
         section id="matrix" {
             h2 { "Guarantees" }
             div class="tools" {
-                span class="dim" { "Each lock and guarantee, across all scenarios. Select a cell for details." }
+                span class="dim" { "Each lock and guarantee, across all scenarios. An asterisk means that the lock promises the guarantee. Select a cell for details." }
                 (products(report))
             }
             div class="scroll tall" tabindex="0" role="region" aria-label="Locks and guarantees" {

@@ -10,8 +10,8 @@ pub(super) fn products(report: &Report) -> Markup {
     let known: BTreeSet<&String> = known.collect();
     html! {
         @if known.len() > 1 {
-            label { "Filter by backend: " select class="products" {
-                option value="" { "all backends" }
+            label { "Filter by server type: " select class="products" {
+                option value="" { "all" }
                 @for product in known { option value=(product) { (product) } }
             } }
         }

@@ -185,7 +185,7 @@ pub(crate) fn verdict_count(report: &Report) -> String {
         _ => format!(", {} in all", many(found, "violation")),
     };
     let verdicts = many(report.sampled().count(), "verdict");
-    format!("{verdicts} (one per lock, scenario and applicable guarantee){violations}")
+    format!("{verdicts} (one per lock, scenario and guarantee){violations}")
 }
 
 /// Returns the last lines: the number of runs, the outcome, and the confidence in it.

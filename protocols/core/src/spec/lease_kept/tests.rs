@@ -123,7 +123,7 @@ fn a_lock_without_end_is_never_taken_away() {
         .at(90_000)
         .owners(1, []);
     let reason = history.break_of(plain());
-    assert!(reason.ends_with("the grant had no expiry time"), "{reason}");
+    assert!(reason.ends_with("the grant had no expiry time and had not been released"), "{reason}");
 }
 
 #[test]
@@ -205,13 +205,14 @@ fn a_server_that_forgets_its_leases_breaks_it() {
     let other = forgets().at(4000).owners(1, [2]);
     assert_eq!(
         other.break_of(plain()),
-        "4.000 s: c2 became the owner at 4.000 s, because a server failure at 2.000 s had erased c1's grant of L1, \
-         although the lease, with any renewals, should have lasted until at least 10.000 s"
+        "4.000 s: a server failure at 2.000 s erased c1's grant of L1, although the lease, with any \
+         renewals, should have lasted until at least 10.000 s; c2 became the owner at 4.000 s"
     );
     let told = forgets().at(4500).lost(1, 1).break_of(plain());
     assert!(told.starts_with("4.500 s: ") && told.contains("lost the lock at 4.500 s"), "{told}");
     let settled = forgets().at(9000).break_of(plain());
-    assert!(settled.starts_with("8.000 s: a grant was still missing at 8.000 s"), "{settled}");
+    assert!(settled.starts_with("8.000 s: "), "{settled}");
+    assert!(settled.ends_with("a grant was still missing at 8.000 s"), "{settled}");
     assert_eq!(forgets().at(7999).judge(plain()), Verdict::Held);
     let given_back = forgets().at(4000).releases(1, 1).owners(1, [2]);
     assert_eq!(given_back.judge(plain()), Verdict::Held);

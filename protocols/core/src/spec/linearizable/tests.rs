@@ -69,6 +69,6 @@ fn the_answers_are_told_as_they_were() {
         };
         StableHasher::hash_of(&(0..2_000).map(answer).collect::<Vec<HistoryVerdict>>())
     };
-    let expected = [17_662_869_360_335_577_675, 7_695_612_067_338_619_337];
+    let expected = [9_302_549_676_296_644_689, 1_981_353_278_131_234_367];
     assert_eq!([told(check), told(check_by_search)], expected);
 }

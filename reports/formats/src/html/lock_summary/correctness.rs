@@ -82,8 +82,8 @@ impl Seen<'_> {
     fn lack_of_tokens(&self, lossy: &[String]) -> &'static str {
         match self.cells("token-order").iter().any(|(_, it)| lossy.contains(&it.name)) {
             true => {
-                "Its fencing tokens are not guaranteed to increase, so the storage cannot always \
-                 detect a stale holder."
+                "Checking fencing tokens may not prevent that, because this lock does not guarantee \
+                 that they increase."
             }
             false => "Fencing cannot prevent that, because the lock issued no tokens.",
         }
@@ -111,7 +111,7 @@ impl Seen<'_> {
             }
             Some(Tier::Rare) => (
                 Rating::Notable,
-                "It lost updates, but only under faults that Locklab rates as rare.",
+                "It lost updates, but only under faults that Locklab rates as rare. Use it to protect data only if you accept that risk.",
             ),
             Some(Tier::Calm | Tier::Everyday) | None => {
                 (Rating::Bad, "Unsuitable for protecting data.")

@@ -14,7 +14,7 @@ fn a_wiped_disk_weighs_less_than_a_failover() {
     let found = compare(registry, scenarios, 1..21, &|_| {}, &AtomicBool::new(false));
     let (seeds, calls) = (Seeds::all(1, 20), &ReplayCommands::default());
     let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
-    for (protocol, words) in report.protocols.iter().zip(["rates as rare", "except in disasters"]) {
+    for (protocol, words) in report.protocols.iter().zip(["rates as rare", "only in disasters"]) {
         let headline = lock_summary(&report, protocol).headline;
         assert!(headline.contains(words), "{headline}");
     }
@@ -31,8 +31,8 @@ fn fencing_is_a_remedy_only_for_faults_that_ran_with_it() {
         let report = Report::of(&found, &ReportContext { registry, scenarios, seeds, calls });
         lock_summary(&report, &report.protocols[0]).headline
     };
-    assert!(headline("holder-crash").contains("More tests are needed"));
-    assert!(headline("pause-within-lease").contains("More tests are needed"));
+    assert!(headline("holder-crash").contains("does not show whether fencing"));
+    assert!(headline("pause-within-lease").contains("does not show whether fencing"));
     assert!(headline("gc-pause-past-lease").ends_with("only with fencing."));
 }
 
