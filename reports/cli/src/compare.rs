@@ -43,8 +43,8 @@ pub(super) struct Compare {
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
     /// Number of seeds per lock and scenario [default: 3; 20 with --scenario or --shard; 5 with
-    /// --adapter]. With the default of 3, up to 20 seeds are used where a result is
-    /// unexpected or needs more evidence
+    /// --adapter]. With the default of 3, unexpected or inconclusive results are
+    /// rerun with up to 20 seeds
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
     seeds: Option<u64>,
     /// First seed

@@ -65,7 +65,7 @@ pub(super) struct Real {
     /// List adapters and servers, and show which are installed
     #[arg(long, conflicts_with_all = ["adapter", "server", "all"])]
     list: bool,
-    /// Compare the simulated SERVER that the built-in locks use with the real one, in random runs
+    /// Compare Locklab's model of SERVER with the real server, in random runs
     #[arg(long, value_name = "SERVER", value_parser = against_model::products(), conflicts_with_all = ["adapter", "server", "all", "list"])]
     against_model: Option<ServerProduct>,
     /// Number of random runs for --against-model

@@ -35,7 +35,7 @@ pub(super) struct Validate {
     /// Number of random scenarios for each product, in addition to a fixed set of common faults
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = value_parser!(u32).range(..=10_000))]
     scenarios: u32,
-    /// Number of the first random scenario
+    /// Index of the first random scenario
     #[arg(long, value_name = "K", default_value_t = 1)]
     first_scenario: u32,
     /// Number of runs of the library in each scenario

@@ -54,7 +54,7 @@ fn a_scenario_without_faults_has_no_recovery_time() {
 #[test]
 fn a_lost_update_is_not_blamed_on_missing_tokens_if_the_scenario_adds_them() {
     let (_, page) = compare("postgres --scenario standby-takes-over");
-    assert!(page.contains("tokens are not guaranteed to increase"));
+    assert!(page.contains("does not guarantee that they increase"));
     assert!(!page.contains("because the lock issued no tokens"));
 }
 
@@ -96,8 +96,16 @@ fn a_story_tells_an_undelivered_grant_from_an_abandoned_one() {
 #[test]
 fn a_story_shows_that_peers_dropped_a_holder() {
     let story = story("recovered-before-fenced", "dlm");
-    assert_eq!(story.matches("drops c3 as its owner").count(), 1, "{story}");
+    assert_eq!(story.matches("removes c3 as the owner of L1").count(), 1, "{story}");
     assert_eq!(story.matches("tokens have jumped").count(), 1, "{story}");
+}
+
+#[test]
+fn a_story_gives_each_owner_its_own_start_time() {
+    // A second owner is added at 1.457 s.
+    let story = story("pooler-strands-a-lock", "postgres");
+    assert!(!story.contains("c3 has owned it since 1.457 s"), "{story}");
+    assert!(story.contains("c3 has owned it since 1.09"), "{story}");
 }
 
 #[test]

@@ -74,7 +74,8 @@ fn missing_nodes(fault: &Fault, lock: &dyn AnyLock) -> Option<String> {
         let needed = servers_needed(*target);
         (needed > servers).then(|| match target {
             Target::Server(_) => {
-                format!("`{target}` does not exist, because the lock has only {servers}")
+                let noun = if servers == 1 { "server" } else { "servers" };
+                format!("`{target}` does not exist, because the lock has {servers} {noun}")
             }
             _ => format!("`{target}` needs {needed} or more servers, but the lock has {servers}"),
         })

@@ -93,7 +93,9 @@ impl StoryWriter<'_> {
         let is_owner = known.is_kept_by_servers && known.owners.contains(&me);
         let mut text = match is_owner {
             true => {
-                format!("considers {lock} lost, although the servers still record it as the owner")
+                format!(
+                    "considers {lock} lost, although the servers still record {client} as the owner"
+                )
             }
             false => format!("learns that it has lost {lock}"),
         };
@@ -363,7 +365,7 @@ impl StoryWriter<'_> {
                 match self.state.lock(lock).is_kept_by_servers {
                     true => format!("; its owners are {names}"),
                     // Each peer records only its own grant, so these are beliefs.
-                    false => format!("; {names} each believe that they have it"),
+                    false => format!("; {names} still believe they hold {lock}"),
                 }
             }
         };
@@ -375,7 +377,8 @@ impl StoryWriter<'_> {
     /// Describes the only owner of a requested lock. Its grant may be missing from the story, so
     /// this includes the time of the grant.
     fn describe_owner(&mut self, owner: Owner, lock: LockId) -> String {
-        let (name, since) = (self.name(owner), self.state.lock(lock).owner_since);
+        let name = self.name(owner);
+        let since = self.state.lock(lock).owner_since.get(&owner).copied().unwrap_or_default();
         let is_unaware = self.state.waits_for(owner, lock) && !self.state.believes(owner, lock);
         let remark = if is_unaware { ", but has not yet received the grant" } else { "" };
         format!("; {name} has owned it since {since}{remark}")

@@ -69,84 +69,61 @@ impl<'a> StoryLines<'a> {
 /// Starts the list of the other nodes in a merged line.
 const TOO: &str = " (also: ";
 
-/// Anomalies of a kind that the story has already shown.
-#[derive(Debug, Default)]
-pub(super) struct Repeats {
-    /// How often each occurred, by its [summary](Consequence::summary).
-    counts: BTreeMap<(&'static str, &'static str), usize>,
-    first: Option<Time>,
-}
-
-impl Repeats {
-    pub(super) fn add(&mut self, at: Time, kinds: &[Consequence]) {
-        for anomaly in kinds.iter().filter_map(|kind| kind.summary()) {
-            *self.counts.entry(anomaly).or_default() += 1;
-            self.first.get_or_insert(at);
-        }
-    }
-
-    fn merge(&mut self, other: &Self) {
-        for (anomaly, times) in &other.counts {
-            *self.counts.entry(*anomaly).or_default() += times;
-        }
-        self.first = self.first.into_iter().chain(other.first).min();
-    }
-
-    /// A section is summarized when it ends, so its anomalies can precede the previous line. The
-    /// time of the first one makes that visible.
-    fn describe(&self) -> Option<String> {
-        let first = self.first?;
-        let counts = self.counts.iter().map(|((noun, rest), times)| count(*times, noun) + rest);
-        let counts = Vec::from_iter(counts).join(", ");
-        let is_single = self.counts.values().sum::<usize>() == 1;
-        Some(match is_single {
-            true => format!("{counts} (at {first})"),
-            false => format!("{counts} (from {first} on)"),
-        })
-    }
-}
-
-/// The critical sections omitted since the last line.
+/// The critical sections and anomalies omitted since the last line.
 #[derive(Debug, Default)]
 pub(super) struct Folded {
     sections: usize,
-    repeats: Repeats,
+    /// True if one of these sections had an anomaly, even before the last line.
+    is_eventful: bool,
+    /// How often each anomaly occurred, by its [summary](Consequence::summary).
+    anomalies: BTreeMap<(&'static str, &'static str), usize>,
     clients: BTreeSet<ClientId>,
+    /// When the last of the sections ended.
     last: Time,
+    last_anomaly: Time,
 }
 
 impl Folded {
-    /// Counts a section that ended at this time, with the anomalies that it repeats.
-    pub(super) fn add_section(
-        &mut self,
-        client: Option<ClientId>,
-        ended: Time,
-        repeats: Option<&Repeats>,
-    ) {
+    /// Counts a section that ended at this time.
+    pub(super) fn add_section(&mut self, client: Option<ClientId>, ended: Time, is_eventful: bool) {
         self.sections += 1;
-        if let Some(repeats) = repeats {
-            self.repeats.merge(repeats);
-        }
+        self.is_eventful |= is_eventful;
         self.clients.extend(client);
         self.last = ended;
     }
 
+    /// Counts the anomalies of an omitted line.
+    pub(super) fn add_anomalies(&mut self, at: Time, kinds: &[Consequence]) {
+        for anomaly in kinds.iter().filter_map(|kind| kind.summary()) {
+            *self.anomalies.entry(anomaly).or_default() += 1;
+            self.last_anomaly = at;
+        }
+    }
+
     pub(super) fn merge(&mut self, other: Self) {
         self.sections += other.sections;
-        self.repeats.merge(&other.repeats);
+        self.is_eventful |= other.is_eventful;
+        for (anomaly, times) in other.anomalies {
+            *self.anomalies.entry(anomaly).or_default() += times;
+        }
         self.clients.extend(other.clients);
         self.last = self.last.max(other.last);
+        self.last_anomaly = self.last_anomaly.max(other.last_anomaly);
     }
 
     fn into_line(self) -> Option<StoryLine> {
-        let Self { sections, repeats, clients, last } = self;
-        let (noun, repeats) = match repeats.describe() {
-            _ if sections == 0 => return None,
-            None => ("uneventful critical section", String::new()),
-            Some(repeats) => ("critical section", format!("; not shown: {repeats}")),
-        };
-        let sections = count(sections, noun);
-        let text = format!("{sections} by {} until {last}{repeats}", list(clients));
-        Some(StoryLine { at: last, node: None, text, mark: LineKind::Fold })
+        let Self { sections, is_eventful, anomalies, clients, last, last_anomaly } = self;
+        let is_eventful = is_eventful || !anomalies.is_empty();
+        let noun = if is_eventful { "critical section" } else { "uneventful critical section" };
+        let mut parts = Vec::new();
+        if sections > 0 {
+            parts.push(format!("{} by {} until {last}", count(sections, noun), list(clients)));
+        }
+        if !anomalies.is_empty() {
+            let counts = anomalies.iter().map(|((noun, rest), times)| count(*times, noun) + rest);
+            parts.push(format!("not shown: {}", Vec::from_iter(counts).join(", ")));
+        }
+        let (at, text) = (last.max(last_anomaly), parts.join("; "));
+        (!text.is_empty()).then_some(StoryLine { at, node: None, text, mark: LineKind::Fold })
     }
 }

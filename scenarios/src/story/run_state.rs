@@ -103,8 +103,8 @@ pub(super) struct Holding {
 pub(super) struct LockState {
     /// The owners that the servers record.
     pub(super) owners: Vec<Owner>,
-    /// When the newest of them became an owner.
-    pub(super) owner_since: Time,
+    /// When each client last became an owner.
+    pub(super) owner_since: BTreeMap<Owner, Time>,
     pub(super) leases: BTreeMap<Owner, LeaseState>,
     pub(super) newest_grant: Option<(Token, ClientId)>,
     pub(super) last_granted: Option<Time>,

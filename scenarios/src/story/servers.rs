@@ -118,7 +118,7 @@ impl StoryWriter<'_> {
         self.state.lock(lock).is_kept_by_servers |= matches!(node, NodeId::Server(_));
         let before = std::mem::replace(&mut self.state.lock(lock).owners, owners.to_vec());
         for returned in owners.iter().filter(|owner| !before.contains(owner)) {
-            self.state.lock(lock).owner_since = at;
+            self.state.lock(lock).owner_since.insert(*returned, at);
             self.restore_lease(at, node, lock, *returned);
         }
         for gone in before.into_iter().filter(|owner| !owners.contains(owner)) {
@@ -158,7 +158,7 @@ impl StoryWriter<'_> {
         } else {
             let drops = match node {
                 NodeId::Client(_) => {
-                    format!("acts as the server for {lock}, and drops {gone} as its owner")
+                    format!("(the server for {lock}) removes {gone} as the owner of {lock}")
                 }
                 _ => format!("no longer lists {gone} as the owner of {lock}"),
             };

@@ -196,7 +196,7 @@ impl StoryWriter<'_> {
             needed.extend(draft.section.iter().chain(&draft.beside));
         }
         self.sections.told.retain(|section| needed.contains(section));
-        self.sections.repeats.retain(|section, _| needed.contains(section));
+        self.sections.repeating.retain(|section| needed.contains(section));
         self.sections.clients.retain(|section, _| needed.contains(section));
         self.lost.retain(|section, _| needed.contains(section));
         self.came.retain(|(section, _)| section.is_none_or(|section| needed.contains(&section)));

@@ -1,6 +1,6 @@
 //! Turns trace events into draft story lines.
 
-use super::fold::{Folded, Repeats, StoryLines};
+use super::fold::{Folded, StoryLines};
 use super::programs::ShownOutput;
 use super::run_state::RunState;
 use super::{LineKind, StoryDetail, StoryLine};
@@ -32,6 +32,8 @@ pub(super) struct DraftLine {
     pub(super) section: Option<usize>,
     /// Other sections, without which it cannot be understood.
     pub(super) beside: Vec<usize>,
+    /// The consequences that it reports.
+    kinds: Vec<Consequence>,
     /// True if its section ends with it.
     pub(super) ends: bool,
     /// The later event that its text depends on.
@@ -52,14 +54,18 @@ pub(super) enum Awaited {
 impl DraftLine {
     pub(super) fn new(line: StoryLine, weight: Importance, section: Option<usize>) -> Self {
         let (beside, folded) = (Vec::new(), Folded::default());
-        Self { line, weight, section, beside, ends: false, awaits: None, folded }
+        Self { line, weight, section, beside, kinds: Vec::new(), ends: false, awaits: None, folded }
     }
 
-    /// Counts it among the lines that are left out.
+    /// Adds the line to the summary of omitted lines.
     pub(super) fn fold_into(&self, folded: &mut Folded, sections: &StorySections) {
-        if let Some(section) = self.section.filter(|_| self.ends) {
+        let Some(section) = self.section else { return };
+        if !sections.told.contains(&section) {
+            folded.add_anomalies(self.line.at, &self.kinds);
+        }
+        if self.ends {
             let client = sections.clients.get(&section).copied();
-            folded.add_section(client, self.line.at, sections.repeats.get(&section));
+            folded.add_section(client, self.line.at, sections.repeating.contains(&section));
         }
     }
 
@@ -124,7 +130,7 @@ impl Consequence {
             Self::Overwrites => ("lost update", ""),
             Self::AfterLoss => return None,
             Self::SlowRelease => ("slow release", ""),
-            Self::Late => ("message", " that arrived over 1 s after it was sent"),
+            Self::Late => ("message", " delayed by 1 s or more"),
             Self::Deadlock => ("deadlock", ""),
             Self::SlotMoves => ("shard transfer", ""),
         })
@@ -177,8 +183,8 @@ pub(super) struct StorySections {
     pub(super) clients: BTreeMap<usize, ClientId>,
     /// Those from which something came.
     pub(super) told: BTreeSet<usize>,
-    /// The consequences of each section that the story has already shown for other sections.
-    pub(super) repeats: BTreeMap<usize, Repeats>,
+    /// Those with an anomaly of a kind that the story has already shown for another section.
+    pub(super) repeating: BTreeSet<usize>,
 }
 
 /// Hears a trace and drafts lines.
@@ -401,12 +407,13 @@ impl<'a> StoryWriter<'a> {
         };
         if new {
             self.sections.told.extend(section.iter().chain(&beside));
-        } else if let Some(section) = section.filter(|_| !kinds.is_empty()) {
-            self.sections.repeats.entry(section).or_default().add(at, kinds);
+        } else if kinds.iter().any(|kind| kind.summary().is_some()) {
+            self.sections.repeating.extend(section);
         }
         self.draft(at, Some(node), text, mark, weight, section);
         if let Some(draft) = self.drafts.last_mut() {
             draft.beside = beside;
+            draft.kinds = kinds.to_vec();
         }
     }
 

@@ -27,8 +27,8 @@ impl CheckedConfiguration {
             protocol: THEOREM.to_owned(),
             about: format!("{}, {premises}", many(model.clients(), "client")),
             bounds: format!(
-                "unlimited acquires, pauses, retries, duplicates and crashes, {stragglers} in \
-                 flight at once"
+                "unlimited acquires, pauses, retries, duplicates and crashes; at most {stragglers} in \
+                 flight (a message is abandoned once its client stops waiting for it)"
             ),
             cuts: Vec::new(),
             states: report.unique as u64,

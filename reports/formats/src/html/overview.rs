@@ -71,7 +71,7 @@ fn expectations(report: &Report) -> Markup {
         @if report.limits.is_some() { h2 { (QUESTION) } } @else { h1 { (QUESTION) } }
         p class="dim" {
             "Each lock promises certain guarantees under certain conditions. A result is unexpected \
-             if it breaks such a promise, or differs from what the scenario expects. Outside those \
+             if it violates such a promise, or differs from what the scenario expects. Outside those \
              conditions, violations do not count as unexpected, even if updates are lost."
         }
         p {
@@ -129,7 +129,7 @@ fn sign(tone: Rating) -> (&'static str, &'static str) {
     match tone {
         Rating::Good => ("good", "\u{2713}"),
         Rating::Notable => ("notable", "!"),
-        Rating::Bad => ("bad", "\u{2715}"),
+        Rating::Bad => ("bad", "!!"),
         Rating::Dim => ("dim", "?"),
     }
 }
@@ -143,7 +143,7 @@ fn verdicts(report: &Report) -> Markup {
                 b { "protects data" } ", it must never have two holders, unless the storage rejects the stale one. \
                      These summaries are based only on this report's runs"
                 @if !report.checks.is_empty() { " and model checks" }
-                ". In them, \u{2713} marks a good result, ! a limitation and \u{2715} a serious weakness, even an expected one."
+                ". Marks: \u{2713} good result, ! limitation, !! serious weakness."
             }
             div class="cards" {
                 @for protocol in &report.protocols {
@@ -227,7 +227,7 @@ fn matrix(report: &Report) -> Markup {
         section id="matrix" {
             h2 { "Guarantees" }
             div class="tools" {
-                span class="dim" { "Each lock and guarantee, across all scenarios. An asterisk means that the lock promises the guarantee. Select a cell for details." }
+                span class="dim" { "Each lock and guarantee, across all scenarios. \"held*\" means that it held, and that the lock promises it in at least one scenario. Select a cell for details." }
                 (products(report))
             }
             div class="scroll tall" tabindex="0" role="region" aria-label="Locks and guarantees" {
