@@ -151,8 +151,8 @@ fn warn_of_products(names: &[String]) {
     for lock in locks.filter(|lock| algorithm_of(lock) != lock.name()) {
         let (name, algorithm) = (lock.name(), algorithm_of(lock));
         output::tell(&format!(
-            "warning: checking the algorithm `{algorithm}`; the result does not apply to `{name}`, \
-             which has other settings"
+            "warning: `{name}` is the lock `{algorithm}` with different settings. The model checker \
+             does not use those settings, so the result may not hold for `{name}`"
         ));
     }
 }

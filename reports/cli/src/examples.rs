@@ -60,7 +60,7 @@ pub(super) const SEARCH: &str = "Examples:
 Exit codes:
   0  No promised guarantee was violated, and nothing was left untested
   1  A promised guarantee was violated
-  3  A lock, fault, goal or promised guarantee was not tested conclusively in any run
+  3  Some lock, fault, goal or promised guarantee had no conclusive run
 
 Individual inconclusive runs are reported but do not affect the exit code. Use `--budget` to give the linearizability checker more steps.";
 

@@ -74,10 +74,12 @@ impl StoryWriter<'_> {
                 let has_ended = self.state.lease(lock, me).end.is_some();
                 let text = match open == Some(at) {
                     true if has_ended => {
-                        format!("sends no release request; it no longer owns {lock}")
+                        format!(
+                            "returns from the release without contacting the servers; its grant of {lock} had already ended"
+                        )
                     }
                     true => format!(
-                        "sends no release request, so {lock} may stay locked until its lease expires"
+                        "returns from the release without contacting the servers, so {lock} may stay locked until its lease expires"
                     ),
                     false => format!("does not know whether its release of {lock} succeeded"),
                 };
@@ -352,7 +354,11 @@ impl StoryWriter<'_> {
         }
         self.state.client(client).unknown_attempts = 0;
         self.state.client(client).waits.insert(lock, at);
-        let owners = self.state.other_owners(self.state.life(client), lock);
+        let mut owners = self.state.other_owners(self.state.life(client), lock);
+        // A peer that the others have dropped still records its own grant.
+        if !self.state.lock(lock).is_kept_by_servers {
+            owners.retain(|owner| self.state.lease(lock, *owner).end.is_none());
+        }
         let has = match owners.as_slice() {
             [] => String::new(),
             // As when a pooled session keeps the lock after its last user has finished.
@@ -365,7 +371,7 @@ impl StoryWriter<'_> {
                 match self.state.lock(lock).is_kept_by_servers {
                     true => format!("; its owners are {names}"),
                     // Each peer records only its own grant, so these are beliefs.
-                    false => format!("; {names} still believe they hold {lock}"),
+                    false => format!("; its holders are {names}"),
                 }
             }
         };

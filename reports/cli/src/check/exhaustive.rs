@@ -17,10 +17,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 const LEGEND: &str = "The fencing column shows whether checking tokens on reads and writes prevents \
-    lost updates. Each lock is checked in several configurations, and the states column is their \
-    total. Clients, acquires and faults are the bounds of the broadest one with that result; \
-    counterexamples can come from others. `--details` prints each configuration, with its other \
-    guarantees and its counterexamples.";
+    lost updates. Each lock is checked in several configurations. The states column is their total. \
+    The clients, acquires and faults columns show the bounds of one main configuration; \
+    counterexamples may come from other configurations. `--details` prints each configuration, with \
+    its other guarantees and its counterexamples.";
 
 /// Returns the instances of the theorem: two with all premises, and one without each.
 fn theorem_instances() -> Vec<FencingModel> {

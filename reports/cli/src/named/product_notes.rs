@@ -31,11 +31,9 @@ fn lease_note(
     let (common, own) = (span(common), span(own));
     let value = own.replace(' ', "");
     let used = match is_one_scenario {
-        true => format!(
-            "The timeout after which an unresponsive holder loses its lock is set to {common} in this scenario"
-        ),
+        true => format!("This scenario sets the timeout for unresponsive holders to {common}"),
         false => format!(
-            "The timeout after which an unresponsive holder loses its lock is set to {common}, unless a scenario overrides it"
+            "The timeout for unresponsive holders is set to {common}, unless a scenario overrides it"
         ),
     };
     Some(format!("{used}. To use the product's default of {own}, pass `--lease {value}`."))
