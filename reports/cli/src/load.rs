@@ -41,13 +41,13 @@ pub(super) struct Load {
     #[arg(long, value_name = "PER_SECOND", value_parser = value_parser!(u32).range(1..=1_000_000))]
     rate: Vec<u32>,
     /// Location of the clients: a zone (zone-1 to zone-3) or a continent (america, europe, asia).
-    /// Repeat the option to compare locations. Default server location: zone-1 if PLACE is a zone,
-    /// america if it is a continent
+    /// Repeat the option to compare locations. If you omit --servers-in, the servers are in zone-1 (if
+    /// PLACE is a zone) or america (if it is a continent)
     #[arg(long, value_name = "PLACE")]
     clients_in: Vec<String>,
     /// Locations of the servers, assigned round-robin: zones or continents, such as
-    /// `america,europe,asia`. Default client location: zone-1 if PLACES are zones, america if
-    /// they are continents
+    /// `america,europe,asia`. If you omit --clients-in, the clients are in zone-1 (if PLACES are
+    /// zones) or america (if they are continents)
     #[arg(long, value_name = "PLACES", value_delimiter = ',')]
     servers_in: Vec<String>,
     /// Batch disk syncs, and let servers keep working during a sync

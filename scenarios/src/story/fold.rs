@@ -73,8 +73,6 @@ const TOO: &str = " (also: ";
 #[derive(Debug, Default)]
 pub(super) struct Folded {
     sections: usize,
-    /// True if one of these sections had an anomaly, even before the last line.
-    is_eventful: bool,
     /// How often each anomaly occurred, by its [summary](Consequence::summary).
     anomalies: BTreeMap<(&'static str, &'static str), usize>,
     clients: BTreeSet<ClientId>,
@@ -85,9 +83,8 @@ pub(super) struct Folded {
 
 impl Folded {
     /// Counts a section that ended at this time.
-    pub(super) fn add_section(&mut self, client: Option<ClientId>, ended: Time, is_eventful: bool) {
+    pub(super) fn add_section(&mut self, client: Option<ClientId>, ended: Time) {
         self.sections += 1;
-        self.is_eventful |= is_eventful;
         self.clients.extend(client);
         self.last = ended;
     }
@@ -102,7 +99,6 @@ impl Folded {
 
     pub(super) fn merge(&mut self, other: Self) {
         self.sections += other.sections;
-        self.is_eventful |= other.is_eventful;
         for (anomaly, times) in other.anomalies {
             *self.anomalies.entry(anomaly).or_default() += times;
         }
@@ -112,9 +108,9 @@ impl Folded {
     }
 
     fn into_line(self) -> Option<StoryLine> {
-        let Self { sections, is_eventful, anomalies, clients, last, last_anomaly } = self;
-        let is_eventful = is_eventful || !anomalies.is_empty();
-        let noun = if is_eventful { "critical section" } else { "uneventful critical section" };
+        let Self { sections, anomalies, clients, last, last_anomaly } = self;
+        let noun =
+            if anomalies.is_empty() { "uneventful critical section" } else { "critical section" };
         let mut parts = Vec::new();
         if sections > 0 {
             parts.push(format!("{} by {} until {last}", count(sections, noun), list(clients)));
@@ -122,8 +118,6 @@ impl Folded {
         if !anomalies.is_empty() {
             let anomalies = Vec::from_iter(anomalies.into_iter().map(describe_repeats));
             parts.push(format!("not shown: {}", anomalies.join(", ")));
-        } else if is_eventful {
-            parts.push("no further anomalies".to_owned());
         }
         let (at, text) = (last.max(last_anomaly), parts.join("; "));
         (!text.is_empty()).then_some(StoryLine { at, node: None, text, mark: LineKind::Fold })

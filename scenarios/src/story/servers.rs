@@ -79,7 +79,10 @@ impl StoryWriter<'_> {
             self.trifle(at, node, || format!("gives up {lock}"));
             self.state.lock(lock).lost_by = Some(owner);
         } else if self.state.life(client) != owner || self.state.down.contains_key(&client.into()) {
-            let text = format!("{revokes}; {client} has crashed");
+            let text = match self.state.life(client) == owner {
+                true => format!("{revokes}; {client} has crashed"),
+                false => format!("{revokes}; that grant dates from before {client} crashed"),
+            };
             self.consequence(&[Consequence::LeaseEnds], &[client], (at, node), text);
             self.state.lock(lock).lost_by = Some(owner);
         } else {

@@ -157,8 +157,10 @@ impl StoryWriter<'_> {
         let more = lost.count - LOST_TOLD;
         let (messages, are) = if more == 1 { ("message", "is") } else { ("messages", "are") };
         let client = self.sections.clients[&section];
-        draft.line.text =
-            format!("{more} more {messages} to or from {client} {are} lost by {}", lost.last);
+        draft.line.text = format!(
+            "meanwhile, {more} more {messages} to or from {client} {are} lost (the last at {})",
+            lost.last
+        );
         draft.awaits = None;
     }
 
@@ -196,7 +198,6 @@ impl StoryWriter<'_> {
             needed.extend(draft.section.iter().chain(&draft.beside));
         }
         self.sections.told.retain(|section| needed.contains(section));
-        self.sections.repeating.retain(|section| needed.contains(section));
         self.sections.clients.retain(|section, _| needed.contains(section));
         self.lost.retain(|section, _| needed.contains(section));
         self.came.retain(|(section, _)| section.is_none_or(|section| needed.contains(&section)));

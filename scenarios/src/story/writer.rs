@@ -65,7 +65,7 @@ impl DraftLine {
         }
         if self.ends {
             let client = sections.clients.get(&section).copied();
-            folded.add_section(client, self.line.at, sections.repeating.contains(&section));
+            folded.add_section(client, self.line.at);
         }
     }
 
@@ -115,7 +115,7 @@ impl Consequence {
     /// Returns `None` if it follows from another consequence.
     pub(super) fn summary(self) -> Option<(&'static str, &'static str)> {
         Some(match self {
-            Self::Overlap => ("overlap", " between holders"),
+            Self::Overlap => ("overlap", " with another holder"),
             Self::AccountOverlap => ("conflict", " between recorded owners"),
             Self::LeaseEnds | Self::LeaseIdles => ("expired or revoked grant", ""),
             Self::AccountForgets => ("grant", " that the servers forgot"),
@@ -183,8 +183,6 @@ pub(super) struct StorySections {
     pub(super) clients: BTreeMap<usize, ClientId>,
     /// Those from which something came.
     pub(super) told: BTreeSet<usize>,
-    /// Those with an anomaly of a kind that the story has already shown for another section.
-    pub(super) repeating: BTreeSet<usize>,
 }
 
 /// Hears a trace and drafts lines.
@@ -407,8 +405,6 @@ impl<'a> StoryWriter<'a> {
         };
         if new {
             self.sections.told.extend(section.iter().chain(&beside));
-        } else if kinds.iter().any(|kind| kind.summary().is_some()) {
-            self.sections.repeating.extend(section);
         }
         self.draft(at, Some(node), text, mark, weight, section);
         if let Some(draft) = self.drafts.last_mut() {

@@ -227,7 +227,7 @@ fn matrix(report: &Report) -> Markup {
         section id="matrix" {
             h2 { "Guarantees" }
             div class="tools" {
-                span class="dim" { "One cell per lock and guarantee, across all scenarios; \"held*\" marks a promised guarantee that held. Select a cell for details." }
+                span class="dim" { "One cell per lock and guarantee, across all scenarios. The legend is below the table. Select a cell for details." }
                 (products(report))
             }
             div class="scroll tall" tabindex="0" role="region" aria-label="Locks and guarantees" {
