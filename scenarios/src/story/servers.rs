@@ -71,7 +71,11 @@ impl StoryWriter<'_> {
                 Some(_) => format!("{client} is still paused"),
                 None => format!("{client} still believes it holds {lock}"),
             };
-            let text = format!("{revokes}; {still}");
+            let quorum = match length.is_some() && self.has_independent_servers() {
+                true => format!(", so {client} loses its majority"),
+                false => String::new(),
+            };
+            let text = format!("{revokes}{quorum}; {still}");
             self.consequence(&[Consequence::LeaseEnds], &[client], (at, node), text);
             self.state.lock(lock).lost_by = Some(owner);
         } else if node == NodeId::Client(client) && self.state.life(client) == owner {
@@ -103,6 +107,15 @@ impl StoryWriter<'_> {
             self.consequence(&[Consequence::LeaseIdles], &[client], (at, node), text);
             self.state.lock(lock).lost_by = Some(owner);
         }
+    }
+
+    /// Returns true if ownership is decided by a majority of servers that have no leader or
+    /// coordinator, as in Redlock.
+    fn has_independent_servers(&self) -> bool {
+        let state = &self.state;
+        state.started.contains_key(&ServerId(3).into())
+            && state.last_leader.is_none()
+            && state.commit.coordinators.is_empty()
     }
 
     /// The host of a real library inferred from a later grant or release that a hold has ended. It
