@@ -23,7 +23,7 @@ macro_rules! with_guarantees {
             OwnerServed: owner_served,
             /// Every acknowledged read-modify-write is reflected in the final value.
             NoLostUpdate: no_lost_update,
-            /// A lease that is renewed in time is not revoked.
+            /// The servers never revoke or forget a grant before it is released or due to expire.
             LeaseKept: lease_kept,
             /// Liveness: after faults are healed, every waiting client is granted the lock within a
             /// bound, and a crashed owner's lock is freed.

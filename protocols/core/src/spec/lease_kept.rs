@@ -1,4 +1,4 @@
-//! `lease-kept`: a lease that is renewed in time is not revoked.
+//! `lease-kept`: the servers never revoke or forget a grant before it is released or due to expire.
 //!
 //! It can be violated in two ways:
 //!
@@ -38,7 +38,7 @@ use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
 use crate::contract::{
-    Event, HostEvent, LeaseEvent, LockEvent, Observation, ServerView, SessionEvent, WorkEvent,
+    Event, HostEvent, LeaseEvent, LockEvent, Mode, Observation, ServerView, SessionEvent, WorkEvent,
 };
 use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use crate::time::Time;
@@ -112,6 +112,25 @@ impl Missing {
             )
         })
     }
+}
+
+/// Returns the violation if a peer lists an exclusive owner and omits a client that holds the lock.
+///
+/// Without servers, a holder reports its own grant, which stays on record after the other peers have
+/// declared it dead. The loss is only visible in the table of the peer that manages the lock.
+fn dropped_by_peer(
+    peer: ClientId,
+    lock: LockId,
+    listed: &[(Owner, Mode)],
+    run: &RunState,
+) -> Option<String> {
+    let (successor, _) = listed.iter().find(|(_, mode)| *mode == Mode::Exclusive)?;
+    let (dropped, _) = run.owners(lock).iter().find(|(owner, _)| {
+        listed.iter().all(|(it, _)| it != owner)
+            && run.lives(*owner)
+            && run.holder(owner.client, lock).is_some()
+    })?;
+    Some(format!("{peer} reassigned {lock} from {dropped} to {successor}, {}", why_too_early(None)))
 }
 
 fn is_early(until: Option<Time>, at: Time, margin: Duration) -> bool {
@@ -355,6 +374,11 @@ impl Monitor for LeaseKept {
             (Event::Session(event), server) => self.session(at, server, *event),
             (Event::Owners { lock, owners }, node) => {
                 self.changed(at, node, *lock, owners, run);
+            }
+            (Event::Modes { lock, owners }, NodeId::Client(peer)) => {
+                if let Some(reason) = dropped_by_peer(peer, *lock, owners, run) {
+                    self.broken.set(at, reason);
+                }
             }
             (Event::Lock(LockEvent::Granted { lock, .. }), NodeId::Client(client)) => {
                 self.granted(client, *lock, run);

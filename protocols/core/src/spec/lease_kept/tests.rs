@@ -326,3 +326,17 @@ fn a_server_cannot_excuse_an_early_expiry_by_reporting_a_shorter_lease() {
     let configured = LeaseKept { configured: Some(Duration::from_secs(10)), ..plain() };
     assert!(history.break_of(configured).ends_with("should have lasted until at least 10.000 s"));
 }
+
+#[test]
+fn a_peer_that_reassigns_a_held_lock_breaks_it() {
+    let holds = || History::new().acquires(1, 1).owners(1, [1]).granted(1, 1, None).at(5000);
+    let lists = |history: History, client| {
+        let owners = vec![(history.owner(client), Mode::Exclusive)];
+        history.see(ClientId(3), Event::Modes { lock: LockId(1), owners })
+    };
+    let reason = lists(holds(), 2).break_of(plain());
+    assert!(reason.starts_with("5.000 s: c3 reassigned L1 from c1 to c2"), "{reason}");
+    assert_eq!(lists(holds(), 1).judge(plain()), Verdict::Held);
+    assert_eq!(lists(holds().releases(1, 1), 2).judge(plain()), Verdict::Held);
+    assert_eq!(lists(holds().crashes(1), 2).judge(plain()), Verdict::Held);
+}
