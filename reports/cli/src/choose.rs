@@ -48,7 +48,7 @@ pub(super) struct Choose {
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pause: Option<Duration>,
     /// Products that you already run, such as `redis` or `postgres`, separated by commas [default:
-    /// anything]
+    /// consider all products]
     #[arg(long, value_name = "PRODUCT", value_delimiter = ',')]
     have: Vec<String>,
     /// Number of seeds for each combination of lock, fault and injection time

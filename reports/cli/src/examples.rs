@@ -109,7 +109,7 @@ The gate fails on:
   - a known violation that is no longer found (if you fixed the bug, run with --update)
   - a violation rate whose confidence interval does not overlap the baseline's
   - a metric beyond its tolerance
-  - a check that is now skipped, not exercised or inconclusive
+  - a guarantee that the baseline tested, but that is now skipped, not exercised or inconclusive
   - an unexpected model checker result
   - a violation of a required guarantee
 

@@ -191,7 +191,11 @@ impl CheckedGuarantee {
 /// The bounds of the search of a configuration, in words.
 fn bounds(subject: &dyn ModelCheck) -> String {
     let reach = subject.constraint().map_or_else(String::new, |reach| format!(", {reach}"));
-    format!("{}{reach}; state-space reductions: {}", subject.bounds(), subject.reductions())
+    format!(
+        "{}{reach}; state-space reductions (see \"Reductions\" in the manual): {}",
+        subject.bounds(),
+        subject.reductions()
+    )
 }
 
 impl CheckedConfiguration {

@@ -87,7 +87,9 @@ fn a_report_has_many_formats_now_and_later() {
     assert!(
         formats[1].contains("<testsuite name=\"ttl\"") && formats[1].contains("failures=\"0\"")
     );
-    assert!(formats[2].contains("no unexpected results; 1 violation where no promise applies"));
+    assert!(
+        formats[2].contains("no unexpected results; 1 broken verdict where no promise applies")
+    );
 }
 
 #[test]
@@ -216,7 +218,7 @@ fn a_comparison_says_what_holds_and_what_breaks() {
         "No violations in: calm.",
         "cargo run --release -- run gc-pause-past-lease --protocol ttl --seed 1",
         "4 runs: 1 lock, 2 scenarios, seeds 1 to 2.",
-        "no unexpected results.\n1 violation where no promise applies.\nUse `--require GUARANTEE`",
+        "no unexpected results.\n1 broken verdict where no promise applies.\nUse `--require GUARANTEE`",
     ] {
         assert!(text.contains(part), "no `{part}` in:\n{text}");
     }

@@ -39,7 +39,7 @@ fn unchanged_it_is_green_twenty_times_in_a_row() {
         assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
         assert_eq!(
             stdout(&output),
-            "1 violation where no promise applies.\n2 lock-scenario pairs, 0 regressions, 0 other changes: the gate is green.\n"
+            "1 broken verdict where no promise applies.\n2 lock-scenario pairs, 0 regressions, 0 other changes: the gate is green.\n"
         );
     }
 }

@@ -196,7 +196,7 @@ fn the_gate_sees_what_got_worse_in_the_model() {
     let checked = ["--check", "check.json"];
     let made = gate(&[&report[..], &checked, &["--update"]].concat());
     assert_eq!(made.0, Some(0), "{}", made.1);
-    let green = "4 violations where no promise applies; updates were lost in 3 runs.\n2 lock-scenario pairs, \
+    let green = "4 broken verdicts where no promise applies; updates were lost in 3 runs.\n2 lock-scenario pairs, \
                  1 model checker configuration, 0 regressions, 0 other changes: the gate is green.\n";
     assert_eq!(gate(&[&report[..], &checked].concat()), (Some(0), green.to_owned()));
     assert_eq!(gate(&checked), (Some(0), green.to_owned()), "it runs the comparison itself");

@@ -116,19 +116,11 @@ impl Folded {
             parts.push(format!("{} by {} until {last}", count(sections, noun), list(clients)));
         }
         if !anomalies.is_empty() {
-            let anomalies = Vec::from_iter(anomalies.into_iter().map(describe_repeats));
+            let more = |((noun, rest), times)| count(times, &format!("more {noun}")) + rest;
+            let anomalies = Vec::from_iter(anomalies.into_iter().map(more));
             parts.push(format!("not shown: {}", anomalies.join(", ")));
         }
         let (at, text) = (last.max(last_anomaly), parts.join("; "));
         (!text.is_empty()).then_some(StoryLine { at, node: None, text, mark: LineKind::Fold })
-    }
-}
-
-/// Describes the repeats of an anomaly. Overlaps get no count: there is one for each grant, and a
-/// section that is still in progress would make their count disagree with the number of sections.
-fn describe_repeats(((noun, rest), times): ((&str, &str), usize)) -> String {
-    match Consequence::Overlap.summary() == Some((noun, rest)) {
-        true => format!("further {noun}{rest}"),
-        false => count(times, &format!("more {noun}")) + rest,
     }
 }

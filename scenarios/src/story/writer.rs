@@ -115,7 +115,7 @@ impl Consequence {
     /// Returns `None` if it follows from another consequence.
     pub(super) fn summary(self) -> Option<(&'static str, &'static str)> {
         Some(match self {
-            Self::Overlap => ("overlap", " with another holder"),
+            Self::Overlap => ("mutual-exclusion violation", ""),
             Self::AccountOverlap => ("conflict", " between recorded owners"),
             Self::LeaseEnds | Self::LeaseIdles => ("expired or revoked grant", ""),
             Self::AccountForgets => ("grant", " that the servers forgot"),

@@ -62,7 +62,7 @@ impl Family for Locks {
             lock(ConflictPolicy::WoundWait, "two-phase commit with wound-wait deadlock prevention"),
             lock(
                 ConflictPolicy::Wait,
-                "two-phase commit; requests wait in lock order, with a timeout",
+                "two-phase commit; locks are taken in a fixed order, and waits time out",
             ),
             lock(
                 ConflictPolicy::Bare,

@@ -98,7 +98,7 @@ impl RaftSize {
         };
         let names: Vec<String> = candidates.iter().map(|id| format!("s{id}")).collect();
         let about = format!(
-            "{terms} terms, {entries} more log entries, {rounds} more broadcasts per leader, \
+            "terms up to {terms}, {entries} new log entries, {rounds} new broadcasts per leader, \
              candidates {}, no quorum checks and no client-side session timeouts",
             names.join(" and ")
         );

@@ -31,9 +31,9 @@ fn lease_note(
     let (common, own) = (span(common), span(own));
     let value = own.replace(' ', "");
     let used = match is_one_scenario {
-        true => format!("This scenario sets the timeout for unresponsive holders to {common}"),
+        true => format!("This scenario sets the lock's TTL or failure timeout to {common}"),
         false => format!(
-            "The timeout for unresponsive holders is set to {common}, unless a scenario overrides it"
+            "The lock's TTL or failure timeout is set to {common}, unless a scenario overrides it"
         ),
     };
     Some(format!("{used}. To use the product's default of {own}, pass `--lease {value}`."))

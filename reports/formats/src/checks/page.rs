@@ -16,7 +16,7 @@ pub fn page(checked: &CheckedConfiguration, terminal: &Terminal, stories: bool) 
     }
     for landmark in &checked.landmarks {
         let (paint, word) = if landmark.found {
-            (TextStyle::Plain, "found")
+            (TextStyle::Plain, "goal reached")
         } else {
             (TextStyle::Bad, "NOT found")
         };

@@ -23,14 +23,14 @@ impl<'a> ExpectedViolations<'a> {
         &self.0
     }
 
-    /// A phrase such as `2 violations where no promise applies; updates were lost in 20 runs`;
+    /// A phrase such as `2 broken verdicts where no promise applies; updates were lost in 20 runs`;
     /// `None` if there are no violations.
     pub fn summary(&self) -> Option<String> {
         let broken_promises = self.0.iter().filter(|cell| cell.is_alarm()).count();
-        let mut text = many(self.0.len(), "violation");
-        if broken_promises == 0 {
-            text += " where no promise applies";
-        }
+        let mut text = match broken_promises {
+            0 => many(self.0.len(), "broken verdict") + " where no promise applies",
+            _ => many(self.0.len(), "broken verdict"),
+        };
         let lost = self.0.iter().filter(|cell| is_lost_update(cell));
         match lost.map(|cell| cell.broken_runs).fold(0, u64::saturating_add) {
             0 => {}

@@ -110,7 +110,7 @@ fn the_terminal_shows_them_apart() {
         "ttl: 1 server, 2 clients, a storage of a test\n",
         "  mutual-exclusion  broken after 2 steps: c2 was granted <L1> while c1 held it\n",
         "  token-order       holds within bounds\n",
-        "  found after 1 step: somebody waits\n",
+        "  goal reached after 1 step: somebody waits\n",
         "  bounds: 2 acquires a client, 24 messages in flight\n",
         "  steps pruned by bounds: retries (3)\n",
     ] {
