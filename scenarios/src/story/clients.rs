@@ -169,6 +169,7 @@ impl StoryWriter<'_> {
         }
         let owners = self.state.other_owners(me, lock);
         let is_recorded = self.state.lock(lock).owners.contains(&me);
+        self.state.lock(lock).unreported_grant = (!is_recorded && !has_expired).then_some((me, at));
         let lease = self.state.lease(lock, me);
         let age = lease.granted.filter(|_| is_known).map(|granted| at.since(granted));
         let has_expired = has_expired || age.zip(lease.length).is_some_and(|(age, it)| age >= it);

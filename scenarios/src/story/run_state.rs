@@ -105,6 +105,8 @@ pub(super) struct LockState {
     pub(super) owners: Vec<Owner>,
     /// When each client last became an owner.
     pub(super) owner_since: BTreeMap<Owner, Time>,
+    /// The latest grant that reached its client before any server reported it.
+    pub(super) unreported_grant: Option<(Owner, Time)>,
     pub(super) leases: BTreeMap<Owner, LeaseState>,
     pub(super) newest_grant: Option<(Token, ClientId)>,
     pub(super) last_granted: Option<Time>,

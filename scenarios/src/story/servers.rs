@@ -63,6 +63,10 @@ impl StoryWriter<'_> {
             Some(_) if has_faulty_clock => {
                 format!("expires {owner}'s lease on {lock}, according to its own faulty clock")
             }
+            // In two-phase commit, the line of the grant may lack the lease.
+            Some(length) if !self.state.commit.coordinators.is_empty() => {
+                format!("expires {owner}'s {} lease on {lock}", span(length))
+            }
             Some(_) => format!("expires {owner}'s lease on {lock}"),
             None => format!("revokes {owner}'s grant of {lock}"),
         };
@@ -134,7 +138,9 @@ impl StoryWriter<'_> {
         self.state.lock(lock).is_kept_by_servers |= matches!(node, NodeId::Server(_));
         let before = std::mem::replace(&mut self.state.lock(lock).owners, owners.to_vec());
         for returned in owners.iter().filter(|owner| !before.contains(owner)) {
-            self.state.lock(lock).owner_since.insert(*returned, at);
+            let known = self.state.lock(lock);
+            let granted = known.unreported_grant.take_if(|(owner, _)| owner == returned);
+            known.owner_since.insert(*returned, granted.map_or(at, |(_, since)| since));
             self.restore_lease(at, node, lock, *returned);
         }
         for gone in before.into_iter().filter(|owner| !owners.contains(owner)) {

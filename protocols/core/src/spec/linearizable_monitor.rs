@@ -295,7 +295,7 @@ impl Linearizable {
 impl Watches for Linearizable {
     const ABOUT: About = About {
         name: "linearizable",
-        sentence: "the acquires and releases are consistent with a single lock, whose leases may expire at any time",
+        sentence: "the acquires, releases and recorded lease expiries can be ordered as operations on one lock; an expiry counts as a release, even if it comes early",
         shared: "the sequential lock admits all compatible modes, or one holder per permit",
         letter: 'L',
         heading: "linear-\nizable",

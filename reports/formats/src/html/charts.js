@@ -122,6 +122,6 @@ function chartsOf(measures, scenario) {
       of(measures, amount(5)), (value) => `${value / 10} %`, false),
     faults.length > 0 && rowChart("Recovery", "Time from healing all faults to the first grant, in the median run.",
       of(measures, (row) => row[9] && [[row[9][0], row[10]?.[0], row[10]?.[1]]]), span, true),
-    timeChart("Availability over time", "For each second, the share of waiting clients whose request was granted within the scenario's time limit. Shading marks faults, and is darker where more runs had an active fault.",
+    timeChart("Availability over time", "Of the clients waiting in each second, the share that were granted the lock within the scenario's time limit. Shading marks faults, and is darker where more runs had an active fault.",
       measures.map((row) => [name(row), row[2], secondsOf(row[11])]), faults.length ? heal : 0, end)];
 }

@@ -69,7 +69,7 @@ impl Seen<'_> {
         if overlaps.is_empty() && !had_faults {
             "Not assessed for protecting data, because no fault was tested."
         } else if overlaps.is_empty() {
-            "No update was lost under the faults tested here; other faults may still lose data."
+            "No update was lost under the faults tested here; other faults may still cause lost updates."
         } else if overlaps.iter().all(|(_, scenario)| is_fenced(scenario)) {
             "It had two holders at times, but fencing protected the data in these runs."
         } else {
