@@ -136,8 +136,8 @@ impl Scenario {
     pub fn why_not_for(&self, lock: &dyn AnyLock) -> Option<String> {
         let names = lock.product().map_or_else(|| vec![lock.name()], Product::names);
         if !names.into_iter().any(|name| self.lists(name)) {
-            let names: Vec<&str> = self.protocols.iter().map(String::as_str).collect();
-            return Some(format!("it is restricted to {}", names.join(", ")));
+            let names = Vec::from_iter(self.protocols.iter().map(|name| format!("`{name}`")));
+            return Some(format!("the scenario runs only with {}", names.join(", ")));
         }
         if self.server.keys().any(|server| server.index() >= lock.servers()) {
             return Some("it configures a server that the lock does not have".to_owned());

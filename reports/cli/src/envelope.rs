@@ -55,8 +55,8 @@ pub(super) struct Envelope {
     over: Vec<String>,
     /// Minimum availability, in percent. A client's wait for the lock succeeds if it ends in a grant
     /// within a time limit. Availability is the time spent in successful waits, divided by the total
-    /// waiting time. The limit is 5 s for `load`, 60 s for `delay`, `loss` and `distance`, and
-    /// otherwise 180 s; a long --lease or --hold raises it
+    /// waiting time. The time limit depends on --over: 5 s for `load`, 60 s for `delay`, `loss`
+    /// and `distance`, and otherwise 180 s; a long --lease or --hold raises it
     #[arg(long, value_name = "PERCENT", default_value_t = 90, value_parser = availability)]
     availability: u32,
     /// Number of seeds per fault magnitude; with --adapter, the default is 3

@@ -334,7 +334,7 @@ fn a_lock_that_a_scenario_is_not_for_is_named_with_the_reason() {
     let output = locklab(&[&both[..], &["--protocol", "redlock"]].concat());
     let page = stdout(&output);
     assert!(
-        page.contains("Scenario mine was skipped for ttl: it is restricted to redlock."),
+        page.contains("Scenario mine was skipped for ttl: the scenario runs only with `redlock`."),
         "{page}"
     );
     assert_eq!(output.status.code(), Some(3), "ttl was asked for and met nothing: {page}");
@@ -342,7 +342,8 @@ fn a_lock_that_a_scenario_is_not_for_is_named_with_the_reason() {
     let output = locklab(&both);
     assert_eq!(output.status.code(), Some(2));
     assert!(
-        stderr(&output).contains("`mine` does not apply to `ttl`: it is restricted to redlock"),
+        stderr(&output)
+            .contains("`mine` does not apply to `ttl`: the scenario runs only with `redlock`"),
         "{}",
         stderr(&output)
     );
@@ -427,14 +428,13 @@ fn a_run_tells_its_story() {
       11.093 s  c1       checks its local state before writing: it still believes it holds L1
       11.102 s  storage  accepts c1's write to L1 with token 2 as version 1
       11.108 s  c1       calls release on L1
-                ...      9 critical sections by c1 and c3 until 15.666 s; not shown: 9 grants while
-                         another client still held the lock (from 11.303 s on)
+                ...      9 critical sections by c1 and c3 until 15.666 s; not shown: 10 more
+                         mutual-exclusion violations
       16.072 s  c2       resumes after 15 s and still believes it holds L1 with token 1; its lease
                          expired 5.5 s ago, and the recorded owner is now c1
       16.072 s  c2       learns that it has lost L1, too late to stop its write
       16.076 s  storage  rejects c2's write to L1 (stale token 1; highest seen 12, from c1)
-                ...      32 critical sections by c1, c2 and c3 until 29.905 s; not shown: 1 grant while
-                         another client still held the lock (at 15.684 s)
+                ...      32 uneventful critical sections by c1, c2 and c3 until 29.905 s
       30.000 s           all faults are healed; the progress check begins
                 ...      101 uneventful critical sections by c1, c2 and c3 until 74.545 s
 

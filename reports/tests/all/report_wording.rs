@@ -72,6 +72,14 @@ fn a_lock_is_rated_for_protecting_data_only_under_faults() {
     assert!(page.contains("No update was lost under the faults tested here"));
 }
 
+#[test]
+fn a_summary_names_the_scenarios_that_it_does_not_count() {
+    let (_, page) = compare("etcd --scenario calm --scenario clock-jump-forward");
+    assert!(page.contains("1 scenario exercised no guarantee"));
+    let (_, page) = compare("etcd --scenario calm");
+    assert!(!page.contains("scenario exercised no guarantee"));
+}
+
 fn story(scenario: &str, lock: &str) -> String {
     let directory = tempfile::tempdir().expect("a directory");
     let story = stdout(&locklab_in(directory.path(), &["run", scenario, lock, "--seed", "1"]));

@@ -200,7 +200,10 @@ impl StoryWriter<'_> {
     ) {
         for owner in self.state.lock(lock).owners.clone() {
             let is_omitted = !listed.is_empty() && listed.iter().all(|(it, _)| *it != owner);
+            let belief = self.state.belief(owner.client, lock);
+            let is_null = belief.is_some_and(|it| it.mode == Some(Mode::Null));
             if is_omitted
+                && !is_null
                 && self.state.believes(owner, lock)
                 && self.state.lease(lock, owner).end.is_none()
             {

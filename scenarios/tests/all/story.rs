@@ -187,7 +187,7 @@ fn a_pause_past_the_lease_with_a_fence() {
     11.150 s  c2       checks its local state before writing: it still believes it holds L1
     11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
     11.153 s  c2       calls release on L1
-              ...      2 critical sections by c2 until 13.103 s; not shown: 2 grants while another client still held the lock (from 12.002 s on)
+              ...      2 critical sections by c2 until 13.103 s; not shown: 2 more mutual-exclusion violations
     16.100 s  c1       resumes after 15 s and still believes it holds L1 with token 3; its lease expired 5.1 s ago
     16.101 s  storage  rejects c1's write to L1 (stale token 3; highest seen 6, from c2)
     16.102 s  c1       calls release on L1
@@ -212,7 +212,7 @@ fn a_pause_past_the_lease_without_a_fence() {
     11.150 s  c2       checks its local state before writing: it still believes it holds L1
     11.151 s  storage  accepts c2's write to L1 with token 4 as version 3
     11.153 s  c2       calls release on L1
-              ...      1 critical section by c2 until 12.103 s; not shown: 1 grant while another client still held the lock (at 12.002 s)
+              ...      1 critical section by c2 until 12.103 s; not shown: 1 more mutual-exclusion violation
     13.000 s  c2       requests L1
     13.002 s  c2       is granted L1 with token 6 (lease 10 s) while c1 still believes it holds the lock (c1 paused since 1.100 s)
     13.003 s  storage  serves c2's read of L1: version 4
@@ -438,7 +438,7 @@ fn messages_that_are_not_told_one_by_one_are_counted() {
     1.000 s  c1       requests L1
     1.000 s  c1       sends a message to s1 (Ask), which is dropped because the link is cut
     1.500 s  c1       sends a message to s1 (Ask), which is dropped because the link is cut
-             ...      3 more messages to or from c1 are lost by 3.000 s
+             ...      meanwhile, 3 more messages to or from c1 are lost (the last at 3.000 s)
     3.500 s  c1       gets an error or timeout from its acquire of L1, which may have taken effect
     ");
 }

@@ -74,7 +74,7 @@ mod tests {
             BTreeSet::from(Guarantee::ALL.map(Guarantee::about)).len(),
             Guarantee::ALL.len()
         );
-        assert!(Guarantee::Linearizable.about().contains("sequential"));
+        assert!(Guarantee::Linearizable.about().contains("operations on one lock"));
         assert!(Guarantee::ALL.iter().all(|one| !one.about_sharing().is_empty()));
         assert!(Guarantee::Progress.about_sharing().contains("readers must not starve a writer"));
         assert_eq!(Guarantee::named("no-such-guarantee"), None);

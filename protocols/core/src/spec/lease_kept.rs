@@ -129,6 +129,8 @@ fn dropped_by_peer(
         listed.iter().all(|(it, _)| it != owner)
             && run.lives(*owner)
             && run.holder(owner.client, lock).is_some()
+// A null lock excludes no other client, and peers do not list it.
+&& run.modes.held(owner.client, lock) != Mode::Null
     })?;
     Some(format!("{peer} reassigned {lock} from {dropped} to {successor}, {}", why_too_early(None)))
 }

@@ -35,6 +35,7 @@ pub fn lock_summary(report: &Report, protocol: &ReportProtocol) -> LockSummary {
     points.extend(seen.pauses());
     points.extend(seen.servers());
     points.extend(seen.service());
+    points.extend(seen.unexercised());
     points.extend(super::models::point(report, &protocol.name));
     points.extend(seen.complaints());
     LockSummary { headline: format!("{efficiency} {correctness}"), points }
@@ -225,6 +226,25 @@ impl<'a> Seen<'a> {
             }
         };
         Some(SummaryPoint { tone, text, scenarios: broken })
+    }
+
+    /// Reports the scenarios that ran without exercising any guarantee.
+    fn unexercised(&self) -> Option<SummaryPoint> {
+        let is_unexercised = |scenario: &&ReportScenario| {
+            let cells = self.report.sampled();
+            let cells = cells
+                .filter(|it| it.protocol == self.protocol.name && it.scenario == scenario.name);
+            let mut cells = cells.peekable();
+            cells.peek().is_some() && cells.all(|it| it.verdict == ReportVerdict::NotExercised)
+        };
+        let scenarios = self.report.scenarios.iter().filter(is_unexercised);
+        let scenarios = Vec::from_iter(scenarios.map(|scenario| scenario.name.clone()));
+        let text = format!(
+            "{} exercised no guarantee, for example because a fault had no effect. This summary \
+             does not count such scenarios.",
+            many(scenarios.len(), "scenario")
+        );
+        (!scenarios.is_empty()).then_some(SummaryPoint { tone: Rating::Dim, text, scenarios })
     }
 
     /// The cells that are not as promised and expected.

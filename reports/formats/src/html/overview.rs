@@ -79,7 +79,8 @@ fn expectations(report: &Report) -> Markup {
             @if report.is_of_processes() {
                 ", with real processes: " (many(runs, "run")) ". "
             } @else {
-                " (where applicable), with " (report.seeds) ": " (many(runs, "run")) ". "
+                @if !report.not_run.is_empty() { " (where applicable)" }
+                ", with " (report.seeds) ": " (many(runs, "run")) ". "
             }
             (verdict_count(report)) "."
             @if !report.checks.is_empty() {
@@ -143,7 +144,7 @@ fn verdicts(report: &Report) -> Markup {
                 b { "protects data" } ", it must never have two holders, unless the storage rejects the stale one. \
                      These summaries are based only on this report's runs"
                 @if !report.checks.is_empty() { " and model checks" }
-                ". Marks: \u{2713} good result, ! limitation, !! serious weakness."
+                ". Marks: \u{2713} good result, ! limitation, !! serious weakness, ? not tested."
             }
             div class="cards" {
                 @for protocol in &report.protocols {

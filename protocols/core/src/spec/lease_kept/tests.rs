@@ -2,6 +2,7 @@
 
 use super::super::testing::{History, is_idle};
 use super::*;
+use crate::contract::Sharing;
 use crate::id::{Incarnation, ServerId};
 
 fn renewing() -> LeaseKept {
@@ -329,7 +330,11 @@ fn a_server_cannot_excuse_an_early_expiry_by_reporting_a_shorter_lease() {
 
 #[test]
 fn a_peer_that_reassigns_a_held_lock_breaks_it() {
-    let holds = || History::new().acquires(1, 1).owners(1, [1]).granted(1, 1, None).at(5000);
+    let holds_in = |mode| {
+        let history = History::shared(Sharing::Modes).chooses(1, 1, mode).acquires(1, 1);
+        history.leased(1, 1, None).owners(1, [1]).granted(1, 1, None).at(5000)
+    };
+    let holds = || holds_in(Mode::Exclusive);
     let lists = |history: History, client| {
         let owners = vec![(history.owner(client), Mode::Exclusive)];
         history.see(ClientId(3), Event::Modes { lock: LockId(1), owners })
@@ -337,6 +342,7 @@ fn a_peer_that_reassigns_a_held_lock_breaks_it() {
     let reason = lists(holds(), 2).break_of(plain());
     assert!(reason.starts_with("5.000 s: c3 reassigned L1 from c1 to c2"), "{reason}");
     assert_eq!(lists(holds(), 1).judge(plain()), Verdict::Held);
+    assert_eq!(lists(holds_in(Mode::Null), 2).judge(plain()), Verdict::Held);
     assert_eq!(lists(holds().releases(1, 1), 2).judge(plain()), Verdict::Held);
     assert_eq!(lists(holds().crashes(1), 2).judge(plain()), Verdict::Held);
 }
