@@ -65,7 +65,8 @@ pub(super) struct Real {
     /// List adapters and servers, and show which are installed
     #[arg(long, conflicts_with_all = ["adapter", "server", "all"])]
     list: bool,
-    /// Compare Locklab's model of SERVER with the real server, in random runs
+    /// Send the same random operations to the simulated and the real SERVER, and compare their
+    /// responses. To compare a whole library with its profile, use `validate`
     #[arg(long, value_name = "SERVER", value_parser = against_model::products(), conflicts_with_all = ["adapter", "server", "all", "list"])]
     against_model: Option<ServerProduct>,
     /// Number of random runs for --against-model

@@ -109,11 +109,11 @@ fn a_story_shows_that_peers_dropped_a_holder() {
 }
 
 #[test]
-fn a_story_gives_each_owner_its_own_start_time() {
+fn a_story_names_all_owners_behind_a_pooler() {
     // A second owner is added at 1.457 s.
     let story = story("pooler-strands-a-lock", "postgres");
     assert!(!story.contains("c3 has owned it since 1.457 s"), "{story}");
-    assert!(story.contains("c3 has owned it since 1.09"), "{story}");
+    assert!(story.contains("2.135 s c2 requests L1; its owners are c2 and c3"), "{story}");
 }
 
 #[test]

@@ -360,6 +360,12 @@ impl StoryWriter<'_> {
         if !self.state.lock(lock).is_kept_by_servers {
             owners.retain(|owner| self.state.lease(lock, *owner).end.is_none());
         }
+        // A client can still be an owner from an earlier critical section, as behind a pooler.
+        let me = self.state.life(client);
+        let known = self.state.lock(lock);
+        if known.is_kept_by_servers && !owners.is_empty() && known.owners.contains(&me) {
+            owners.clone_from(&known.owners);
+        }
         let has = match owners.as_slice() {
             [] => String::new(),
             // As when a pooled session keeps the lock after its last user has finished.
