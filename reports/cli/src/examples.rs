@@ -60,7 +60,8 @@ pub(super) const SEARCH: &str = "Examples:
 Exit codes:
   0  No promised guarantee was violated, and nothing was left untested
   1  A promised guarantee was violated
-  3  Some lock, fault, goal or promised guarantee had no conclusive run
+  3  The search was incomplete: a lock had no conclusive run, a kind of fault never took effect, a
+     goal was never reached, or a promised guarantee was never exercised
 
 Individual inconclusive runs are reported but do not affect the exit code. Use `--budget` to give the linearizability checker more steps.";
 

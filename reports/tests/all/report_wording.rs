@@ -80,6 +80,13 @@ fn a_summary_names_the_scenarios_that_it_does_not_count() {
     assert!(!page.contains("scenario exercised no guarantee"));
 }
 
+#[test]
+fn a_summary_reports_a_forgotten_grant() {
+    let forgot = "forgot or revoked a grant early in 1 scenario";
+    assert!(compare("ttl --scenario calm --scenario server-wiped").1.contains(forgot));
+    assert!(!compare("ttl --scenario calm").1.contains(forgot));
+}
+
 fn story(scenario: &str, lock: &str) -> String {
     let directory = tempfile::tempdir().expect("a directory");
     let story = stdout(&locklab_in(directory.path(), &["run", scenario, lock, "--seed", "1"]));

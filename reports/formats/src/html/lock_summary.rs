@@ -182,15 +182,21 @@ impl<'a> Seen<'a> {
     fn servers(&self) -> Option<SummaryPoint> {
         let cells = self.cells("grant-exclusion");
         let broken = names(cells.iter().filter(|(cell, _)| is_broken(cell)));
+        let kept = self.cells("lease-kept");
+        let revoked = names(kept.iter().filter(|(cell, _)| is_broken(cell)));
         let (tone, text) = match (cells.len(), broken.len()) {
             (0, _) => return None,
-            (total, 0) => {
+            (_, 0) if !revoked.is_empty() => {
                 let text = format!(
-                    "Its servers never recorded conflicting owners ({}). They could still have \
-                     forgotten one owner and then recorded another; `lease-kept` checks for that.",
-                    many(total, "scenario")
+                    "Its servers never recorded conflicting owners, but they forgot or revoked a \
+                     grant early in {}.",
+                    many(revoked.len(), "scenario")
                 );
-                (Rating::Good, text)
+                return Some(SummaryPoint { tone: Rating::Notable, text, scenarios: revoked });
+            }
+            (total, 0) => {
+                let total = many(total, "scenario");
+                (Rating::Good, format!("Its servers never recorded conflicting owners ({total})."))
             }
             (total, count) => {
                 let text = format!(
