@@ -65,8 +65,8 @@ pub(super) struct Real {
     /// List adapters and servers, and show which are installed
     #[arg(long, conflicts_with_all = ["adapter", "server", "all"])]
     list: bool,
-    /// Send the same random operations to the simulated and the real SERVER, and compare their
-    /// responses. To compare a whole library with its profile, use `validate`
+    /// Send the same random operations to the real SERVER and to Locklab's built-in model of it, and
+    /// compare their responses. To compare a whole library with its profile, use `validate`
     #[arg(long, value_name = "SERVER", value_parser = against_model::products(), conflicts_with_all = ["adapter", "server", "all", "list"])]
     against_model: Option<ServerProduct>,
     /// Number of random runs for --against-model

@@ -71,8 +71,8 @@ fn expectations(report: &Report) -> Markup {
         @if report.limits.is_some() { h2 { (QUESTION) } } @else { h1 { (QUESTION) } }
         p class="dim" {
             "Each lock promises certain guarantees under certain conditions. A result is unexpected \
-             if it violates such a promise, or differs from what the scenario expects. Outside those \
-             conditions, violations do not count as unexpected, even if updates are lost."
+             if it violates such a promise, or differs from what the scenario expects. Other \
+             violations do not count as unexpected, even if updates are lost."
         }
         p {
             (many(report.protocols.len(), "lock")) " tested in " (many(report.scenarios.len(), "scenario"))
@@ -82,7 +82,7 @@ fn expectations(report: &Report) -> Markup {
                 @if !report.not_run.is_empty() { " (where applicable)" }
                 ", with " (report.seeds) ": " (many(runs, "run")) ". "
             }
-            (verdict_count(report)) "."
+            (verdict_count(report)) ". A guarantee that does not apply to a scenario has no verdict."
             @if !report.checks.is_empty() {
                 " See also the " a href="#models" { "model-checking results" } "."
             }

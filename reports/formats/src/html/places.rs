@@ -44,7 +44,7 @@ pub(super) fn section(report: &Report) -> Markup {
             h2 { "Violations by scenario" }
             p class="dim" {
                 "Each scenario and lock, grouped by kind of fault. "
-                span class="letter" { "Letters identify the violated guarantees; see the legend." }
+                span class="letter" { "A cell lists the violated guarantees, by name or by the letters in the legend." }
             }
             div class="tools" {
                 (products(report))
