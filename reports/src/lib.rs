@@ -43,7 +43,8 @@
 //!
 //! - `shelf`: the built-in locks.
 //! - `models`: the model checker.
-//! - `live`: runs with real processes, and async locks.
+//! - `async`: async locks on madsim.
+//! - `live`: runs with real processes; enables `async` and `shelf`.
 //! - `cli`: the command line and its reports; enables `models` and `live`.
 
 pub use locklab_protocols::{
@@ -59,7 +60,7 @@ pub use locklab_scenarios::sim;
 pub use locklab_scenarios::single_run::{SingleRun, run};
 pub use locklab_scenarios::{catalogue, trace};
 
-#[cfg(all(unix, feature = "live"))]
+#[cfg(feature = "async")]
 pub use locklab_scenarios::async_lock;
 
 #[cfg(feature = "models")]

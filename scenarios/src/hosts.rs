@@ -4,5 +4,9 @@
 //! third-party lock libraries against real servers (`locklab real`).
 
 pub mod lock_processes;
-pub mod real_libraries;
-mod supervision;
+
+/// Third-party lock libraries, in any language, on their real servers.
+pub mod real_libraries {
+    pub use crate::async_lock;
+    pub use locklab_real_code::*;
+}

@@ -53,38 +53,9 @@
 //!
 //! To write your own scenario file, see [`scenario`].
 
-pub mod any_lock;
-pub mod artifact;
-pub mod catalogue;
-pub mod declaration;
-pub mod envelope;
-pub mod fault_tests;
-pub mod history;
 #[cfg(all(unix, feature = "live"))]
 pub mod hosts;
-pub mod input;
-pub mod judge;
-pub mod limits;
-pub mod load;
-pub mod program;
-pub mod promise;
-pub mod recorded_run;
-pub mod registry;
-pub mod scenario;
-pub mod search;
-pub mod shrink;
-pub mod single_run;
-pub mod story;
-pub mod suite;
-pub mod test_report;
-pub mod trace;
-pub mod validation;
 
 #[cfg(all(unix, feature = "live"))]
-pub use hosts::{lock_processes as live, real_libraries as real, real_libraries::async_lock};
-
-/// The version of proptest that [`search::plans`] is a strategy of.
-pub use proptest;
-
-/// The simulator, for inspecting the outcomes of runs.
-pub use locklab_sim as sim;
+pub use hosts::{lock_processes as live, real_libraries as real};
+pub use locklab_scenarios_core::*;

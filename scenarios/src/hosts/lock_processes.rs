@@ -59,10 +59,10 @@ pub mod soak;
 mod verdict;
 mod words;
 
-pub use super::supervision::clocks;
-pub use super::supervision::folder::janitor;
+pub use locklab_real_code::supervision::clocks;
+use locklab_real_code::supervision::control::open_many_files;
+pub use locklab_real_code::supervision::folder::janitor;
 pub use mailbox::Transport;
-pub(crate) use process::open_many_files;
 
 use crate::registry::Registry;
 use crate::scenario::Scenario;
@@ -242,8 +242,8 @@ pub fn node_main(registry: &Registry) -> Result<(), UsageError> {
     process::die_with(config.host);
     let run_folder =
         config.folder.parent().ok_or("a node's directory must be inside its run's directory")?;
-    let _in_use =
-        super::supervision::folder::lock(run_folder).map_err(|error| error.to_string())?;
+    let _in_use = locklab_real_code::supervision::folder::lock(run_folder)
+        .map_err(|error| error.to_string())?;
     let known = registry.known().among_others();
     let known = known.for_these(&[&config.protocol]);
     let scenario = Scenario::from_toml_lenient("the scenario", &config.scenario, &known);

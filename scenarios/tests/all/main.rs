@@ -9,6 +9,7 @@ mod budget;
 #[cfg(unix)]
 mod compared;
 mod correct_locks;
+mod declarations;
 mod determinism;
 mod directed_search;
 mod expectations;

@@ -21,7 +21,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::hosts::supervision::plain_file;
+use locklab_real_code::supervision::plain_file;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};

@@ -14,8 +14,6 @@ use super::mailbox::{
 };
 use super::node::{self, NodeError, on_this_thread};
 use super::words::{refused, said};
-use crate::hosts::supervision::clocks::{Epoch, NodeClocks};
-use crate::hosts::supervision::plain_file;
 use locklab_protocols::contract::{
     Clock, Command, Disk, Effect, Effects, Erased, ErasedDisk, ErasedNode, Event, Input, InputOf,
     Node, Protocol, Reading, TimerExpiry, Value,
@@ -23,6 +21,8 @@ use locklab_protocols::contract::{
 use locklab_protocols::id::{ClientId, Incarnation, LockId, NodeId, ServerId};
 use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::system::Packet;
+use locklab_real_code::supervision::clocks::{Epoch, NodeClocks};
+use locklab_real_code::supervision::plain_file;
 use locklab_sim::Plan;
 use locklab_sim::chance::Chance;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -12,11 +12,11 @@
 
 use super::codec::{EncodedDisk, EncodedInput, written};
 use super::mailbox::Transport;
-use crate::hosts::supervision::clocks::{Epoch, NodeClocks};
 use locklab_protocols::contract::{Effect, Erased, Event, Trigger};
 use locklab_protocols::id::{Incarnation, NodeId};
 use locklab_protocols::system::SystemEffect;
 use locklab_protocols::time::Time;
+use locklab_real_code::supervision::clocks::{Epoch, NodeClocks};
 use locklab_sim::fault::NodeFaults;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

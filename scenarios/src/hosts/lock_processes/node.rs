@@ -19,13 +19,13 @@ use super::journal::{
     ControlMessage, DiskState, EffectStalls, JournalEntry, NodeConfig, hear, say,
 };
 use super::mailbox::{Inbox, Outgoing, Port};
-use crate::hosts::supervision::clocks::{Epoch, NodeClocks};
 use locklab_protocols::contract::{Clock, Erased, Input, Reading, Trigger, Value};
 use locklab_protocols::id::{Incarnation, NodeId};
 use locklab_protocols::system::{
     Buffers, System, SystemConfig, SystemEffect, SystemInput, TimerOf,
 };
 use locklab_protocols::time::Time;
+use locklab_real_code::supervision::clocks::{Epoch, NodeClocks};
 use locklab_sim::chance::Chance;
 use locklab_sim::{AfterPause, Plan};
 use std::cell::RefCell;

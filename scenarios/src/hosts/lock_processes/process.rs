@@ -5,17 +5,13 @@
 //! terminal reaches only the host.
 
 use super::journal::{hear_bytes, say};
-use crate::hosts::supervision::control::{End, ProcessControl};
-use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use locklab_real_code::supervision::control::{End, ProcessControl};
 use serde::Serialize;
 use std::fs::File;
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{ChildStdin, Command, Stdio};
-
-/// No host needs more open files than this.
-const MOST_FILES: u64 = 1 << 16;
 
 /// A node's process.
 #[derive(Debug)]
@@ -88,16 +84,6 @@ impl Process {
     /// The way in which it ended, once it has said its last word.
     pub(super) fn end(&mut self) -> End {
         self.control.end()
-    }
-}
-
-/// Lets this process have as many open files as the system allows, for each connection is one.
-pub(crate) fn open_many_files() {
-    if let Ok((now, most)) = getrlimit(Resource::RLIMIT_NOFILE)
-        && now < most.min(MOST_FILES)
-    {
-        // With fewer the oldest connections go sooner.
-        let _as_before = setrlimit(Resource::RLIMIT_NOFILE, most.min(MOST_FILES), most);
     }
 }
 

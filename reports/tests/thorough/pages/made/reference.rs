@@ -9,7 +9,7 @@ use locklab::sim::fault::{FaultGroup, FaultSpec, TARGET_NAMES};
 use locklab::spec::Goal;
 use std::path::{Path, PathBuf};
 
-const SCENARIO: &str = "scenarios/src/scenario.rs";
+const SCENARIO: &str = "scenarios/core/src/scenario.rs";
 const WORKLOAD: &str = "protocols/core/src/application/workload.rs";
 const NETWORK: &str = "sim/src/network.rs";
 
@@ -21,7 +21,7 @@ const NETWORK: &str = "sim/src/network.rs";
 pub(super) fn part(name: &str) -> String {
     match name {
         "scenario" => keys(SCENARIO, "Scenario", ""),
-        "client" => words("scenarios/src/scenario/nodes.rs", "ClientSettings", "key"),
+        "client" => words("scenarios/core/src/scenario/nodes.rs", "ClientSettings", "key"),
         "workload" => keys(WORKLOAD, "Workload", "workload"),
         "network" => keys(NETWORK, "Network", "network") + "\n" + &words(NETWORK, "Link", "key"),
         "delays" => words("sim/src/network/delay.rs", "Delay", "delay"),

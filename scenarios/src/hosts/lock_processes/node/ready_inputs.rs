@@ -2,10 +2,10 @@
 
 use super::{Armed, IncomingMessage, LiveNode};
 use crate::hosts::lock_processes::frame::Envelope;
-use crate::hosts::supervision::clocks::Moment;
 use locklab_protocols::contract::{Erased, Input};
 use locklab_protocols::system::{SystemInput, TimerOf};
 use locklab_protocols::time::Time;
+use locklab_real_code::supervision::clocks::Moment;
 use locklab_sim::AfterPause;
 use locklab_sim::chance::Chance;
 use std::time::Duration;

@@ -1,0 +1,61 @@
+//! An [`AsyncLock`] with its type erased.
+
+use super::AsyncLock;
+use super::promises::default_promises;
+use locklab_host::declaration::Declaration;
+use locklab_protocols::contract::{Promise, Semantics};
+use std::time::Duration;
+#[cfg(madsim)]
+use {super::Context, super::client::Mailbox, std::pin::Pin};
+
+#[cfg(madsim)]
+type LocalFuture<T> = Pin<Box<dyn Future<Output = T>>>;
+
+/// An [`AsyncLock`] with its type erased, so that the host is compiled only once.
+#[derive(Clone, Copy, Debug)]
+pub struct Definition {
+    pub name: &'static str,
+    pub servers: usize,
+    pub(super) declaration: Declaration,
+    adjust_promises: fn(Vec<Promise>, Duration) -> Vec<Promise>,
+    #[cfg(madsim)]
+    pub(super) serve: fn(Context) -> LocalFuture<super::Result<()>>,
+    #[cfg(madsim)]
+    pub(super) client: fn(Context, Mailbox) -> LocalFuture<()>,
+}
+
+impl Definition {
+    pub fn of<L: AsyncLock>() -> Self {
+        const {
+            assert!(L::SERVERS > 0, "an async lock needs at least one server");
+            assert!(L::LEASES || !L::RENEWS, "a lock that renews must have leases");
+        }
+        Self {
+            name: L::NAME,
+            servers: L::SERVERS,
+            declaration: Declaration {
+                leases: L::LEASES,
+                renews: L::RENEWS,
+                tokens: L::TOKENS,
+                notifies: L::NOTIFIES_LOSS,
+                notifies_in_time: L::NOTIFIES_LOSS,
+                durable: L::DURABLE,
+                ..Declaration::default()
+            },
+            adjust_promises: L::promises,
+            #[cfg(madsim)]
+            serve: |context| Box::pin(L::serve(context)),
+            #[cfg(madsim)]
+            client: |context, mailbox| Box::pin(super::client::run::<L>(context, mailbox)),
+        }
+    }
+
+    pub fn semantics(&self) -> Semantics {
+        let Declaration { leases, renews, tokens, .. } = self.declaration;
+        Semantics { fenced: tokens, renews, keeps_until_released: !leases, ..Semantics::default() }
+    }
+
+    pub fn promises(&self, lease: Duration) -> Vec<Promise> {
+        (self.adjust_promises)(default_promises(self.declaration, lease), lease)
+    }
+}

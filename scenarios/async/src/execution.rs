@@ -1,0 +1,119 @@
+//! Executes one run of an async lock.
+
+use super::definition::Definition;
+use super::environment::{Failure, MadsimEnvironment};
+use locklab_host::RealError;
+use locklab_host::host::{self, RunMode, RunSpec};
+use locklab_host::seeded::{empty_outcome, mark_inconclusive};
+use locklab_protocols::contract::Guarantee;
+use locklab_protocols::spec::{Goal, Verdict};
+use locklab_protocols::stable_hash::StableHasher;
+use locklab_sim::outcome::never_felt;
+use locklab_sim::{Plan, RunOutcome};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+/// The stack size of a run. Unoptimised futures are large.
+const STACK_SIZE: usize = 16 << 20;
+
+/// Explains a violation whose seed gave a different run the second time.
+pub const NONDETERMINISM: &str = "not reproducible: a second run with this seed differed. \
+    Look for global state, threads, real I/O or `rand::thread_rng`; `tokio::select!` needs \
+    `--cfg tokio_unstable` or `biased;`";
+
+/// What to run.
+pub struct Execution {
+    pub definition: Definition,
+    pub plan: Arc<Plan>,
+    pub lease: Duration,
+    pub seed: u64,
+    pub traces: bool,
+}
+
+impl Execution {
+    /// Runs on a new thread, because madsim can seed the order of hash maps only once per thread.
+    pub fn run(self) -> RunOutcome {
+        let thread = std::thread::Builder::new().stack_size(STACK_SIZE);
+        let thread = thread.spawn(move || with_seeded_tokio(self.seed, || self.run_here()));
+        let result = thread.expect("a thread for the run can be started").join();
+        result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    }
+
+    fn run_here(&self) -> RunOutcome {
+        let Self { definition, ref plan, lease, seed, traces } = *self;
+        let mut environment = MadsimEnvironment::start(definition, plan, lease, seed);
+        let spec = RunSpec {
+            name: definition.name,
+            servers: definition.servers,
+            promises: Box::new(|_| definition.promises(lease)),
+            plan: Arc::clone(plan),
+            seed,
+            lease,
+            options: serde_json::Map::new(),
+            mode: RunMode::AsPlanned,
+            traces,
+            // The environment ends a run that is interrupted.
+            stop: &AtomicBool::new(false),
+        };
+        let mut played = host::play(&spec, &mut environment);
+        let never_started = || empty_outcome(definition.semantics(), plan, seed);
+        let mut outcome = played.outcomes.pop().map_or_else(never_started, |(_, outcome)| outcome);
+        outcome.hash = StableHasher::hash_of(&(outcome.hash, environment.fingerprint()));
+        outcome.measures.messages = environment.network.messages();
+        let failure = environment.failure().cloned().or(match played.interrupted {
+            Ok(_) => None,
+            Err(RealError::Adapter { how, .. }) => Some(Failure::Abandoned(how)),
+            Err(_) => Some(Failure::Abandoned("the run was interrupted".to_owned())),
+        });
+        // The monitors cannot decide these two, because they do not see inside the nodes.
+        let held = never_felt(&outcome.bites).map_or(Verdict::Held, Verdict::not_exercised);
+        if definition.declaration.renews {
+            let verdict = environment.renewals.violation().unwrap_or_else(|| held.clone());
+            outcome.verdicts.insert(Guarantee::LeaseKept, verdict);
+        }
+        outcome.verdicts.insert(Guarantee::Agreement, held);
+        conclude(&mut outcome, failure);
+        outcome
+    }
+}
+
+/// Reports a crash of the code under test as a violation of `agreement`, and withdraws the verdicts
+/// that the run cannot support.
+fn conclude(outcome: &mut RunOutcome, failure: Option<Failure>) {
+    match failure {
+        Some(Failure::Crash(reason)) => {
+            mark_inconclusive(outcome, &format!("the run ended at {}: {reason}", outcome.end));
+            let verdict = Verdict::Broken { at: outcome.end, reason };
+            outcome.verdicts.insert(Guarantee::Agreement, verdict);
+        }
+        Some(Failure::Abandoned(reason)) => {
+            mark_inconclusive(outcome, &format!("the run ended at {}: {reason}", outcome.end));
+        }
+        None if !outcome.goals.contains(&Goal::Granted) => {
+            mark_inconclusive(outcome, "no lock was granted in this run");
+        }
+        None => {}
+    }
+}
+
+/// Seeds the generator from which `tokio::select!` picks its first branch.
+///
+/// tokio derives it from a counter that all threads share, which madsim cannot intercept. The only
+/// way to set it is to enter a runtime that has a seed, and that API needs `--cfg tokio_unstable`.
+#[allow(unexpected_cfgs)]
+fn with_seeded_tokio<T>(seed: u64, run: impl FnOnce() -> T) -> T {
+    #[cfg(tokio_unstable)]
+    {
+        use tokio::runtime::{Builder, RngSeed};
+        let seed = RngSeed::from_bytes(&seed.to_le_bytes());
+        let runtime = Builder::new_current_thread().rng_seed(seed).build();
+        let runtime = runtime.expect("a runtime without drivers needs no resources");
+        runtime.handle().block_on(tokio::task::unconstrained(async { run() }))
+    }
+    #[cfg(not(tokio_unstable))]
+    {
+        let _unusable = seed;
+        run()
+    }
+}

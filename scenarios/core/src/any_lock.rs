@@ -1,0 +1,169 @@
+//! A type-erased lock with its settings, ready to run in scenarios.
+//!
+//! The trait is implemented for every [`Protocol`], so custom locks need no extra code. It hides
+//! the node types so that different locks fit in one list.
+
+pub(crate) mod applicability;
+#[doc(hidden)]
+pub mod hosted;
+mod rechecked;
+mod simulated;
+
+pub(crate) use rechecked::RecheckedLock;
+pub(crate) use simulated::SimulatedLock;
+
+use crate::artifact::Programs;
+use crate::scenario::Scenario;
+use locklab_protocols::contract::{Promise, Protocol, Semantics, Sharing};
+use locklab_protocols::profiles::Product;
+use locklab_protocols::time::Time;
+use locklab_sim::fault::Fault;
+use locklab_sim::survey::Survey;
+use locklab_sim::{Recording, RunOutcome, Schedule, Simulator};
+use std::fmt::Debug;
+use std::ops::Range;
+
+/// A lock with its settings, ready to be run in scenarios.
+pub trait AnyLock: Debug + Send + Sync {
+    /// Its name on the command line and in reports.
+    fn name(&self) -> &str;
+
+    /// The number of servers that it runs.
+    fn servers(&self) -> usize;
+
+    /// The guarantees that it promises, each with its assumptions.
+    fn promises(&self) -> Vec<Promise>;
+
+    /// The sequential lock against which its histories are checked.
+    fn semantics(&self) -> Semantics;
+
+    /// Runs the scenario once. The same seed gives the same run.
+    fn run(&self, scenario: &Scenario, seed: u64, record: Recording<'_>) -> RunOutcome;
+
+    /// As [`run`](Self::run), and records what chance decided.
+    fn write_down(
+        &self,
+        scenario: &Scenario,
+        seed: u64,
+        record: Recording<'_>,
+    ) -> (RunOutcome, Schedule);
+
+    /// Replays the scenario from a schedule, without a seed.
+    fn play(&self, scenario: &Scenario, schedule: &Schedule, record: Recording<'_>) -> RunOutcome;
+
+    /// Returns the kinds of steps that [`run`](Self::run) takes in this period, or `None` if the
+    /// host cannot observe them. A search aims faults at these steps.
+    fn survey(&self, _scenario: &Scenario, _seed: u64, _period: Range<Time>) -> Option<Survey> {
+        None
+    }
+
+    /// Returns why this fault cannot be injected into the lock, if it cannot. Scenarios with such
+    /// a fault are rejected, and a search omits it.
+    fn unsupported_fault(&self, _fault: &Fault) -> Option<String> {
+        None
+    }
+
+    /// Returns why the lock cannot run with this scenario's settings, if it cannot.
+    fn unsupported_setting(&self, _scenario: &Scenario) -> Option<String> {
+        None
+    }
+
+    /// Returns true if its acquires and releases are futures that a `cancel` fault can drop.
+    fn has_cancellable_calls(&self) -> bool {
+        false
+    }
+
+    /// Returns the product that the lock imitates, if it was built from a profile.
+    fn product(&self) -> Option<&'static Product> {
+        None
+    }
+
+    /// Returns the external programs that the lock's runs depend on, to be recorded in artifacts.
+    fn programs(&self) -> Option<Programs> {
+        None
+    }
+}
+
+impl<P: Protocol> AnyLock for P {
+    fn name(&self) -> &str {
+        Protocol::name(self)
+    }
+
+    fn servers(&self) -> usize {
+        Protocol::servers(self)
+    }
+
+    fn promises(&self) -> Vec<Promise> {
+        Protocol::promises(self)
+    }
+
+    fn semantics(&self) -> Semantics {
+        Protocol::semantics(self)
+    }
+
+    fn run(&self, scenario: &Scenario, seed: u64, record: Recording<'_>) -> RunOutcome {
+        locklab_sim::run(self, &scenario.plan(), seed, record)
+    }
+
+    fn write_down(
+        &self,
+        scenario: &Scenario,
+        seed: u64,
+        record: Recording<'_>,
+    ) -> (RunOutcome, Schedule) {
+        locklab_sim::write_down(self, &scenario.plan(), seed, record)
+    }
+
+    fn play(&self, scenario: &Scenario, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
+        locklab_sim::play(self, &scenario.plan(), schedule, record)
+    }
+
+    fn survey(&self, scenario: &Scenario, seed: u64, period: Range<Time>) -> Option<Survey> {
+        Some(Simulator::new(self.clone()).survey(&scenario.plan(), seed, period))
+    }
+}
+
+/// Which locks a scenario is for.
+impl Scenario {
+    /// Returns true if the scenario applies to this lock.
+    pub fn is_for(&self, lock: &dyn AnyLock) -> bool {
+        self.why_not_for(lock).is_none()
+    }
+
+    /// Returns why the scenario cannot run with this lock: the lock is not in its `protocols`, lacks a feature that
+    /// the workload needs, or one of the faults cannot apply to it. The text does not name the lock, so that reports
+    /// can group locks by it.
+    pub fn why_not_for(&self, lock: &dyn AnyLock) -> Option<String> {
+        let names = lock.product().map_or_else(|| vec![lock.name()], Product::names);
+        if !names.into_iter().any(|name| self.lists(name)) {
+            let names = Vec::from_iter(self.protocols.iter().map(|name| format!("`{name}`")));
+            return Some(format!("the scenario runs only with {}", names.join(", ")));
+        }
+        if self.server.keys().any(|server| server.index() >= lock.servers()) {
+            return Some("it configures a server that the lock does not have".to_owned());
+        }
+        let fault = || self.faults.iter().find_map(|fault| lock.unsupported_fault(fault));
+        if let Some(reason) = lock.unsupported_setting(self).or_else(fault) {
+            return Some(reason);
+        }
+        let semantics = lock.semantics();
+        if self.workload.depth > 1 && !semantics.reentrant {
+            return Some("it requires a reentrant lock".to_owned());
+        }
+        if self.workload.upgrades > 0 && !semantics.converts {
+            let text = "it requires a lock that can upgrade from read to write mode";
+            return Some(text.to_owned());
+        }
+        let downgrades =
+            semantics.sharing == Sharing::Modes && (semantics.converts || semantics.reentrant);
+        if self.workload.downgrades && !downgrades {
+            let text = "it requires a lock that can downgrade from write to read mode";
+            return Some(text.to_owned());
+        }
+        if self.workload.asks_owner && !semantics.confirms {
+            let text = "it requires a lock whose clients can query the current owner";
+            return Some(text.to_owned());
+        }
+        applicability::inapplicable_fault(self, lock)
+    }
+}

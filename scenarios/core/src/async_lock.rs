@@ -1,0 +1,201 @@
+//! Tests async lock code on [madsim](https://docs.rs/madsim).
+//!
+//! Implement [`AsyncLock`] for code that uses `madsim-tokio`, `madsim-tonic` or
+//! `madsim-etcd-client`, and build with `--cfg madsim`. Locklab creates the nodes and supplies the
+//! workload, the guarded storage, the faults and the monitors.
+//!
+//! ```
+//! use locklab_scenarios_core::async_lock::{AsyncLock, Context, Result};
+//! use locklab_scenarios_core::catalogue;
+//! use locklab_scenarios_core::registry::Registry;
+//! use locklab_scenarios_core::single_run::run;
+//!
+//! /// Grants every request without asking its server.
+//! struct Careless;
+//!
+//! impl AsyncLock for Careless {
+//!     const NAME: &'static str = "careless";
+//!     type Guard = ();
+//!
+//!     async fn serve(_: Context) -> Result<()> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn connect(_: Context) -> Result<Self> {
+//!         Ok(Self)
+//!     }
+//!
+//!     async fn acquire(&mut self, _lock: &str) -> Result<Option<()>> {
+//!         Ok(Some(()))
+//!     }
+//!
+//!     async fn check(&mut self, (): &()) -> Result<bool> {
+//!         Ok(true)
+//!     }
+//!
+//!     async fn release(&mut self, (): ()) -> Result<bool> {
+//!         Ok(true)
+//!     }
+//! }
+//!
+//! let calm = catalogue::find("calm")?;
+//! let lock = Registry::empty().with_async::<Careless>().build("careless", &calm)?;
+//! assert!(!run(lock.as_ref(), &calm, 1).broken_promises().is_empty());
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+
+mod unsupported;
+
+pub use locklab_async::{AsyncLock, Clock, Context, Result};
+
+use crate::any_lock::AnyLock;
+use crate::registry::{Listed, Registry};
+use crate::scenario::Scenario;
+use locklab_async::definition::Definition;
+use locklab_host::DEFAULT_LEASE;
+use locklab_host::RealLock;
+use locklab_host::seeded::{empty_outcome, mark_inconclusive, schedule_of, seed_of};
+use locklab_protocols::contract::{Promise, Semantics};
+use locklab_protocols::family::{Description, Setting, Values};
+use locklab_sim::fault::Fault;
+use locklab_sim::{Recording, RunOutcome, Schedule};
+use std::time::Duration;
+use unsupported::{unsupported_fault, unsupported_setting};
+
+/// Marks the implementations of [`Listed`] for async locks.
+#[derive(Debug)]
+pub enum AsyncKind {}
+
+impl<L: AsyncLock> Listed<AsyncKind> for L {
+    fn add_to(registry: Registry) -> Registry {
+        registry.with_async::<L>()
+    }
+}
+
+impl Registry {
+    /// Adds an async lock. It replaces a lock of the same name.
+    #[must_use]
+    pub fn with_async<L: AsyncLock>(self) -> Self {
+        register(self, Definition::of::<L>())
+    }
+}
+
+fn register(registry: Registry, definition: Definition) -> Registry {
+    let lease = Setting {
+        key: "lease".to_owned(),
+        about: "The lease that the servers and clients are given.".to_owned(),
+        values: Values::Duration { least: "1s".to_owned(), most: "1h".to_owned() },
+        default: humantime::format_duration(DEFAULT_LEASE).to_string(),
+        read_by: None,
+    };
+    let outline = RealLock {
+        name: definition.name,
+        servers: definition.servers,
+        semantics: definition.semantics(),
+        promises: definition.promises(DEFAULT_LEASE),
+    };
+    let description =
+        Description { settings: vec![lease], ..Description::of_one(&outline, "an async lock") };
+    let build = move |scenario: &Scenario| HostedLock {
+        definition,
+        lease: scenario.lock.lease().unwrap_or(DEFAULT_LEASE),
+    };
+    registry.with_setup(description, build).marked_async(definition.name)
+}
+
+/// An async lock with the lease of one scenario.
+#[derive(Clone, Copy, Debug)]
+struct HostedLock {
+    definition: Definition,
+    lease: Duration,
+}
+
+impl HostedLock {
+    fn not_run(&self, scenario: &Scenario, seed: u64, reason: &str) -> RunOutcome {
+        let mut outcome = empty_outcome(self.semantics(), &scenario.plan(), seed);
+        mark_inconclusive(&mut outcome, &format!("the scenario was not run: {reason}"));
+        outcome
+    }
+
+    #[cfg(not(madsim))]
+    fn execute(&self, scenario: &Scenario, _: u64, _: bool) -> RunOutcome {
+        panic!("cannot run {}: {}", scenario.name, crate::registry::needs_madsim(self.name()))
+    }
+
+    /// Executes a run, and repeats it if it violates a promise.
+    #[cfg(madsim)]
+    fn execute(&self, scenario: &Scenario, seed: u64, traces: bool) -> RunOutcome {
+        use locklab_async::execution::{Execution, NONDETERMINISM};
+        use locklab_protocols::spec::Verdict;
+
+        let (Self { definition, lease }, plan) = (*self, std::sync::Arc::new(scenario.plan()));
+        let run = |traces| Execution { definition, plan: plan.clone(), lease, seed, traces }.run();
+        let mut outcome = run(traces);
+        let fails = outcome.verdicts.values().any(Verdict::is_broken)
+            && crate::promise::promised(self, scenario)
+                .iter()
+                .any(|guarantee| crate::shrink::breaks(&outcome, *guarantee));
+        if fails && run(false).hash != outcome.hash && !locklab_sim::runs_are_stopped() {
+            for verdict in outcome.verdicts.values_mut() {
+                if let Verdict::Broken { reason, .. } = verdict {
+                    *reason += &format!(" ({NONDETERMINISM})");
+                }
+            }
+        }
+        outcome
+    }
+}
+
+impl AnyLock for HostedLock {
+    fn name(&self) -> &str {
+        self.definition.name
+    }
+
+    fn servers(&self) -> usize {
+        self.definition.servers
+    }
+
+    fn promises(&self) -> Vec<Promise> {
+        self.definition.promises(self.lease)
+    }
+
+    fn semantics(&self) -> Semantics {
+        self.definition.semantics()
+    }
+
+    fn run(&self, scenario: &Scenario, seed: u64, record: Recording<'_>) -> RunOutcome {
+        if let Some(reason) = scenario.why_not_for(self) {
+            return self.not_run(scenario, seed, &reason);
+        }
+        let mut outcome = self.execute(scenario, seed, !matches!(record, Recording::Nothing));
+        if let Recording::Told(listener) = record {
+            let _complete = std::mem::take(&mut outcome.trace).into_iter().try_for_each(listener);
+        }
+        outcome
+    }
+
+    fn write_down(
+        &self,
+        scenario: &Scenario,
+        seed: u64,
+        record: Recording<'_>,
+    ) -> (RunOutcome, Schedule) {
+        (self.run(scenario, seed, record), schedule_of(seed))
+    }
+
+    fn play(&self, scenario: &Scenario, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
+        self.run(scenario, seed_of(schedule), record)
+    }
+
+    fn unsupported_fault(&self, fault: &Fault) -> Option<String> {
+        unsupported_fault(fault)
+    }
+
+    fn unsupported_setting(&self, scenario: &Scenario) -> Option<String> {
+        unsupported_setting(scenario)
+    }
+
+    fn has_cancellable_calls(&self) -> bool {
+        true
+    }
+}

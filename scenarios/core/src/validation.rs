@@ -1,0 +1,120 @@
+//! Validates product profiles against the real libraries that they imitate.
+//!
+//! A [`Pair`] names a profile, and the adapter and servers of the real product. Both sides run the
+//! same [`Case`]s. Running a library is slow and needs its servers, so each of its runs is kept as a
+//! [`Record`]. Records do not depend on the profile: [`compare`] checks a changed profile against
+//! them without running the library again. Its result is the [`Evidence`] behind a product's
+//! [`status`].
+//!
+//! ```
+//! use locklab_scenarios_core::validation::status;
+//!
+//! assert_eq!(status("terraform").to_string(), "modelled from documentation only");
+//! ```
+
+mod case;
+mod comparison;
+mod evidence;
+mod pair;
+mod record;
+mod suite;
+
+pub use case::{Case, FaultClass, Limit};
+pub use comparison::{compare, runs_hash};
+pub use evidence::{Agreement, Difference, DifferenceKind, Evidence, Measured, Subject, TimeRange};
+pub use pair::{KnownDifference, Pair, ProgressOmission};
+pub use record::{Observed, Record};
+
+use std::fmt;
+use std::sync::LazyLock;
+
+static RESULTS: LazyLock<Vec<Evidence>> = LazyLock::new(|| {
+    serde_json::from_str(include_str!("../validation/results.json"))
+        .expect("the built-in results are tested")
+});
+
+/// Returns the results that were recorded for this version of Locklab.
+pub fn results() -> &'static [Evidence] {
+    &RESULTS
+}
+
+/// Returns how far a product's profile is confirmed by the real product. `product` is a canonical
+/// name. A deployment has its own status: `redisson` says nothing about `redisson-on-elasticache`.
+pub fn status(product: &str) -> Status<'static> {
+    let evidence = results().iter().find(|evidence| evidence.product == product);
+    evidence.map_or(Status::Documented, Status::of)
+}
+
+/// How far a profile is confirmed by the real product.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Status<'a> {
+    /// It agreed with the real product in the scenarios that were run; see [`Evidence::validates`].
+    Validated(&'a Evidence),
+    /// It agreed, but in too few random scenarios to count as validated.
+    PartlyValidated(&'a Evidence),
+    /// It was compared with the real product, and did not meet the criteria.
+    Differs(&'a Evidence),
+    /// It is based on documentation and source code only.
+    Documented,
+}
+
+impl<'a> Status<'a> {
+    /// Returns the status that follows from a comparison.
+    pub fn of(evidence: &'a Evidence) -> Self {
+        match evidence {
+            _ if evidence.validates() => Self::Validated(evidence),
+            _ if evidence.agrees() => Self::PartlyValidated(evidence),
+            _ => Self::Differs(evidence),
+        }
+    }
+
+    /// Returns a few words for a table cell.
+    pub fn label(self) -> String {
+        match self {
+            Self::Validated(_) => "validated".to_owned(),
+            Self::PartlyValidated(evidence) => {
+                format!("partly validated: {} random scenarios", evidence.random.scenarios)
+            }
+            Self::Differs(_) => "differs".to_owned(),
+            Self::Documented => "docs only".to_owned(),
+        }
+    }
+
+    /// Returns true for [`Self::Validated`].
+    pub fn is_validated(self) -> bool {
+        matches!(self, Self::Validated(_))
+    }
+
+    /// Returns the result of the comparison, if there was one.
+    pub fn evidence(self) -> Option<&'a Evidence> {
+        match self {
+            Self::Validated(evidence)
+            | Self::PartlyValidated(evidence)
+            | Self::Differs(evidence) => Some(evidence),
+            Self::Documented => None,
+        }
+    }
+}
+
+impl fmt::Display for Status<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some(evidence) = self.evidence() else {
+            return f.write_str("modelled from documentation only");
+        };
+        let Evidence { library, server, .. } = evidence;
+        let scenarios = evidence.standard.scenarios + evidence.random.scenarios;
+        if self.is_validated() {
+            write!(f, "validated against {library} on {server} in {scenarios} scenarios")
+        } else if evidence.agrees() {
+            let count = evidence.random.scenarios;
+            write!(
+                f,
+                "partly validated against {library} on {server}, in only {count} random scenarios"
+            )
+        } else if evidence.is_optimistic() {
+            write!(f, "not validated: more optimistic than {library} on {server}")
+        } else {
+            write!(f, "not validated: differs from {library} on {server}")
+        }
+    }
+}

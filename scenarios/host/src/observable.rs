@@ -1,0 +1,31 @@
+//! What the host can observe and aim at.
+
+use locklab_protocols::contract::Trigger;
+use locklab_sim::fault::Target;
+
+/// The events that the host observes. The others happen inside servers.
+pub const OBSERVABLE: [Trigger; 9] = [
+    Trigger::Acquires,
+    Trigger::Granted,
+    Trigger::Refused,
+    Trigger::Lost,
+    Trigger::Released,
+    Trigger::Read,
+    Trigger::Checked,
+    Trigger::Written,
+    Trigger::Rejected,
+];
+
+/// Returns true if this target can be a client.
+pub fn may_be_client(target: &Target) -> bool {
+    matches!(
+        target,
+        Target::Holder
+            | Target::NextWaiter
+            | Target::Subject
+            | Target::Client(_)
+            | Target::Clients
+            | Target::ClientMinority
+            | Target::ClientMajority
+    )
+}

@@ -1,0 +1,136 @@
+//! Enumerates single faults at the message boundaries of a few fault-free workloads.
+
+use super::case::{Action, BRIEF, Case, Phase, Session, Trigger};
+use super::history::{History, MessageKind};
+use super::profile::Profile;
+use super::suite::{self, PROBE, Workload};
+use crate::line_protocol::v2::Mode;
+use locklab_host::declaration::LockClass;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// The faults, most likely to find a bug first. Each has whether it applies to a request or a reply.
+const FAULTS: [(bool, Action); 13] = [
+    (true, Action::Release),
+    (false, Action::Release),
+    (true, Action::Crash),
+    (true, Action::Reset),
+    (false, Action::Reset),
+    (true, Action::Cancel),
+    (false, Action::Pause(1200)),
+    (true, Action::Delay(BRIEF)),
+    (false, Action::Delay(500)),
+    (false, Action::Cancel),
+    (true, Action::Delay(1200)),
+    (true, Action::Cut(100)),
+    (false, Action::Delay(1200)),
+];
+
+/// A poll or heartbeat is a boundary only the first times that it occurs, and the last time.
+const MAX_REPEATS: u32 = 2;
+
+/// The limit on boundaries for one phase of a session, in one direction.
+const MAX_PER_PHASE: usize = 16;
+
+/// A fault-free case, and the sessions and phases whose messages are its boundaries.
+pub(super) struct Baseline {
+    pub(super) case: Case,
+    targets: Vec<(usize, Phase)>,
+}
+
+pub(super) fn baselines(profile: &Profile, lease: Duration) -> Vec<Baseline> {
+    use Phase::{Acquire, Hold, Release};
+    let session = Session::new;
+    let is_fixed = profile.class() == LockClass::FixedLease;
+    let successor = if is_fixed { 700 } else { 1500 };
+    let mut all: Vec<(Workload, Vec<(usize, Phase)>)> =
+        vec![(vec![session(0, 0, 50)], vec![(0, Acquire), (0, Release)])];
+    if !is_fixed || profile.features.extends {
+        let holder = Session { extend_every: is_fixed.then_some(400), ..session(0, 0, 2600) };
+        all.push((vec![holder, session(1, 2400, 10).waiting(PROBE)], vec![(0, Hold)]));
+    }
+    all.extend([
+        // The release falls within a brief delay of the waiter's first messages.
+        (vec![session(0, 0, 100), session(1, 90, 50)], vec![(1, Acquire)]),
+        // A late release or a late grant overlaps the next holder.
+        (vec![session(0, 0, 100), session(1, 90, successor)], vec![(0, Release)]),
+        (vec![session(0, 0, 700), session(1, 30, 700)], vec![(0, Acquire)]),
+        // A waiter times out in front of another.
+        (
+            vec![session(0, 0, 400), session(1, 30, 50).waiting(150), session(2, 60, 50)],
+            vec![(1, Acquire)],
+        ),
+    ]);
+    if profile.features.modes {
+        let reader = Session { mode: Mode::Read, ..session(1, 90, 50) };
+        let workload = vec![session(0, 0, 100), reader, session(2, 120, 50)];
+        all.push((workload, vec![(1, Acquire), (1, Release)]));
+    }
+    let baseline =
+        |(workload, targets)| Baseline { case: suite::case(profile, lease, workload), targets };
+    all.into_iter().map(baseline).collect()
+}
+
+/// The 1-based positions and kinds of the messages that are worth a fault.
+fn boundaries(messages: &[MessageKind], phase: Phase, is_request: bool) -> Vec<(u32, MessageKind)> {
+    let messages = messages.iter().filter(|it| (it.phase, it.is_request) == (phase, is_request));
+    let numbered: Vec<(u32, MessageKind)> = (1..).zip(messages.copied()).collect();
+    let mut repeats = BTreeMap::new();
+    let is_new = |(_, kind): &(u32, MessageKind)| {
+        let count = repeats.entry(*kind).or_insert(0);
+        *count += 1;
+        *count <= MAX_REPEATS
+    };
+    let mut chosen: Vec<_> = numbered.iter().copied().filter(is_new).take(MAX_PER_PHASE).collect();
+    chosen.extend(numbered.last().filter(|last| !chosen.contains(last)));
+    chosen
+}
+
+/// One case for each fault at each boundary. Faults at a new kind of message come first.
+pub(super) fn cases(profile: &Profile, baselines: &[(Baseline, History)]) -> Vec<Case> {
+    let (mut ranked, mut seen) = (Vec::new(), BTreeSet::new());
+    for (is_request, action) in FAULTS {
+        for (Baseline { case, targets }, history) in baselines {
+            for &(index, phase) in targets {
+                let applies = match action {
+                    Action::Cancel => profile.features.cancels && phase != Phase::Hold,
+                    Action::Release => {
+                        profile.class() == LockClass::RenewedLease && phase == Phase::Hold
+                    }
+                    _ => true,
+                };
+                if !applies {
+                    continue;
+                }
+                for (nth, kind) in boundaries(&history.records[index].messages, phase, is_request) {
+                    let trigger =
+                        if is_request { Trigger::Request(nth) } else { Trigger::Reply(nth) };
+                    let mut case = case.clone();
+                    case.sessions[index] =
+                        case.sessions[index].clone().with(phase, trigger, action);
+                    // Only a second client shows the effect of a delay.
+                    let has_company = case.sessions.len() > profile.permits();
+                    let is_new = (has_company || action.duration() == 0)
+                        && seen.insert((index, kind, action));
+                    ranked.push((!is_new, case));
+                }
+            }
+        }
+    }
+    ranked.sort_by_key(|(is_repetition, _)| *is_repetition);
+    ranked.into_iter().map(|(_, case)| case).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_poll_contributes_its_first_and_last_messages() {
+        let message = |shape| MessageKind { phase: Phase::Acquire, is_request: true, shape };
+        let shapes = [1, 2, 2, 2, 2, 3, 2, 2];
+        let chosen = boundaries(&shapes.map(message), Phase::Acquire, true);
+        assert_eq!(chosen.iter().map(|(nth, _)| *nth).collect::<Vec<_>>(), [1, 2, 3, 6, 8]);
+        assert_eq!(boundaries(&shapes.map(message), Phase::Acquire, false), []);
+    }
+}

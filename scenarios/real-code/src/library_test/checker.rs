@@ -1,0 +1,108 @@
+//! Finds violations in a history, and separates bugs from the limits of the lock's design.
+
+mod holds;
+mod liveness;
+mod ownership;
+mod safety;
+#[cfg(test)]
+mod tests;
+
+use super::history::History;
+use super::profile::Profile;
+use holds::Hold;
+use locklab_protocols::time::Time;
+use locklab_scenarios_core::test_report::Property;
+use std::collections::BTreeSet;
+
+/// Something that every lock of a class needs in order to keep a guarantee.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Assumption {
+    WorkEndsWithinLease,
+    ShortInterruptions,
+    ConnectionStaysUp,
+    ServersStayUp,
+    NoErrors,
+    TimeToNotice,
+    ReleaseSucceeds,
+    LittleContention,
+}
+
+impl Assumption {
+    pub(super) fn describe(self) -> &'static str {
+        match self {
+            Self::WorkEndsWithinLease => {
+                "a holder finishes within 75% of its lease, including pauses and delays"
+            }
+            Self::ShortInterruptions => {
+                "a holder has at most one pause, delay or error, of up to 15% of the lease"
+            }
+            Self::ConnectionStaysUp => "the holder's connection is not reset",
+            Self::ServersStayUp => "no server crashes or pauses",
+            Self::NoErrors => "no errors occur (the library reports a loss when in doubt)",
+            Self::TimeToNotice => "a client has had time to learn that it lost the lock",
+            Self::ReleaseSucceeds => "the application retries a release that reports an error",
+            Self::LittleContention => "contention is low (an unfair lock can starve a waiter)",
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Violation {
+    pub(super) property: Property,
+    /// When it began. Of several violations in a run, the earliest is taken as the cause.
+    pub(super) at: Time,
+    /// When it had become certain. The story ends there.
+    pub(super) evident_at: Time,
+    pub(super) summary: String,
+    /// The assumption that the run violates. Without one, the violation is a bug.
+    pub(super) excuse: Option<Assumption>,
+    /// True if a library's fixed delays could explain it when the lease is short.
+    pub(super) depends_on_timing: bool,
+}
+
+/// The result of checking one history.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Verdict {
+    pub(super) violations: Vec<Violation>,
+    /// The guarantees that the run could have violated.
+    pub(super) exercised: BTreeSet<Property>,
+}
+
+impl Verdict {
+    /// The earliest bug. Later ones may be its consequences.
+    pub(super) fn bug(&self) -> Option<&Violation> {
+        self.violations.iter().filter(|it| it.excuse.is_none()).min_by_key(|it| it.at)
+    }
+
+    fn exercise(&mut self, property: Property, is_exercised: bool) {
+        self.exercised.extend(is_exercised.then_some(property));
+    }
+}
+
+impl Violation {
+    fn new(property: Property, at: Time, summary: String) -> Self {
+        Self { property, at, evident_at: at, summary, excuse: None, depends_on_timing: true }
+    }
+
+    fn excused_by(self, excuse: Option<Assumption>) -> Self {
+        Self { excuse, ..self }
+    }
+}
+
+struct Checker<'a> {
+    history: &'a History,
+    profile: &'a Profile,
+    /// The sessions that were granted the lock, in the order of their grants.
+    holds: Vec<Hold<'a>>,
+}
+
+pub(super) fn check(history: &History, profile: &Profile) -> Verdict {
+    let mut holds: Vec<Hold<'_>> =
+        history.records.iter().filter_map(|record| Hold::of(record, history.end)).collect();
+    holds.sort_by_key(|hold| hold.granted);
+    let (checker, mut verdict) = (Checker { history, profile, holds }, Verdict::default());
+    checker.check_safety(&mut verdict);
+    checker.check_ownership(&mut verdict);
+    checker.check_liveness(&mut verdict);
+    verdict
+}

@@ -1,0 +1,119 @@
+//! The shipped server recipes, and the scenarios that apply only to real servers.
+
+use super::recipe::Recipe;
+use locklab_protocols::text::UsageError;
+use locklab_scenarios_core::scenario::{KnownLocks, Scenario};
+use locklab_sim::names::unknown;
+use std::path::Path;
+
+macro_rules! files {
+    ($constant:ident, $folder:literal: $($name:literal)*) => {
+        const $constant: &[(&str, &str)] = &[
+            $(($name, include_str!(concat!($folder, $name, ".toml"))),)*
+        ];
+    };
+}
+
+files! {
+    RECIPES, "../servers/":
+    "redis"
+    "redis-synced"
+    "redis-sentinel"
+    "redis-five"
+    "postgres"
+    "postgres-standby"
+    "pgbouncer"
+    "mariadb"
+    "etcd"
+    "etcd-three"
+    "zookeeper"
+    "zookeeper-three"
+    "zookeeper-stock"
+    "consul"
+    "kubernetes"
+    "moto"
+}
+
+files! {
+    SCENARIOS, "../adapters/scenarios/":
+    "server-restart"
+    "connection-reset"
+    "half-open"
+    "pause-and-reset"
+    "operator-flush"
+    "leader-gone"
+    "leader-gone-unreplicated"
+}
+
+/// The text of a recipe that comes with Locklab.
+///
+/// # Errors
+///
+/// If there is none of this name.
+pub fn recipe_text(name: &str) -> Result<&'static str, String> {
+    let known = RECIPES.iter().find(|(known, _)| *known == name);
+    let names = || RECIPES.iter().map(|(name, _)| *name);
+    known.map(|(_, text)| *text).ok_or_else(|| unknown("server configuration", name, names()))
+}
+
+/// The recipes that come with Locklab.
+pub fn recipes() -> Vec<Recipe> {
+    let read = |(_, text): &(&str, &str)| {
+        toml::from_str(text).expect("what comes with the program is tested")
+    };
+    RECIPES.iter().map(read).collect()
+}
+
+/// The recipe of this name, or at this path.
+///
+/// # Errors
+///
+/// One message, if there is none, or anything about its file is wrong.
+pub fn recipe(name: &str) -> Result<Recipe, String> {
+    let called = name.to_owned();
+    if let Some(known) = recipes().into_iter().find(|recipe| recipe.name == name) {
+        return Ok(Recipe { called, ..known });
+    }
+    let path = Path::new(name);
+    if path.exists() || name.contains(std::path::MAIN_SEPARATOR) || name.ends_with(".toml") {
+        let read = Recipe::load(path).map_err(|error| error.to_string())?;
+        return Ok(Recipe { called, ..read });
+    }
+    Err(unknown("server configuration", name, RECIPES.iter().map(|(name, _)| *name)))
+}
+
+/// The scenarios that only real servers know: connections that break, operators, leaders that are gone.
+pub fn scenarios() -> Vec<Scenario> {
+    let read = |(name, text): &(&str, &str)| {
+        let read = Scenario::from_toml_for(name, text, &KnownLocks::shelf());
+        read.expect("what comes with the program is tested")
+    };
+    SCENARIOS.iter().map(read).collect()
+}
+
+/// The scenario of this name, if it is one of these.
+///
+/// # Errors
+///
+/// If there is none.
+pub fn scenario(name: &str) -> Result<Scenario, UsageError> {
+    let found = scenarios().into_iter().find(|scenario| scenario.name == name);
+    found.ok_or_else(|| unknown("scenario", name, SCENARIOS.iter().map(|(name, _)| *name)).into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn everything_that_comes_with_the_program_can_be_read_and_fits_together() {
+        let recipes: Vec<String> = recipes().into_iter().map(|recipe| recipe.name).collect();
+        assert_eq!(recipes, RECIPES.iter().map(|(name, _)| *name).collect::<Vec<_>>());
+        let scenarios = scenarios();
+        for recipe in super::recipes() {
+            recipe.check().expect("it can be used");
+        }
+        let names: Vec<&str> = scenarios.iter().map(|scenario| scenario.name.as_str()).collect();
+        assert_eq!(names, SCENARIOS.iter().map(|(name, _)| *name).collect::<Vec<_>>());
+    }
+}

@@ -1,0 +1,206 @@
+//! A site: the working directory and the shared resources of real servers and adapters.
+
+use super::RealError;
+use super::adapter::{Adapter, AdapterFiles};
+use super::clock::ClockLibrary;
+use super::servers::RunFolders;
+use crate::supervision::clocks::Epoch;
+use crate::supervision::control::{ProcessControl, end_orphans};
+use crate::supervision::folder::Folder;
+use locklab_scenarios_core::scenario::Scenario;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
+
+/// The time that it may take to find out whether a library is installed.
+const PROBED_WITHIN: Duration = Duration::from_secs(30);
+
+/// The number of sites of this program. What is left alone becomes its child, whichever site it is from, so it is ended
+/// when the last of them goes.
+static SITES: Mutex<u32> = Mutex::new(0);
+
+/// The modules that help to write adapters in some languages, by their file names.
+const KITS: &[(&str, &str)] = &[
+    ("locklab_adapter.py", include_str!("../adapters/locklab_adapter.py")),
+    ("locklab-adapter.js", include_str!("../adapters/locklab-adapter.js")),
+];
+
+/// A place for real runs. When it is dropped, its folder goes, and whatever still runs there.
+#[derive(Debug)]
+pub struct Site {
+    folder: Option<Arc<Folder>>,
+    clocks: OnceLock<Option<ClockLibrary>>,
+    runs: AtomicU64,
+    /// The folders of adapters that were made ready, by their names. One that is built keeps no other waiting.
+    adapters: Mutex<BTreeMap<String, Arc<Mutex<Option<PathBuf>>>>>,
+}
+
+impl Site {
+    /// Makes a site. `program` is the one that runs, which also cleans up if it is killed.
+    ///
+    /// # Errors
+    ///
+    /// If the folder cannot be made.
+    pub fn new(program: &Path) -> Result<Self, RealError> {
+        // Some servers run as another user, who must get to their folders.
+        let folder = Folder::open_to_all(program).map_err(RealError::io("make a folder"))?;
+        // Whatever an adapter starts and leaves alone becomes a child of this program, which ends it.
+        #[cfg(target_os = "linux")]
+        let _best_effort = nix::sys::prctl::set_child_subreaper(true);
+        *SITES.lock().unwrap_or_else(PoisonError::into_inner) += 1;
+        let site = Self {
+            folder: Some(Arc::new(folder)),
+            clocks: OnceLock::new(),
+            runs: AtomicU64::new(0),
+            adapters: Mutex::default(),
+        };
+        for folder in ["prepared", "kits"] {
+            std::fs::create_dir(site.path(folder)).map_err(RealError::io("make a folder"))?;
+        }
+        for (name, text) in KITS {
+            let file = site.path("kits").join(name);
+            std::fs::write(file, text).map_err(RealError::io("write a file"))?;
+        }
+        Ok(site)
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        let folder = self.folder.as_ref().expect("it is there until the site goes");
+        folder.path().join(name)
+    }
+
+    /// The folders for a run of a scenario.
+    pub(super) fn folders_for(
+        &self,
+        adapter: &Adapter,
+        scenario: &Scenario,
+    ) -> Result<RunFolders, RealError> {
+        let sets_clocks = scenario.faults.iter().any(|fault| {
+            let harm = fault.kind.harm();
+            !harm.clocks_jump_by.is_zero() || harm.rate_error_percent > 0
+        });
+        // Nobody gets a library preloaded who does not need it.
+        self.folders(self.folder_of(adapter)?, sets_clocks)
+    }
+
+    /// The folders for servers alone, whose clocks can be set.
+    pub(super) fn folders_with_clocks(&self) -> Result<RunFolders, RealError> {
+        self.folders(self.path("kits"), true)
+    }
+
+    /// The folders for servers alone, whose clocks are left alone.
+    pub(super) fn folders_without_clocks(&self) -> Result<RunFolders, RealError> {
+        self.folders(self.path("kits"), false)
+    }
+
+    pub(super) fn folders(
+        &self,
+        adapter: PathBuf,
+        sets_clocks: bool,
+    ) -> Result<RunFolders, RealError> {
+        let folder = self.path(&format!("run-{}", self.runs.fetch_add(1, Ordering::Relaxed) + 1));
+        std::fs::create_dir(&folder).map_err(RealError::io("make a folder"))?;
+        let clocks = sets_clocks
+            .then(|| self.clocks.get_or_init(|| ClockLibrary::compile(&self.path("kits"))).clone());
+        Ok(RunFolders {
+            folder,
+            prepared: self.path("prepared"),
+            adapter,
+            kits: self.path("kits"),
+            clocks: clocks.flatten(),
+            janitor: self.folder.clone().expect("it is there until the site goes"),
+            stop: Arc::default(),
+        })
+    }
+
+    /// The folder of an adapter, which is ready to run.
+    pub(super) fn folder_of(&self, adapter: &Adapter) -> Result<PathBuf, RealError> {
+        let known = {
+            let mut all = self.adapters.lock().unwrap_or_else(PoisonError::into_inner);
+            all.entry(adapter.about.name.clone()).or_default().clone()
+        };
+        let mut known = known.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(folder) = &*known {
+            return Ok(folder.clone());
+        }
+        let folder = match &adapter.files {
+            AdapterFiles::Folder(folder) => folder.clone(),
+            AdapterFiles::Shipped(files) => {
+                let folder = self.path(&format!("adapter-{}", adapter.about.name));
+                for (name, text) in *files {
+                    let file = folder.join(name);
+                    let parent = file.parent().unwrap_or(&folder);
+                    std::fs::create_dir_all(parent).map_err(RealError::io("make a folder"))?;
+                    std::fs::write(file, text).map_err(RealError::io("write a file"))?;
+                }
+                folder
+            }
+        };
+        if let Some((program, arguments)) = adapter.about.build.split_first() {
+            let built = Command::new(program).args(arguments).current_dir(&folder).output();
+            let why = match built {
+                Ok(built) if built.status.success() => None,
+                Ok(built) => Some(String::from_utf8_lossy(&built.stderr).into_owned()),
+                Err(error) => Some(error.to_string()),
+            };
+            if let Some(why) = why {
+                let name = adapter.about.name.clone();
+                return Err(RealError::Adapter { name, how: format!("cannot be built: {why}") });
+            }
+        }
+        *known = Some(folder.clone());
+        Ok(folder)
+    }
+
+    /// The reason why an adapter cannot run here; `None` if it can, as far as it can be told.
+    pub fn why_not(&self, adapter: &Adapter) -> Option<String> {
+        let probe = &adapter.about.probe;
+        let (program, arguments) = probe.split_first()?;
+        let mut command = Command::new(program);
+        command.args(arguments).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        match command.spawn().map(|probe| ends_well(probe, PROBED_WITHIN)) {
+            Ok(Some(true)) => None,
+            Ok(None) => Some(format!(
+                "its probe `{}` did not end within {} s",
+                probe.join(" "),
+                PROBED_WITHIN.as_secs()
+            )),
+            Ok(Some(false)) | Err(_) if adapter.about.install.is_empty() => {
+                Some(format!("its probe `{}` fails", probe.join(" ")))
+            }
+            Ok(Some(false)) | Err(_) => Some(format!("not installed: `{}`", adapter.about.install)),
+        }
+    }
+}
+
+/// Waits for the end of a process, and returns whether that was a success; `None` if it had to be killed after this time.
+fn ends_well(mut process: Child, within: Duration) -> Option<bool> {
+    let begun = Epoch::now();
+    while begun.elapsed() < within {
+        match process.try_wait() {
+            Ok(Some(status)) => return Some(status.success()),
+            Ok(None) => std::thread::sleep(Duration::from_millis(5)),
+            Err(_) => return Some(false),
+        }
+    }
+    if let Ok(mut control) = ProcessControl::of_all(process.id()) {
+        control.kill();
+    }
+    None
+}
+
+impl Drop for Site {
+    fn drop(&mut self) {
+        let mut sites = SITES.lock().unwrap_or_else(PoisonError::into_inner);
+        *sites -= 1;
+        if let Some(folder) = self.folder.take().and_then(Arc::into_inner) {
+            if *sites == 0 {
+                end_orphans(folder.janitor());
+            }
+            folder.remove();
+        }
+    }
+}

@@ -1,0 +1,33 @@
+//! Runs an unmodified lock library and its real servers deterministically, in virtual time.
+//!
+//! A [`VirtualLibrary`] joins a [`Registry`](locklab_scenarios_core::registry::Registry) like a built-in lock, so
+//! suites, searches, shrinking and artifacts work on it unchanged. Applications and faults are
+//! handled by the same host as in wall-clock runs; this module is its environment on top of
+//! [`locklab_virtual_time`].
+
+mod checks;
+mod cluster;
+mod environment;
+mod layout;
+mod leader;
+mod library;
+mod lock;
+mod network;
+mod output;
+mod programs;
+pub(super) mod testbed;
+mod wire;
+mod workers;
+
+pub use library::VirtualLibrary;
+
+use super::RealError;
+use locklab_virtual_time::Error;
+
+/// Converts an error of the engine, whose message names the program and the cause.
+fn engine_error(error: Error) -> RealError {
+    match error {
+        Error::Interrupted => RealError::Stopped,
+        error => RealError::Io("run in virtual time", std::io::Error::other(error.to_string())),
+    }
+}

@@ -1,0 +1,137 @@
+//! Runs a recipe's `ready`, `leads` and `flush` checks and its failover command inside a world.
+//!
+//! They run on the operator's node, which no fault affects.
+
+use super::engine_error;
+use super::layout::Layout;
+use crate::{RealError, ServerCheck};
+use locklab_protocols::time::Time;
+use locklab_virtual_time::{Event, NodeId, ProcessId, RequestId, World};
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+/// The time that a server has to reply to a request.
+const REPLY_TIMEOUT: Duration = Duration::from_millis(300);
+
+/// Why a check is run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Purpose {
+    /// To find out whether this process of the server is ready.
+    Ready(ProcessId),
+    Leads,
+    /// To inject this fault.
+    Flush(usize),
+    Failover,
+}
+
+/// A check of the server in `slot`.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Check {
+    pub(super) slot: usize,
+    pub(super) purpose: Purpose,
+}
+
+#[derive(Clone, Debug)]
+struct OpenRequest {
+    check: Check,
+    /// The text that the reply must contain. `None` if connecting is enough.
+    expected: Option<String>,
+    reply: String,
+    deadline: Time,
+}
+
+/// The checks in progress.
+#[derive(Clone, Debug)]
+pub(super) struct Checks {
+    operator: NodeId,
+    commands: BTreeMap<ProcessId, Check>,
+    requests: BTreeMap<RequestId, OpenRequest>,
+    /// Finished checks, with whether they passed.
+    finished: VecDeque<(Check, bool)>,
+}
+
+impl Checks {
+    pub(super) fn new(operator: NodeId) -> Self {
+        let (commands, requests) = (BTreeMap::new(), BTreeMap::new());
+        Self { operator, commands, requests, finished: VecDeque::new() }
+    }
+
+    pub(super) fn start(
+        &mut self,
+        (world, layout): (&mut World, &Layout),
+        check: Check,
+        definition: &ServerCheck,
+    ) -> Result<(), RealError> {
+        if !definition.run.is_empty() {
+            return self.start_command((world, layout), check, &definition.run);
+        }
+        let name = definition.port.as_deref().unwrap_or_default();
+        let unknown = || layout.server_error(check.slot, format!("has no port named `{name}`"));
+        let port = layout.port(check.slot, name).ok_or_else(unknown)?;
+        let text = definition.ask.as_deref().unwrap_or_default();
+        let request = world.request(self.operator, port, text.as_bytes());
+        let expected = Some(definition.hears.clone()).filter(|text| !text.is_empty());
+        let deadline = world.now() + REPLY_TIMEOUT;
+        self.requests
+            .insert(request, OpenRequest { check, expected, reply: String::new(), deadline });
+        Ok(())
+    }
+
+    /// Starts a check that passes if the command exits with status 0.
+    pub(super) fn start_command(
+        &mut self,
+        (world, layout): (&mut World, &Layout),
+        check: Check,
+        words: &[String],
+    ) -> Result<(), RealError> {
+        let command = layout.server_command(check.slot, words)?;
+        let process = world.spawn(self.operator, &command).map_err(engine_error)?;
+        world.close_stdin(process);
+        self.commands.insert(process, check);
+        Ok(())
+    }
+
+    /// Handles an event if it belongs to a check.
+    pub(super) fn handle(&mut self, world: &mut World, event: &Event) {
+        match event {
+            Event::Exited { process, status } => {
+                let check = self.commands.remove(process);
+                self.finished.extend(check.map(|check| (check, status.success())));
+            }
+            Event::Connected { request }
+                if self.requests.get(request).is_some_and(|open| open.expected.is_none()) =>
+            {
+                self.finish(world, *request, true);
+            }
+            Event::Reply { request, bytes } => {
+                let Some(open) = self.requests.get_mut(request) else { return };
+                open.reply += &String::from_utf8_lossy(bytes);
+                if open.expected.as_ref().is_some_and(|text| open.reply.contains(text)) {
+                    self.finish(world, *request, true);
+                }
+            }
+            Event::Closed { request } => self.finish(world, *request, false),
+            _ => {}
+        }
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Time> {
+        self.requests.values().map(|open| open.deadline).min()
+    }
+
+    /// Takes the next finished check. Requests that have timed out have failed.
+    pub(super) fn pop_finished(&mut self, world: &mut World) -> Option<(Check, bool)> {
+        let expired = self.requests.iter().find(|(_, open)| open.deadline <= world.now());
+        if let Some((&request, _)) = expired {
+            self.finish(world, request, false);
+        }
+        self.finished.pop_front()
+    }
+
+    fn finish(&mut self, world: &mut World, request: RequestId, passed: bool) {
+        if let Some(open) = self.requests.remove(&request) {
+            world.close_request(request);
+            self.finished.push_back((open.check, passed));
+        }
+    }
+}

@@ -1,0 +1,314 @@
+//! The host's [`Environment`] in virtual time: one world with a node per server and client.
+
+mod start;
+
+pub(super) use start::Template;
+
+use super::cluster::Cluster;
+use super::engine_error;
+use super::layout::Layout;
+use super::network::ScenarioNetwork;
+use super::output::{Log, Tracer};
+use crate::RealError;
+use crate::adapter_process::{HeardLines, LineDecoder, request_line};
+use crate::line_protocol::v2::{Features, Line, Request};
+use locklab_host::environment::{
+    AdapterFailure, AdapterOutput, ClockChange, Environment, Notice, Trap,
+};
+use locklab_protocols::id::ServerId;
+use locklab_protocols::time::Time;
+use locklab_sim::aim::NodeSet;
+use locklab_sim::fault::{DiskLoss, ResetEnds};
+use locklab_sim::links::LinkRule;
+use locklab_sim::outcome::TraceEntry;
+use locklab_virtual_time::{Event, ExitStatus, NodeId, ProcessId, World};
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// An adapter that writes more lines than this within [`FLOOD_WINDOW`] is in a busy loop.
+const MAX_LINES_PER_WINDOW: usize = 10_000;
+const FLOOD_WINDOW: Duration = Duration::from_secs(1);
+
+/// The programs of one run.
+pub(super) struct VirtualEnvironment {
+    pub(super) world: World,
+    pub(super) network: ScenarioNetwork,
+    layout: Arc<Layout>,
+    pub(super) cluster: Cluster,
+    adapters: Vec<AdapterGuest>,
+    tracer: Tracer,
+    /// The world's time at which the run started.
+    origin: Time,
+    /// The limit on packets plus waits.
+    max_events: u64,
+    waits: u64,
+    /// An error of a method that cannot return one. The next wait does.
+    deferred_error: Option<RealError>,
+}
+
+/// The adapter of one client.
+#[derive(Clone, Debug, Default)]
+struct AdapterGuest {
+    process: Option<ProcessId>,
+    /// True if the process came from a template, and the host has not started it yet.
+    is_preloaded: bool,
+    decoder: LineDecoder,
+    output: HeardLines<Line>,
+    /// The start of the current flood window, and the number of lines since then.
+    window: (Time, usize),
+    exit: Option<ExitStatus>,
+    stderr: Log,
+}
+
+impl VirtualEnvironment {
+    /// Runs the world until one event or the cluster's next deadline, at most until `deadline`.
+    /// Returns true if an adapter has output for the host.
+    fn step(&mut self, deadline: Time, notices: &mut Vec<Notice>) -> Result<bool, RealError> {
+        let limit = self.cluster.next_deadline().map_or(deadline, |at| at.min(deadline));
+        let limit = limit.max(self.world.now());
+        let has_output = loop {
+            match self.world.run_until(limit, &mut self.network).map_err(engine_error)? {
+                // Only traced runs see these, so they must not change when anything else happens.
+                Some(Event::Delivered(delivery)) => {
+                    let sent = self.run_time(delivery.sent);
+                    self.tracer.delivery(self.world.now(), &delivery, sent);
+                }
+                Some(event) => break self.handle(event)?,
+                None => break false,
+            }
+        };
+        self.cluster.poll(&mut self.world, notices)?;
+        Ok(has_output)
+    }
+
+    /// Returns true if the event is output for the host.
+    fn handle(&mut self, event: Event) -> Result<bool, RealError> {
+        let (Event::Stdout { process, .. }
+        | Event::Stderr { process, .. }
+        | Event::Exited { process, .. }) = event
+        else {
+            return self.cluster.handle(&mut self.world, &event).map(|()| false);
+        };
+        let now = self.world.now();
+        let client = self.adapters.iter().position(|it| it.process == Some(process));
+        match (client, event) {
+            (Some(client), Event::Stdout { bytes, .. }) => {
+                let adapter = &mut self.adapters[client];
+                adapter.decoder.push(&bytes, &mut adapter.output);
+                return Ok(true);
+            }
+            (Some(client), Event::Exited { status, .. }) => {
+                self.adapters[client].exit = Some(status);
+                return Ok(true);
+            }
+            (Some(client), Event::Stderr { bytes, .. }) => {
+                let lines = self.adapters[client].stderr.append(&bytes);
+                self.tracer.log_lines(now, self.layout.servers.len() + client, &lines);
+            }
+            (None, Event::Stdout { bytes, .. } | Event::Stderr { bytes, .. }) => {
+                if let Some((slot, log)) = self.cluster.log_of(process) {
+                    self.tracer.log_lines(now, slot, &log.append(&bytes));
+                }
+            }
+            (_, event) => self.cluster.handle(&mut self.world, &event)?,
+        }
+        Ok(false)
+    }
+
+    /// Converts the world's time to the time of the run.
+    fn run_time(&self, time: Time) -> Time {
+        Time(time.0.saturating_sub(self.origin.0))
+    }
+
+    /// Counts a wait, and ends a run that has exceeded its limits.
+    fn check_limits(&mut self) -> Result<(), RealError> {
+        self.waits += 1;
+        if self.waits + self.network.packets > self.max_events {
+            let exceeded = format!("it reached its limit of {} events", self.max_events);
+            return Err(RealError::Io("continue the run", io::Error::other(exceeded)));
+        }
+        self.deferred_error.take().map_or(Ok(()), Err)
+    }
+
+    fn is_server(&self, slot: usize) -> bool {
+        slot < self.layout.servers.len()
+    }
+}
+
+impl Environment for VirtualEnvironment {
+    fn now(&self) -> Time {
+        self.run_time(self.world.now())
+    }
+
+    fn start_run(&mut self) {
+        self.origin = self.world.now();
+        self.network.is_active = true;
+    }
+
+    fn wait(&mut self, deadline: Time, notices: &mut Vec<Notice>) -> Result<(), RealError> {
+        self.check_limits()?;
+        let deadline = self.origin + deadline.since(Time::ZERO);
+        let mut of_cluster = Vec::new();
+        let waited = loop {
+            let reaction = self.network.traps.iter().map(|trap| trap.reaction).min();
+            let limit = reaction.map_or(deadline, |it| deadline.min(self.world.now() + it));
+            let stepped = self.step(limit, &mut of_cluster);
+            of_cluster.extend(self.network.sprung.drain(..).map(Notice::Caught));
+            match stepped {
+                Ok(false) if of_cluster.is_empty() && self.world.now() < deadline => {}
+                result => break result.map(drop),
+            }
+        };
+        let traced = self.tracer.take().into_iter();
+        notices.extend(
+            traced.map(|(at, what)| Notice::Trace(TraceEntry { at: self.run_time(at), what })),
+        );
+        notices.extend(self.network.take_hits().chain(of_cluster));
+        waited
+    }
+
+    fn start_adapter(&mut self, client: usize) -> Result<(), RealError> {
+        if std::mem::take(&mut self.adapters[client].is_preloaded) {
+            return Ok(());
+        }
+        let node = NodeId(self.layout.servers.len() + client);
+        let process = self.world.spawn(node, &self.layout.adapter_command());
+        let process = process.map_err(|error| self.layout.adapter.start_failed(&error))?;
+        self.adapters[client] = AdapterGuest { process: Some(process), ..AdapterGuest::default() };
+        Ok(())
+    }
+
+    fn endpoints(&self, _: usize) -> Result<Vec<String>, RealError> {
+        Ok(self.layout.endpoints())
+    }
+
+    fn send(&mut self, client: usize, request: &Request) {
+        if let Some(process) = self.adapters[client].process {
+            self.world.write_stdin(process, request_line(request).as_bytes());
+        }
+    }
+
+    fn receive(&mut self, client: usize) -> AdapterOutput {
+        let (now, adapter) = (self.world.now(), &mut self.adapters[client]);
+        if now.since(adapter.window.0) > FLOOD_WINDOW {
+            adapter.window = (now, 0);
+        }
+        adapter.window.1 += adapter.output.lines.len();
+        let HeardLines { lines, offence, .. } = std::mem::take(&mut adapter.output);
+        let floods = adapter.window.1 > MAX_LINES_PER_WINDOW;
+        let violation = floods.then(|| "it floods its standard output".to_owned()).or(offence);
+        let exit =
+            adapter.exit.map(|it| AdapterFailure::Exited(format!("it exited unexpectedly: {it}")));
+        AdapterOutput { lines, failure: violation.map(AdapterFailure::ViolatedProtocol).or(exit) }
+    }
+
+    fn features(&self, client: usize) -> Features {
+        self.adapters[client].decoder.features
+    }
+
+    fn stderr_tail(&self, client: usize) -> Vec<String> {
+        self.adapters[client].stderr.tail()
+    }
+
+    fn pause(&mut self, slot: usize) {
+        self.world.pause(NodeId(slot));
+        if self.is_server(slot) {
+            self.cluster.set_paused(self.world.now(), slot, true);
+        }
+    }
+
+    fn resume(&mut self, slot: usize) {
+        self.world.resume(NodeId(slot));
+        if self.is_server(slot) {
+            self.cluster.set_paused(self.world.now(), slot, false);
+        }
+    }
+
+    fn kill(&mut self, slot: usize) {
+        self.world.crash(NodeId(slot));
+        match slot.checked_sub(self.layout.servers.len()) {
+            None => self.cluster.killed(self.world.now(), slot),
+            Some(client) => self.adapters[client] = AdapterGuest::default(),
+        }
+    }
+
+    fn restart_server(&mut self, slot: usize) -> Result<(), RealError> {
+        self.cluster.start(&mut self.world, slot)
+    }
+
+    fn lose_data(&mut self, slot: usize, loss: DiskLoss) -> Result<(), RealError> {
+        if self.layout.servers[slot].loses_data(loss) {
+            self.cluster.wipe(slot);
+        }
+        Ok(())
+    }
+
+    fn flush_server(&mut self, slot: usize, fault: usize) {
+        if let Err(error) = self.cluster.flush(&mut self.world, slot, fault) {
+            self.deferred_error = Some(error);
+        }
+    }
+
+    fn leaders(&self) -> Vec<ServerId> {
+        self.cluster.leaders()
+    }
+
+    fn put_rule(&mut self, rule: LinkRule) {
+        self.network.links.rules.push(rule);
+        self.cluster.expect_leader_change(self.world.now());
+    }
+
+    fn lift_rules(&mut self, strike: u64) {
+        let rules = &mut self.network.links.rules;
+        if rules.extract_if(.., |rule| rule.strike == strike).count() > 0 {
+            // Otherwise TCP's backoff would prolong the fault by up to its own duration.
+            self.world.retransmit_now();
+            self.cluster.expect_leader_change(self.world.now());
+        }
+    }
+
+    fn reset_connections(&mut self, fault: usize, from: &NodeSet, to: &NodeSet, ends: ResetEnds) {
+        let programs = self.layout.servers.len() + self.adapters.len();
+        let pairs = from.slots().flat_map(|one| to.slots().map(move |other| (one, other)));
+        for (one, other) in pairs.filter(|(one, other)| one != other && *one.max(other) < programs)
+        {
+            let (one, other) = (NodeId(one), NodeId(other));
+            let mut count = 0;
+            if ends != ResetEnds::To {
+                count = self.world.reset_connections(one, other);
+            }
+            if ends != ResetEnds::From {
+                count = count.max(self.world.reset_connections(other, one));
+            }
+            self.network.record_hits(fault, count as u64);
+        }
+    }
+
+    fn change_clock(&mut self, slot: usize, change: ClockChange) -> Result<(), String> {
+        self.world.change_clocks(NodeId(slot), |clocks, now| match change {
+            ClockChange::Jump(by) => clocks.jump(now, by),
+            ClockChange::Rate(percent) => clocks.set_rate(now, percent),
+            ClockChange::Freeze => clocks.freeze(now),
+            ClockChange::Thaw => clocks.thaw(now),
+        });
+        Ok(())
+    }
+
+    fn clock_reads(&self, slot: usize) -> u64 {
+        self.world.clock_reads(NodeId(slot))
+    }
+
+    fn set_traps(&mut self, keep: &dyn Fn(&Trap) -> bool, add: Vec<Trap>) {
+        self.network.traps.retain(keep);
+        self.network.traps.extend(add);
+    }
+
+    fn trace_hash(&self) -> u64 {
+        self.world.trace_hash()
+    }
+
+    fn steps(&self) -> u64 {
+        self.world.steps()
+    }
+}

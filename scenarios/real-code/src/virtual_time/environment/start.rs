@@ -1,0 +1,145 @@
+//! Creates an environment: from scratch, or by forking a template.
+
+use super::{AdapterGuest, VirtualEnvironment};
+use crate::RealError;
+use crate::virtual_time::cluster::Cluster;
+use crate::virtual_time::engine_error;
+use crate::virtual_time::layout::Layout;
+use crate::virtual_time::network::ScenarioNetwork;
+use crate::virtual_time::output::Tracer;
+use locklab_host::environment::Environment;
+use locklab_host::host::node_ids;
+use locklab_protocols::time::Time;
+use locklab_sim::Plan;
+use locklab_virtual_time::{Config, Error, NodeId, Snapshot, World};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The virtual time that the servers may take to start.
+const START_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The virtual time that adapters are given to load before a snapshot. Computation takes none.
+const LOAD_TIME: Duration = Duration::from_millis(500);
+
+/// The numbers of adapters in templates. Most scenarios have three clients, and a search up to five.
+const TEMPLATE_SIZES: [usize; 3] = [3, 5, 8];
+
+/// Ready servers and loaded adapters that have not received `init` yet.
+pub(in super::super) struct Template {
+    snapshot: Snapshot,
+    layout: Arc<Layout>,
+    cluster: Cluster,
+    adapters: Vec<AdapterGuest>,
+}
+
+impl Template {
+    /// The number of adapters in the template for a run with this many clients. A search varies
+    /// that number, and each further template would start all servers and adapters again.
+    pub(in super::super) fn size_for(clients: usize) -> usize {
+        TEMPLATE_SIZES.into_iter().find(|&size| size >= clients).unwrap_or(clients)
+    }
+
+    /// A copy of the programs, with the seed of `config`. The nodes of the adapters that the plan
+    /// does not need stay empty.
+    pub(in super::super) fn fork(
+        &mut self,
+        plan: &Plan,
+        config: Config,
+    ) -> Result<VirtualEnvironment, RealError> {
+        let node = |client| NodeId(self.layout.servers.len() + client);
+        let unused: Vec<_> = (plan.clients..self.adapters.len()).map(node).collect();
+        let world = self.snapshot.fork_without(config.clone(), &unused).map_err(engine_error)?;
+        let cluster = self.cluster.clone();
+        let environment = VirtualEnvironment::new(world, cluster, &self.layout, (plan, &config));
+        Ok(VirtualEnvironment { adapters: self.adapters[..plan.clients].to_vec(), ..environment })
+    }
+}
+
+impl VirtualEnvironment {
+    /// Creates a world and starts the servers in it.
+    pub(in super::super) fn start(
+        layout: &Arc<Layout>,
+        plan: &Plan,
+        config: Config,
+    ) -> Result<Self, RealError> {
+        let mut world = World::new(config.clone()).map_err(engine_error)?;
+        for node in
+            &node_ids(layout.servers.len(), plan.clients)[..layout.servers.len() + plan.clients]
+        {
+            world.add_node(&node.to_string());
+        }
+        let cluster = Cluster::new(Arc::clone(layout), world.add_node("operator"));
+        layout.install_adapter(&world)?;
+        let mut environment = Self::new(world, cluster, layout, (plan, &config));
+        environment.start_servers()?;
+        Ok(environment)
+    }
+
+    /// Loads the adapters and takes a snapshot. The inner error is why the programs cannot be forked.
+    pub(in super::super) fn into_template(mut self) -> Result<Result<Template, Error>, RealError> {
+        for client in 0..self.adapters.len() {
+            self.start_adapter(client)?;
+            self.adapters[client].is_preloaded = true;
+        }
+        let loaded = self.world.now() + LOAD_TIME;
+        while self.world.now() < loaded {
+            self.step(loaded, &mut Vec::new())?;
+        }
+        let Self { world, layout, cluster, adapters, .. } = self;
+        match world.snapshot() {
+            Err(Error::Interrupted) => Err(RealError::Stopped),
+            taken => Ok(taken.map(|snapshot| Template { snapshot, layout, cluster, adapters })),
+        }
+    }
+
+    fn new(
+        world: World,
+        cluster: Cluster,
+        layout: &Arc<Layout>,
+        (plan, config): (&Plan, &Config),
+    ) -> Self {
+        let nodes = node_ids(layout.servers.len(), plan.clients);
+        Self {
+            world,
+            network: ScenarioNetwork::new(plan, &nodes, config.seed),
+            layout: Arc::clone(layout),
+            cluster,
+            adapters: vec![AdapterGuest::default(); plan.clients],
+            tracer: Tracer::new(nodes[..nodes.len() - 1].to_vec(), config.report_traffic),
+            origin: Time::ZERO,
+            max_events: plan.most_events,
+            waits: 0,
+            deferred_error: None,
+        }
+    }
+
+    /// Starts the servers in the recipe's order, and waits until they are ready and have a leader.
+    fn start_servers(&mut self) -> Result<(), RealError> {
+        let (layout, deadline) = (Arc::clone(&self.layout), Time::ZERO + START_TIMEOUT);
+        for (slot, server) in layout.servers.iter().enumerate() {
+            self.cluster.start(&mut self.world, slot)?;
+            if server.together && layout.servers.get(slot + 1).is_some_and(|it| it == server) {
+                continue;
+            }
+            while let Some(unready) = self.cluster.first_unready(slot) {
+                if self.world.now() >= deadline {
+                    let check = &layout.servers[unready].ready;
+                    let what =
+                        format!("is not ready after {START_TIMEOUT:?}; the check is: {check}");
+                    return Err(self.cluster.error(unready, &what));
+                }
+                self.step(deadline, &mut Vec::new())?;
+            }
+        }
+        if let Some(&slot) = layout.recipe.endpoint_slots().first() {
+            self.cluster.send_clients_to(&mut self.world, slot);
+        }
+        while self.cluster.leaders().is_empty() {
+            if self.world.now() >= deadline {
+                return Err(self.cluster.error(0, "fails its `leads` check, and so do all others"));
+            }
+            self.step(deadline, &mut Vec::new())?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,206 @@
+//! A library that is ready to run in virtual time, and its entry in a registry.
+
+use super::layout::Layout;
+use super::lock::LibraryLock;
+use super::programs::hash_files;
+use super::workers::Workers;
+use crate::adapter::AdapterFiles;
+use crate::commands::first_line;
+use crate::line_protocol::AdapterDescription;
+use crate::{Adapter, RealError, RealLock, Recipe, Site, known_name, recipe_text};
+use locklab_host::DEFAULT_LEASE;
+use locklab_host::declaration::Declaration;
+use locklab_host::environment::Environment;
+use locklab_host::host;
+use locklab_protocols::family::{Description, Setting, Values};
+use locklab_scenarios_core::artifact::Programs;
+use locklab_scenarios_core::registry::Registry;
+use locklab_scenarios_core::scenario::KnownLocks;
+use locklab_scenarios_core::search::shape;
+use locklab_sim::Plan;
+use locklab_virtual_time::Config;
+use std::collections::BTreeSet;
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+
+/// Receives a problem that ended a run or made it irreproducible.
+type Warn = dyn Fn(&str) + Send + Sync;
+
+/// An adapter on a server recipe, ready to run in virtual time.
+pub struct VirtualLibrary {
+    pub(super) layout: Arc<Layout>,
+    pub(super) workers: Workers,
+    /// The name, servers and semantics. The promises depend on the scenario's lease.
+    pub(super) lock: RealLock,
+    /// The trace hashes of the failing runs that were already repeated.
+    pub(super) confirmed: Mutex<BTreeSet<u64>>,
+    /// Whether a failing run is repeated to check that it is deterministic.
+    pub(super) repeats_failures: bool,
+    abilities: AdapterDescription,
+    pub(super) declaration: Declaration,
+    /// The files that the servers and an adapter read while starting.
+    files: Vec<PathBuf>,
+    programs: OnceLock<Programs>,
+    warn: Box<Warn>,
+    /// The shapes of the warnings so far.
+    warned: Mutex<BTreeSet<String>>,
+    /// Owns the directories in `layout`, and so is dropped last.
+    _site: Site,
+}
+
+impl VirtualLibrary {
+    /// The name in reports: `ADAPTER@RECIPE`. No built-in lock has such a name.
+    pub fn name_of(adapter: &Adapter, recipe: &Recipe) -> String {
+        format!("{}@{}", adapter.about.name, recipe.name)
+    }
+
+    /// Checks that this machine can run programs in virtual time.
+    ///
+    /// # Errors
+    ///
+    /// Returns what is missing.
+    pub fn check_platform() -> Result<(), String> {
+        locklab_virtual_time::probe().map_err(|error| error.to_string())
+    }
+
+    /// Starts the servers and adapters, to check that they work and to learn the lock's
+    /// semantics. `warn` later receives each distinct problem that ends a run.
+    ///
+    /// # Errors
+    ///
+    /// If a program is not installed, does not start, or cannot run in virtual time.
+    pub fn open(
+        site: Site,
+        (adapter, recipe): (Adapter, Recipe),
+        warn: impl Fn(&str) + Send + Sync + 'static,
+    ) -> Result<Self, RealError> {
+        if let Some(how) = site.why_not(&adapter) {
+            return Err(RealError::Adapter { name: adapter.about.name, how });
+        }
+        if let Some(how) = recipe.why_not() {
+            return Err(RealError::Server { name: recipe.name, how: format!("is {how}") });
+        }
+        let name = known_name(&Self::name_of(&adapter, &recipe));
+        let folders = site.folders(site.folder_of(&adapter)?, false)?;
+        let layout = Arc::new(Layout::new(adapter, recipe, folders));
+        let plan = Arc::new(Plan { clients: 1, ..Plan::default() });
+        let (workers, shared) = (Workers::new(Arc::clone(&layout)), Arc::clone(&layout));
+        let (lock, abilities, features, files) =
+            workers.run((Arc::clone(&plan), Config::default()), move |environment| {
+                let mut environment = environment?;
+                let spec = shared.adapter.run_spec(&shared.recipe, plan, DEFAULT_LEASE, 0);
+                let (lock, abilities) = host::describe(&spec, &mut environment)?;
+                Ok::<_, RealError>((
+                    lock,
+                    abilities,
+                    environment.features(0),
+                    environment.world.files_read(),
+                ))
+            })?;
+        if let Some(error) = workers.fork_error.get() {
+            warn(&format!("{name} is slow, because every run starts its programs again: {error}"));
+        }
+        Ok(Self {
+            lock: RealLock { name, ..lock },
+            confirmed: Mutex::default(),
+            repeats_failures: true,
+            declaration: features.declaration(&abilities),
+            abilities,
+            files,
+            workers,
+            layout,
+            programs: OnceLock::new(),
+            warn: Box::new(warn),
+            warned: Mutex::default(),
+            _site: site,
+        })
+    }
+
+    /// Stops repeating failing runs to check their determinism, which doubles their cost.
+    #[must_use]
+    pub fn without_repetition(self) -> Self {
+        Self { repeats_failures: false, ..self }
+    }
+
+    /// Returns the names and versions of the library and of the server that its clients use.
+    pub fn versions(&self) -> (String, String) {
+        let server = self.layout.servers.iter().find(|server| server.serves).map(|server| {
+            let line = first_line(&server.version, &server.path, &std::env::temp_dir());
+            let line = line.unwrap_or_default();
+            let mut numbers = line.split(|c: char| !c.is_ascii_digit() && c != '.');
+            let version = numbers.find(|it| it.trim_matches('.').contains('.')).unwrap_or(&line);
+            format!("{} {}", server.name, version.trim_matches('.'))
+        });
+        (format!("{} {}", self.abilities.name, self.abilities.version), server.unwrap_or_default())
+    }
+
+    /// Adds the library to a registry, and lets scenario files name it.
+    #[must_use]
+    pub fn add_to(self, registry: Registry) -> Registry {
+        let lease = Setting {
+            key: "lease".to_owned(),
+            about: "The lease or session timeout that the adapter is given.".to_owned(),
+            values: Values::Duration { least: "1s".to_owned(), most: "1h".to_owned() },
+            default: humantime::format_duration(DEFAULT_LEASE).to_string(),
+            read_by: None,
+        };
+        let about = known_name(&self.layout.adapter.about.about);
+        let description = Description {
+            settings: vec![lease],
+            turns: 1,
+            ..Description::of_one(&self.lock, about)
+        };
+        KnownLocks::add_to_program(vec![description.clone()]);
+        let library = Arc::new(self);
+        registry.with_setup(description, move |scenario| {
+            LibraryLock::new(Arc::clone(&library), scenario.lock.lease().unwrap_or(DEFAULT_LEASE))
+        })
+    }
+
+    /// The names of a shipped adapter and recipe, or the absolute paths of others: the arguments
+    /// that select this library from any working directory.
+    pub fn sources(&self) -> (String, String) {
+        let Layout { adapter, recipe, .. } = &*self.layout;
+        let absolute = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        let adapter = match &adapter.path {
+            Some(path) => absolute(path).display().to_string(),
+            None => adapter.about.name.clone(),
+        };
+        let server = match recipe_text(&recipe.called) {
+            Ok(_) => recipe.called.clone(),
+            Err(_) => absolute(Path::new(&recipe.called)).display().to_string(),
+        };
+        (adapter, server)
+    }
+
+    /// The programs that its runs depend on. They are hashed on the first call.
+    pub fn programs(&self) -> &Programs {
+        self.programs.get_or_init(|| {
+            let (adapter, server) = self.sources();
+            let definitions = [&adapter, &server].map(PathBuf::from);
+            let mut files = self.files.clone();
+            files.extend(definitions.into_iter().filter(|path| path.is_absolute()));
+            // It contains the engine, the adapter kits, and the shipped adapters and recipes.
+            files.extend(std::env::current_exe());
+            if matches!(self.layout.adapter.files, AdapterFiles::Folder(_)) {
+                files.push(self.layout.folders.adapter.join(&self.layout.adapter.about.command[0]));
+            }
+            let library = self.abilities.label();
+            Programs { adapter, server, library, files: hash_files(&files) }
+        })
+    }
+
+    /// Reports a problem, unless a similar one was reported before.
+    pub(super) fn warn_once(&self, context: &str, problem: &str) {
+        if self.warned.lock().unwrap_or_else(PoisonError::into_inner).insert(shape(problem)) {
+            (self.warn)(&format!("{} {context}: {problem}", self.lock.name));
+        }
+    }
+}
+
+impl fmt::Debug for VirtualLibrary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("VirtualLibrary").field("lock", &self.lock).finish_non_exhaustive()
+    }
+}
