@@ -81,7 +81,7 @@ pub(crate) fn facts(library: &str, finding: &TestFinding) -> Vec<(&'static str, 
     let lease = Duration::from_millis(finding.lease_ms);
     let mut facts = vec![
         ("Library", format!("{library}, with a lease of {lease:?}")),
-        ("Expected", finding.guarantee.describe().to_owned()),
+        ("Expected", finding.expected().to_owned()),
         ("Observed", finding.summary.clone()),
         ("Faults", faults),
     ];

@@ -1,5 +1,9 @@
 //! The results of `locklab test`.
 
+mod cause;
+
+pub use cause::Cause;
+
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -126,7 +130,7 @@ pub struct TestFinding {
     pub guarantee: Property,
     /// The kinds of fault that it needs.
     pub faults: Vec<String>,
-    /// What happened.
+    /// What happened. It starts with the name of its [`cause`](Self::cause), if it has one.
     pub summary: String,
     /// The lease of the run in the story.
     pub lease_ms: u64,
@@ -185,7 +189,18 @@ pub struct DesignLimit {
 impl TestFinding {
     /// A name that is unique within a report, such as `no-leak-crash`.
     pub fn id(&self) -> String {
-        self.faults.iter().fold(self.guarantee.to_string(), |id, fault| format!("{id}-{fault}"))
+        let name = self.cause().map_or_else(|| self.guarantee.to_string(), |it| it.to_string());
+        self.faults.iter().fold(name, |id, fault| format!("{id}-{fault}"))
+    }
+
+    /// The specific rule that it violates, if that is narrower than its guarantee.
+    pub fn cause(&self) -> Option<Cause> {
+        Cause::of_summary(&self.summary)
+    }
+
+    /// What should have happened.
+    pub fn expected(&self) -> &'static str {
+        self.cause().map_or(self.guarantee.describe(), Cause::describe)
     }
 
     /// True if a violation under these kinds of fault is taken to be the same bug.
@@ -202,7 +217,7 @@ impl TestReport {
 
     /// Adds a finding unless it is a duplicate. Returns true if it is new.
     pub fn add_finding(&mut self, finding: TestFinding) -> bool {
-        let mut known = self.findings.iter_mut();
+        let mut known = self.findings.iter_mut().filter(|it| it.cause() == finding.cause());
         match known.find(|it| it.explains(finding.guarantee, &finding.faults)) {
             Some(known) => {
                 known.occurrences += finding.occurrences;
