@@ -1,13 +1,19 @@
 #!/usr/bin/env bash
-# The compatibility checks that `cargo test` does not run: the released Rust API, the released
-# row-lock example, and two released adapters. PROFILE selects the Cargo profile (default: dev).
+# The compatibility checks that `cargo test` does not run, because they compile or run the programs of a release.
+# PROFILE selects the Cargo profile (default: dev).
+#
+#     compatibility.sh [api | row_lock | async_lock | adapters | kits | slow_tests | generators]...
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. .ci/tools.sh
 profile=${PROFILE:-dev}
 tests=$PWD/reports/tests/compatibility
-released=$tests/fixtures/9b66d742
+second=$tests/fixtures/9b66d742
+third=$tests/fixtures/ed974457
+python=$PWD/target/compatibility-python
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
+export PYTHONDONTWRITEBYTECODE=1
 
 # The released sources are compiled against the libraries of the ordinary build, which saves
 # building every dependency a second time.
@@ -16,22 +22,28 @@ library() {
     grep --only-matching "[^\"]*/lib$1\(-[0-9a-f]*\)\?\.rlib" "$scratch/build.json" | tail -n 1
 }
 dependencies=$(dirname "$(library serde_json)")
-bin=$(dirname "$dependencies")
+locklab=$(dirname "$dependencies")/locklab
 compile() {
     rustc --edition 2024 --cap-lints allow --out-dir "$scratch" -L "dependency=$dependencies" \
         --extern "locklab=$(library locklab)" "$@"
 }
 
-echo "-- public Rust API"
-crates=()
-for crate in locklab_protocols locklab_sim locklab_models locklab_scenarios; do
-    crates+=(--extern "$crate=$(library "$crate")")
-done
-compile --crate-type lib --emit metadata "${crates[@]}" "$released/api.rs"
+install_python() {
+    [ -x "$python/bin/mypy" ] && return
+    python3 -m venv "$python"
+    "$python/bin/pip" install --quiet mypy redis ruff
+}
 
-echo "-- row-lock example"
-(
-    export CARGO_MANIFEST_DIR=$released/row-lock
+api() {
+    local crate crates=()
+    while read -r crate; do
+        crates+=(--extern "$crate=$(library "$crate")")
+    done < <(grep --only-matching 'use locklab_[a-z_]*' "$third/api.rs" | cut -d ' ' -f 2 | sort --unique)
+    compile --crate-type lib --emit metadata --error-format short "${crates[@]}" "$third/api.rs"
+}
+
+row_lock() (
+    export CARGO_MANIFEST_DIR=$second/row-lock
     cd "$CARGO_MANIFEST_DIR"
     compile --crate-type lib --crate-name row_lock -C opt-level=1 src/lib.rs
     compile --test --crate-name unit src/lib.rs
@@ -45,9 +57,20 @@ echo "-- row-lock example"
     "$scratch/program" run calm row-lock --quiet
 )
 
-echo "-- adapter protocol 1"
-compile --extern "serde_json=$(library serde_json)" "$released/adapters/small-lock/small-lock.rs"
-cat > "$scratch/servers.toml" <<TOML
+async_lock() {
+    compile --extern "madsim=$(library madsim)" "$third/async-lock.rs"
+    LOCKLAB_SEED=1 "$scratch/async-lock" --exact holder_crash::lease | grep ' 1 passed'
+    if LEAKY=1 LOCKLAB_SEED=1 "$scratch/async-lock" --exact holder_crash::lease > "$scratch/leaky" 2>&1; then
+        echo "the leak in the async lock was not found" >&2
+        return 1
+    fi
+    grep --max-count 1 'progress.*violated' "$scratch/leaky"
+}
+
+# Two adapters of line protocol 1. `slow_tests` runs the one of version 2.
+adapters() {
+    compile --extern "serde_json=$(library serde_json)" "$second/adapters/small-lock/small-lock.rs"
+    cat > "$scratch/servers.toml" << TOML
 name = "small"
 [[process]]
 name = "small"
@@ -55,17 +78,50 @@ version = ["true"]
 start = ["$scratch/small-lock", "server", "{port}"]
 ready = { ask = "owner x\n", hears = "-" }
 TOML
-"$bin/locklab" adapter check --server "$scratch/servers.toml" --lease 500ms -- "$scratch/small-lock" adapter
+    "$locklab" adapter check --server "$scratch/servers.toml" --lease 500ms -- "$scratch/small-lock" adapter
 
-python=$PWD/target/compatibility-python
-[ -x "$python/bin/mypy" ] || { python3 -m venv "$python" && "$python/bin/pip" install --quiet mypy redis ruff; }
-command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-server --
-PATH=$python/bin:$PATH PYTHONDONTWRITEBYTECODE=1 "$bin/locklab" real "$released/adapters/redis-py" \
-    --server "$released/servers/redis.toml" --scenario calm --quiet
+    install_python
+    command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-server --
+    PATH=$python/bin:$PATH "$locklab" real "$second/adapters/redis-py" \
+        --server "$second/servers/redis.toml" --scenario calm --quiet
+}
 
-echo "-- fixture generators"
-"$python/bin/ruff" check --no-cache --line-length 100 --select E,F,I,B,UP "$tests/tools"
-"$python/bin/mypy" --strict --cache-dir /dev/null "$tests/tools"
+# The released programs, with today's kits.
+kits() (
+    need node nodejs
+    need go golang-go
+    need javac default-jdk-headless
+    need mvn maven
+    export PYTHONPATH=$PWD/scenarios/adapters NODE_PATH=$PWD/scenarios/adapters
+    mvn --batch-mode --quiet --file scenarios/kits/java/pom.xml -DincludeScope=runtime -DoutputDirectory="$scratch/jars" \
+        org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
+    javac -cp "$scratch/jars/*" -sourcepath scenarios/kits/java/src/main/java -d "$scratch/java" "$third/kits/Program.java"
+    cd "$third/kits"
+    go build -C go -buildvcs=false -o "$scratch/go-program"
+    converse() { timeout 60 python3 "$tests/tools/converse.py" "$@"; }
+    converse transcript.txt "$scratch/go-program"
+    converse transcript.txt java -cp "$scratch/java:$scratch/jars/*" Program
+    for dialogue in transcript.txt cancel.txt; do
+        converse "$dialogue" python3 program.py
+        converse "$dialogue" python3 program.py async
+        converse "$dialogue" node program.js
+    done
+)
 
-echo "-- slow JSON checks"
-cargo test --locked --profile "$profile" --test compatibility -- --ignored
+slow_tests() {
+    need python3
+    need_virtual_time
+    cargo test --locked --profile "$profile" --test compatibility -- --ignored
+}
+
+generators() {
+    install_python
+    "$python/bin/ruff" check --no-cache --line-length 100 --select E,F,I,B,UP "$tests/tools"
+    "$python/bin/mypy" --strict --cache-dir /dev/null "$tests/tools"
+}
+
+[ $# -gt 0 ] || set -- api row_lock async_lock adapters kits slow_tests generators
+for part in "$@"; do
+    echo "-- $part"
+    "$part"
+done

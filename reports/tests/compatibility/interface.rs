@@ -1,6 +1,6 @@
 //! Released commands, flags, names and Cargo features are still accepted.
 
-use crate::{RELEASES, SECOND, fixture, locklab, read};
+use crate::{ALL_RELEASES, SECOND, THIRD, fixture, locklab, read};
 use locklab::Registry;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -8,7 +8,8 @@ use std::process::Command;
 
 /// The released names of one kind.
 fn names(kind: &str) -> Vec<String> {
-    let (list, prefix) = (read(fixture(SECOND, "names.txt")), format!("{kind} "));
+    let list = [SECOND, THIRD].map(|release| read(fixture(release, "names.txt"))).concat();
+    let prefix = format!("{kind} ");
     let names: Vec<String> =
         list.lines().filter_map(|line| line.strip_prefix(&prefix)).map(str::to_owned).collect();
     assert!(!names.is_empty(), "names.txt has no {kind}");
@@ -21,7 +22,7 @@ fn repeated(flag: &str, values: &[String]) -> String {
 
 #[test]
 fn released_commands_and_flags_are_accepted() {
-    let lists = RELEASES.map(|release| read(fixture(release, "commands.txt")));
+    let lists = ALL_RELEASES.map(|release| read(fixture(release, "commands.txt")));
     let lines: BTreeSet<&str> = lists.iter().flat_map(|list| list.lines()).collect();
     assert!(lines.len() > 300, "the lists are incomplete");
     // Arguments before `--help` are parsed and validated, but the command does not run.

@@ -1,6 +1,6 @@
 //! JSON output still has every released key, with the same type.
 
-use crate::{SECOND, fixture, locklab, read, scratch};
+use crate::{SECOND, THIRD, fixture, locklab, read, scratch};
 use serde_json::{Deserializer, Value};
 use std::collections::BTreeSet;
 
@@ -34,8 +34,11 @@ pub(crate) fn shape(text: &str) -> BTreeSet<String> {
 }
 
 #[track_caller]
-fn assert_keeps_keys(file: &str, current: &str) {
-    let (released, current) = (shape(&read(fixture(SECOND, file))), shape(current));
+pub(crate) fn assert_keeps_keys(file: &str, current: &str) {
+    let released = [SECOND, THIRD].map(|release| fixture(release, file));
+    let released: String = released.iter().filter(|path| path.exists()).map(read).collect();
+    assert!(!released.is_empty(), "no release has {file}");
+    let (released, current) = (shape(&released), shape(current));
     let missing: Vec<&String> = released.difference(&current).collect();
     assert!(missing.is_empty(), "{file} lost these keys or changed their type: {missing:#?}");
 }
@@ -69,6 +72,11 @@ fn envelope_output_keeps_its_keys() {
         &format!("{envelope} --state envelope-state.json --json envelope.json"),
         "lease ttl --leases 2s,5s --pause 3s --seeds 1 --json leases.json",
     ]);
+}
+
+#[test]
+fn advice_keeps_its_keys() {
+    assert_commands_keep_keys(&["choose --impact waste --have shedlock --json choice.json"]);
 }
 
 #[test]
@@ -134,8 +142,8 @@ fn vocabulary(schema: &Value) -> BTreeSet<String> {
 }
 
 #[track_caller]
-fn assert_schema_keeps_keys(file: &str, current: &Value) {
-    let released = serde_json::from_str(&read(fixture(SECOND, file))).expect("valid JSON");
+fn assert_schema_keeps_keys(release: &str, file: &str, current: &Value) {
+    let released = serde_json::from_str(&read(fixture(release, file))).expect("valid JSON");
     let (released, current) = (vocabulary(&released), vocabulary(current));
     assert!(released.len() > 30, "{file} was not understood: {released:?}");
     let missing: Vec<&String> = released.difference(&current).collect();
@@ -145,15 +153,17 @@ fn assert_schema_keeps_keys(file: &str, current: &Value) {
 /// The schema also covers the optional keys that the sample report lacks.
 #[test]
 fn the_report_schema_keeps_its_keys() {
-    assert_schema_keeps_keys("schema/report-2.json", locklab::report::schema().as_value());
+    for release in [SECOND, THIRD] {
+        let schema = locklab::report::schema();
+        assert_schema_keeps_keys(release, "schema/report-2.json", schema.as_value());
+    }
 }
 
 #[cfg(unix)]
 #[test]
 fn the_adapter_protocol_keeps_its_keys() {
     let schema = locklab(".", "adapter schema").accepted().stdout;
-    assert_schema_keeps_keys(
-        "schema/adapter-1.json",
-        &serde_json::from_str(&schema).expect("JSON"),
-    );
+    let schema = serde_json::from_str(&schema).expect("JSON");
+    assert_schema_keeps_keys(SECOND, "schema/adapter-1.json", &schema);
+    assert_schema_keeps_keys(THIRD, "schema/adapter-2.json", &schema);
 }

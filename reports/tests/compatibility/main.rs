@@ -2,6 +2,7 @@
 
 mod interface;
 mod json_keys;
+mod libraries;
 mod scenario_files;
 mod stored_files;
 
@@ -11,9 +12,13 @@ use tempfile::TempDir;
 
 /// The first release: its files and its command line are supported.
 const FIRST: &str = "75ce4a1";
-/// The second release: all of its interfaces are supported.
+/// The second release: all of its interfaces are supported, except that some Rust types have grown.
 const SECOND: &str = "9b66d742";
+/// The third release: all of its interfaces are supported. Its fixtures add to those of the second.
+const THIRD: &str = "ed974457";
+/// The releases that have a fixture of every format of the simulator.
 const RELEASES: [&str; 2] = [FIRST, SECOND];
+const ALL_RELEASES: [&str; 3] = [FIRST, SECOND, THIRD];
 
 fn fixture(release: &str, path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))

@@ -1,6 +1,6 @@
 //! Released scenario files, artifacts and search corpora still run.
 
-use crate::{FIRST, RELEASES, entries, fixture, locklab, read, scratch};
+use crate::{ALL_RELEASES, FIRST, RELEASES, entries, fixture, locklab, read, scratch};
 use locklab::Registry;
 use locklab::report::Report;
 use locklab::scenarios::scenario::{KnownLocks, Scenario};
@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 #[test]
 fn every_released_scenario_file_runs() {
-    for (release, count) in RELEASES.into_iter().zip([118, 247]) {
+    for (release, count) in ALL_RELEASES.into_iter().zip([118, 247, 52]) {
         let directory = fixture(release, "catalogue");
         let files = entries(&directory);
         assert_eq!(files.len(), count);

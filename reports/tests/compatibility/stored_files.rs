@@ -1,6 +1,6 @@
 //! A file of each versioned format, written by each release, still opens with the same content.
 
-use crate::{FIRST, RELEASES, SECOND, fixture, locklab, read, scratch};
+use crate::{ALL_RELEASES, FIRST, RELEASES, SECOND, THIRD, fixture, locklab, read, scratch};
 use locklab::checks::ModelReport;
 use locklab::envelope::{EnvelopeReport, EnvelopeState, LeaseReport};
 use locklab::gate::{Baseline, ChangeReason, changes};
@@ -19,7 +19,7 @@ fn baseline(release: &str) -> Baseline {
 
 #[test]
 fn reports_and_model_checks_open_and_render() {
-    for release in RELEASES {
+    for release in ALL_RELEASES {
         let report = report(release);
         let broken = report.cells.iter().filter(|cell| cell.verdict == ReportVerdict::Broken);
         let broken: Vec<_> =
@@ -43,14 +43,14 @@ fn reports_and_model_checks_open_and_render() {
 /// Version 1 stored the grants of all runs, and version 2 stores thousandths per run.
 #[test]
 fn a_baseline_matches_the_report_that_it_was_made_from() {
-    for release in RELEASES {
+    for release in ALL_RELEASES {
         assert_eq!(changes(&baseline(release), &report(release)), Ok(Vec::new()), "{release}");
     }
 }
 
 #[test]
 fn gate_passes_with_a_released_baseline_and_detects_a_regression() {
-    for release in RELEASES {
+    for release in ALL_RELEASES {
         let directory = scratch(release, &["baseline.json", "scenarios"]);
         let outcome = locklab(&directory, "gate --baseline baseline.json");
         assert_eq!(outcome.code, 0, "{outcome:?}");
@@ -172,17 +172,19 @@ fn adapter_descriptions_and_server_recipes_open() {
     use crate::entries;
     use locklab::scenarios::real::{Adapter, Recipe};
     let (mut adapters, mut recipes) = (0, 0);
-    for directory in entries(fixture(SECOND, "adapters")) {
+    let both = |path| [SECOND, THIRD].map(|release| entries(fixture(release, path))).concat();
+    // The toy lock names its servers by a relative path; `libraries` runs it.
+    for directory in both("adapters").into_iter().filter(|it| !it.ends_with("toy-lock")) {
         if directory.join("adapter.toml").exists() {
             let adapter = Adapter::load(&directory, &[]).expect("an adapter description");
             assert!(directory.ends_with(&adapter.about.name) && !adapter.about.servers.is_empty());
             adapters += 1;
         }
     }
-    for file in entries(fixture(SECOND, "servers")) {
+    for file in both("servers") {
         let recipe = Recipe::load(&file).expect("a server recipe");
         assert!(file.ends_with(format!("{}.toml", recipe.name)) && !recipe.processes.is_empty());
         recipes += 1;
     }
-    assert_eq!((adapters, recipes), (10, 13));
+    assert_eq!((adapters, recipes), (19, 16));
 }

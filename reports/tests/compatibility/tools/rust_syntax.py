@@ -130,8 +130,9 @@ class Syntax:
         angled = arguments.get("angle_bracketed", {"args": [], "constraints": []})
         parts = [self.generic_argument(argument) for argument in angled["args"]]
         for constraint in angled["constraints"]:
-            if "equality" not in constraint["binding"]:
-                raise UnnameableError
+            if bounds := constraint["binding"].get("constraint"):
+                parts.append(f"{constraint['name']}: {self.bounds(bounds)}")
+                continue
             value = self.type(constraint["binding"]["equality"]["type"])
             value = re.sub(r"&(?!')", "&'static ", value)
             parts.append(f"{constraint['name']} = {value}")
@@ -185,3 +186,46 @@ class Syntax:
                     predicates.append(f"{subject}: {self.bounds(bound['bounds'])}")
         where = f" where {', '.join(predicates)}" if predicates else ""
         return (f"<{', '.join(parameters)}>" if parameters else ""), where
+
+
+class ImplSyntax(Syntax):
+    """Prints the items of a trait for an `impl` block, with their lifetimes and `impl Trait` types.
+
+    The associated type `Self::Name` becomes the type parameter `TheName`.
+    """
+
+    def type(self, type_: Json) -> str:
+        ((form, inner),) = type_.items()
+        if form == "impl_trait":
+            return f"impl {self.bounds(inner)}"
+        if form == "qualified_path" and inner["self_type"] == {"generic": "Self"}:
+            return f"The{inner['name']}"
+        return super().type(type_)
+
+    def bounds(self, bounds: list[Json]) -> str:
+        names = [bound["outlives"] for bound in bounds if "outlives" in bound]
+        for it in (bound["trait_bound"] for bound in bounds if "trait_bound" in bound):
+            maybe = "?" if it["modifier"] == "maybe" else ""
+            names.append(maybe + self.binder(it) + self.path(it["trait"]))
+        return " + ".join(names)
+
+    def predicates(self, generics: Json) -> Iterator[str]:
+        for name, _, inner in self.declared(generics):
+            yield f"{name}: {self.bounds(inner['bounds'])}"
+        for predicate in generics["where_predicates"]:
+            bound = predicate["bound_predicate"]
+            yield f"{self.binder(bound)}{self.type(bound['type'])}: {self.bounds(bound['bounds'])}"
+
+    def signature(self, name: str, function: Json) -> str:
+        generics, signature = function["generics"], function["sig"]
+        lifetimes = [it["name"] for it in generics["params"] if "lifetime" in it["kind"]]
+        self.bound_lifetimes.update(["'static", *lifetimes])
+        parameters = ", ".join([*lifetimes, *(name for name, _, _ in self.declared(generics))])
+        inputs = ", ".join(
+            f"{'self' if name == 'self' else '_'}: {self.type(type_)}"
+            for name, type_ in signature["inputs"]
+        )
+        output = f" -> {self.type(signature['output'])}" if signature["output"] else ""
+        keyword = "async fn" if function["header"]["is_async"] else "fn"
+        where = ", ".join(self.predicates(generics))
+        return f"{keyword} {name}<{parameters}>({inputs}){output} where {where}"

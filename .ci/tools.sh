@@ -1,0 +1,27 @@
+# shellcheck shell=bash
+# Sourced by the CI scripts. A check that cannot run must fail, never pass.
+
+# need PROGRAM [PACKAGE]: fails unless the program is on the path, or this Debian package can be installed.
+need() {
+    command -v "$1" > /dev/null && return
+    if [ $# -gt 1 ] && [ "$(id -u)" = 0 ] && command -v apt-get > /dev/null; then
+        apt-get update --quiet &&
+            DEBIAN_FRONTEND=noninteractive apt-get install --quiet --yes --no-install-recommends "$2" && return
+    fi
+    echo "this check needs \`$1\`: install it${2:+ (the Debian package is $2)}" >&2
+    return 1
+}
+
+need_virtual_time() {
+    [ "$(uname -sm)" = "Linux x86_64" ] && return
+    echo "this check needs virtual time, and so Linux on x86-64" >&2
+    return 1
+}
+
+# check_gofmt DIRECTORY...
+check_gofmt() {
+    local changes
+    need gofmt golang-go && changes=$(gofmt -d "$@") && [ -z "$changes" ] && return
+    echo "${changes:-}" >&2
+    return 1
+}
