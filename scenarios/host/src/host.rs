@@ -14,6 +14,7 @@
 
 mod applications;
 mod client;
+mod deadlocks;
 mod faults;
 mod node_faults;
 mod resource;
@@ -30,7 +31,10 @@ use super::possible_holds::{PossibleHolds, ReleaseRule};
 use crate::declaration::Declaration;
 use crate::seeded::mark_inconclusive;
 use client::Client;
-use locklab_protocols::contract::{Event, Guarantee, HostEvent, LockEvent, Promise, Semantics};
+use deadlocks::Deadlocks;
+use locklab_protocols::contract::{
+    Event, Guarantee, HostEvent, LockEvent, Observation, Promise, Semantics,
+};
 use locklab_protocols::id::{ClientId, Incarnation, LockId, NodeId, ServerId};
 use locklab_protocols::spec::Verdict;
 use locklab_protocols::time::Time;
@@ -102,6 +106,7 @@ struct Host<'a> {
     numbers: u64,
     roles: Roles,
     possible_holds: PossibleHolds,
+    deadlocks: Deadlocks,
     /// The clients that were granted a lock after the heal.
     served: BTreeSet<ClientId>,
     healed: bool,
@@ -193,6 +198,7 @@ impl<'a> Host<'a> {
             numbers: 0,
             roles: Roles::default(),
             possible_holds: PossibleHolds::new(ReleaseRule::AfterLease(lease)),
+            deadlocks: Deadlocks::new(semantics),
             served: BTreeSet::new(),
             healed: false,
             steps: 0,
@@ -244,6 +250,7 @@ impl<'a> Host<'a> {
             (true, true) => ReleaseRule::AfterSilence(self.spec.lease),
             (false, _) => ReleaseRule::WithConnection,
         });
+        self.deadlocks = Deadlocks::new(self.lock.semantics);
         self.views = View::all(&self.lock, self.spec);
         self.environment.start_run();
         Ok(())
@@ -357,6 +364,8 @@ impl<'a> Host<'a> {
             view.observe(at, node, &event);
         }
         if let NodeId::Client(client) = node {
+            let seen = Observation { node, event: event.clone() };
+            self.deadlocks.observe(at, &seen, &self.possible_holds, self.links.disturbed());
             self.roles.observe(at, client, &event);
             let held = self.roles.holder().is_some();
             self.engine.things_stand(held, self.roles.next_waiter().is_some());
@@ -387,6 +396,7 @@ impl<'a> Host<'a> {
         self.notes.extend(hanging.iter().cloned());
         let outcomes = self.views.into_iter().map(|view| {
             let (fence, mut outcome) = view.finish(seed, steps, end, bites.clone());
+            self.deadlocks.amend(&mut outcome);
             // Reports omit notes, and a hanging adapter must not be mistaken for a bug in the lock.
             if let Some(Verdict::Broken { reason, .. }) =
                 outcome.verdicts.get_mut(&Guarantee::Progress)

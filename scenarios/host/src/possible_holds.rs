@@ -65,6 +65,32 @@ impl PossibleHolds {
         over.into_iter().map(|one| one.owner).collect()
     }
 
+    /// The locks that were ever granted.
+    pub(super) fn locks(&self) -> impl Iterator<Item = LockId> {
+        self.locks.keys().copied()
+    }
+
+    /// The owners that the servers may still record.
+    pub(super) fn possible_owners(&self, lock: LockId) -> Vec<Owner> {
+        self.locks.get(&lock).into_iter().flatten().map(|hold| hold.owner).collect()
+    }
+
+    /// The owners whose holds cannot have ended. Only a fixed lease is sure to outlast a fault on a
+    /// link, which may have begun before the grant.
+    pub(super) fn certain_owners(
+        &self,
+        lock: LockId,
+        now: Time,
+        has_link_fault: bool,
+    ) -> Vec<Owner> {
+        let is_at_risk = has_link_fault && !matches!(self.rule, ReleaseRule::AfterLease(_));
+        let holds = self.locks.get(&lock).into_iter().flatten();
+        holds
+            .filter(|hold| !is_at_risk && !self.can_be_over(hold, now))
+            .map(|hold| hold.owner)
+            .collect()
+    }
+
     fn can_be_over(&self, hold: &PossibleHold, now: Time) -> bool {
         let servers = self.servers_troubled.filter(|since| *since >= hold.asked);
         let troubled = [hold.troubled, servers].into_iter().flatten().min();
