@@ -2,12 +2,25 @@
 # Lints and tests the async examples, finds their seeded bugs, and tries the command line with an async lock.
 # PROFILE selects the Cargo profile of the ordinary build (default: dev).
 #
-#     madsim.sh [examples | commands | missing_flag]...
+#     madsim.sh [dependencies | examples | commands | missing_flag]...
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 root=$PWD
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
+
+# An async user builds neither the system call emulator nor the built-in locks.
+dependencies() (
+    grep --quiet '^locklab = .*default-features = false, features = \["async"\]' docs/how-to/async.md ||
+        { echo "the async guide must use the feature that is checked here" >&2 && exit 1; }
+    cd reports/examples/async
+    cargo tree --locked --workspace --edges normal,build,dev --prefix none > "$scratch/tree"
+    grep --quiet '^locklab-async ' "$scratch/tree"
+    if grep --extended-regexp '^locklab-(virtual-time|locks-[a-z]+) ' "$scratch/tree"; then
+        echo "the async examples must not depend on these crates" >&2
+        exit 1
+    fi
+)
 
 examples() (
     cd reports/examples/async
@@ -65,7 +78,7 @@ missing_flag() {
     expect 101 'rustflags = \["--cfg", "madsim"'
 }
 
-[ $# -gt 0 ] || set -- examples commands missing_flag
+[ $# -gt 0 ] || set -- dependencies examples commands missing_flag
 for part in "$@"; do
     echo "-- $part"
     "$part"
