@@ -9,8 +9,8 @@
 //! ```
 //!
 //! `small-lock server PORT` keeps leases in memory and issues tokens. `small-lock adapter` is a
-//! client that speaks the line protocol of `locklab adapter --help`. `--mistake NAME` enables a
-//! common bug, for the tests of `locklab adapter check`.
+//! client that speaks the line protocol of `locklab adapter --help`. `--mistake NAME`, or the
+//! option `mistake`, enables a common bug, for the tests of `locklab adapter check`.
 
 #![expect(clippy::disallowed_methods, reason = "a real server has a real clock")]
 
@@ -93,6 +93,10 @@ fn adapt(mistake: &str) {
     };
     for line in stdin().lock().lines().map_while(Result::ok) {
         let asked: Value = serde_json::from_str(&line).expect("a request");
+        if let Some(mistake) = asked["options"]["mistake"].as_str() {
+            mistake.clone_into(&mut client.mistake);
+        }
+        let mistake = &*client.mistake.clone();
         let mut answer = client.answer(&asked);
         answer["id"] = asked["id"].clone();
         match mistake {

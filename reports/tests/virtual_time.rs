@@ -273,3 +273,50 @@ fn a_story_does_not_attribute_an_inferred_expiry_to_the_server() {
     assert_contains(&story, &["has lost L1 by now (inferred)"]);
     assert!(!story.contains("s1 expires"), "{story}");
 }
+
+#[test]
+fn clients_deadlock_only_if_they_take_locks_in_different_orders() {
+    let project = Project::plain();
+    for (order, code, verdict) in [("own", 1, "holds L1 and waits for L2"), ("global", 0, "held")] {
+        let scenario = format!(
+            "name = 'two-locks'\nclients = 4\nheal_at = '2s'\nsettle = '2s'\nprogress_within = '1s'\n\
+             require = ['deadlock-free']\n[lock]\nlease = '1s'\n[workload]\nlocks = 2\n\
+             locks_at_once = 2\norder = '{order}'\nthink = '1ms'\nhold = '50ms'\n"
+        );
+        project.write("two.toml", &scenario);
+        assert_contains(&project.run("run two.toml --adapter small --quiet", code), &[verdict]);
+    }
+}
+
+#[test]
+fn an_option_reaches_the_adapter_and_every_replay() {
+    let project = Project::plain();
+    let option = "--option mistake=same-token";
+    project.write("calm.toml", "name = \"quiet\"\nheal_at = \"1s\"\n");
+    let compare = "compare --adapter small --scenario calm.toml --seeds 1 --jobs 1";
+    project.run(compare, 0);
+    assert_contains(&project.run(&format!("{compare} {option}"), 1), &[&format!("small {option}")]);
+
+    let search = "search --adapter small --lease 3s --runs 10 --jobs 1 --first --no-shrink";
+    project.run(&format!("{search} {option}"), 1);
+    let finding = "findings/small@one-token-order";
+    assert_contains(&project.read(&format!("{finding}/scenario.toml")), &["lease = \"3s\""]);
+    project.run(&format!("shrink {finding} --runs 4"), 0);
+    let replay = project.run(&format!("replay {finding} --quiet"), 1);
+    assert!(!replay.contains("differ"), "{replay}");
+    project.run(&format!("replay {finding} --option mistake=none"), 0);
+}
+
+#[test]
+fn the_gate_compares_two_tests_and_a_requirement_overrides_the_design() {
+    let project = Project::plain();
+    let test = "test small --runs 30 --time 10m --jobs 1 --quiet";
+    let required = "--require no-leak,mutual-exclusion --junit junit.xml";
+    let output = project.run(&format!("{test} --json old.json {required}"), 1);
+    assert_contains(&output, &["No bugs were found", "BREAKS mutual-exclusion required"]);
+    assert_contains(&project.read("junit.xml"), &["<failure"]);
+    project.run("gate --baseline old.json --report old.json --require no-leak", 0);
+    project.run(&format!("{test} --json new.json --option mistake=frees-for-others"), 1);
+    let output = project.run("gate --baseline old.json --report new.json", 1);
+    assert_contains(&output, &["BREAKS owner-isolation"]);
+}

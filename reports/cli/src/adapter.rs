@@ -2,6 +2,7 @@
 
 mod requirements;
 
+use super::adapter_options::{AdapterOptions, lease};
 use super::error::CliError;
 use super::output;
 use super::stop::end_on_ctrl_c;
@@ -11,8 +12,6 @@ use locklab_formats::terminal::{Terminal, TextStyle, many};
 use locklab_scenarios::program;
 use locklab_scenarios::real::conformance::{AdapterCheck, CheckResult, check};
 use locklab_scenarios::real::{self as host, Adapter, Site, line_protocol};
-use locklab_scenarios::sim::text::parse_duration;
-use serde_json::Value;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -42,22 +41,6 @@ enum AdapterAction {
     Schema,
 }
 
-/// Parses an adapter option. Its value is JSON, or else a string.
-pub(super) fn option(text: &str) -> Result<(String, Value), String> {
-    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE, such as `cautious=true`")?;
-    let value = serde_json::from_str(value).unwrap_or_else(|_| Value::from(value));
-    Ok((key.to_owned(), value))
-}
-
-/// Parses a lease. A shorter one would measure this machine rather than the lock.
-pub(super) fn lease(text: &str) -> Result<Duration, String> {
-    let lease = parse_duration(text)?;
-    if lease < Duration::from_millis(100) {
-        return Err("the lease must be at least 100ms".to_owned());
-    }
-    Ok(lease)
-}
-
 /// Checks an adapter.
 #[derive(Args, Debug)]
 struct CheckAdapter {
@@ -70,9 +53,8 @@ struct CheckAdapter {
     /// Lease duration
     #[arg(long, value_name = "TIME", value_parser = lease)]
     lease: Option<Duration>,
-    /// Pass an option to the adapter, such as `cautious=true` (repeatable)
-    #[arg(long = "option", value_name = "KEY=VALUE", value_parser = option)]
-    options: Vec<(String, Value)>,
+    #[command(flatten)]
+    options: AdapterOptions,
     /// Command to run as the adapter, instead of an adapter directory
     #[arg(last = true, value_name = "COMMAND", conflicts_with = "adapter")]
     command: Vec<String>,
@@ -151,7 +133,7 @@ impl CheckAdapter {
         if let Some(lease) = self.lease {
             adapter.about.lease = lease;
         }
-        adapter.about.options.extend(self.options.iter().cloned());
+        adapter.about.options.extend(self.options.to_map());
         let server = self.server.as_ref().or(adapter.about.servers.first()).cloned();
         let recipe = host::recipe(&server.unwrap_or_else(|| "redis".to_owned()));
         let recipe = recipe.map_err(CliError::asked)?;

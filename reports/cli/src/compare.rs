@@ -1,6 +1,7 @@
 //! `locklab compare`: every lock in every scenario on the same seeds.
 
 use super::error::CliError;
+use super::jobs::Jobs;
 use super::named::library::{self, LibraryOptions};
 use super::output::{self, Output};
 use super::output_files::OutputFiles;
@@ -70,6 +71,8 @@ pub(super) struct Compare {
     budget: u32,
     #[command(flatten)]
     run_budget: BudgetOptions,
+    #[command(flatten)]
+    pub(super) jobs: Jobs,
     /// Do not print progress or notes
     #[arg(long, short)]
     quiet: bool,
@@ -89,7 +92,8 @@ impl Compare {
             .with_budget(self.budget)
             .within(self.run_budget.budget());
         let (scenarios, mut calls) = named::scenarios(&self.scenarios, &registry)?;
-        let scenarios = scenarios.into_iter().map(|one| self.require.apply(one)).collect();
+        let required = self.require.for_scenarios()?;
+        let scenarios = scenarios.into_iter().map(|one| required.apply(one)).collect();
         let scenarios = self.numbers.put_into(scenarios, &registry, &mut calls)?;
         self.run_budget.add_to(&mut calls);
         let has_library = library::any_in(&registry);

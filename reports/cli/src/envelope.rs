@@ -4,6 +4,7 @@ mod store;
 mod worst_case;
 
 use super::error::CliError;
+use super::jobs::Jobs;
 use super::named::library::LibraryOptions;
 use super::output::{self, Output};
 use super::own_numbers::{OwnNumberOptions, fits_envelopes, options, yours};
@@ -74,6 +75,8 @@ pub(super) struct Envelope {
     /// Write an HTML chart to FILE
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) jobs: Jobs,
     /// Do not print progress or notes
     #[arg(long, short)]
     quiet: bool,
@@ -123,7 +126,7 @@ impl Envelope {
         let store = ProbeStore::open(
             self.state.as_deref(),
             (self.first_seed, self.seeds),
-            self.numbers.conditions(),
+            (self.numbers.conditions(), &self.library.option_arguments()),
         )?;
         let known = store.check(&registry, &stop);
         if known > 0 {

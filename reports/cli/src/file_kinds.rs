@@ -4,9 +4,10 @@ use locklab_scenarios::input::read_input;
 use std::path::Path;
 
 /// For each kind: its schema without the version, its name, and the command that writes it.
-const KINDS: [(&str, &str, &str); 7] = [
+const KINDS: [(&str, &str, &str); 8] = [
     ("report", "a report", "compare --json FILE"),
     ("baseline", "a baseline", "gate --baseline FILE --report REPORT --update"),
+    ("test", "a report of `test`", "test ADAPTER --json FILE"),
     ("check", "a model-checking report", "check --json FILE"),
     ("search", "a search summary", "search --json FILE"),
     ("envelope-state", "an envelope state file", "envelope --state FILE"),
@@ -19,20 +20,25 @@ pub(super) fn written_by(wanted: &str) -> Option<&'static str> {
     KINDS.iter().find(|(_, name, _)| *name == wanted).map(|(.., command)| *command)
 }
 
-/// Says what a file is instead of the `wanted` kind, if it is empty or of another kind.
-pub(super) fn mismatch(wanted: &str, path: &Path) -> Option<String> {
+/// Returns the schema that a JSON file declares.
+pub(super) fn schema_of(json: &[u8]) -> Option<String> {
     #[derive(serde::Deserialize)]
     struct Label {
         schema: String,
     }
+    serde_json::from_slice(json).ok().map(|label: Label| label.schema)
+}
+
+/// Says what a file is instead of the `wanted` kind, if it is empty or of another kind.
+pub(super) fn mismatch(wanted: &str, path: &Path) -> Option<String> {
     written_by(wanted)?;
     // A pipe cannot be read a second time.
     let bytes = path.is_file().then(|| read_input(path).ok())??;
     if bytes.trim_ascii().is_empty() {
         return Some("it is empty".to_owned());
     }
-    let label: Label = serde_json::from_slice(&bytes).ok()?;
-    let (schema, _version) = label.schema.strip_prefix("locklab/")?.split_once('/')?;
+    let schema = schema_of(&bytes)?;
+    let (schema, _version) = schema.strip_prefix("locklab/")?.split_once('/')?;
     let (_, name, _) = KINDS.iter().find(|(known, name, _)| *known == schema && *name != wanted)?;
     Some(match schema {
         "report" => "it is a comparison report".to_owned(),

@@ -1,15 +1,17 @@
 //! `locklab gate`: compares results with a baseline and fails on regressions.
 
 mod paths;
+mod test_reports;
 
 use super::error::CliError;
+use super::jobs::Jobs;
 use super::join::Join;
 use super::named::library::LibraryOptions;
 use super::output::{self, Output};
 use super::play::play;
 use super::require::Require;
 use super::stop::end_on_ctrl_c;
-use super::{heading, load_report, named, note, read_text};
+use super::{heading, named, note, parse_report, read_text, saved_test};
 use clap::Args;
 use locklab_formats::ReplayCommands;
 use locklab_formats::exit::Exit;
@@ -26,7 +28,7 @@ use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::scenario::Scenario;
 use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// The number of passing changes that are listed without `--all`.
 const MAX_LISTED: usize = 20;
@@ -34,10 +36,11 @@ const MAX_LISTED: usize = 20;
 /// Compares results with a baseline and fails on regressions.
 #[derive(Args, Debug)]
 pub(super) struct Gate {
-    /// The baseline: the locks, scenarios and seeds to run, their known results, and tolerances
+    /// The baseline: the locks, scenarios and seeds to run, their known results, and tolerances. For
+    /// `test`, an earlier report
     #[arg(long, value_name = "FILE")]
     baseline: PathBuf,
-    /// Read the results from a report that `compare --json` or `real --json` wrote, instead of
+    /// Read the results from a report that `compare`, `real` or `test` wrote with `--json`, instead of
     /// running the baseline's scenarios
     #[arg(long, alias = "json", value_name = "REPORT")]
     report: Option<PathBuf>,
@@ -60,30 +63,55 @@ pub(super) struct Gate {
     /// List all changes. By default, at most 20 non-failing changes are listed
     #[arg(long)]
     all: bool,
+    #[command(flatten)]
+    pub(super) jobs: Jobs,
     /// Do not print progress or notes
     #[arg(long, short)]
     quiet: bool,
 }
 
+/// A file that was read. It may be a pipe, so it is read only once.
+struct Input<'a> {
+    path: &'a Path,
+    text: String,
+}
+
+impl<'a> Input<'a> {
+    fn read(path: &'a Path) -> Result<Self, CliError> {
+        Ok(Self { path, text: read_text(path)? })
+    }
+}
+
 impl Gate {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
-        let baseline = self.baseline()?;
-        let updated = self.update.then(|| Output::anew(&self.baseline)).transpose()?;
-        let junit = self.junit.as_deref().map(Output::at).transpose()?;
-        let markdown = self.markdown.as_deref().map(Output::at).transpose()?;
+        if self.report.is_some() {
+            end_on_ctrl_c()?;
+        }
+        let baseline = self.read_baseline()?;
         if self.library.is_given() && (baseline.is_none() || self.report.is_some()) {
             return Err(CliError::asked(
-                "`--adapter` only locates an adapter of an existing baseline, and has no effect with `--report`\n  \
+                "`--adapter` only locates an adapter of an existing baseline, and like `--option` has no effect with `--report`\n  \
                  help: create the baseline with `compare --adapter ... --json FILE` and `gate --report FILE --update`",
             ));
         }
-        let Some(report) = self.results(baseline.as_ref())? else { return Ok(Exit::Stopped) };
+        let input = self.report.as_deref().map(Input::read).transpose()?;
+        if baseline.as_ref().or(input.as_ref()).is_some_and(|it| saved_test::is_one(&it.text)) {
+            return self.compare_tests(baseline.as_ref(), input.as_ref(), terminal);
+        }
+        let required = self.require.for_scenarios()?;
+        let baseline = baseline.map_or(Ok(None), |baseline| self.parse_baseline(&baseline.text))?;
+        let updated = self.update.then(|| Output::anew(&self.baseline)).transpose()?;
+        let junit = self.junit.as_deref().map(Output::at).transpose()?;
+        let markdown = self.markdown.as_deref().map(Output::at).transpose()?;
+        let Some(report) = self.results(baseline.as_ref(), input)? else {
+            return Ok(Exit::Stopped);
+        };
         let comparable = baseline.as_ref().filter(|old| !self.update || old.seeds == report.seeds);
         if baseline.is_some() && comparable.is_none() {
             note(self.quiet, "the old baseline used different seeds, so no changes are shown");
         }
-        let verdict = GateVerdict::new(comparable, &report, &self.require.guarantees)
-            .map_err(CliError::asked)?;
+        let verdict =
+            GateVerdict::new(comparable, &report, &required.0).map_err(CliError::asked)?;
         if let Some(file) = junit {
             file.write(|to| to.write_all(gate_junit(&verdict).as_bytes()));
         }
@@ -107,7 +135,7 @@ impl Gate {
     }
 
     /// Reads the baseline; `None` if `--update` is about to create it.
-    fn baseline(&self) -> Result<Option<Baseline>, CliError> {
+    fn read_baseline(&self) -> Result<Option<Input<'_>>, CliError> {
         if self.baseline.try_exists().is_ok_and(|exists| !exists) {
             if self.update {
                 return Ok(None);
@@ -117,25 +145,30 @@ impl Gate {
                 locklab_formats::visible::visible_path(&self.baseline)
             )));
         }
-        let text = read_text(&self.baseline)?;
+        Input::read(&self.baseline).map(Some)
+    }
+
+    /// Parses the baseline; `None` if `--update` replaces one that cannot be read.
+    fn parse_baseline(&self, text: &str) -> Result<Option<Baseline>, CliError> {
         // With a report, nothing in the old baseline is needed to write a new one.
-        if self.update && self.report.is_some() && Baseline::is_of_another_version(&text) {
+        if self.update && self.report.is_some() && Baseline::is_of_another_version(text) {
             note(self.quiet, "the old baseline has an unknown version, so no changes are shown");
             return Ok(None);
         }
-        let mut baseline = Baseline::from_json(&text)
+        let mut baseline = Baseline::from_json(text)
             .map_err(|why| CliError::unfit("a baseline", &self.baseline, &why))?;
         paths::resolve(&mut baseline, &self.baseline);
         Ok(Some(baseline))
     }
 
     /// Reads or produces the report to judge; `None` if the run was interrupted.
-    fn results(&self, baseline: Option<&Baseline>) -> Result<Option<Report>, CliError> {
-        let mut report = match &self.report {
-            Some(path) => {
-                end_on_ctrl_c()?;
-                load_report(path)?
-            }
+    fn results(
+        &self,
+        baseline: Option<&Baseline>,
+        input: Option<Input<'_>>,
+    ) -> Result<Option<Report>, CliError> {
+        let mut report = match input {
+            Some(Input { path, text }) => parse_report(path, &text)?,
             None => match self.simulate(baseline)? {
                 Some(report) => report,
                 None => return Ok(None),
@@ -211,12 +244,24 @@ impl Gate {
     }
 
     fn page(&self, verdict: &GateVerdict<'_>, terminal: &Terminal) -> String {
-        let mut page = String::new();
-        if !verdict.is_green() {
-            page += &heading(terminal, "Regressions");
-            page += &listed(verdict.regressions(), terminal);
+        let mut page = self.changes(verdict.regressions(), verdict.other_changes(), terminal);
+        if let Some(violations) = verdict.expected_violations().summary() {
+            let _ = writeln!(page, "{violations}.");
         }
-        let others = verdict.other_changes();
+        page + &self.outcome(&verdict.counts(), verdict.regressions())
+    }
+
+    fn changes(
+        &self,
+        regressions: &[BaselineChange],
+        others: &[BaselineChange],
+        terminal: &Terminal,
+    ) -> String {
+        let mut page = String::new();
+        if !regressions.is_empty() {
+            page += &heading(terminal, "Regressions");
+            page += &listed(regressions, terminal);
+        }
         if !others.is_empty() {
             page += &heading(terminal, "Other changes");
             let shown = if self.all { others.len() } else { others.len().min(MAX_LISTED) };
@@ -225,16 +270,18 @@ impl Gate {
                 let _ = writeln!(page, "and {} more; `--all` shows them\n", others.len() - shown);
             }
         }
-        if let Some(violations) = verdict.expected_violations().summary() {
-            let _ = writeln!(page, "{violations}.");
-        }
-        let outcome = match (self.update, verdict.is_green()) {
+        page
+    }
+
+    /// The last lines: whether the gate passed, and how to accept the changes.
+    fn outcome(&self, counts: &str, regressions: &[BaselineChange]) -> String {
+        let outcome = match (self.update, regressions.is_empty()) {
             (true, _) => "baseline updated",
             (false, true) => "the gate is green",
             (false, false) => "the gate is RED",
         };
-        let _ = writeln!(page, "{}: {outcome}.", verdict.counts());
-        if !self.update && verdict.regressions().iter().any(|change| !change.is_requirement()) {
+        let mut page = format!("{counts}: {outcome}.\n");
+        if !self.update && regressions.iter().any(|change| !change.is_requirement()) {
             let source = match &self.report {
                 Some(file) => format!(" --report {}", visible_path(file)),
                 None => self.library.arguments(),
@@ -250,7 +297,7 @@ impl Gate {
 }
 
 /// Lists changes, one per line, grouped by lock and scenario.
-fn listed(changes: &[BaselineChange], terminal: &Terminal) -> String {
+pub(super) fn listed(changes: &[BaselineChange], terminal: &Terminal) -> String {
     let mut page = String::new();
     for group in changes.chunk_by(|one, other| one.place() == other.place()) {
         let _ = writeln!(page, "{}", terminal.paint(TextStyle::Bold, &group[0].place()));

@@ -18,6 +18,16 @@ pub(super) struct Join {
 }
 
 impl Join {
+    /// Rejects `--check` for a report of `locklab test`.
+    pub(super) fn reject_for_test(&self) -> Result<(), CliError> {
+        match self.checks.is_empty() {
+            true => Ok(()),
+            false => {
+                Err(CliError::asked("`--check` does not apply to a report of `test`; remove it"))
+            }
+        }
+    }
+
     /// The checks join this report.
     pub(super) fn to(&self, report: &mut Report, quiet: bool) -> Result<(), CliError> {
         for path in &self.checks {

@@ -102,7 +102,7 @@ impl Lease {
     /// Rejects locks without a lease, and leases that are out of range.
     fn check(&self, locks: &[RegisteredLock]) -> Result<(), CliError> {
         for lock in locks {
-            if !lock.description().settings.iter().any(|setting| setting.key == "lease") {
+            if !lock.has_lease() {
                 let name = lock.name();
                 return Err(CliError::Asked(format!(
                     "`{name}` has no lease: see `locklab about {name}`"

@@ -7,6 +7,7 @@
 mod about;
 #[cfg(unix)]
 mod adapter;
+mod adapter_options;
 mod argument_hints;
 mod check;
 mod choose;
@@ -19,6 +20,7 @@ mod file_kinds;
 mod gate;
 #[cfg(unix)]
 mod interactive;
+mod jobs;
 mod join;
 mod judge;
 mod lease;
@@ -40,6 +42,7 @@ mod report;
 mod require;
 mod run;
 mod run_budget;
+mod saved_test;
 mod search;
 mod shell;
 mod shrink;
@@ -298,17 +301,17 @@ fn done(arguments: Arguments) -> Result<Exit, CliError> {
             output::print(&first_steps());
             Ok(Exit::Fine)
         }
-        Some(Command::Compare(compare)) => compare.run(&terminal),
+        Some(Command::Compare(compare)) => compare.jobs.limit(|| compare.run(&terminal)),
         Some(Command::Choose(choose)) => choose.run(&terminal),
-        Some(Command::Run(run)) => run.run(&terminal),
+        Some(Command::Run(run)) => run.jobs.limit(|| run.run(&terminal)),
         Some(Command::Report(report)) => report.run(&terminal),
-        Some(Command::Search(search)) => search.run(&terminal),
+        Some(Command::Search(search)) => search.jobs.limit(|| search.run(&terminal)),
         Some(Command::Replay(replay)) => replay.run(),
         Some(Command::Shrink(shrink)) => shrink.run(),
-        Some(Command::Envelope(envelope)) => envelope.run(&terminal),
+        Some(Command::Envelope(envelope)) => envelope.jobs.limit(|| envelope.run(&terminal)),
         Some(Command::Lease(lease)) => lease.run(&terminal),
         Some(Command::Load(load)) => load.run(&terminal),
-        Some(Command::Gate(gate)) => gate.run(&terminal),
+        Some(Command::Gate(gate)) => gate.jobs.limit(|| gate.run(&terminal)),
         Some(Command::Mutants(mutants)) => mutants.run(&terminal),
         Some(Command::Trial) => trial::run(),
         Some(Command::Merge(merge)) => merge.run(&terminal),
@@ -317,7 +320,7 @@ fn done(arguments: Arguments) -> Result<Exit, CliError> {
         #[cfg(unix)]
         Some(Command::Live(live)) => live.run(&terminal),
         #[cfg(unix)]
-        Some(Command::Test(test)) => test.run(&terminal),
+        Some(Command::Test(test)) => test.jobs.limit(|| test.run(&terminal)),
         #[cfg(unix)]
         Some(Command::Real(real)) => real.run(&terminal),
         #[cfg(unix)]
@@ -375,8 +378,12 @@ fn is_pipe(_: &Path) -> bool {
 
 /// The report in a file.
 fn load_report(path: &Path) -> Result<locklab_formats::report::Report, CliError> {
-    let text = read_text(path)?;
-    locklab_formats::report::Report::from_json(&text)
+    parse_report(path, &read_text(path)?)
+}
+
+/// The report in the text of a file.
+fn parse_report(path: &Path, text: &str) -> Result<locklab_formats::report::Report, CliError> {
+    locklab_formats::report::Report::from_json(text)
         .map_err(|why| CliError::unfit("a report", path, &why))
 }
 

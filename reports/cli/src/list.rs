@@ -5,10 +5,10 @@ use super::output;
 use clap::{Args, ValueEnum};
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::{Terminal, TextStyle};
-use locklab_protocols::contract::Guarantee;
 use locklab_protocols::family::{Description, Setting};
 use locklab_protocols::spec::Goal;
 use locklab_scenarios::catalogue;
+use locklab_scenarios::causes::GuaranteeName;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::{COMMON, DURATIONS, DurationBounds, numbers};
@@ -122,10 +122,7 @@ impl ListKind {
                 all.iter().map(|scenario| listed(&scenario.name, &scenario.about)).collect()
             }
             Self::Guarantees => {
-                let about = |one: &Guarantee| {
-                    format!("{}. With modes or permits: {}", one.about(), one.about_sharing())
-                };
-                Guarantee::ALL.iter().map(|one| listed(one.name(), &about(one))).collect()
+                GuaranteeName::all().map(|one| listed(&one.to_string(), &one.about())).collect()
             }
             Self::Faults => {
                 FaultSpec::ALL.iter().map(|kind| listed(kind.name, kind.about)).collect()

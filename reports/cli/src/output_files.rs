@@ -4,7 +4,8 @@ use super::error::CliError;
 use super::output::Output;
 use clap::Args;
 use locklab_formats::report::Report;
-use locklab_formats::{html, junit, markdown};
+use locklab_formats::{html, junit, markdown, test_report};
+use locklab_scenarios::test_report::TestReport;
 use std::path::PathBuf;
 
 /// Output files for a report.
@@ -41,9 +42,6 @@ impl OutputFiles {
     }
 }
 
-/// Makes the text of a file.
-type Renderer = fn(&Report) -> String;
-
 impl OpenOutputFiles {
     /// Returns two flags: some file needs a report, and it needs the stories of failures.
     pub(super) fn wants(&self) -> (bool, bool) {
@@ -53,12 +51,17 @@ impl OpenOutputFiles {
 
     /// Writes them.
     pub(super) fn write(&self, report: &Report) {
-        let files: [(&Option<Output>, Renderer); 3] = [
-            (&self.html, html::report),
-            (&self.junit, junit::junit),
-            (&self.markdown, markdown::markdown),
-        ];
-        for (file, render) in files {
+        self.render(report, [html::report, junit::junit, markdown::markdown]);
+    }
+
+    /// Writes them for a report of `locklab test`.
+    pub(super) fn write_test(&self, report: &TestReport) {
+        self.render(report, [html::test_report, test_report::junit, markdown::test_markdown]);
+    }
+
+    /// The renderers make HTML, JUnit XML and Markdown.
+    fn render<T>(&self, report: &T, renderers: [fn(&T) -> String; 3]) {
+        for (file, render) in [&self.html, &self.junit, &self.markdown].into_iter().zip(renderers) {
             if let Some(file) = file {
                 let text = render(report);
                 file.write(|out| out.write_all(text.as_bytes()));

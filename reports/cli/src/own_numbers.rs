@@ -8,7 +8,7 @@ use locklab_formats::{OVERRIDES_SUFFIX, ReplayCommands};
 use locklab_protocols::text::percent::Percent;
 use locklab_scenarios::envelope::ScalableFault;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
-use locklab_scenarios::scenario::{OwnNumbers, Scenario};
+use locklab_scenarios::scenario::{LEASE, OwnNumbers, Scenario};
 use locklab_scenarios::sim::fault::FaultSpec;
 use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::story::span;
@@ -120,9 +120,9 @@ impl OwnNumberOptions {
 /// Warns of the locks that could have a lease, and that a scenario file sets up without one.
 fn warn_of_locks_without_lease(file: &str, scenario: &Scenario, registry: &Registry) {
     for lock in registry.entries().iter().map(RegisteredLock::description) {
-        if lock.has("lease")
+        if lock.has(LEASE)
             && scenario.lists_lock(lock)
-            && !scenario.lock.of(lock).contains_key("lease")
+            && !scenario.lock.of(lock).contains_key(LEASE)
         {
             output::tell(&format!(
                 "warning: {file}: the lease has no effect on `{}` here",
@@ -134,7 +134,7 @@ fn warn_of_locks_without_lease(file: &str, scenario: &Scenario, registry: &Regis
 
 /// Checks that some of these locks can have the numbers, and warns of those that cannot.
 pub(super) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<(), CliError> {
-    let lacking = registry.entries().iter().filter(|lock| !lock.description().has("lease"));
+    let lacking = registry.entries().iter().filter(|lock| !lock.has_lease());
     let lacking: Vec<&str> = lacking.map(RegisteredLock::name).collect();
     if numbers.lease.is_none() || lacking.is_empty() {
         return Ok(());
@@ -144,6 +144,14 @@ pub(super) fn fits_locks(numbers: &OwnNumbers, registry: &Registry) -> Result<()
     }
     output::tell(&format!("warning: the lease has no effect on `{}`", lacking.join("`, `")));
     Ok(())
+}
+
+/// Checks that these locks can have a lease.
+pub(super) fn fits_lease(lease: Duration, registry: &Registry) -> Result<(), CliError> {
+    let numbers = OwnNumbers { lease: Some(lease), ..OwnNumbers::default() };
+    fits_locks(&numbers, registry)?;
+    let scenario = numbers.put_into(Scenario::default());
+    named::checked_leniently(&scenario, registry).map(drop).map_err(|wrong| unfit(&numbers, &wrong))
 }
 
 /// Checks that each number has a part in the envelope over some of these faults, and that the locks can have them.

@@ -4,7 +4,7 @@ mod against_model;
 mod list;
 mod results;
 
-use super::adapter::{lease, option};
+use super::adapter_options::{self, AdapterOptions, lease};
 use super::error::CliError;
 use super::named::library::STANDARD_SCENARIOS;
 use super::output::{self, Output};
@@ -19,9 +19,8 @@ use locklab_scenarios::program;
 use locklab_scenarios::real::against_model::ServerProduct;
 use locklab_scenarios::real::series::{MadeRun, RealTask, run_all};
 use locklab_scenarios::real::{self as host, Adapter, RealOptions, Recipe, Site, scaled};
-use locklab_scenarios::scenario::{Scenario, place_of_setting};
+use locklab_scenarios::scenario::{LEASE, Scenario, place_of_setting};
 use locklab_scenarios::sim::text::parse_duration;
-use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -54,9 +53,8 @@ pub(super) struct Real {
     /// reported as counts
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u64).range(1..=100_000))]
     repeat: u64,
-    /// Pass an option to the adapter, such as `cautious=true` (repeatable)
-    #[arg(long = "option", value_name = "KEY=VALUE", value_parser = option)]
-    options: Vec<(String, Value)>,
+    #[command(flatten)]
+    options: AdapterOptions,
     #[command(flatten)]
     require: Require,
     /// Test every installed adapter on each of its servers
@@ -105,8 +103,7 @@ impl Real {
             None => {}
         }
         let stop = Arc::new(AtomicBool::new(false));
-        let options = self.options.iter().cloned().collect();
-        let options = RealOptions { traces: true, options, stop };
+        let options = RealOptions { traces: true, options: self.options.to_map(), stop };
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let outputs = self.outputs.open()?;
         let (tasks, skipped) = self.tasks(&site)?;
@@ -147,6 +144,7 @@ impl Real {
     fn tasks(&self, site: &Site) -> Result<(Vec<RealTask>, Vec<String>), CliError> {
         let mut skipped = Vec::new();
         let mut tasks = Vec::new();
+        let required = self.require.for_scenarios()?;
         let asked = self.scenarios.iter().map(|name| Self::asked_for(name));
         let asked = asked.collect::<Result<Vec<_>, _>>()?;
         let adapters = match &self.adapter {
@@ -175,7 +173,7 @@ impl Real {
                     program::locks().entry(name).map_err(CliError::asked)?;
                 }
                 let recipe = Arc::new(recipe);
-                for scenario in scenarios.into_iter().map(|one| self.require.apply(one)) {
+                for scenario in scenarios.into_iter().map(|one| required.apply(one)) {
                     let scaled = Arc::new(self.scaled_to_lease(&scenario, &adapter)?);
                     let scenario = Arc::new(scenario);
                     let (adapter, recipe) = (&adapter, &recipe);
@@ -262,7 +260,7 @@ impl Real {
             true => place_of_setting(Path::new(name), key, &|table| tables.contains(&table)),
             false => name.to_owned(),
         };
-        let for_all = scenario.lock.keys_for_all().filter(|key| *key != "lease");
+        let for_all = scenario.lock.keys_for_all().filter(|key| *key != LEASE);
         for key in scenario.servers.map(|_| "servers").into_iter().chain(for_all) {
             let why =
                 format!("{}: `{key}` has no effect on a real lock", place(key, &["", "lock"]));
@@ -306,9 +304,7 @@ impl Real {
         let is_it = |called: &&String| self.scenario(called).is_ok_and(|one| one.name == scenario);
         let called = self.scenarios.iter().find(is_it).map_or(scenario, String::as_str);
         command += &format!(" --scenario {called}");
-        for (key, value) in &self.options {
-            command += &format!(" --option {key}={value}");
-        }
+        command += &adapter_options::arguments(&self.options.to_map());
         for (option, time) in [("lease", self.lease), ("for", self.lasts)] {
             if let Some(time) = time {
                 command += &format!(" --{option} {}ms", time.as_millis());

@@ -5,18 +5,18 @@ use super::join::Join;
 use super::output::Output;
 use super::output_files::OutputFiles;
 use super::stop::end_on_ctrl_c;
-use super::{load_report, output};
+use super::{output, parse_report, read_text, saved_test};
 use clap::{Args, ValueEnum};
 use locklab_formats::exit::Exit;
-use locklab_formats::markdown;
 use locklab_formats::tables::{comparison, in_short};
 use locklab_formats::terminal::Terminal;
+use locklab_formats::{markdown, test_report};
 use std::path::PathBuf;
 
 /// Shows a saved report.
 #[derive(Args, Debug)]
 pub(super) struct Report {
-    /// Report written by `compare --json`, `run --json` or `live --json`
+    /// Report written by the `--json` option of `compare`, `run`, `test`, `real` or `live`
     #[arg(value_name = "REPORT.json")]
     report: PathBuf,
     #[command(flatten)]
@@ -48,7 +48,11 @@ pub(super) enum Format {
 impl Report {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         end_on_ctrl_c()?;
-        let mut report = load_report(&self.report)?;
+        let text = read_text(&self.report)?;
+        if saved_test::is_one(&text) {
+            return self.show_test(text, terminal);
+        }
+        let mut report = parse_report(&self.report, &text)?;
         self.join.to(&mut report, false)?;
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let open = self.outputs.open()?;
@@ -84,5 +88,27 @@ impl Report {
             );
         }
         Ok(Exit::of(&report).max(report.model_exit()))
+    }
+
+    /// Shows the report of `locklab test` in this JSON text.
+    fn show_test(&self, json: String, terminal: &Terminal) -> Result<Exit, CliError> {
+        self.join.reject_for_test()?;
+        let report = saved_test::parse(&self.report, &json)?;
+        let copy = self.json.as_deref().map(Output::at).transpose()?;
+        self.outputs.open()?.write_test(&report);
+        if let Some(copy) = copy {
+            copy.write(|file| file.write_all(json.as_bytes()));
+        }
+        output::print(&match self.format {
+            Format::Json => json,
+            Format::Markdown => markdown::test_markdown(&report),
+            Format::Table => test_report::text(&report, false, terminal),
+            Format::Details => test_report::text(&report, true, terminal),
+        });
+        let (present, all) = (report.shards.len() as u64, report.shard_count);
+        if present < all {
+            output::tell(&format!("this is only {present} of {all} shards; `merge` combines them"));
+        }
+        Ok(test_report::exit(&report))
     }
 }

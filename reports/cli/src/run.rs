@@ -1,6 +1,7 @@
 //! `locklab run`: one lock in one scenario, with its story.
 
 use super::error::CliError;
+use super::jobs::Jobs;
 use super::named::library::LibraryOptions;
 use super::output::{self, Output};
 use super::own_numbers::OwnNumberOptions;
@@ -84,6 +85,8 @@ pub(super) struct Run {
     /// Omit events after this simulated time
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     to: Option<Duration>,
+    #[command(flatten)]
+    pub(super) jobs: Jobs,
     /// Print only the verdicts
     #[arg(long, short)]
     quiet: bool,
@@ -150,7 +153,7 @@ impl Run {
         let scenario = named::scenario(&self.scenario, &registry, &mut calls)?;
         let scenario = self
             .numbers
-            .put_into(vec![self.require.apply(scenario)], &registry, &mut calls)?
+            .put_into(vec![self.require.for_scenarios()?.apply(scenario)], &registry, &mut calls)?
             .remove(0);
         self.run_budget.add_to(&mut calls);
         let name = named.unwrap_or(registry.entries()[0].name());

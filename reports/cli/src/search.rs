@@ -2,10 +2,13 @@
 
 mod page;
 
+use super::adapter_options::lease;
 use super::error::CliError;
+use super::jobs::Jobs;
 use super::named::library::{self, LibraryOptions};
 use super::note;
 use super::output::{self, Output};
+use super::own_numbers::fits_lease;
 use super::run_budget::BudgetOptions;
 use super::stop::{runs_are_made, stop_runs_on_ctrl_c};
 use clap::{Args, value_parser};
@@ -50,9 +53,11 @@ pub(super) struct Search {
     /// Total number of runs, across all locks
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
     runs: Option<u64>,
-    /// Number of threads [default: one per core]
-    #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
-    jobs: Option<u16>,
+    /// Lease duration [default: from 1s to 10s, different in each run]
+    #[arg(long, value_name = "TIME", value_parser = lease, conflicts_with = "corpus")]
+    lease: Option<Duration>,
+    #[command(flatten)]
+    pub(super) jobs: Jobs,
     /// Seed of the first generated scenario
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = value_parser!(u64).range(..=1 << 62))]
     first_seed: u64,
@@ -125,7 +130,9 @@ impl Search {
             .library
             .select(&self.named_locks())?
             .with_budget(self.budget)
+            .searched_with_lease(self.lease)
             .within(self.run_budget.budget());
+        self.lease.map_or(Ok(()), |lease| fits_lease(lease, &registry))?;
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let html = self.html.as_deref().map(Output::at).transpose()?;
         output::folder_at(&self.out)?;
@@ -197,18 +204,11 @@ impl Search {
             let plans = plans.unwrap_or_default();
             bar.set_message(format!("{} findings{plans}", found.findings.len()));
         };
-        let mut pool = rayon::ThreadPoolBuilder::new();
-        if let Some(jobs) = self.jobs {
-            pool = pool.num_threads(usize::from(jobs));
-        }
-        let pool = pool
-            .build()
-            .map_err(|error| CliError::Asked(format!("cannot start the threads: {error}")))?;
         let (skip, runs) = self.share();
         let (first_seed, runs) = (self.first_seed, skip.saturating_add(runs));
         let task = SearchTask { registry, first_seed, skip, runs, corpus };
         let search = if self.first { search::search_until_first } else { search::search };
-        let found = pool.install(|| search(task, &go_on, &mut on_block));
+        let found = search(task, &go_on, &mut on_block);
         bar.finish_and_clear();
         Ok((found, before.map(|before| (before + added, added))))
     }
@@ -312,7 +312,7 @@ impl Search {
         };
         let mut artifact = Artifact::new(entry, scenario, schedule, guarantee, &outcome);
         artifact.finding.found = Some(FailureRate { times: finding.times, runs });
-        output::write_folder(folder, |folder| artifact.save(folder, entry));
+        library::save_artifact(folder, &artifact, entry, &self.library.options());
         let control = finding.scenario.without_faults();
         let control = shrink::run(entry, &control, &source, Recording::Nothing);
         Ok(shrink::breaks(&control, guarantee))

@@ -43,6 +43,7 @@ impl Shrink {
             return Ok(exit);
         }
         let shelf = self.library.for_artifact(&self.folder)?;
+        let options = self.library.options_for_artifact(&self.folder)?;
         let known = shelf.known().within(self.run_budget.budget());
         let artifact = Artifact::load(&self.folder, &known).map_err(CliError::asked)?;
         let stop = Arc::new(AtomicBool::new(false));
@@ -76,7 +77,7 @@ impl Shrink {
         let mut smaller =
             Artifact::new(entry, shrunk.scenario.clone(), shrunk.schedule, guarantee, outcome);
         smaller.finding.found = artifact.finding.found;
-        output::write_folder(&self.folder, |folder| smaller.save(folder, entry));
+        library::save_artifact(&self.folder, &smaller, entry, &options);
         let story = artifact::story(&smaller.recorded(entry));
         let told = |size: shrink::FailureSize| {
             let shrink::FailureSize { faults, clients, servers, locks, steps, decisions } = size;

@@ -2,12 +2,15 @@
 
 pub(super) mod artifact;
 pub(super) mod merge;
+mod requirements;
 
-use super::adapter::{lease, option};
+use super::adapter_options::{AdapterOptions, lease};
 use super::error::CliError;
+use super::jobs::Jobs;
 use super::named::library::open_library;
 use super::note;
 use super::output::{self, Output};
+use super::require::Require;
 use super::stop::stop_runs_on_ctrl_c;
 use clap::{Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -19,7 +22,7 @@ use locklab_scenarios::real::library_test::{self, Progress, TestArtifact, TestOp
 use locklab_scenarios::real::{RealError, VirtualLibrary};
 use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::test_report::{TestFinding, TestReport};
-use serde_json::Value;
+use requirements::Unmet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -50,15 +53,15 @@ pub(super) struct Test {
     /// Lease duration [default: the adapter's lease or 2s, whichever is longer]
     #[arg(long, value_name = "TIME", value_parser = short_lease)]
     lease: Option<Duration>,
-    /// Pass an option to the adapter, such as `cautious=true` (repeatable)
-    #[arg(long = "option", value_name = "KEY=VALUE", value_parser = option)]
-    options: Vec<(String, Value)>,
+    #[command(flatten)]
+    options: AdapterOptions,
     /// Seed of the search
     #[arg(long, value_name = "K", default_value_t = 1)]
     seed: u64,
-    /// Number of threads [default: one per core]
-    #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=256))]
-    jobs: Option<u16>,
+    #[command(flatten)]
+    pub(super) jobs: Jobs,
+    #[command(flatten)]
+    require: Require,
     /// Split the runs into N shards and run shard I, such as `3/8`;
     /// combine the JSON reports with `locklab merge`
     #[arg(long, value_name = "I/N")]
@@ -85,27 +88,18 @@ fn short_lease(text: &str) -> Result<Duration, String> {
     (lease.as_secs() < 3600).then_some(lease).ok_or("the lease must be under one hour".to_owned())
 }
 
-/// Makes the text of a report file.
-type Renderer = fn(&TestReport) -> String;
-
 fn json(report: &TestReport) -> String {
     serde_json::to_string_pretty(report).expect("a report can be written as JSON") + "\n"
 }
 
 impl Test {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
-        let requested: [(&Option<PathBuf>, Renderer); 3] = [
-            (&self.json, json),
-            (&self.junit, test_report::junit),
-            (&self.html, html::test_report),
-        ];
-        let mut files = Vec::new();
-        for (path, render) in requested {
-            files.extend(path.as_deref().map(Output::at).transpose()?.map(|file| (file, render)));
-        }
+        let open = |path: &Option<PathBuf>| path.as_deref().map(Output::at).transpose();
+        let files = [open(&self.json)?, open(&self.junit)?, open(&self.html)?];
+        let required = self.require.for_test()?;
         output::folder_at(&self.out)?;
         stop_runs_on_ctrl_c(&Arc::default())?;
-        let options = self.options.iter().cloned().collect();
+        let options = self.options.to_map();
         let library = match open_library(&self.adapter, self.server.as_deref(), options) {
             Err(_) if locklab_scenarios::sim::runs_are_stopped() => return Ok(Exit::Stopped),
             library => library?,
@@ -117,20 +111,21 @@ impl Test {
             Err(RealError::Stopped) => return Ok(Exit::Stopped),
             report => report.map_err(CliError::asked)?,
         };
-        for (file, render) in files {
-            file.write(|out| out.write_all(render(&report).as_bytes()));
+        let unmet = Unmet::of(&report, required);
+        let junit = unmet.as_ref().map_or_else(|| test_report::junit(&report), Unmet::junit);
+        for (file, text) in files.iter().zip([json(&report), junit, html::test_report(&report)]) {
+            file.iter().for_each(|file| file.write(|out| out.write_all(text.as_bytes())));
         }
         output::print(&test_report::text(&report, !self.quiet, terminal));
-        Ok(test_report::exit(&report))
+        Ok(unmet.map_or_else(|| test_report::exit(&report), |unmet| unmet.print(terminal)))
     }
 
     fn test_options(&self) -> TestOptions {
-        let cores = || std::thread::available_parallelism().map_or(1, usize::from);
         TestOptions {
             time: self.time,
             max_runs: self.runs,
             lease: self.lease,
-            jobs: self.jobs.map_or_else(cores, usize::from),
+            jobs: rayon::current_num_threads(),
             seed: self.seed,
             shard: self.shard.map_or((1, 1), |shard| (shard.number, shard.of)),
             stops_at_first: self.first,

@@ -4,7 +4,7 @@ mod library;
 mod page;
 mod store;
 
-use super::adapter::option;
+use super::adapter_options::option;
 use super::error::CliError;
 use super::stop::stop_runs_on_ctrl_c;
 use super::{note, output, read_text};

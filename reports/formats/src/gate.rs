@@ -23,6 +23,7 @@ mod change;
 mod gated_measure;
 mod measures;
 mod models;
+mod test_reports;
 #[cfg(test)]
 mod tests;
 mod verdict;
@@ -32,6 +33,9 @@ pub use baseline::{Baseline, BaselineCell, BaselineModel, BaselinePair, Baseline
 pub use baseline::{BaselineError, SCHEMA};
 pub use change::{BaselineChange, ChangeReason};
 pub use gated_measure::{BaselineMeasure, GatedMeasure, Tolerances};
+pub(crate) use test_reports::is_exercised;
+#[doc(hidden)]
+pub use test_reports::{TestGate, check_whole_test};
 pub use verdict::GateVerdict;
 
 use crate::ReplayCommands;

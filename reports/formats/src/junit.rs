@@ -6,8 +6,11 @@
 //! in their lock's suite. Characters that XML forbids are written as `\u{1b}`.
 
 mod gate;
+mod test_gate;
 
 pub use gate::gate_junit;
+#[doc(hidden)]
+pub use test_gate::test_gate_junit;
 
 use crate::checks::{CheckedConfiguration, CheckedGuarantee};
 use crate::report::{CellAssessment, CellSource, Report, ReportCell, ReportVerdict};

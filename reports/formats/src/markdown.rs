@@ -2,8 +2,11 @@
 //! the table of verdicts.
 
 mod gate;
+mod test_report;
 
 pub use gate::gate_markdown;
+#[doc(hidden)]
+pub use test_report::{test_gate_markdown, test_markdown};
 
 use crate::checks;
 use crate::escaped::{escaped, write_command};

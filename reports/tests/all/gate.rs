@@ -2,6 +2,7 @@
 
 mod ci_output;
 mod paths;
+mod test_reports;
 
 use crate::program::{locklab_in, stderr, stdout};
 use locklab::gate::Baseline;

@@ -18,4 +18,5 @@ mod products;
 mod program;
 mod report_wording;
 mod search;
+mod shared_options;
 mod untested;

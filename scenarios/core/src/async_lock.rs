@@ -50,13 +50,13 @@ pub use locklab_async::{AsyncLock, Clock, Context, Result};
 
 use crate::any_lock::AnyLock;
 use crate::registry::{Listed, Registry};
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, lease_setting};
 use locklab_async::definition::Definition;
 use locklab_host::DEFAULT_LEASE;
 use locklab_host::RealLock;
 use locklab_host::seeded::{empty_outcome, mark_inconclusive, schedule_of, seed_of};
 use locklab_protocols::contract::{Promise, Semantics};
-use locklab_protocols::family::{Description, Setting, Values};
+use locklab_protocols::family::Description;
 use locklab_sim::fault::Fault;
 use locklab_sim::{Recording, RunOutcome, Schedule};
 use std::time::Duration;
@@ -81,13 +81,7 @@ impl Registry {
 }
 
 fn register(registry: Registry, definition: Definition) -> Registry {
-    let lease = Setting {
-        key: "lease".to_owned(),
-        about: "The lease that the servers and clients are given.".to_owned(),
-        values: Values::Duration { least: "1s".to_owned(), most: "1h".to_owned() },
-        default: humantime::format_duration(DEFAULT_LEASE).to_string(),
-        read_by: None,
-    };
+    let lease = lease_setting("The lease that the servers and clients are given.");
     let outline = RealLock {
         name: definition.name,
         servers: definition.servers,
@@ -98,7 +92,7 @@ fn register(registry: Registry, definition: Definition) -> Registry {
         Description { settings: vec![lease], ..Description::of_one(&outline, "an async lock") };
     let build = move |scenario: &Scenario| HostedLock {
         definition,
-        lease: scenario.lock.lease().unwrap_or(DEFAULT_LEASE),
+        lease: scenario.lock.lease_or_default(),
     };
     registry.with_setup(description, build).marked_async(definition.name)
 }

@@ -7,6 +7,8 @@ pub mod artifact;
 #[cfg(feature = "async")]
 pub mod async_lock;
 pub mod catalogue;
+#[doc(hidden)]
+pub mod causes;
 pub mod envelope;
 pub mod fault_tests;
 pub mod history;

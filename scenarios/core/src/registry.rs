@@ -2,7 +2,7 @@
 
 use crate::any_lock::{AnyLock, RecheckedLock, SimulatedLock};
 use crate::catalogue;
-use crate::scenario::{KnownLocks, LockSettings, RunBudget, Scenario};
+use crate::scenario::{KnownLocks, LEASE, LockSettings, RunBudget, Scenario};
 use locklab_protocols::contract::{Erased, Portable, Protocol};
 use locklab_protocols::family::{Description, Family, describe};
 use locklab_protocols::locks;
@@ -27,6 +27,8 @@ pub struct RegisteredLock {
     build: Arc<Build>,
     erased: Option<Arc<BuildErased>>,
     is_async: bool,
+    /// The lease of all scenarios that a search generates for it, if they do not vary it.
+    pub(crate) search_lease: Option<Duration>,
 }
 
 /// The products that are not built-in locks themselves. They run only when they are named.
@@ -44,8 +46,14 @@ impl RegisteredLock {
 
     /// Returns the lease that it has unless a scenario sets one or selects the product's.
     pub fn default_lease(&self) -> Option<Duration> {
-        let setting = self.description.settings.iter().find(|setting| setting.key == "lease")?;
+        let setting = self.description.settings.iter().find(|setting| setting.key == LEASE)?;
         parse_duration(&setting.default).ok()
+    }
+
+    /// Returns true if a scenario can set its lease.
+    #[doc(hidden)]
+    pub fn has_lease(&self) -> bool {
+        self.description.has(LEASE)
     }
 
     /// The name of the lock.
@@ -212,6 +220,7 @@ impl Registry {
                 description,
                 erased: Some(erased.clone()),
                 is_async: false,
+                search_lease: None,
                 build: Arc::new(move |scenario| {
                     let lock = erased(scenario);
                     Box::new(SimulatedLock { simulator: simulator(&lock), lock, product })
@@ -256,7 +265,13 @@ impl Registry {
         build: impl Fn(&Scenario) -> C + Send + Sync + 'static,
     ) -> Self {
         let build: Arc<Build> = Arc::new(move |scenario| Box::new(build(scenario)));
-        self.add(RegisteredLock { description, build, erased: None, is_async: false });
+        self.add(RegisteredLock {
+            description,
+            build,
+            erased: None,
+            is_async: false,
+            search_lease: None,
+        });
         self
     }
 
@@ -269,6 +284,16 @@ impl Registry {
                 entry.build =
                     Arc::new(move |scenario| Box::new(RecheckedLock::new(build(scenario), times)));
             }
+        }
+        self
+    }
+
+    /// Makes a search use this lease for each lock that has one, instead of varying it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn searched_with_lease(mut self, lease: Option<Duration>) -> Self {
+        for entry in self.entries.iter_mut().filter(|entry| entry.has_lease()) {
+            entry.search_lease = lease;
         }
         self
     }

@@ -117,6 +117,7 @@ mod exceptions;
 mod form;
 mod hints;
 mod known_names;
+mod lease;
 mod lock;
 mod nodes;
 mod own_numbers;
@@ -131,6 +132,8 @@ pub use budget::RunBudget;
 pub use build::{after, at, crash, granted, pause};
 pub use error::ScenarioError;
 pub use exceptions::{Exceptions, add_exceptions};
+#[doc(hidden)]
+pub use lease::{LEASE, lease_setting};
 pub use lock::{COMMON, KnownLocks, LockSettings, SettingsTable, family_of, place_of_setting};
 pub use nodes::{ClientSettings, ServerSettings};
 pub use own_numbers::OwnNumbers;

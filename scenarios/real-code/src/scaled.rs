@@ -4,7 +4,7 @@ use super::RealError;
 use locklab_host::DEFAULT_LEASE;
 use locklab_protocols::time::nanos;
 use locklab_scenarios_core::any_lock::hosted::unsupported_setting;
-use locklab_scenarios_core::scenario::Scenario;
+use locklab_scenarios_core::scenario::{LockSettings, Scenario};
 use locklab_sim::text::parse_duration;
 use std::time::Duration;
 use toml::Value;
@@ -24,24 +24,23 @@ pub fn scaled(scenario: &Scenario, lease: Duration) -> Result<Scenario, RealErro
     if let Some(how) = unsupported_setting(scenario) {
         return Err(RealError::Scenario { name: scenario.name.clone(), how });
     }
-    let before = scenario.lock.lease().unwrap_or(DEFAULT_LEASE);
+    let before = scenario.lock.lease_or_default();
     let (pace, lease) = (
         (nanos(lease), nanos(before.min(DEFAULT_LEASE))),
         lease.mul_f64(before.max(DEFAULT_LEASE).div_duration_f64(DEFAULT_LEASE)),
     );
+    let mut leased = Scenario { lock: LockSettings::default(), ..scenario.clone() };
+    leased.lock.set_lease(lease);
     let mut table: toml::Table =
-        toml::from_str(&scenario.to_toml()).expect("a scenario has a form in TOML");
+        toml::from_str(&leased.to_toml()).expect("a scenario has a form in TOML");
     for (key, value) in &mut table {
         if !NOT_TIMES.contains(&key.as_str()) {
             scale(value, pace);
         }
     }
-    for key in ["servers", "lock", "expect", "sometimes", "protocols"] {
+    for key in ["servers", "expect", "sometimes", "protocols"] {
         table.remove(key);
     }
-    let mut lock = toml::Table::new();
-    lock.insert("lease".to_owned(), humantime::format_duration(lease).to_string().into());
-    table.insert("lock".to_owned(), lock.into());
     let text = toml::to_string(&table).expect("it was one before");
     Scenario::from_toml(&scenario.name, &text).map_err(|error| {
         let how = format!("cannot be played with a lease of {lease:?}: {}", error.message());

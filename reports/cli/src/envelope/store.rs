@@ -35,10 +35,10 @@ impl ProbeStore {
     pub(super) fn open(
         path: Option<&Path>,
         (first_seed, seeds): (u64, u64),
-        numbers: OwnNumbers,
+        (numbers, adapter_options): (OwnNumbers, &str),
     ) -> Result<Self, CliError> {
         let mut state = EnvelopeState::new(first_seed, seeds);
-        state.numbers = options(&numbers);
+        state.numbers = options(&numbers) + adapter_options;
         if let Some(path) = path.filter(|path| path.exists()) {
             let text = read_text(path)?;
             let known = EnvelopeState::from_json(&text, first_seed, seeds)

@@ -25,9 +25,7 @@ pub(super) fn sampled_conditions(
     entry: &RegisteredLock,
 ) -> OwnNumbers {
     let mut sampled = conditions(overrides, fault);
-    let is_fixed = || {
-        entry.description().has("lease") && !entry.build(&Scenario::default()).semantics().renews
-    };
+    let is_fixed = || entry.has_lease() && !entry.build(&Scenario::default()).semantics().renews;
     if fault == ScalableFault::Pause && sampled.hold.is_none() && is_fixed() {
         sampled.hold = Some(SHORT_JOB);
     }

@@ -1,6 +1,7 @@
 //! `--adapter` and `--server`: real lock libraries in virtual time, wherever a built-in lock can be
 //! used.
 
+mod artifact_options;
 #[cfg(unix)]
 mod open;
 #[cfg(unix)]
@@ -9,15 +10,16 @@ mod used;
 #[cfg(unix)]
 pub(crate) use open::open_library;
 
+use crate::adapter_options::{self, AdapterOptions, OptionMap};
 use crate::error::CliError;
 use crate::{named, output};
 use clap::Args;
 use locklab_formats::ReplayCommands;
 use locklab_formats::terminal::many;
 use locklab_formats::visible::visible;
-use locklab_scenarios::artifact::Programs;
+use locklab_scenarios::artifact::{Artifact, Programs};
 use locklab_scenarios::program;
-use locklab_scenarios::registry::Registry;
+use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::shrink::USUAL_RUNS;
 use std::path::Path;
@@ -55,6 +57,8 @@ pub(crate) struct LibraryOptions {
     /// [default: the first that the adapter lists]
     #[arg(long, value_name = "CONFIG", requires = "adapter")]
     server: Option<String>,
+    #[command(flatten)]
+    options: AdapterOptions,
 }
 
 /// Returns true for `ADAPTER@RECIPE`, the name of a library in reports.
@@ -72,6 +76,21 @@ pub(crate) fn shrink_runs(lock: &str) -> u64 {
     if is_library(lock) { SHRINK_RUNS } else { USUAL_RUNS }
 }
 
+/// Saves a failure. That of a library includes the options that its adapter was given.
+pub(crate) fn save_artifact(
+    directory: &Path,
+    artifact: &Artifact,
+    lock: &RegisteredLock,
+    options: &OptionMap,
+) {
+    output::write_folder(directory, |directory| {
+        if is_library(lock.name()) {
+            artifact_options::save(directory, options)?;
+        }
+        artifact.save(directory, lock)
+    });
+}
+
 /// A scenario that is shipped for libraries, such as `connection-reset`.
 #[cfg(unix)]
 pub(super) fn scenario(name: &str, registry: &Registry) -> Option<Scenario> {
@@ -80,14 +99,32 @@ pub(super) fn scenario(name: &str, registry: &Registry) -> Option<Scenario> {
 
 impl LibraryOptions {
     pub(crate) fn is_given(&self) -> bool {
-        !self.adapter.is_empty()
+        !self.adapter.is_empty() || !self.options().is_empty()
+    }
+
+    /// The values of `--option`.
+    pub(crate) fn options(&self) -> OptionMap {
+        self.options.to_map()
+    }
+
+    /// Each `--option` as it is written on a command line, after a space.
+    pub(crate) fn option_arguments(&self) -> String {
+        adapter_options::arguments(&self.options())
+    }
+
+    /// The options of the artifact in this directory, overridden by `--option`.
+    pub(crate) fn options_for_artifact(&self, directory: &Path) -> Result<OptionMap, CliError> {
+        let mut options = artifact_options::load(directory)?;
+        options.extend(self.options());
+        Ok(options)
     }
 
     /// These options as they are written on a command line, each after a space.
     pub(crate) fn arguments(&self) -> String {
         let adapters = self.adapter.iter().map(|adapter| (" --adapter ", adapter));
         let options = adapters.chain(self.server.iter().map(|server| (" --server ", server)));
-        options.map(|(flag, value)| flag.to_owned() + &ReplayCommands::quote(value)).collect()
+        let options = options.map(|(flag, value)| flag.to_owned() + &ReplayCommands::quote(value));
+        options.chain([self.option_arguments()]).collect()
     }
 
     /// The named locks and the libraries of `--adapter`. Without either, all built-in locks.
@@ -109,7 +146,7 @@ impl LibraryOptions {
             return Err(CliError::asked("`--server` requires `--adapter NAME_OR_PATH`"));
         }
         match name {
-            Some(name) if !is_library(name) => named::only(name),
+            Some(name) if !is_library(name) => self.add_to(named::only(name)?, &[]),
             _ => self.add_to(Registry::empty(), name.map(str::to_owned).as_slice()),
         }
     }
@@ -117,16 +154,31 @@ impl LibraryOptions {
     /// Adds the libraries of `--adapter`, and the shipped ones among `names`.
     pub(crate) fn add_to(
         &self,
-        mut registry: Registry,
+        registry: Registry,
         names: &[String],
     ) -> Result<Registry, CliError> {
+        self.add_with(registry, names, &self.options())
+    }
+
+    fn add_with(
+        &self,
+        mut registry: Registry,
+        names: &[String],
+        options: &OptionMap,
+    ) -> Result<Registry, CliError> {
         for adapter in &self.adapter {
-            registry = open::by_arguments(registry, adapter, self.server.as_deref())?;
+            registry = open::by_arguments(registry, adapter, self.server.as_deref(), options)?;
         }
         for name in names.iter().filter(|name| is_library(name)) {
             if registry.entry(name).is_err() {
-                registry = open::by_name(registry, name)?;
+                registry = open::by_name(registry, name, options)?;
             }
+        }
+        if !options.is_empty() && !any_in(&registry) {
+            return Err(CliError::asked(
+                "`--option` configures an adapter, but none is selected\n  help: add `--adapter \
+                 NAME_OR_PATH`; a built-in lock takes its settings from `[lock]` in a scenario file",
+            ));
         }
         Ok(registry)
     }
@@ -136,14 +188,17 @@ impl LibraryOptions {
     pub(crate) fn for_artifact(&self, directory: &Path) -> Result<Registry, CliError> {
         let registry = program::locks().clone();
         let Some(recorded) = Programs::load(directory).map_err(CliError::asked)? else {
-            return match self.adapter.is_empty() {
-                true => Ok(registry),
-                false => Err(CliError::asked("`--adapter` needs the artifact of a library")),
+            return match self.is_given() {
+                false => Ok(registry),
+                true => Err(CliError::asked(
+                    "`--adapter` needs the artifact of a library, and so does `--option`",
+                )),
             };
         };
+        let options = self.options_for_artifact(directory)?;
         let registry = match self.adapter.as_slice() {
-            [] => open::recorded(registry, &recorded)?,
-            _ => self.add_to(registry, &[])?,
+            [] => open::recorded(registry, &recorded, &options)?,
+            _ => self.add_with(registry, &[], &options)?,
         };
         let libraries = registry.entries().iter().filter(|entry| is_library(entry.name()));
         for current in libraries.filter_map(|entry| entry.build(&Scenario::default()).programs()) {
@@ -160,8 +215,9 @@ impl LibraryOptions {
     pub(crate) fn open_recorded(
         &self,
         directory: &Path,
-        options: serde_json::Map<String, serde_json::Value>,
+        mut options: OptionMap,
     ) -> Result<locklab_scenarios::real::VirtualLibrary, CliError> {
+        options.extend(self.options());
         let recorded = Programs::load(directory).map_err(CliError::asked)?;
         let library = match (self.adapter.as_slice(), &recorded) {
             ([adapter], _) => open_library(adapter, self.server.as_deref(), options)?,
@@ -195,21 +251,30 @@ fn warn_of_changes(recorded: &Programs, current: &Programs) {
 /// Adapters need Unix processes.
 #[cfg(not(unix))]
 mod open {
-    use super::{CliError, Programs, Registry};
+    use super::{CliError, OptionMap, Programs, Registry};
 
     pub(super) fn by_arguments(
         _: Registry,
         _: &str,
         _: Option<&str>,
+        _: &OptionMap,
     ) -> Result<Registry, CliError> {
         Err(CliError::asked("adapters run in virtual time only on Linux x86-64; use WSL 2 or a VM"))
     }
 
-    pub(super) fn by_name(registry: Registry, name: &str) -> Result<Registry, CliError> {
-        by_arguments(registry, name, None)
+    pub(super) fn by_name(
+        registry: Registry,
+        name: &str,
+        options: &OptionMap,
+    ) -> Result<Registry, CliError> {
+        by_arguments(registry, name, None, options)
     }
 
-    pub(super) fn recorded(registry: Registry, programs: &Programs) -> Result<Registry, CliError> {
-        by_arguments(registry, &programs.adapter, None)
+    pub(super) fn recorded(
+        registry: Registry,
+        programs: &Programs,
+        options: &OptionMap,
+    ) -> Result<Registry, CliError> {
+        by_arguments(registry, &programs.adapter, None, options)
     }
 }

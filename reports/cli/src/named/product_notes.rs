@@ -2,7 +2,7 @@
 
 use locklab_protocols::profiles::{Product, TIMEOUTS};
 use locklab_scenarios::registry::RegisteredLock;
-use locklab_scenarios::scenario::{Scenario, SettingsTable};
+use locklab_scenarios::scenario::{LEASE, Scenario, SettingsTable};
 use locklab_scenarios::story::span;
 
 /// Returns the notes for a lock in a scenario, or in any scenario: what the simulation of a product
@@ -22,8 +22,7 @@ fn lease_note(
     settings: &SettingsTable,
     is_one_scenario: bool,
 ) -> Option<String> {
-    if settings.contains_key("lease") || settings.get(TIMEOUTS).is_some_and(|set| set == "product")
-    {
+    if settings.contains_key(LEASE) || settings.get(TIMEOUTS).is_some_and(|set| set == "product") {
         return None;
     }
     let common = lock.default_lease()?;

@@ -119,7 +119,7 @@ pub(super) fn is_per_operation(entry: &RegisteredLock) -> bool {
 
 /// Returns true for a product whose user must choose the lease.
 pub(super) fn lacks_default_lease(entry: &RegisteredLock) -> bool {
-    entry.description().has("lease") && entry.product().is_some_and(|p| p.default_lease().is_none())
+    entry.has_lease() && entry.product().is_some_and(|p| p.default_lease().is_none())
 }
 
 /// Returns the same product on a primary with a replica, if it has a profile for that.

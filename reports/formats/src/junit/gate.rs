@@ -29,7 +29,7 @@ pub fn gate_junit(verdict: &GateVerdict<'_>) -> String {
     xml(&all)
 }
 
-fn failure(change: &BaselineChange) -> TestCase {
+pub(super) fn failure(change: &BaselineChange) -> TestCase {
     let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
     let details: Vec<&str> = change.note.iter().chain(&change.replay).map(String::as_str).collect();
     status.set_type(change.why.name()).set_message(change.to_string());

@@ -27,7 +27,7 @@ pub fn gate_markdown(verdict: &GateVerdict<'_>) -> String {
     page
 }
 
-fn list(changes: &[BaselineChange], page: &mut String) {
+pub(super) fn list(changes: &[BaselineChange], page: &mut String) {
     for change in changes.iter().take(MAX_LISTED) {
         let note = change.note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
         let _ =

@@ -411,7 +411,7 @@ impl Conditions {
     /// Applies the lock settings and the network.
     pub(super) fn configure(&self, scenario: &mut Scenario) {
         if let Some(lease) = self.lease {
-            scenario.lock.set("lease", duration_value(lease));
+            scenario.lock.set_lease(lease);
         }
         if self.product_timeouts {
             scenario.lock.set_of("where-possible", TIMEOUTS, "product");

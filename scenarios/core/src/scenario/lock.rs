@@ -20,19 +20,17 @@ use super::placed::Named;
 use super::products::names_of;
 use locklab_protocols::family::Description;
 use locklab_protocols::profiles::{self, Product};
-use locklab_protocols::text;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::{LazyLock, PoisonError, RwLock};
-use std::time::Duration;
 use toml::Spanned;
 
 /// The settings that nearly every lock has. A scenario may set them for all locks, even if some
 /// lack them.
-pub const COMMON: [&str; 3] = ["lease", "drift_percent", "acquire_timeout"];
+pub const COMMON: [&str; 3] = [super::LEASE, "drift_percent", "acquire_timeout"];
 
 /// The suffix that distinguishes a family from the lock of the same name.
 const FAMILY: &str = "-family";
@@ -113,9 +111,9 @@ impl LockSettings {
         self.of.entry(name.into()).or_default().insert(key.into(), value.into());
     }
 
-    /// The lease of all locks, if it is set.
-    pub fn lease(&self) -> Option<Duration> {
-        text::parse_duration(self.all.get("lease")?.as_str()?).ok()
+    /// A value that is set for every lock.
+    pub(super) fn get(&self, key: &str) -> Option<&Value> {
+        self.all.get(key)
     }
 
     /// Returns true if nothing is set.
@@ -170,7 +168,7 @@ impl LockSettings {
     pub fn lease_alone(&self) -> Self {
         let mut alone = self.clone();
         alone.of.clear();
-        alone.all.retain(|key, _| key == "lease");
+        alone.all.retain(|key, _| key == super::LEASE);
         alone
     }
 }

@@ -4,7 +4,7 @@
 //! replace these values while keeping the same faults. The scenario's explicit expectations no
 //! longer apply, but the lock's promises still do.
 
-use super::{KnownLocks, Scenario, at};
+use super::{KnownLocks, LEASE, Scenario, at};
 use locklab_host::DEFAULT_LEASE;
 use locklab_protocols::contract::Span;
 use locklab_protocols::id::ClientId;
@@ -79,9 +79,9 @@ impl OwnNumbers {
         scenario.sometimes.clear();
         scenario.sometimes_of.clear();
         // A scenario about locks without a lease stays one.
-        let lease = self.lease.filter(|_| KnownLocks::of_program().can_set("lease", &scenario));
+        let lease = self.lease.filter(|_| KnownLocks::of_program().can_set(LEASE, &scenario));
         if let Some(lease) = lease {
-            scenario.lock.set_everywhere("lease", humantime::format_duration(lease).to_string());
+            scenario.lock.set_lease(lease);
             // Two leases may go by until somebody who waits is served.
             let longer = lease.saturating_sub(DEFAULT_LEASE) * 2;
             scenario.settle += longer;

@@ -41,8 +41,9 @@ use crate::any_lock::applicability::why_inapplicable;
 use crate::judge::exercise::can_strike;
 use crate::promise;
 use crate::registry::RegisteredLock;
-use crate::scenario::{KnownLocks, LockSettings, Scenario};
+use crate::scenario::{KnownLocks, LEASE, LockSettings, OwnNumbers, Scenario};
 use faults::{FaultDraw, is_cut_at_a_renewal};
+use locklab_host::DEFAULT_LEASE;
 use locklab_protocols::application::{Arrivals, LockDistribution, LockOrder, Workload};
 use locklab_protocols::contract::{Fencing, Guarantee, Promise, Sharing, Span, Trigger};
 use locklab_protocols::family::{Description, Draw as DrawnSetting, DrawnValues, Setting, Values};
@@ -145,7 +146,7 @@ pub fn draw(entry: &RegisteredLock, number: u64) -> Scenario {
     // From a stream of its own, so that it changes no other draw.
     let aged = Chance::new(number, &("aged", entry.name())).percent(AGED_PERCENT);
     for _ in 0..TRIES {
-        let mut scenario = Scenario { servers, ..draw.quiet(entry.description(), number) };
+        let mut scenario = Scenario { servers, ..draw.quiet(entry, number) };
         scenario.workload.aged = aged;
         // Settings that do not go together are drawn again.
         let Ok(mut scenario) = scenario.checked(&known) else { continue };
@@ -197,7 +198,7 @@ pub fn draw(entry: &RegisteredLock, number: u64) -> Scenario {
             return with_rare_faults(scenario, lock.as_ref(), aim, number);
         }
     }
-    Scenario { servers, name: name(number), ..Scenario::default() }.only_for(entry.name())
+    Scenario { servers, ..fallback(entry, number) }
 }
 
 /// The scenario, now and then with a fault that few locks can feel, if this one can and the aim leaves room for it: an
@@ -236,6 +237,18 @@ fn with_rare_faults(
         }
     }
     scenario
+}
+
+/// The scenario without faults that is run if no valid one was drawn.
+fn fallback(entry: &RegisteredLock, number: u64) -> Scenario {
+    let scenario = Scenario { name: name(number), ..Scenario::default() }.only_for(entry.name());
+    OwnNumbers { lease: entry.search_lease, ..OwnNumbers::default() }.put_into(scenario)
+}
+
+/// The factor by which runs are longer, so that a lease longer than all drawn ones expires in them.
+fn stretch(entry: &RegisteredLock) -> u32 {
+    let leases = |lease: Duration| lease.div_duration_f64(DEFAULT_LEASE).ceil() as u32;
+    entry.search_lease.map_or(1, leases).max(1)
 }
 
 fn name(number: u64) -> String {
@@ -285,8 +298,10 @@ impl Draw {
     }
 
     /// A scenario without faults.
-    fn quiet(&mut self, lock: &Description, number: u64) -> Scenario {
-        let lease = millis(self.one_of(&[1_000, 1_000, 2_000, 4_000, 10_000]));
+    fn quiet(&mut self, entry: &RegisteredLock, number: u64) -> Scenario {
+        let drawn = millis(self.one_of(&[1_000, 1_000, 2_000, 4_000, 10_000]));
+        let (lock, lease) = (entry.description(), entry.search_lease.unwrap_or(drawn));
+        let stretch = stretch(entry);
         Scenario {
             name: name(number),
             clients: self.chance.between(2, 5) as usize,
@@ -300,9 +315,9 @@ impl Draw {
             lock: self.lock(lock, lease),
             network: self.network(),
             sync_time: millis(self.one_of(&[0, 1, 1, 5])),
-            heal_at: millis(self.chance.between(5_000, 20_000)),
-            settle: Duration::from_secs(31),
-            progress_within: Duration::from_secs(30),
+            heal_at: millis(self.chance.between(5_000, 20_000)) * stretch,
+            settle: Duration::from_secs(31) * stretch,
+            progress_within: Duration::from_secs(30) * stretch,
             ..Scenario::default()
         }
         .only_for(lock.name)
@@ -337,8 +352,8 @@ impl Draw {
     /// changes no other draw.
     fn lock(&mut self, lock: &Description, lease: Duration) -> LockSettings {
         let mut settings = LockSettings::default();
-        if lock.settings.iter().any(|setting| setting.key == "lease") {
-            settings.set("lease", text(lease));
+        if lock.has(LEASE) {
+            settings.set_lease(lease);
         }
         let seed = self.chance.number();
         for drawn in &lock.draws {
@@ -349,7 +364,7 @@ impl Draw {
         }
         let is_drawn = |key: &str| {
             let drawn = lock.draws.iter().map(|drawn| drawn.key);
-            drawn.chain(["lease", lock.servers_key]).any(|other| other == key)
+            drawn.chain([LEASE, lock.servers_key]).any(|other| other == key)
         };
         for setting in drawable_settings(lock).filter(|setting| !is_drawn(&setting.key)) {
             let mut chance = Chance::new(seed, &("setting", &*setting.key));

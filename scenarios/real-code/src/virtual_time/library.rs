@@ -12,10 +12,10 @@ use locklab_host::DEFAULT_LEASE;
 use locklab_host::declaration::Declaration;
 use locklab_host::environment::Environment;
 use locklab_host::host;
-use locklab_protocols::family::{Description, Setting, Values};
+use locklab_protocols::family::Description;
 use locklab_scenarios_core::artifact::Programs;
 use locklab_scenarios_core::registry::Registry;
-use locklab_scenarios_core::scenario::KnownLocks;
+use locklab_scenarios_core::scenario::{KnownLocks, lease_setting};
 use locklab_scenarios_core::search::shape;
 use locklab_sim::Plan;
 use locklab_virtual_time::Config;
@@ -138,13 +138,7 @@ impl VirtualLibrary {
     /// Adds the library to a registry, and lets scenario files name it.
     #[must_use]
     pub fn add_to(self, registry: Registry) -> Registry {
-        let lease = Setting {
-            key: "lease".to_owned(),
-            about: "The lease or session timeout that the adapter is given.".to_owned(),
-            values: Values::Duration { least: "1s".to_owned(), most: "1h".to_owned() },
-            default: humantime::format_duration(DEFAULT_LEASE).to_string(),
-            read_by: None,
-        };
+        let lease = lease_setting("The lease or session timeout that the adapter is given.");
         let about = known_name(&self.layout.adapter.about.about);
         let description = Description {
             settings: vec![lease],
@@ -154,7 +148,7 @@ impl VirtualLibrary {
         KnownLocks::add_to_program(vec![description.clone()]);
         let library = Arc::new(self);
         registry.with_setup(description, move |scenario| {
-            LibraryLock::new(Arc::clone(&library), scenario.lock.lease().unwrap_or(DEFAULT_LEASE))
+            LibraryLock::new(Arc::clone(&library), scenario.lock.lease_or_default())
         })
     }
 

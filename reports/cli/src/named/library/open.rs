@@ -4,6 +4,7 @@
 //! they can select only shipped ones, or paths that the user has [used](super::used) before.
 
 use super::used;
+use crate::adapter_options::{self, OptionMap};
 use crate::error::CliError;
 use crate::output;
 use locklab_formats::ReplayCommands;
@@ -12,15 +13,15 @@ use locklab_scenarios::artifact::Programs;
 use locklab_scenarios::program;
 use locklab_scenarios::real::{self, Site, VirtualLibrary};
 use locklab_scenarios::registry::Registry;
-use serde_json::{Map, Value};
 
 /// Adds the library that `--adapter` and `--server` select.
 pub(super) fn by_arguments(
     registry: Registry,
     adapter_argument: &str,
     server_argument: Option<&str>,
+    options: &OptionMap,
 ) -> Result<Registry, CliError> {
-    let library = open_library(adapter_argument, server_argument, Map::new())?;
+    let library = open_library(adapter_argument, server_argument, options.clone())?;
     if registry.entry(library.name()).is_ok() {
         return Err(CliError::asked(format!(
             "two adapters are named `{}`: give each its own `name` in adapter.toml",
@@ -34,9 +35,13 @@ pub(super) fn by_arguments(
 pub(crate) fn open_library(
     adapter_argument: &str,
     server_argument: Option<&str>,
-    options: Map<String, Value>,
+    options: OptionMap,
 ) -> Result<VirtualLibrary, CliError> {
     let mut adapter = real::adapter(adapter_argument).map_err(CliError::asked)?;
+    let option_arguments = adapter_options::arguments(&options);
+    if !options.is_empty() {
+        adapter.about.about += &format!(" ({})", option_arguments.trim_start());
+    }
     adapter.about.options.extend(options);
     let server = server_argument.or(adapter.about.servers.first().map(String::as_str));
     let recipe = real::recipe(server.unwrap_or_default()).map_err(CliError::asked)?;
@@ -50,7 +55,7 @@ pub(crate) fn open_library(
             visible(&name)
         )));
     }
-    let arguments = arguments(adapter_argument, server_argument);
+    let arguments = arguments(adapter_argument, server_argument) + &option_arguments;
     VirtualLibrary::check_platform().map_err(|why| {
         let real = format!("{} real{}", program::call(), arguments.trim_start_matches("--adapter"));
         CliError::asked(format!("{why}\n  help: `{real}` runs the adapter in wall-clock time"))
@@ -61,19 +66,25 @@ pub(crate) fn open_library(
     let warn = |problem: &str| output::tell(&format!("warning: {problem}"));
     let library = VirtualLibrary::open(site, (adapter, recipe), warn).map_err(CliError::asked)?;
     let (adapter, server) = library.sources();
-    // `--protocol NAME` selects a shipped library, also in a report that is merged elsewhere.
     if !is_shipped(&adapter, &server) {
         used::record(&adapter, &server);
+    }
+    // `--protocol NAME` selects a shipped library, also in a report that is merged elsewhere.
+    if !is_shipped(&adapter, &server) || !option_arguments.is_empty() {
         program::set_lock_arguments(&name, arguments);
     }
     Ok(library)
 }
 
 /// Adds the shipped library with the name `ADAPTER@RECIPE`.
-pub(super) fn by_name(registry: Registry, name: &str) -> Result<Registry, CliError> {
+pub(super) fn by_name(
+    registry: Registry,
+    name: &str,
+    options: &OptionMap,
+) -> Result<Registry, CliError> {
     match name.split_once('@') {
         Some((adapter, server)) if is_shipped(adapter, server) => {
-            by_arguments(registry, adapter, Some(server))
+            by_arguments(registry, adapter, Some(server), options)
         }
         _ => Err(CliError::asked(format!(
             "`{}` is not a shipped adapter on a built-in server configuration\n  help: select your own \
@@ -85,9 +96,13 @@ pub(super) fn by_name(registry: Registry, name: &str) -> Result<Registry, CliErr
 }
 
 /// Adds the library of an artifact.
-pub(super) fn recorded(registry: Registry, programs: &Programs) -> Result<Registry, CliError> {
+pub(super) fn recorded(
+    registry: Registry,
+    programs: &Programs,
+    options: &OptionMap,
+) -> Result<Registry, CliError> {
     check_trusted(programs)?;
-    by_arguments(registry, &programs.adapter, Some(&programs.server))
+    by_arguments(registry, &programs.adapter, Some(&programs.server), options)
 }
 
 pub(super) fn check_trusted(Programs { adapter, server, .. }: &Programs) -> Result<(), CliError> {

@@ -9,7 +9,7 @@
 //! node counts or durations that would make one run as slow as a thousand others.
 
 use super::faults::FaultDraw;
-use super::{Draw, TRIES, drawable_settings, millis, name, text};
+use super::{Draw, TRIES, drawable_settings, fallback, millis, text};
 use crate::any_lock::AnyLock;
 use crate::any_lock::applicability::why_inapplicable;
 use crate::registry::RegisteredLock;
@@ -40,7 +40,7 @@ pub fn draw_anything(entry: &RegisteredLock, number: u64) -> Scenario {
     let known = KnownLocks::of(vec![entry.description().clone()]);
     for _ in 0..TRIES {
         // Values that do not go together are drawn again.
-        let drawn = draw.anything(entry.description(), number).checked(&known);
+        let drawn = draw.anything(entry, number).checked(&known);
         let Ok(scenario) = drawn else { continue };
         let lock = entry.build(&scenario);
         if scenario.is_for(lock.as_ref()) {
@@ -48,7 +48,7 @@ pub fn draw_anything(entry: &RegisteredLock, number: u64) -> Scenario {
             return draw.troubled(scenario, lock.as_ref(), &known);
         }
     }
-    Scenario { name: name(number), ..Scenario::default() }.only_for(entry.name())
+    fallback(entry, number)
 }
 
 impl Draw {
@@ -72,8 +72,8 @@ impl Draw {
         (one.min(other)..=one.max(other)).into()
     }
 
-    fn anything(&mut self, lock: &Description, number: u64) -> Scenario {
-        let mut scenario = self.quiet(lock, number);
+    fn anything(&mut self, entry: &RegisteredLock, number: u64) -> Scenario {
+        let (lock, mut scenario) = (entry.description(), self.quiet(entry, number));
         let percent = self.one_of(&[4, 12, 35]);
         self.odd(percent, &mut scenario.clients, |draw| draw.number(1, MOST_NODES) as usize);
         let fences = [Fencing::None, Fencing::Writes, Fencing::ReadsAndWrites];
@@ -103,6 +103,9 @@ impl Draw {
                 true => scenario.lock.set(&*setting.key, value),
                 false => scenario.lock.set_of(lock.name, &*setting.key, value),
             }
+        }
+        if let Some(lease) = entry.search_lease {
+            scenario.lock.set_lease(lease);
         }
         scenario
     }

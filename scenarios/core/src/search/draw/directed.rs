@@ -119,7 +119,7 @@ impl Draw {
         let known = KnownLocks::of(vec![description.clone()]);
         let mut focus = settings::in_focus(description, number);
         for attempt in 1..=TRIES {
-            let mut scenario = self.quiet(description, number);
+            let mut scenario = self.quiet(entry, number);
             scenario.name = format!("directed-{number}");
             scenario.workload = Default::default();
             if !description.drawn_servers.is_empty() {
@@ -135,7 +135,7 @@ impl Draw {
             if !can_be_surveyed(lock.as_ref(), &scenario) {
                 return None;
             }
-            self.environment(&mut scenario);
+            self.environment(&mut scenario, super::stretch(entry));
             scenario.workload = self.contended(&scenario, lock.as_ref());
             if scenario.is_for(lock.as_ref()) {
                 return Some((scenario, lock));
@@ -153,9 +153,10 @@ impl Draw {
         Scenario { progress_within: bound, ..self.at_the_border(scenario, aim) }
     }
 
-    fn environment(&mut self, scenario: &mut Scenario) {
+    fn environment(&mut self, scenario: &mut Scenario, stretch: u32) {
         let leases = self.one_of(&[4, 6, 10]);
-        scenario.heal_at = (time_scale(scenario) * leases).clamp(millis(8_000), millis(40_000));
+        scenario.heal_at =
+            (time_scale(scenario) * leases).clamp(millis(8_000), millis(40_000) * stretch);
         scenario.fencing = Fencing::ReadsAndWrites;
         // A crash can only fall between a write and its sync if the sync takes time.
         scenario.sync_time = millis(self.one_of(&[1, 1, 5, 20]));

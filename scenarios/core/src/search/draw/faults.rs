@@ -66,7 +66,7 @@ impl<'a> FaultDraw<'a> {
             clients: scenario.clients,
             servers: lock.servers(),
             heal_at: whole(scenario.heal_at),
-            lease: whole(scenario.lock.lease().unwrap_or(Duration::from_secs(10))),
+            lease: whole(scenario.lock.lease_or_default()),
         };
         let kinds = match kinds.is_empty() {
             true => usual().nth(sampler.below(usual().count())).into_iter().collect(),

@@ -53,7 +53,7 @@ impl Draw {
         other: &Scenario,
     ) -> Scenario {
         let mut changed = scenario.clone();
-        let lease = changed.lock.lease().unwrap_or(std::time::Duration::from_secs(10));
+        let lease = changed.lock.lease_or_default();
         let faults = changed.faults.len();
         match self.chance.below(10) {
             0 | 1 if faults > 1 => drop(changed.faults.remove(self.position(faults))),

@@ -112,7 +112,7 @@ impl Draw {
             Subject::Holder | Subject::Cluster => self.period(&scenario, entry.description()),
         };
         scenario.name = format!("partitions-{seed}");
-        scenario.heal_at = (period * LENGTH).min(MAX_LENGTH);
+        scenario.heal_at = (period * LENGTH).min(MAX_LENGTH * super::super::stretch(entry));
         // A majority of peers, or a queue of waiters, needs three clients.
         scenario.clients = scenario.clients.max(3);
         // A critical section usually outlasts an episode.

@@ -2,7 +2,7 @@
 
 use super::super::{Draw, drawable_settings, drawn_value, millis, text, unusual_value};
 use super::time_scale;
-use crate::scenario::Scenario;
+use crate::scenario::{LEASE, Scenario};
 use locklab_protocols::family::{Description, Setting, Values};
 use locklab_protocols::text::parse_duration;
 use serde_json::Value;
@@ -12,7 +12,7 @@ use std::time::Duration;
 const WITHOUT_FOCUS: u64 = 5;
 
 fn optional_settings(lock: &Description) -> impl Iterator<Item = &Setting> {
-    drawable_settings(lock).filter(|one| !["lease", lock.servers_key].contains(&one.key.as_str()))
+    drawable_settings(lock).filter(|one| ![LEASE, lock.servers_key].contains(&one.key.as_str()))
 }
 
 /// Returns the settings that the scenario with this number changes: none, one or two.

@@ -1,0 +1,71 @@
+//! `--option` and `--lease`: what every command that runs an adapter can pass to it.
+
+use clap::Args;
+use locklab_formats::ReplayCommands;
+use locklab_scenarios::sim::text::parse_duration;
+use serde_json::{Map, Value};
+use std::time::Duration;
+
+/// The options of an adapter, by name.
+pub(crate) type OptionMap = Map<String, Value>;
+
+#[derive(Args, Debug)]
+pub(crate) struct AdapterOptions {
+    /// Pass an option to the adapter, such as `cautious=true` (repeatable)
+    #[arg(long = "option", value_name = "KEY=VALUE", value_parser = option)]
+    options: Vec<(String, Value)>,
+}
+
+impl AdapterOptions {
+    pub(crate) fn to_map(&self) -> OptionMap {
+        self.options.iter().cloned().collect()
+    }
+}
+
+/// Writes options as on a command line, each after a space.
+pub(crate) fn arguments(options: &OptionMap) -> String {
+    let argument = |(key, value): (&String, &Value)| {
+        let text = match value {
+            Value::String(text) if parse_value(text) == *value => text.clone(),
+            _ => value.to_string(),
+        };
+        format!(" --option {}={}", ReplayCommands::quote(key), ReplayCommands::quote(&text))
+    };
+    options.iter().map(argument).collect()
+}
+
+/// Parses `KEY=VALUE`.
+pub(crate) fn option(text: &str) -> Result<(String, Value), String> {
+    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE, such as `cautious=true`")?;
+    Ok((key.to_owned(), parse_value(value)))
+}
+
+/// The value of an option is JSON, or else a string.
+fn parse_value(text: &str) -> Value {
+    serde_json::from_str(text).unwrap_or_else(|_| Value::from(text))
+}
+
+/// Parses a lease. A shorter one would measure this machine rather than the lock.
+pub(crate) fn lease(text: &str) -> Result<Duration, String> {
+    let lease = parse_duration(text)?;
+    if lease < Duration::from_millis(100) {
+        return Err("the lease must be at least 100ms".to_owned());
+    }
+    Ok(lease)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn printed_options_keep_their_types_in_a_shell() {
+        let given = ["a=true", "b=\"true\"", "c=two words", "d=[1,2]", "e=plain"];
+        let options = given.into_iter().map(|text| option(text).unwrap()).collect();
+        assert_eq!(
+            arguments(&options),
+            " --option a=true --option b='\"true\"' --option c='two words' --option d='[1,2]' \
+             --option e=plain"
+        );
+    }
+}

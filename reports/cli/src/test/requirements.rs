@@ -1,0 +1,38 @@
+//! `locklab test --require`: a limit of the design does not excuse a violation of these guarantees.
+
+use crate::gate::listed;
+use crate::{heading, output};
+use locklab_formats::exit::Exit;
+use locklab_formats::gate::{ChangeReason, TestGate};
+use locklab_formats::junit::test_gate_junit;
+use locklab_formats::terminal::Terminal;
+use locklab_formats::test_report;
+use locklab_scenarios::causes::GuaranteeName;
+use locklab_scenarios::test_report::TestReport;
+
+/// The requirements that a test did not meet, although it found no bug.
+pub(super) struct Unmet(TestGate);
+
+impl Unmet {
+    pub(super) fn of(report: &TestReport, required: &[GuaranteeName]) -> Option<Self> {
+        let gate = TestGate::new(None, report, required);
+        let has_passed = matches!(test_report::exit(report), Exit::Fine | Exit::Undecided);
+        (has_passed && !gate.regressions().is_empty()).then_some(Self(gate))
+    }
+
+    /// JUnit XML with a failure for each of them.
+    pub(super) fn junit(&self) -> String {
+        test_gate_junit(&self.0)
+    }
+
+    /// Prints them, and returns the exit code.
+    pub(super) fn print(&self, terminal: &Terminal) -> Exit {
+        let unmet = self.0.regressions();
+        let (title, list) = (heading(terminal, "Unmet requirements"), listed(unmet, terminal));
+        output::print(&format!("\n{title}{}\n", list.trim_end()));
+        match unmet.iter().any(|change| change.why == ChangeReason::Breaks) {
+            true => Exit::Broken,
+            false => Exit::Undecided,
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! A report of `locklab test`, and the gate's verdict on one, as a pull request comment.
+
+use super::gate::list;
+use super::{MAX_LISTED, WARNING};
+use crate::escaped::{escaped, write_command};
+use crate::exit::Exit;
+use crate::gate::TestGate;
+use crate::test_report::{conclusion, coverage, exit, verdict};
+use crate::visible::visible_record;
+use locklab_scenarios::test_report::{TestFinding, TestReport};
+use std::fmt::Write;
+
+/// Renders a report of `locklab test` as Markdown.
+#[doc(hidden)]
+pub fn test_markdown(report: &TestReport) -> String {
+    let report = &*visible_record(report);
+    let sign = match exit(report) {
+        Exit::Fine => "\u{2705}",
+        Exit::Broken => "\u{274c}",
+        _ => WARNING,
+    };
+    let (conclusion, coverage) = (escaped(&conclusion(report)), escaped(&coverage(report)));
+    let mut page = format!("## {sign} Locklab: {conclusion}\n\n{coverage}\n\n");
+    findings(report.findings.iter(), "BUG", &mut page);
+    table(report, &mut page);
+    page
+}
+
+/// Renders the gate's verdict on a report of `locklab test` as Markdown.
+#[doc(hidden)]
+pub fn test_gate_markdown(gate: &TestGate) -> String {
+    let headline = match (gate.regressions(), gate.known_findings().next()) {
+        ([], None) => "\u{2705} Locklab: the gate is green".to_owned(),
+        ([], Some(_)) => format!("{WARNING} Locklab: the gate is green, with known bugs"),
+        _ => "\u{274c} Locklab: the gate is RED".to_owned(),
+    };
+    let mut page = format!("## {headline}\n\n{}.\n\n", gate.counts());
+    list(gate.regressions(), &mut page);
+    findings(gate.known_findings(), "known", &mut page);
+    list(gate.other_changes(), &mut page);
+    table(gate.report(), &mut page);
+    page
+}
+
+fn findings<'a>(all: impl Iterator<Item = &'a TestFinding>, label: &str, page: &mut String) {
+    let start = page.len();
+    for finding in all.take(MAX_LISTED) {
+        let text = escaped(&format!("{}: {}", finding.id(), finding.summary));
+        let _ = writeln!(page, "- **{label}** {text}");
+        if !finding.replay.is_empty() {
+            write_command(page, &finding.replay);
+        }
+    }
+    if page.len() > start {
+        page.push('\n');
+    }
+}
+
+/// The verdict on each guarantee, and what qualifies them.
+fn table(report: &TestReport, page: &mut String) {
+    let _ = writeln!(page, "| guarantee | {} |\n| --- | --- |", escaped(&report.lock));
+    for row in &report.guarantees {
+        let _ = writeln!(page, "| `{}` | {} |", row.guarantee, verdict(report, row).1);
+    }
+    let limits = report.design_limits.iter().map(|limit| {
+        format!("Limit of the design: {} assumes that {}", limit.guarantee, limit.assumption)
+    });
+    let problems = report.adapter_checks.iter().filter_map(|check| check.problem.clone());
+    for note in limits.chain(problems).chain(report.warnings.iter().cloned()).take(MAX_LISTED) {
+        let _ = write!(page, "\n- {}", escaped(&note));
+    }
+    page.push('\n');
+}
