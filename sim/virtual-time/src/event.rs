@@ -2,10 +2,18 @@
 
 use locklab_core::time::Time;
 use std::fmt;
+use std::net::Ipv4Addr;
 
 /// A machine. Nodes are numbered from 0 in order of creation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct NodeId(pub usize);
+
+impl NodeId {
+    /// Its own address: 10.1.0.1 for the first node, and so on.
+    pub const fn address(self) -> Ipv4Addr {
+        Ipv4Addr::from_bits(Ipv4Addr::new(10, 1, 0, 1).to_bits() + self.0 as u32)
+    }
+}
 
 /// A spawned command, including its descendants. Not the process id that guests see.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

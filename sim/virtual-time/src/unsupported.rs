@@ -7,6 +7,7 @@ use crate::{
 };
 use std::convert::Infallible;
 use std::env::consts::{ARCH, OS};
+use std::net::SocketAddrV4;
 use std::path::{Path, PathBuf};
 
 fn unavailable() -> Error {
@@ -60,6 +61,10 @@ impl World {
         fn reset_connections(&mut Self, NodeId, NodeId) -> usize;
         fn retransmit_now(&mut Self);
         fn forward_port(&mut Self, u16, u16);
+        fn retransmit_between(&mut Self, impl Fn(NodeId, NodeId) -> bool);
+        fn add_name(&mut Self, NodeId, &str) -> bool;
+        fn forward(&mut Self, Option<NodeId>, SocketAddrV4, (NodeId, u16));
+        fn request_to(&mut Self, NodeId, SocketAddrV4, &[u8]) -> RequestId;
         fn request(&mut Self, NodeId, u16, &[u8]) -> RequestId;
         fn close_request(&mut Self, RequestId);
         fn trace_hash(&Self) -> u64;
@@ -85,7 +90,11 @@ impl Snapshot {
 mod tests {
     #[test]
     fn every_public_function_of_the_engine_is_here() {
-        let engine = concat!(include_str!("linux/world.rs"), include_str!("linux/snapshot.rs"));
+        let engine = concat!(
+            include_str!("linux/world.rs"),
+            include_str!("linux/connections.rs"),
+            include_str!("linux/snapshot.rs")
+        );
         let functions = engine.split("pub fn ").skip(1).filter_map(|rest| rest.split_once('('));
         let names: Vec<_> = functions.map(|(name, _)| name).collect();
         assert!(names.contains(&"run_until"));

@@ -11,7 +11,7 @@ use std::sync::Once;
 
 const PREFIX: &str = "locklab-world-";
 
-/// Files that replace the machine's own. Name lookup knows `localhost` and nothing else.
+/// Files that replace the machine's own. Name lookup knows `localhost` and the nodes.
 const REPLACED_FILES: [(&str, &str); 5] = [
     ("/etc/hosts", "127.0.0.1 localhost\n"),
     ("/etc/host.conf", "multi on\n"),
@@ -87,6 +87,12 @@ impl Directory {
             Ok(rest) => Path::new(GUEST_ROOT).components().chain(rest.components()).collect(),
             Err(_) => host.into(),
         }
+    }
+
+    /// Appends to the file that replaces `original`.
+    pub(super) fn append(&self, original: &str, text: &str) -> io::Result<()> {
+        let mut file = File::options().append(true).open(self.replacement(original))?;
+        io::Write::write_all(&mut file, text.as_bytes())
     }
 
     fn replacement(&self, original: &str) -> PathBuf {

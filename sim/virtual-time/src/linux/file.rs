@@ -3,6 +3,7 @@
 use super::kernel::Kernel;
 use super::process::Tid;
 use super::signal::SignalSet;
+use super::socket_options::SocketOptions;
 use super::tcp::{EndId, Options};
 use super::timer::Timer;
 use super::udp::UdpSocket;
@@ -10,6 +11,7 @@ use crate::{NodeId, ProcessId};
 use libc::{EPOLLERR, EPOLLET, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
 use locklab_core::contract::Clock;
 use std::collections::{BTreeMap, VecDeque};
+use std::net::SocketAddrV4;
 
 pub(super) type FileId = u64;
 pub(super) type PipeId = u64;
@@ -31,6 +33,7 @@ pub(super) struct File {
     /// `SO_RCVTIMEO` and `SO_SNDTIMEO` in nanoseconds, or 0.
     pub(super) receive_timeout: u64,
     pub(super) send_timeout: u64,
+    pub(super) options: SocketOptions,
 }
 
 #[derive(Clone, Debug)]
@@ -43,16 +46,17 @@ pub(super) enum FileKind {
     },
     /// A Unix socket that is not connected. It has a backlog once it listens.
     UnixSocket {
+        socket_type: i32,
         name: Vec<u8>,
         backlog: Option<VecDeque<FileId>>,
     },
     /// A TCP socket that is neither connected nor listening. Port 0 means not bound.
     TcpSocket {
-        port: u16,
+        address: SocketAddrV4,
         options: Options,
     },
     TcpListener {
-        port: u16,
+        address: SocketAddrV4,
     },
     TcpStream(EndId),
     Udp(UdpSocket),
@@ -91,6 +95,10 @@ pub(super) struct Interest {
 pub(super) struct Pipe {
     pub(super) node: NodeId,
     pub(super) bytes: VecDeque<u8>,
+    /// The type of its socket. `SOCK_STREAM` if it has none.
+    pub(super) socket_type: i32,
+    /// How the bytes are divided, unless they are a stream.
+    pub(super) message_lengths: VecDeque<usize>,
     pub(super) has_reader: bool,
     pub(super) has_writer: bool,
     pub(super) changes: u64,
@@ -108,6 +116,7 @@ impl Kernel {
             changes: 0,
             receive_timeout: 0,
             send_timeout: 0,
+            options: SocketOptions::default(),
         };
         self.files.insert(id, file);
         id
@@ -131,7 +140,7 @@ impl Kernel {
             Some(FileKind::UnixSocket { backlog: Some(backlog), .. }) => {
                 backlog.into_iter().for_each(|file| self.release_file(file));
             }
-            Some(FileKind::TcpListener { port }) => self.tcp.close_listener(port),
+            Some(FileKind::TcpListener { .. }) => self.tcp.close_listener(id),
             Some(FileKind::TcpStream(end)) => self.tcp.close(end, self.now),
             _ => {}
         }
@@ -139,8 +148,16 @@ impl Kernel {
 
     pub(super) fn create_pipe(&mut self, node: NodeId) -> PipeId {
         let id = self.next_serial();
-        let bytes = VecDeque::new();
-        self.pipes.insert(id, Pipe { node, bytes, has_reader: true, has_writer: true, changes: 0 });
+        let pipe = Pipe {
+            node,
+            bytes: VecDeque::new(),
+            socket_type: libc::SOCK_STREAM,
+            message_lengths: VecDeque::new(),
+            has_reader: true,
+            has_writer: true,
+            changes: 0,
+        };
+        self.pipes.insert(id, pipe);
         id
     }
 
@@ -165,7 +182,7 @@ impl Kernel {
                 return self.stream_readiness(input, output, is_socket);
             }
             FileKind::TcpStream(end) => return self.tcp.readiness(*end),
-            FileKind::TcpListener { port } => return self.tcp.listener_readiness(*port),
+            FileKind::TcpListener { .. } => return self.tcp.listener_readiness(id),
             FileKind::UnixSocket { backlog: Some(backlog), .. } => readable_if(!backlog.is_empty()),
             FileKind::UnixSocket { .. } | FileKind::TcpSocket { .. } => EPOLLOUT | EPOLLHUP,
             FileKind::Udp(socket) => socket.readiness(),
@@ -209,10 +226,11 @@ impl Kernel {
         is_socket: bool,
     ) -> (Events, u64) {
         let [input, output] = [input, output].map(|id| id.and_then(|id| self.pipes.get(&id)));
-        let can_receive = input.is_some_and(|pipe| pipe.has_writer);
+        let can_receive =
+            input.is_some_and(|pipe| pipe.has_writer || pipe.socket_type == libc::SOCK_DGRAM);
         let can_send = output.is_some_and(|pipe| pipe.has_reader && pipe.has_writer);
         let conditions = [
-            (input.is_some_and(|pipe| !pipe.bytes.is_empty()), EPOLLIN),
+            (input.is_some_and(|pipe| pipe.bytes.len() + pipe.message_lengths.len() > 0), EPOLLIN),
             (
                 output.is_some_and(|pipe| pipe.bytes.len() + libc::PIPE_BUF <= PIPE_CAPACITY),
                 EPOLLOUT,

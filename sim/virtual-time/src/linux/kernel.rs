@@ -60,6 +60,8 @@ pub(super) struct Kernel {
     pub(super) pipes: BTreeMap<PipeId, Pipe>,
     pub(super) tcp: Tcp,
     pub(super) udp: Udp,
+    /// The lines that `/etc/hosts` does not have yet.
+    pub(super) new_hosts: String,
     /// Events that the caller has not received yet.
     pub(super) events: VecDeque<Event>,
     pub(super) recorder: Recorder,
@@ -86,6 +88,7 @@ impl Kernel {
             pipes: BTreeMap::new(),
             tcp: Tcp::default(),
             udp: Udp::default(),
+            new_hosts: String::new(),
             events: VecDeque::new(),
             recorder: Recorder::default(),
             files_read: BTreeSet::new(),

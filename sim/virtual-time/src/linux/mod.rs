@@ -4,15 +4,17 @@
 //!
 //! - The real machine: `os`, `channel`, `children`, `cpu`, `directory` and `image`.
 //! - An emulated kernel, which is plain data and can be cloned: `kernel`, `process`, `signal`,
-//!   `timer`, `file`, `tcp` and `udp`.
+//!   `timer`, `file`, `address`, `tcp` and `udp`.
 //! - What connects them: `scheduler` runs one thread at a time, `syscall` answers its requests,
 //!   `shortcut` answers some in advance, and `world` and `snapshot` are the public interface.
 
 #![allow(non_upper_case_globals, reason = "libc names system calls `SYS_read` and so on")]
 
 mod abi;
+mod address;
 mod channel;
 mod children;
+mod connections;
 mod cpu;
 mod directory;
 mod file;
@@ -28,6 +30,7 @@ mod scheduler;
 mod shortcut;
 mod signal;
 mod snapshot;
+mod socket_options;
 mod syscall;
 mod tcp;
 mod timer;

@@ -1,44 +1,56 @@
 //! UDP. The network may delay, reorder or drop a datagram, and nothing repeats it.
 
+use super::address::{PortOwners, UNBOUND, covers};
 use super::file::{Events, FileId, FileKind, events_where};
 use super::kernel::{Kernel, Task};
 use crate::{Network, NodeId, Packet, PacketKind};
 use libc::{ECONNREFUSED, EPOLLERR, EPOLLIN, EPOLLOUT};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
+use std::net::SocketAddrV4;
 
 /// A socket drops new datagrams while it has this many unread ones, as Linux does by default.
 const MAX_UNREAD: usize = 256;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(super) struct UdpSocket {
     /// Whether it is a routing socket, which exchanges datagrams only with the kernel.
     pub(super) is_netlink: bool,
-    /// 0 until it is bound.
-    pub(super) port: u16,
-    /// The port that it is connected to.
-    pub(super) peer: Option<u16>,
-    pub(super) unread: VecDeque<Datagram>,
+    pub(super) address: SocketAddrV4,
+    /// The address that it is connected to.
+    pub(super) peer: Option<SocketAddrV4>,
+    pub(super) unread: VecDeque<Message>,
     /// The errno that its next call returns.
     pub(super) error: Option<i32>,
 }
 
+/// What one call receives from a socket that keeps message boundaries.
 #[derive(Clone, Debug)]
-pub(super) struct Datagram {
-    pub(super) from: u16,
-    pub(super) to: u16,
+pub(super) struct Message {
+    pub(super) sender: SocketAddrV4,
     pub(super) bytes: Vec<u8>,
 }
 
-/// The UDP ports of all nodes.
+/// A message in flight.
+#[derive(Clone, Debug)]
+pub(super) struct Datagram {
+    pub(super) from: NodeId,
+    pub(super) to: NodeId,
+    pub(super) destination: SocketAddrV4,
+    pub(super) message: Message,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Udp {
-    /// The socket that was last bound to each port, which may be closed now, and its node.
-    pub(super) ports: BTreeMap<u16, (FileId, NodeId)>,
-    /// The datagrams that the network has not seen yet, with their senders.
-    pub(super) outgoing: VecDeque<(NodeId, Datagram)>,
+    pub(super) owners: PortOwners,
+    /// The datagrams that the network has not seen yet.
+    pub(super) outgoing: VecDeque<Datagram>,
 }
 
 impl UdpSocket {
+    pub(super) fn new(is_netlink: bool) -> Self {
+        Self { is_netlink, address: UNBOUND, peer: None, unread: VecDeque::new(), error: None }
+    }
+
     pub(super) fn readiness(&self) -> Events {
         let conditions = [(!self.unread.is_empty(), EPOLLIN), (self.error.is_some(), EPOLLERR)];
         EPOLLOUT | events_where(conditions)
@@ -46,14 +58,9 @@ impl UdpSocket {
 }
 
 impl Kernel {
-    pub(super) fn is_udp_port_bound(&self, port: u16) -> bool {
-        self.udp.ports.get(&port).is_some_and(|(file, _)| self.files.contains_key(file))
-    }
-
     /// Hands the new datagrams to the network.
     pub(super) fn send_datagrams(&mut self, network: &mut dyn Network) {
-        while let Some((from, datagram)) = self.udp.outgoing.pop_front() {
-            let to = self.udp.ports.get(&datagram.to).map_or(from, |&(_, node)| node);
+        while let Some(datagram @ Datagram { from, to, .. }) = self.udp.outgoing.pop_front() {
             let packet = Packet { from, to, kind: PacketKind::Datagram, retransmission: false };
             if let Some(arrival) = self.arrival(packet, network) {
                 self.schedule(arrival, Task::Receive(datagram));
@@ -63,30 +70,38 @@ impl Kernel {
 
     /// Delivers a datagram. If no socket takes it, a connected sender gets `ECONNREFUSED`.
     pub(super) fn receive_datagram(&mut self, datagram: Datagram) {
-        let (from, to) = (datagram.from, datagram.to);
-        if self.udp.ports.get(&to).is_some_and(|(_, node)| self.tcp.powered_off.contains(node)) {
+        let Datagram { from, to, destination, message } = datagram;
+        if self.tcp.powered_off.contains(&to) {
             return;
         }
-        let accepts = |socket: &UdpSocket| socket.peer.is_none_or(|peer| peer == from);
-        if let Some(socket) = self.change_udp_socket(to, accepts) {
+        let sender = message.sender;
+        let accepts = |peer: Option<_>| peer.is_none_or(|peer| peer == sender);
+        if let Some(socket) = self.change_udp_socket(to, destination, accepts) {
             if socket.unread.len() < MAX_UNREAD {
-                socket.unread.push_back(datagram);
+                socket.unread.push_back(message);
             }
-        } else if let Some(sender) = self.change_udp_socket(from, |it| it.peer == Some(to)) {
-            sender.error = Some(ECONNREFUSED);
+        } else if let Some(socket) =
+            self.change_udp_socket(from, sender, |peer| peer == Some(destination))
+        {
+            socket.error = Some(ECONNREFUSED);
         }
     }
 
-    /// The socket on a port, if it matches `filter`. The threads that wait for it are woken.
+    /// The most specific socket for an address whose peer matches `filter`. The threads that wait
+    /// for it are woken.
     fn change_udp_socket(
         &mut self,
-        port: u16,
-        filter: impl Fn(&UdpSocket) -> bool,
+        node: NodeId,
+        address: SocketAddrV4,
+        filter: impl Fn(Option<SocketAddrV4>) -> bool,
     ) -> Option<&mut UdpSocket> {
-        let (id, node) = *self.udp.ports.get(&port)?;
-        if !matches!(&self.files.get(&id)?.kind, FileKind::Udp(socket) if filter(socket)) {
-            return None;
-        }
+        let matching = self.files.iter().filter_map(|(&id, file)| match &file.kind {
+            FileKind::Udp(it) if file.node == node && covers(it.address, address) => {
+                filter(it.peer).then_some((it.peer.is_some(), it.address == address, id))
+            }
+            _ => None,
+        });
+        let (.., id) = matching.max()?;
         self.notify(node);
         self.file(id).changes += 1;
         self.udp_socket(id)

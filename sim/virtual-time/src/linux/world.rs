@@ -11,9 +11,7 @@ use super::launch::{Launcher, find_program, working_directory};
 use super::process::{INIT, Process, Spawned, Thread, ThreadState, Tid};
 use super::scheduler::Turn;
 use super::syscall::Outcome;
-use crate::{
-    Call, Clocks, Command, Config, Error, Event, Network, NodeId, ProcessId, RequestId, Time,
-};
+use crate::{Call, Clocks, Command, Config, Error, Event, Network, NodeId, ProcessId, Time};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -78,10 +76,13 @@ impl World {
 
     /// Adds a machine with its own clocks, and random streams derived from the seed and `name`.
     ///
-    /// All nodes share the address 127.0.0.1 and one port space. Give each server its own ports,
-    /// below 32768. No real port is opened.
+    /// It has its own [address](NodeId::address), to which `name` resolves, and its own ports. A
+    /// connection to a loopback port on which the node has never listened goes to the node that
+    /// last did. No real port is opened.
     pub fn add_node(&mut self, name: &str) -> NodeId {
-        self.kernel.add_node(name)
+        let node = self.kernel.add_node(name);
+        self.add_name(node, &name.replace(|it: char| !it.is_ascii_alphanumeric(), "-"));
+        node
     }
 
     /// Starts a command, which runs during the following calls of [`run_until`](Self::run_until).
@@ -174,6 +175,7 @@ impl World {
         network: &mut dyn Network,
     ) -> Result<Option<Event>, Error> {
         self.check_not_failed()?;
+        self.publish_names()?;
         loop {
             if locklab_sim::runs_are_stopped() {
                 return Err(Error::Interrupted);
@@ -227,40 +229,6 @@ impl World {
         change(&mut self.kernel.nodes[node.0].clocks, self.kernel.now);
         self.kernel.check_timers(node);
         self.kernel.wake_all(node, |thread| thread.request.deadline.is_some());
-    }
-
-    /// Resets `node`'s ends of its connections with `peer`, and returns how many there were. The
-    /// peer's ends stay half-open until they send something.
-    pub fn reset_connections(&mut self, node: NodeId, peer: NodeId) -> usize {
-        self.kernel.tcp.reset_connections(node, peer)
-    }
-
-    /// Retransmits all unacknowledged packets now. Without this, a connection recovers from a
-    /// partition at its next retransmission timeout, up to two minutes later.
-    pub fn retransmit_now(&mut self) {
-        self.kernel.tcp.retransmit_now(self.kernel.now);
-    }
-
-    /// Sends new connections to `port` to the listener on `target`.
-    pub fn forward_port(&mut self, port: u16, target: u16) {
-        self.kernel.tcp.forwarded_ports.insert(port, target);
-    }
-
-    /// Connects from `node` to a port and sends `bytes`. The outcome arrives as
-    /// [`Event::Connected`], [`Event::Reply`] and [`Event::Closed`].
-    pub fn request(&mut self, node: NodeId, port: u16, bytes: &[u8]) -> RequestId {
-        self.kernel.tcp.request(node, port, bytes, self.kernel.now)
-    }
-
-    /// Closes a request's connection. There are no more events for it.
-    pub fn close_request(&mut self, closed: RequestId) {
-        self.kernel.tcp.close_request(closed, self.kernel.now);
-        self.kernel.events.retain(|event| match event {
-            Event::Connected { request }
-            | Event::Reply { request, .. }
-            | Event::Closed { request } => *request != closed,
-            _ => true,
-        });
     }
 
     /// A hash of every system call so far: its time, thread and result, and the bytes that it sent.

@@ -3,24 +3,25 @@
 use crate::support::{compile, guest, lab_with};
 use locklab_virtual_time::{Event, ExitStatus};
 
-fn matches_the_kernel(case: &str) {
-    let real = std::process::Command::new(compile("conformance", &[])).arg(case).output().unwrap();
+fn matches_the_kernel(program: &str, case: &str) {
+    let real = std::process::Command::new(compile(program, &[])).arg(case).output().unwrap();
     assert!(real.status.success(), "{real:?}");
-    let (mut lab, _, process) = lab_with(&guest(&format!("conformance {case}")));
+    let (mut lab, _, process) = lab_with(&guest(&format!("{program} {case}")));
     assert_eq!(lab.text(10.0), String::from_utf8(real.stdout).unwrap());
     assert_eq!(lab.events, [Event::Exited { process, status: ExitStatus::Code(0) }]);
 }
 
 macro_rules! cases {
-    ($($case:ident),*) => {
+    ($program:literal: $($case:ident),*) => {
         $(#[test]
         fn $case() {
-            matches_the_kernel(stringify!($case));
+            matches_the_kernel($program, stringify!($case));
         })*
     };
 }
 
 cases!(
+    "conformance":
     orderly_close,
     request_and_reply,
     reset,
@@ -32,3 +33,5 @@ cases!(
     signals,
     processes
 );
+
+cases!("sockets": loopback_addresses, port_conflicts, options, message_pairs);

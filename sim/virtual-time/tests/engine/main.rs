@@ -7,6 +7,8 @@ mod conformance;
 mod determinism;
 mod failures;
 mod fork;
+mod hosts;
+mod namespaces;
 mod network;
 mod processes;
 mod support;

@@ -88,5 +88,5 @@ fn guests_see_a_fixed_machine() {
     let script =
         "uname -nr; nproc; cat /etc/hosts; cut -d' ' -f24 /proc/self/stat; ls /sys 2> /dev/null";
     let (mut lab, ..) = lab_with(&shell(script));
-    assert_eq!(lab.text(1.0), "localhost 6.1.0\n1\n127.0.0.1 localhost\n16384\n");
+    assert_eq!(lab.text(1.0), "localhost 6.1.0\n1\n127.0.0.1 localhost\n10.1.0.1 n1\n16384\n");
 }

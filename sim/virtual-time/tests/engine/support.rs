@@ -15,6 +15,8 @@ fn source(name: &str) -> &'static str {
     match name {
         "behavior" => include_str!("../guests/behavior.c"),
         "conformance" => include_str!("../guests/conformance.c"),
+        "hosts" => include_str!("../guests/hosts.c"),
+        "sockets" => include_str!("../guests/sockets.c"),
         "network" => include_str!("../guests/network.c"),
         _ => panic!("there is no guest {name}"),
     }

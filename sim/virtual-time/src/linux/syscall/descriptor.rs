@@ -196,7 +196,10 @@ impl Turn<'_> {
                         socket.unread.front().map_or(0, |it| it.bytes.len())
                     }
                     FileKind::Stream { input: Some(pipe), .. } => {
-                        self.kernel.pipes.get(&pipe).map_or(0, |pipe| pipe.bytes.len())
+                        self.kernel.pipes.get(&pipe).map_or(0, |pipe| match pipe.socket_type {
+                            SOCK_DGRAM => pipe.message_lengths.front().copied().unwrap_or(0),
+                            _ => pipe.bytes.len(),
+                        })
                     }
                     _ => 0,
                 };

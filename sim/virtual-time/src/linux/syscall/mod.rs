@@ -3,6 +3,7 @@
 //! A handler runs again from its start each time that a blocked thread is woken, so it must keep
 //! any progress in the request. All arguments come from the guest and may be invalid.
 
+mod address;
 mod datagram;
 mod descriptor;
 mod futex;
@@ -18,6 +19,7 @@ mod socket;
 mod socket_option;
 mod system;
 mod time;
+mod unix;
 
 use super::abi::*;
 use super::channel::Lost;

@@ -2,18 +2,14 @@
 //!
 //! Such a socket is a [`UdpSocket`](super::super::udp::UdpSocket) whose peer is the kernel.
 
+use super::super::address::UNBOUND;
 use super::super::file::FileId;
-use super::super::udp::Datagram;
-use super::interface::{FLAGS, INDEX, MTU, NAME};
+use super::super::udp::Message;
+use super::interface::Interface;
 use super::memory::field;
 use super::{Outcome, Turn, fail};
 use libc::*;
 
-/// The addresses of `lo`. With only the first, glibc decides that the machine has no IPv4, and
-/// lookups with `AI_ADDRCONFIG` fail.
-const ADDRESSES: [[u8; 4]; 2] = [[127, 0, 0, 1], [127, 0, 0, 2]];
-
-const PREFIX_LENGTH: u8 = 8;
 const HEADER_SIZE: usize = size_of::<nlmsghdr>();
 
 /// A `sockaddr_nl`. The kernel's port is 0.
@@ -28,19 +24,27 @@ fn attribute(kind: u16, value: &[u8]) -> Vec<u8> {
 }
 
 /// An `ifinfomsg` and its attributes.
-fn link() -> Vec<u8> {
-    let family_and_type = i32::from(ARPHRD_LOOPBACK) << 16;
-    let info = [family_and_type, INDEX, FLAGS, 0].map(i32::to_le_bytes).concat();
-    let hardware_address = attribute(IFLA_ADDRESS, &[0; 6]);
-    [info, attribute(IFLA_IFNAME, NAME), attribute(IFLA_MTU, &MTU.to_le_bytes()), hardware_address]
-        .concat()
+fn link(it: Interface) -> (u16, Vec<u8>) {
+    let family_and_type = i32::from(it.hardware_type) << 16;
+    let parts = [
+        [family_and_type, it.index, it.flags, 0].map(i32::to_le_bytes).concat(),
+        attribute(IFLA_IFNAME, it.name),
+        attribute(IFLA_MTU, &it.mtu.to_le_bytes()),
+        attribute(IFLA_ADDRESS, &it.hardware_address),
+    ];
+    (RTM_NEWLINK, parts.concat())
 }
 
 /// An `ifaddrmsg` and its attributes.
-fn address(host: [u8; 4]) -> Vec<u8> {
-    let info = [[AF_INET as u8, PREFIX_LENGTH, 0, RT_SCOPE_HOST], INDEX.to_le_bytes()].concat();
-    [info, attribute(IFA_ADDRESS, &host), attribute(IFA_LOCAL, &host), attribute(IFA_LABEL, NAME)]
-        .concat()
+fn address(it: Interface) -> (u16, Vec<u8>) {
+    let scope = if it.address.is_loopback() { RT_SCOPE_HOST } else { RT_SCOPE_UNIVERSE };
+    let parts = [
+        [[AF_INET as u8, it.prefix_length, 0, scope], it.index.to_le_bytes()].concat(),
+        attribute(IFA_ADDRESS, &it.address.octets()),
+        attribute(IFA_LOCAL, &it.address.octets()),
+        attribute(IFA_LABEL, it.name),
+    ];
+    (RTM_NEWADDR, parts.concat())
 }
 
 impl Turn<'_> {
@@ -48,11 +52,10 @@ impl Turn<'_> {
     pub(super) fn answer_netlink(&mut self, file: FileId, request: &[u8]) -> Outcome<()> {
         let Some(header) = request.get(..HEADER_SIZE) else { return fail(EINVAL) };
         let done = (NLMSG_DONE as u16, vec![0; 4]);
+        let interfaces = Interface::of(self.node).into_iter();
         let replies = match u16::from_le_bytes(field(header, 4)) {
-            RTM_GETLINK => vec![(RTM_NEWLINK, link()), done],
-            RTM_GETADDR => {
-                ADDRESSES.into_iter().map(|it| (RTM_NEWADDR, address(it))).chain([done]).collect()
-            }
+            RTM_GETLINK => interfaces.map(link).chain([done]).collect(),
+            RTM_GETADDR => interfaces.map(address).chain([done]).collect(),
             RTM_GETROUTE => vec![done],
             _ => vec![(NLMSG_ERROR as u16, [&(-EOPNOTSUPP).to_le_bytes(), header].concat())],
         };
@@ -61,7 +64,7 @@ impl Turn<'_> {
             let kind_and_flags = u32::from(kind) | (NLM_F_MULTI as u32) << 16;
             let header = [(HEADER_SIZE + body.len()) as u32, kind_and_flags, sequence, self.pid];
             let bytes = [header.map(u32::to_le_bytes).concat(), body].concat();
-            self.udp(file)?.unread.push_back(Datagram { from: 0, to: 0, bytes });
+            self.udp(file)?.unread.push_back(Message { sender: UNBOUND, bytes });
         }
         self.kernel.file(file).changes += 1;
         self.kernel.notify(self.node);

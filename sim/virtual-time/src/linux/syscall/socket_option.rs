@@ -1,10 +1,15 @@
-//! Socket options. Those that only tune performance are accepted and have no effect.
+//! Socket options. Those that only tune performance are read back, and have no effect.
 
 use super::super::file::{FileId, FileKind};
-use super::super::tcp::{BUFFER_SIZE, Options};
+use super::super::tcp::Options;
 use super::time::Unit;
 use super::{Outcome, Turn, fail};
 use libc::*;
+
+/// The longest value that is kept.
+const MAX_LENGTH: usize = 64;
+
+const READ_ONLY: [i32; 5] = [SO_TYPE, SO_DOMAIN, SO_PROTOCOL, SO_ERROR, SO_ACCEPTCONN];
 
 impl Turn<'_> {
     pub(super) fn set_option(&mut self, file: FileId) -> Outcome {
@@ -19,10 +24,27 @@ impl Turn<'_> {
             } = nanos;
             return Ok(0);
         }
-        let Some(mut options) = self.tcp_options(file) else {
-            let is_known = option.0 == SOL_SOCKET || self.family(file) != Some(AF_UNIX);
-            return if is_known { Ok(0) } else { fail(EOPNOTSUPP) };
-        };
+        if option.0 != SOL_SOCKET && self.family(file) == Some(AF_UNIX) {
+            return fail(EOPNOTSUPP);
+        } else if option.0 == SOL_SOCKET && READ_ONLY.contains(&option.1) {
+            return fail(ENOPROTOOPT);
+        }
+        let value = self.read(address, (self.int(4).max(0) as usize).min(MAX_LENGTH))?;
+        if option.0 != SOL_IP
+            && value.len() < size_of::<c_int>()
+            && option != (SOL_TCP, TCP_CONGESTION)
+        {
+            return fail(EINVAL);
+        }
+        self.set_tcp_option(file, option)?;
+        self.kernel.file(file).options.set(option, value);
+        Ok(0)
+    }
+
+    /// Applies an option, if it changes what TCP does.
+    fn set_tcp_option(&mut self, file: FileId, option: (i32, i32)) -> Outcome {
+        let Some(mut options) = self.tcp_options(file) else { return Ok(0) };
+        let address = self.arg(3);
         match option {
             (SOL_SOCKET, SO_KEEPALIVE) => options.keep_alive = self.read_int(address)? != 0,
             (SOL_SOCKET, SO_LINGER) => {
@@ -30,7 +52,6 @@ impl Turn<'_> {
                 let (is_on, seconds) = (linger as u32 != 0, linger >> 32);
                 options.resets_on_close = is_on && seconds == 0;
             }
-            (SOL_TCP, TCP_NODELAY) => options.no_delay = self.read_int(address)? != 0,
             (SOL_TCP, TCP_KEEPIDLE) => options.keep_idle_seconds = self.read_in_range(1, 32767)?,
             (SOL_TCP, TCP_KEEPINTVL) => {
                 options.keep_interval_seconds = self.read_in_range(1, 32767)?
@@ -43,9 +64,7 @@ impl Turn<'_> {
         }
         match &mut self.kernel.file(file).kind {
             FileKind::TcpSocket { options: kept, .. } => *kept = options,
-            &mut FileKind::TcpListener { port } => {
-                *self.kernel.tcp.listener_options(port) = options
-            }
+            FileKind::TcpListener { .. } => *self.kernel.tcp.listener_options(file) = options,
             &mut FileKind::TcpStream(end) => self.kernel.tcp.set_options(end, options),
             _ => {}
         }
@@ -60,7 +79,7 @@ impl Turn<'_> {
     fn tcp_options(&mut self, file: FileId) -> Option<Options> {
         match self.kernel.file(file).kind {
             FileKind::TcpSocket { options, .. } => Some(options),
-            FileKind::TcpListener { port } => Some(*self.kernel.tcp.listener_options(port)),
+            FileKind::TcpListener { .. } => Some(*self.kernel.tcp.listener_options(file)),
             FileKind::TcpStream(end) => Some(self.kernel.tcp.options(end)),
             _ => None,
         }
@@ -71,13 +90,11 @@ impl Turn<'_> {
         let value = match (self.int(1), self.int(2)) {
             (SOL_SOCKET, SO_RCVTIMEO) => timeout(self.kernel.file(file).receive_timeout),
             (SOL_SOCKET, SO_SNDTIMEO) => timeout(self.kernel.file(file).send_timeout),
-            (SOL_SOCKET, SO_LINGER) => {
-                let resets = self.tcp_options(file).is_some_and(|options| options.resets_on_close);
-                u64::from(resets).to_le_bytes().into()
-            }
-            (SOL_IP, IP_OPTIONS) => Vec::new(),
             (SOL_SOCKET, SO_PEERCRED) | (SOL_TCP, TCP_INFO) => return fail(ENOPROTOOPT),
-            option => self.integer_option(file, option).to_le_bytes().into(),
+            option => match self.computed_option(file, option) {
+                Some(value) => value.to_le_bytes().into(),
+                None => self.kernel.files[&file].options.get(option),
+            },
         };
         let length = value.len().min(self.read_int(self.arg(4))?.max(0) as usize);
         self.write(self.arg(3), &value[..length]);
@@ -85,27 +102,29 @@ impl Turn<'_> {
         Ok(0)
     }
 
-    fn integer_option(&mut self, file: FileId, option: (i32, i32)) -> i32 {
+    /// The value of an option that follows from the state of the socket.
+    fn computed_option(&mut self, file: FileId, option: (i32, i32)) -> Option<i32> {
         let options = self.tcp_options(file).unwrap_or_default();
-        match (option, &self.kernel.files[&file].kind) {
+        Some(match (option, &self.kernel.files[&file].kind) {
             ((SOL_SOCKET, SO_ERROR), &FileKind::TcpStream(end)) => {
-                self.kernel.tcp.take_error(end).unwrap_or(0)
+                self.kernel.tcp.take_error(end)?
             }
-            ((SOL_SOCKET, SO_ACCEPTCONN), FileKind::TcpListener { .. }) => 1,
             ((SOL_SOCKET, SO_ERROR), FileKind::Udp(_)) => {
-                self.kernel.udp_socket(file).and_then(|socket| socket.error.take()).unwrap_or(0)
+                self.kernel.udp_socket(file)?.error.take()?
             }
-            ((SOL_SOCKET, SO_TYPE), FileKind::Udp(_)) => SOCK_DGRAM,
-            ((SOL_SOCKET, SO_TYPE), _) => SOCK_STREAM,
-            ((SOL_SOCKET, SO_DOMAIN), _) => self.family(file).unwrap_or(0),
-            ((SOL_SOCKET, SO_SNDBUF | SO_RCVBUF), _) => BUFFER_SIZE as i32,
-            ((SOL_SOCKET, SO_KEEPALIVE), _) => options.keep_alive.into(),
-            ((SOL_TCP, TCP_NODELAY), _) => options.no_delay.into(),
+            (
+                (SOL_SOCKET, SO_ACCEPTCONN),
+                FileKind::TcpListener { .. } | FileKind::UnixSocket { backlog: Some(_), .. },
+            ) => 1,
+            ((SOL_SOCKET, SO_TYPE), _) => self.socket_type(file),
+            ((SOL_SOCKET, SO_DOMAIN), _) => self.family(file)?,
+            ((SOL_SOCKET, SO_PROTOCOL), kind) if self.family(file) == Some(AF_INET) => {
+                if matches!(kind, FileKind::Udp(_)) { IPPROTO_UDP } else { IPPROTO_TCP }
+            }
             ((SOL_TCP, TCP_KEEPIDLE), _) => options.keep_idle_seconds as i32,
             ((SOL_TCP, TCP_KEEPINTVL), _) => options.keep_interval_seconds as i32,
             ((SOL_TCP, TCP_KEEPCNT), _) => options.keep_count as i32,
-            ((SOL_TCP, TCP_USER_TIMEOUT), _) => options.user_timeout_millis as i32,
-            _ => 0,
-        }
+            _ => return None,
+        })
     }
 }

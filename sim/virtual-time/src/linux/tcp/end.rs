@@ -1,8 +1,10 @@
 //! The state of one end of a connection, and its sending side.
 
+use super::super::file::FileId;
 use super::{Body, Effect, EndId, Segment};
 use crate::{Event, NodeId, RequestId, Time};
 use std::collections::{BTreeMap, VecDeque};
+use std::net::SocketAddrV4;
 
 /// The size of each send buffer and each receive buffer.
 pub(crate) const BUFFER_SIZE: usize = 256 * 1024;
@@ -20,8 +22,6 @@ pub(crate) struct Options {
     pub(crate) user_timeout_millis: u32,
     /// `SO_LINGER` with a timeout of 0.
     pub(crate) resets_on_close: bool,
-    /// Only reported back: the model never delays small segments.
-    pub(crate) no_delay: bool,
 }
 
 impl Default for Options {
@@ -34,7 +34,6 @@ impl Default for Options {
             keep_count: 9,
             user_timeout_millis: 0,
             resets_on_close: false,
-            no_delay: false,
         }
     }
 }
@@ -77,10 +76,14 @@ pub(super) struct End {
     pub(super) id: EndId,
     pub(super) node: NodeId,
     pub(super) peer_node: NodeId,
-    pub(super) port: u16,
-    pub(super) peer_port: u16,
-    /// The port of the listener, after forwarding.
-    pub(super) server_port: u16,
+    pub(super) address: SocketAddrV4,
+    pub(super) peer_address: SocketAddrV4,
+    /// The address of the server, after forwarding.
+    pub(super) server_address: SocketAddrV4,
+    /// Whether the server may also listen on its node's other address.
+    pub(super) is_forwarded: bool,
+    /// The listener that answered the SYN, on the server's end.
+    pub(super) listener: Option<FileId>,
     pub(super) state: State,
     pub(super) owner: Owner,
     /// Whether both ends belong to guests.
@@ -121,14 +124,21 @@ pub(super) struct End {
 
 impl End {
     /// A client's end that is about to send SYN.
-    pub(super) fn new(id: EndId, nodes: (NodeId, NodeId), ports: (u16, u16), now: Time) -> Self {
+    pub(super) fn new(
+        id: EndId,
+        nodes: (NodeId, NodeId),
+        addresses: (SocketAddrV4, SocketAddrV4),
+        now: Time,
+    ) -> Self {
         Self {
             id,
             node: nodes.0,
             peer_node: nodes.1,
-            port: ports.0,
-            peer_port: ports.1,
-            server_port: ports.1,
+            address: addresses.0,
+            peer_address: addresses.1,
+            server_address: addresses.1,
+            is_forwarded: false,
+            listener: None,
             state: State::SynSent,
             owner: Owner::Guest,
             is_between_guests: true,

@@ -9,9 +9,12 @@ mod receive;
 mod socket;
 mod timeout;
 
+use super::address::PortOwners;
+use super::file::FileId;
 use crate::{ConnectionId, Event, NodeId, Packet, PacketKind, Time};
 use end::{Chunk, End};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::SocketAddrV4;
 
 pub(crate) use end::{BUFFER_SIZE, Options};
 
@@ -77,6 +80,7 @@ pub(crate) enum Effect {
 #[derive(Clone, Debug)]
 struct Listener {
     node: NodeId,
+    address: SocketAddrV4,
     options: Options,
     backlog: usize,
     /// Established connections that have not been accepted.
@@ -84,19 +88,20 @@ struct Listener {
     changes: u64,
 }
 
-/// The TCP stacks of all nodes. They share one address and one port space.
+/// The TCP stacks of all nodes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tcp {
     pub(super) effects: VecDeque<Effect>,
     pub(super) reports_traffic: bool,
-    /// New connections to a key go to the listener on its value.
+    /// New connections to a loopback port go to the listener on another one.
     pub(super) forwarded_ports: BTreeMap<u16, u16>,
+    /// New connections to an address, from one node or from any, go to a port of a node.
+    pub(super) forwards: BTreeMap<(Option<NodeId>, SocketAddrV4), (NodeId, u16)>,
     /// The nodes that neither send nor answer.
     pub(super) powered_off: BTreeSet<NodeId>,
     ends: BTreeMap<EndId, End>,
-    listeners: BTreeMap<u16, Listener>,
-    /// The node that last listened on each port. A connect goes there even if nobody listens now.
-    port_owners: BTreeMap<u16, NodeId>,
+    listeners: BTreeMap<FileId, Listener>,
+    owners: PortOwners,
     connections: u64,
     ephemeral_ports: u64,
 }

@@ -1,10 +1,13 @@
 //! What happens when a segment arrives.
 
+use super::super::address::{covers, source};
+use super::super::file::FileId;
 use super::end::{Chunk, End, Owner, State};
 use super::{Body, Effect, Segment, Tcp};
 use crate::{Delivery, Event, Time};
 use libc::{ECONNREFUSED, ECONNRESET, EPIPE};
 use std::collections::VecDeque;
+use std::net::{Ipv4Addr, SocketAddrV4};
 
 impl Tcp {
     pub(crate) fn arrive(&mut self, segment: Segment, now: Time) {
@@ -43,29 +46,54 @@ impl Tcp {
         // Sequence numbers would expose a duplicate SYN from a handshake that is over.
         let client = self.ends.get(&syn.receiver.peer());
         let Some(client) = client.filter(|client| client.state == State::SynSent) else { return };
-        let listener = self.listeners.get(&client.server_port);
-        let Some(listener) = listener.filter(|listener| listener.node == syn.to) else {
-            return self.refuse(syn);
-        };
+        let Some((id, address)) = self.find_listener(client) else { return self.refuse(syn) };
+        let listener = &self.listeners[&id];
         if listener.queue.len() > listener.backlog {
             return;
         }
+        let peer_address = match client.is_forwarded {
+            true => source(
+                syn.from,
+                SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, client.address.port()),
+                address,
+            ),
+            false => client.address,
+        };
         let end = End {
             state: State::SynReceived,
             owner: Owner::Nobody,
-            server_port: client.server_port,
+            server_address: address,
+            listener: Some(id),
             is_between_guests: client.is_between_guests,
             options: listener.options,
-            ..End::new(syn.receiver, (syn.to, syn.from), (client.server_port, client.port), now)
+            ..End::new(syn.receiver, (syn.to, syn.from), (address, peer_address), now)
         };
         self.ends.insert(syn.receiver, end);
         self.update(syn.receiver, |end, effects| end.send(Body::SynAck, false, effects));
     }
 
+    /// The listener that a client connects to, and the address at which it does.
+    fn find_listener(&self, client: &End) -> Option<(FileId, SocketAddrV4)> {
+        let (node, wanted) = (client.peer_node, client.server_address);
+        let other = if wanted.ip().is_loopback() { node.address() } else { Ipv4Addr::LOCALHOST };
+        let other = client.is_forwarded.then(|| SocketAddrV4::new(other, wanted.port()));
+        std::iter::once(wanted).chain(other).find_map(|address| {
+            let on_node = self.listeners.iter().filter(|(_, it)| it.node == node);
+            let mut matching: Vec<_> =
+                on_node.filter(|(_, it)| covers(it.address, address)).collect();
+            if matching.iter().any(|(_, it)| it.address == address) {
+                matching.retain(|(_, it)| it.address == address);
+            }
+            // Listeners that share a port with `SO_REUSEPORT` take turns.
+            let turn = (client.id.connection.0 as usize).checked_rem(matching.len())?;
+            Some((*matching[turn].0, address))
+        })
+    }
+
     /// Moves a connection to its listener's queue. Returns false if the listener is gone.
     fn complete_handshake(&mut self, segment: &Segment, now: Time) -> bool {
         let Some(end) = self.ends.get_mut(&segment.receiver) else { return false };
-        let Some(listener) = self.listeners.get_mut(&end.server_port) else {
+        let Some(listener) = end.listener.and_then(|id| self.listeners.get_mut(&id)) else {
             self.ends.remove(&segment.receiver);
             self.refuse(segment);
             return false;
@@ -168,7 +196,7 @@ impl End {
             connection: self.id.connection,
             from: self.peer_node,
             to: self.node,
-            server_port: self.server_port,
+            server_port: self.server_address.port(),
             to_server: self.id.is_server,
             sent: chunk.written,
             bytes: chunk.bytes,

@@ -1,11 +1,13 @@
 //! The operations of the socket API. Errors are errno values; `EAGAIN` means "would block".
 
-use super::super::file::{Events, events_where};
+use super::super::address::{UNBOUND, source};
+use super::super::file::{Events, FileId, events_where};
 use super::end::{BUFFER_SIZE, End, Options, Owner, State};
 use super::{Body, EndId, Listener, Tcp};
 use crate::{ConnectionId, NodeId, RequestId, Time};
 use libc::{EAGAIN, EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
 use std::collections::VecDeque;
+use std::net::SocketAddrV4;
 
 /// Linux's default `ip_local_port_range`.
 const EPHEMERAL_PORTS: (u16, u16) = (32768, 60999);
@@ -17,21 +19,24 @@ impl Tcp {
             self.ephemeral_ports += 1;
             first + (self.ephemeral_ports % u64::from(last - first + 1)) as u16
         });
-        candidates.find(|port| !self.listeners.contains_key(port)).unwrap_or(first)
+        let is_free = |port: &u16| self.listeners.values().all(|it| it.address.port() != *port);
+        candidates.find(is_free).unwrap_or(first)
     }
 
-    pub(crate) fn is_listening(&self, port: u16) -> bool {
-        self.listeners.contains_key(&port)
-    }
-
-    pub(crate) fn listen(&mut self, node: NodeId, port: u16, backlog: usize, options: Options) {
+    pub(crate) fn listen(
+        &mut self,
+        id: FileId,
+        (node, address): (NodeId, SocketAddrV4),
+        backlog: usize,
+        options: Options,
+    ) {
         let queue = VecDeque::new();
-        self.listeners.insert(port, Listener { node, options, backlog, queue, changes: 0 });
-        self.port_owners.insert(port, node);
+        self.listeners.insert(id, Listener { node, address, options, backlog, queue, changes: 0 });
+        self.owners.record(node, address);
     }
 
-    pub(crate) fn close_listener(&mut self, port: u16) {
-        for id in self.listeners.remove(&port).into_iter().flat_map(|listener| listener.queue) {
+    pub(crate) fn close_listener(&mut self, listener: FileId) {
+        for id in self.listeners.remove(&listener).into_iter().flat_map(|it| it.queue) {
             self.update(id, |end, effects| {
                 end.owner = Owner::Nobody;
                 end.abort(libc::ECONNRESET, effects);
@@ -39,38 +44,60 @@ impl Tcp {
         }
     }
 
-    pub(crate) fn accept(&mut self, port: u16) -> Option<EndId> {
-        self.listeners.get_mut(&port)?.queue.pop_front()
+    pub(crate) fn accept(&mut self, listener: FileId) -> Option<EndId> {
+        self.listeners.get_mut(&listener)?.queue.pop_front()
     }
 
-    /// Starts a handshake from `ports.0` to `ports.1`.
+    /// Starts a handshake from a socket that is bound to `bound`, or from any port if that is 0.
     pub(crate) fn connect(
         &mut self,
-        node: NodeId,
-        ports: (u16, u16),
+        (node, mut bound): (NodeId, SocketAddrV4),
+        destination: SocketAddrV4,
         options: Options,
         now: Time,
     ) -> EndId {
         let id = EndId { connection: ConnectionId(self.connections), is_server: false };
         self.connections += 1;
-        let server_port = self.forwarded_ports.get(&ports.1).copied().unwrap_or(ports.1);
-        let server = self.port_owners.get(&server_port).copied().unwrap_or(node);
-        self.ends
-            .insert(id, End { server_port, options, ..End::new(id, (node, server), ports, now) });
+        if bound.port() == 0 {
+            bound.set_port(self.ephemeral_port());
+        }
+        let forward = |from| self.forwards.get(&(from, destination)).copied();
+        let forward = forward(Some(node)).or_else(|| forward(None));
+        let (server, server_address) = self.route(node, destination, forward);
+        let addresses = (source(node, bound, destination), destination);
+        let (end, is_forwarded) = (End::new(id, (node, server), addresses, now), forward.is_some());
+        self.ends.insert(id, End { server_address, is_forwarded, options, ..end });
         self.update(id, |end, effects| end.send(Body::Syn, false, effects));
         id
+    }
+
+    /// The node and the address to which a connection goes.
+    fn route(
+        &self,
+        client: NodeId,
+        mut address: SocketAddrV4,
+        forward: Option<(NodeId, u16)>,
+    ) -> (NodeId, SocketAddrV4) {
+        let is_loopback = address.ip().is_loopback();
+        if let Some((server, port)) = forward {
+            let host = if is_loopback { *address.ip() } else { server.address() };
+            return (server, SocketAddrV4::new(host, port));
+        }
+        if let Some(&port) = self.forwarded_ports.get(&address.port()).filter(|_| is_loopback) {
+            address.set_port(port);
+        }
+        (self.owners.route(client, address), address)
     }
 
     /// Connects on behalf of the caller, who gets what arrives as events.
     pub(crate) fn request(
         &mut self,
         node: NodeId,
-        port: u16,
+        address: SocketAddrV4,
         bytes: &[u8],
         now: Time,
     ) -> RequestId {
-        let ports = (self.ephemeral_port(), port);
-        let id = self.connect(node, ports, Options::default(), now);
+        let id = self.connect((node, UNBOUND), address, Options::default(), now);
         let request = RequestId(id.connection.0);
         self.update(id, |end, effects| {
             (end.owner, end.is_between_guests) = (Owner::Caller(request), false);
@@ -102,9 +129,9 @@ impl Tcp {
         &self.ends[&id]
     }
 
-    /// The local and the remote port.
-    pub(crate) fn ports(&self, id: EndId) -> (u16, u16) {
-        (self.end(id).port, self.end(id).peer_port)
+    /// The local and the remote address.
+    pub(crate) fn addresses(&self, id: EndId) -> (SocketAddrV4, SocketAddrV4) {
+        (self.end(id).address, self.end(id).peer_address)
     }
 
     pub(crate) fn is_connecting(&self, id: EndId) -> bool {
@@ -140,8 +167,8 @@ impl Tcp {
         self.update(id, |end, _| end.options = options);
     }
 
-    pub(crate) fn listener_options(&mut self, port: u16) -> &mut Options {
-        &mut self.listeners.get_mut(&port).expect("an open socket is listening").options
+    pub(crate) fn listener_options(&mut self, id: FileId) -> &mut Options {
+        &mut self.listeners.get_mut(&id).expect("an open socket is listening").options
     }
 
     /// Returns up to `limit` bytes, or none at the end of the stream.
@@ -210,8 +237,8 @@ impl Tcp {
         (events, end.changes)
     }
 
-    pub(crate) fn listener_readiness(&self, port: u16) -> (Events, u64) {
-        let listener = &self.listeners[&port];
+    pub(crate) fn listener_readiness(&self, id: FileId) -> (Events, u64) {
+        let listener = &self.listeners[&id];
         (events_where([(!listener.queue.is_empty(), EPOLLIN)]), listener.changes)
     }
 }

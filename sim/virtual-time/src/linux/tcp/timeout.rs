@@ -3,7 +3,7 @@
 
 use super::end::{End, Owner, State};
 use super::{Body, Effect, EndId, Tcp};
-use crate::Time;
+use crate::{NodeId, Time};
 use std::collections::VecDeque;
 
 const MILLISECOND: u64 = 1_000_000;
@@ -52,8 +52,12 @@ impl Tcp {
     }
 
     /// Retransmits whatever has not been acknowledged, without waiting for its timer.
-    pub(crate) fn retransmit_now(&mut self, now: Time) {
-        for id in self.find(End::awaits_ack) {
+    pub(crate) fn retransmit_between(
+        &mut self,
+        filter: impl Fn(NodeId, NodeId) -> bool,
+        now: Time,
+    ) {
+        for id in self.find(|end| end.awaits_ack() && filter(end.node, end.peer_node)) {
             self.update(id, |end, effects| end.retransmit(now, effects));
         }
     }

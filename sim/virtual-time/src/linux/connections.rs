@@ -1,0 +1,93 @@
+//! The part of a world's public interface that concerns names, addresses and connections.
+
+use super::world::World;
+use crate::{Error, Event, NodeId, RequestId};
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+/// The longest host name that DNS allows.
+const MAX_NAME_LENGTH: usize = 253;
+
+impl World {
+    /// Makes `name` resolve to a node's address on all nodes, as the node's own name does. A name
+    /// that several nodes have resolves to all their addresses.
+    ///
+    /// Returns false, and does nothing, if `name` is not a host name: that consists of ASCII
+    /// letters, digits, `-`, `_` and `.`.
+    pub fn add_name(&mut self, node: NodeId, name: &str) -> bool {
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+        let is_valid = (1..=MAX_NAME_LENGTH).contains(&name.len()) && name.bytes().all(is_allowed);
+        if is_valid {
+            let line = format!("{} {name}\n", node.address());
+            self.kernel.new_hosts.push_str(&line);
+        }
+        is_valid
+    }
+
+    /// Adds the new names to the file in which guests look them up.
+    pub(super) fn publish_names(&mut self) -> Result<(), Error> {
+        if self.kernel.new_hosts.is_empty() {
+            return Ok(());
+        }
+        let lines = std::mem::take(&mut self.kernel.new_hosts);
+        self.directory.append("/etc/hosts", &lines).map_err(Error::io("write the nodes' names"))
+    }
+
+    /// Sends new connections to the loopback port `port` to the listener on `target`.
+    pub fn forward_port(&mut self, port: u16, target: u16) {
+        self.kernel.tcp.forwarded_ports.insert(port, target);
+    }
+
+    /// Sends new connections to `address` to a port of a node, as a proxy on that node would. The
+    /// listener may be bound to 127.0.0.1, and then sees its peers there.
+    ///
+    /// With `from`, this applies only to that node's connections, and takes precedence for them.
+    pub fn forward(&mut self, from: Option<NodeId>, address: SocketAddrV4, to: (NodeId, u16)) {
+        self.kernel.tcp.forwards.insert((from, address), to);
+    }
+
+    /// Resets `node`'s ends of its connections with `peer`, and returns how many there were. The
+    /// peer's ends stay half-open until they send something.
+    pub fn reset_connections(&mut self, node: NodeId, peer: NodeId) -> usize {
+        self.kernel.tcp.reset_connections(node, peer)
+    }
+
+    /// Retransmits all unacknowledged packets now. Without this, a connection recovers from a
+    /// partition at its next retransmission timeout, up to two minutes later.
+    pub fn retransmit_now(&mut self) {
+        self.retransmit_between(|_, _| true);
+    }
+
+    /// Like [`retransmit_now`](Self::retransmit_now), for the connections between two nodes that
+    /// match `filter` in either order.
+    pub fn retransmit_between(&mut self, filter: impl Fn(NodeId, NodeId) -> bool) {
+        let either = |one, other| filter(one, other) || filter(other, one);
+        self.kernel.tcp.retransmit_between(either, self.kernel.now);
+    }
+
+    /// Connects from `node` to a port of 127.0.0.1 and sends `bytes`. The outcome arrives as
+    /// [`Event::Connected`], [`Event::Reply`] and [`Event::Closed`].
+    pub fn request(&mut self, node: NodeId, port: u16, bytes: &[u8]) -> RequestId {
+        self.request_to(node, SocketAddrV4::new(Ipv4Addr::LOCALHOST, port), bytes)
+    }
+
+    /// Like [`request`](Self::request), to a loopback address or the address of a node.
+    ///
+    /// # Panics
+    ///
+    /// If `address` is neither.
+    pub fn request_to(&mut self, node: NodeId, address: SocketAddrV4, bytes: &[u8]) -> RequestId {
+        assert!(self.kernel.has_route(*address.ip()), "no node has the address {address}");
+        self.kernel.tcp.request(node, address, bytes, self.kernel.now)
+    }
+
+    /// Closes a request's connection. There are no more events for it.
+    pub fn close_request(&mut self, closed: RequestId) {
+        self.kernel.tcp.close_request(closed, self.kernel.now);
+        self.kernel.events.retain(|event| match event {
+            Event::Connected { request }
+            | Event::Reply { request, .. }
+            | Event::Closed { request } => *request != closed,
+            _ => true,
+        });
+    }
+}
