@@ -27,7 +27,9 @@ func (c *client) Init(settings adapter.Settings) (about adapter.About, err error
 		// By default, the lock delay equals the session TTL too.
 		c.options.SessionTTL, c.options.LockDelay = settings.Lease.String(), min(settings.Lease, time.Minute)
 	}
-	c.consul, err = api.NewClient(&api.Config{Address: settings.Endpoints[0], Scheme: "http"})
+	// A Consul client talks to one agent.
+	agent := settings.Endpoints[(int(settings.Client)-1)%len(settings.Endpoints)]
+	c.consul, err = api.NewClient(&api.Config{Address: agent, Scheme: "http"})
 	version := adapter.ModuleVersion("github.com/hashicorp/consul/api")
 	return adapter.About{
 		Name: "Consul Go client", Version: version,

@@ -61,6 +61,11 @@ pub trait Environment {
     /// Kills the processes of a running node.
     fn kill(&mut self, slot: usize);
 
+    /// Like [`kill`](Self::kill), but its peers are not told, if the environment can prevent that.
+    fn power_off(&mut self, slot: usize) {
+        self.kill(slot);
+    }
+
     /// Starts a killed server. A [`Notice::ServerReady`] follows.
     fn restart_server(&mut self, slot: usize) -> Result<(), RealError>;
 

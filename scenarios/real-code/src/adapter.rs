@@ -15,7 +15,7 @@
 use super::RealError;
 use super::promises::WrittenPromise;
 use super::recipe::Recipe;
-use super::shipped::recipe;
+use super::shipped::{recipe, recipe_text};
 use locklab_host::declaration::Declaration;
 use locklab_host::host::{RunMode, RunSpec};
 use locklab_protocols::contract::Promise;
@@ -100,8 +100,9 @@ fn one_second() -> Duration {
 }
 
 impl AdapterFile {
-    /// Validates the values. An error is the offending text, and the reason.
-    fn check(&self) -> Result<(), (String, String)> {
+    /// Validates the values, and resolves the paths in `servers` that exist relative to the file's
+    /// directory. An error is the offending text, and the reason.
+    fn resolve_and_check(&mut self, directory: &Path) -> Result<(), (String, String)> {
         for (key, is_wrong, why) in [
             ("name", self.name.is_empty(), "is empty"),
             ("command", self.command.is_empty(), "is empty"),
@@ -116,8 +117,12 @@ impl AdapterFile {
             program::locks().entry(lock).map_err(|why| (format!("{lock:?}"), why.to_string()))?;
         }
         let mut names = Vec::new();
-        for called in &self.servers {
-            names.push(recipe(called).map_err(|why| (format!("{called:?}"), why))?.name);
+        for called in &mut self.servers {
+            let (written, beside) = (format!("{called:?}"), directory.join(&*called));
+            if recipe_text(called).is_err() && beside.is_file() {
+                *called = beside.components().collect::<PathBuf>().display().to_string();
+            }
+            names.push(recipe(called).map_err(|why| (written, why))?.name);
         }
         let mut promised = self.promises.iter().flat_map(WrittenPromise::servers);
         match promised.find(|name| !names.contains(name)) {
@@ -161,11 +166,11 @@ impl Adapter {
         }
         let bytes = read_input(&file).map_err(|error| unread(&error))?;
         let text = String::from_utf8(bytes).map_err(|_| ScenarioError::not_text(&called))?;
-        let about: AdapterFile = toml::from_str(&text)
+        let mut about: AdapterFile = toml::from_str(&text)
             .map_err(|error| ScenarioError::of_toml(&called, &text, &error))?;
         let help = "`locklab adapter new my-lock` creates a template";
         about
-            .check()
+            .resolve_and_check(&folder)
             .map_err(|(words, why)| ScenarioError::of_words((&called, &text), &words, why, help))?;
         Ok(Self { about, files: AdapterFiles::Folder(folder), path: Some(file) })
     }
@@ -217,7 +222,7 @@ impl Adapter {
 
     /// Returns true if its description names these servers.
     pub fn is_for(&self, servers: &Recipe) -> bool {
-        self.about.servers.contains(&servers.called)
+        self.about.servers.iter().any(|listed| servers.is_called(listed))
     }
 
     /// Returns a warning if these servers share no kind of process with any recipe that it lists.

@@ -28,6 +28,7 @@ pub mod against_model;
 mod clock;
 mod commands;
 pub mod conformance;
+mod deployment;
 pub mod library_test;
 mod placeholder;
 mod promises;
@@ -155,7 +156,7 @@ pub fn run(
 pub fn name_of(adapter: &Adapter, recipe: &Recipe) -> &'static str {
     let (name, usual) = (&adapter.about.name, adapter.about.servers.first());
     match usual {
-        Some(usual) if *usual != recipe.called => known_name(&format!("{name}@{}", recipe.name)),
+        Some(usual) if !recipe.is_called(usual) => known_name(&format!("{name}@{}", recipe.name)),
         _ => known_name(name),
     }
 }

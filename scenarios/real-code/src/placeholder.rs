@@ -6,6 +6,8 @@
 pub(super) enum Placeholder<'a> {
     /// A port of a process, by name. The main port has an empty name.
     Port(usize, &'a str),
+    /// The address of a process.
+    Host(usize),
     /// The directory of a process.
     Directory(usize),
     /// The port through which the first process reaches the second.
@@ -36,6 +38,7 @@ fn value(name: &str, (slot, count): (usize, usize), resolve: &mut Resolve<'_>) -
         |number: &str| number.parse::<usize>().ok()?.checked_sub(1).filter(|it| *it < count);
     match name.split_once('.').unwrap_or((name, "")) {
         ("port", port) => resolve(Placeholder::Port(slot, port)),
+        ("host", "") => resolve(Placeholder::Host(slot)),
         ("dir", "") => resolve(Placeholder::Directory(slot)),
         ("number", "") => Some((slot + 1).to_string()),
         ("link", number) => resolve(Placeholder::Link(slot, slot_of(number)?)),

@@ -18,13 +18,17 @@
 //! each port name that it uses. Commands and files may contain these placeholders:
 //!
 //! - `{port}`, `{port.peer}`: a port of this process, one for each name
+//! - `{host}`: its address
 //! - `{dir}`: its directory
+//! - `{here}`: the directory of the recipe's file
 //! - `{number}`: its number among all processes, from 1
-//! - `{2.port}`, `{2.dir}`: the port and directory of the second process
+//! - `{2.port}`, `{2.host}`, `{2.dir}`: the port, address and directory of the second process
 //! - `{link.2}`: a port that forwards to the second process, subject to the faults of that link
 
 use super::commands::first_line;
+use super::deployment::{Deployment, RecipeFile};
 use super::placeholder::first_invalid;
+use super::shipped::recipe_text;
 use locklab_scenarios_core::input::read_input;
 use locklab_scenarios_core::scenario::ScenarioError;
 use locklab_sim::fault::DiskLoss;
@@ -40,31 +44,24 @@ use std::time::Duration;
 
 /// How real servers are started.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "RecipeFile")]
 pub struct Recipe {
     /// Its name on the command line.
     pub name: String,
     /// Its name or the path of its file, as somebody asked for it.
-    #[serde(skip)]
     pub called: String,
     /// The servers in one line.
-    #[serde(default)]
     pub about: String,
     /// Where clients are sent.
-    #[serde(default)]
     pub clients_reach: ClientTarget,
     /// The command that makes another process lead when the one that led is gone; left out where the servers
     /// do that themselves, or nobody does.
-    #[serde(default)]
     pub fail_over: Option<FailoverCommand>,
     /// The lock of the simulator that has servers like these, where it is not the one of the adapter.
-    #[serde(default)]
     pub simulated_as: Option<String>,
     /// The settings with which a lock of the simulator has servers like these.
-    #[serde(default)]
     pub simulated_with: Map<String, Value>,
     /// The processes, in the order in which they are started.
-    #[serde(rename = "process")]
     pub processes: Vec<ProcessRecipe>,
 }
 
@@ -229,17 +226,26 @@ impl Recipe {
     ///
     /// One message, with its line, if anything about the file is wrong.
     pub fn load(file: &Path) -> Result<Self, ScenarioError> {
+        Self::read(file).map(|(recipe, _)| recipe)
+    }
+
+    pub(super) fn read(file: &Path) -> Result<(Self, Deployment), ScenarioError> {
         let called = file.display().to_string().replace('\n', "\\n");
         let help = "give the name of a built-in server configuration (see `locklab real --list`), or a path";
-        let bytes =
-            read_input(file).map_err(|error| ScenarioError::unread(&called, &error, help))?;
+        let unread = |error| ScenarioError::unread(&called, &error, help);
+        let bytes = read_input(file).map_err(unread)?;
         let text = String::from_utf8(bytes).map_err(|_| ScenarioError::not_text(&called))?;
-        let read: Self = toml::from_str(&text)
+        let mut read: RecipeFile = toml::from_str(&text)
             .map_err(|error| ScenarioError::of_toml(&called, &text, &error))?;
+        if let Some(directory) = file.canonicalize().ok().as_deref().and_then(Path::parent) {
+            read.resolve_paths(directory);
+        }
+        let (recipe, deployment) = read.split();
         let help = "`locklab adapter servers redis` prints one to begin with";
-        read.check()
+        let checked = recipe.check().and_then(|()| deployment.check(&recipe));
+        checked
             .map_err(|(words, why)| ScenarioError::of_words((&called, &text), &words, why, help))?;
-        Ok(read)
+        Ok((Self { called: file.display().to_string(), ..recipe }, deployment))
     }
 
     /// Checks what its types cannot: that commands are there, and every place stands for something. An error is the
@@ -308,6 +314,13 @@ impl Recipe {
     /// Returns true if another process leads when the one that led is gone.
     pub fn fails_over(&self) -> bool {
         self.each().filter(|process| process.leads.is_some()).count() > 1
+    }
+
+    /// Whether `name` is what it is `called`, or another path to the same file.
+    pub(super) fn is_called(&self, name: &str) -> bool {
+        let file =
+            |name| Path::new(name).canonicalize().ok().filter(|_| recipe_text(name).is_err());
+        self.called == name || file(name).is_some_and(|it| Some(it) == file(&self.called))
     }
 
     /// The slots of the processes whose addresses a client is given.

@@ -8,6 +8,7 @@ pub(super) use watch::Watcher;
 
 use super::RealError;
 use super::clock::ClockLibrary;
+use super::deployment::Deployment;
 use super::placeholder::{Placeholder, fill};
 use super::proxy::Proxy;
 use super::recipe::{ClientTarget, ProcessRecipe, Recipe};
@@ -118,6 +119,7 @@ impl Places {
     pub(super) fn fill(&self, slot: usize, text: &str) -> Result<String, String> {
         fill(text, (slot, self.folders.len()), &mut |placeholder| match placeholder {
             Placeholder::Port(slot, name) => Some(self.port(slot, name).ok()?.to_string()),
+            Placeholder::Host(_) => Some(Ipv4Addr::LOCALHOST.to_string()),
             Placeholder::Directory(slot) => Some(self.folders[slot].display().to_string()),
             Placeholder::Link(from, to) => Some(self.link(from, to).ok()?.to_string()),
         })
@@ -131,6 +133,14 @@ impl Servers {
         folders: &RunFolders,
         proxy: &Arc<Proxy>,
     ) -> Result<Self, RealError> {
+        let deployment = Deployment::of(recipe)?;
+        let is_fixed = |it: &&ProcessRecipe| {
+            deployment.port(it).is_some() && it.templates().all(|text| !text.contains("{port}"))
+        };
+        if let Some(process) = recipe.each().find(is_fixed) {
+            let how = "has a fixed port, which needs virtual time; pass it `{port}`".to_owned();
+            return Err(RealError::Server { name: process.name.clone(), how });
+        }
         let places = Arc::new(Places::new(&folders.folder, recipe, proxy.clone()));
         let mut all: Vec<ManagedServer> = Vec::new();
         let recipes: Vec<&ProcessRecipe> = recipe.each().collect();
@@ -145,6 +155,9 @@ impl Servers {
             if !process.together || next.is_none() {
                 all.iter_mut().try_for_each(|server| get_ready(server, &folders.stop))?;
             }
+        }
+        if let Some(first) = all.first() {
+            deployment.setup.iter().try_for_each(|words| first.run(words, "set up"))?;
         }
         let watched = Watcher::begin(recipe, &places, proxy);
         Ok(Self { recipe: recipe.clone(), all, places, watched })

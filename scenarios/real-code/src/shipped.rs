@@ -19,7 +19,11 @@ files! {
     "redis"
     "redis-synced"
     "redis-sentinel"
+    "redis-sentinel-three"
+    "redis-cluster"
     "redis-five"
+    "valkey"
+    "memcached"
     "postgres"
     "postgres-standby"
     "pgbouncer"
@@ -30,6 +34,7 @@ files! {
     "zookeeper-three"
     "zookeeper-stock"
     "consul"
+    "consul-three"
     "kubernetes"
     "moto"
 }
@@ -58,8 +63,9 @@ pub fn recipe_text(name: &str) -> Result<&'static str, String> {
 
 /// The recipes that come with Locklab.
 pub fn recipes() -> Vec<Recipe> {
-    let read = |(_, text): &(&str, &str)| {
-        toml::from_str(text).expect("what comes with the program is tested")
+    let read = |&(name, text): &(&str, &str)| Recipe {
+        called: name.to_owned(),
+        ..toml::from_str(text).expect("what comes with the program is tested")
     };
     RECIPES.iter().map(read).collect()
 }
@@ -70,14 +76,12 @@ pub fn recipes() -> Vec<Recipe> {
 ///
 /// One message, if there is none, or anything about its file is wrong.
 pub fn recipe(name: &str) -> Result<Recipe, String> {
-    let called = name.to_owned();
     if let Some(known) = recipes().into_iter().find(|recipe| recipe.name == name) {
-        return Ok(Recipe { called, ..known });
+        return Ok(known);
     }
     let path = Path::new(name);
     if path.exists() || name.contains(std::path::MAIN_SEPARATOR) || name.ends_with(".toml") {
-        let read = Recipe::load(path).map_err(|error| error.to_string())?;
-        return Ok(Recipe { called, ..read });
+        return Recipe::load(path).map_err(|error| error.to_string());
     }
     Err(unknown("server configuration", name, RECIPES.iter().map(|(name, _)| *name)))
 }
@@ -112,6 +116,7 @@ mod tests {
         let scenarios = scenarios();
         for recipe in super::recipes() {
             recipe.check().expect("it can be used");
+            crate::deployment::Deployment::of(&recipe).unwrap().check(&recipe).unwrap();
         }
         let names: Vec<&str> = scenarios.iter().map(|scenario| scenario.name.as_str()).collect();
         assert_eq!(names, SCENARIOS.iter().map(|(name, _)| *name).collect::<Vec<_>>());

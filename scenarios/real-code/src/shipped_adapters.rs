@@ -38,6 +38,8 @@ macro_rules! adapters {
 
 adapters! {
     "redis-py": "adapter.py";
+    "redis-py-sentinel": "adapter.py";
+    "redis-py-cluster": "adapter.py";
     "python-redis-lock": "adapter.py";
     "pottery": "adapter.py";
     "node-redlock": "adapter.js";

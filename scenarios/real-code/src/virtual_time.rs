@@ -8,6 +8,7 @@
 mod checks;
 mod cluster;
 mod environment;
+mod failover;
 mod layout;
 mod leader;
 mod library;
@@ -15,6 +16,7 @@ mod lock;
 mod network;
 mod output;
 mod programs;
+mod sides;
 pub(super) mod testbed;
 mod wire;
 mod workers;

@@ -21,7 +21,9 @@ impl Library {
         adapter.about.options.extend(pair.options.clone());
         let site = Site::new(&std::env::current_exe()?)?;
         let warn = |problem: &str| output::tell(&format!("warning: {problem}"));
-        let opened = VirtualLibrary::open(site, (adapter, recipe), warn)?.without_repetition();
+        let opened = VirtualLibrary::open(site, (adapter, recipe), warn)?;
+        // A profile has no TCP, so both sides get faults of the same length.
+        let opened = opened.without_repetition().without_backoff();
         let (library, server) = opened.versions();
         Ok(Self { registry: opened.add_to(Registry::empty()), library, server })
     }

@@ -8,7 +8,7 @@ use crate::lock::{RealServer, SeenServers};
 use locklab_protocols::contract::{HostEvent, Servers};
 use locklab_protocols::id::ServerId;
 use locklab_sim::aim::{AimContext, NodeSet};
-use locklab_sim::fault::{Crash, FaultSpec, NodeFault, NodeFaults};
+use locklab_sim::fault::{Crash, DiskLoss, FaultSpec, NodeFault, NodeFaults};
 
 impl Host<'_> {
     /// The servers, as they are seen from outside.
@@ -39,6 +39,14 @@ impl Host<'_> {
         }
     }
 
+    /// Unsynced writes are lost only with the power.
+    fn crash(&mut self, slot: usize, loss: DiskLoss) {
+        match loss {
+            DiskLoss::UnsyncedLost => self.environment.power_off(slot),
+            DiskLoss::Kept | DiskLoss::Wiped => self.environment.kill(slot),
+        }
+    }
+
     pub(super) fn begin_at_server(
         &mut self,
         slot: usize,
@@ -63,7 +71,7 @@ impl Host<'_> {
                 server.faults.add(fault, what);
                 server.faults.paused.clear();
                 if was_up {
-                    self.environment.kill(slot);
+                    self.crash(slot, loss);
                     self.engine.bite(fault);
                     self.see(slot, HostEvent::Crashed)?;
                 }
@@ -118,12 +126,12 @@ impl Host<'_> {
                     self.see(slot, HostEvent::Paused)?;
                 }
             }
-            NodeFault::Crashed(_) => {
+            NodeFault::Crashed(loss) => {
                 one.faults.add(fault, what);
                 one.restart_at = None;
                 if one.is_up {
                     one.forget();
-                    self.environment.kill(slot);
+                    self.crash(slot, loss);
                     self.engine.bite(fault);
                     self.see(slot, HostEvent::Crashed)?;
                 }

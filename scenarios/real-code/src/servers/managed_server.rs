@@ -93,6 +93,16 @@ impl ManagedServer {
         Ok(command)
     }
 
+    /// Runs a command that must succeed for the server to be `purpose`.
+    pub(super) fn run(&self, words: &[String], purpose: &str) -> Result<(), RealError> {
+        let how = match self.command(words)?.status() {
+            Ok(status) if status.success() => return Ok(()),
+            Ok(status) => status.to_string(),
+            Err(error) => error.to_string(),
+        };
+        Err(self.failed(&format!("cannot be {purpose}: `{}`: {how}", words.join(" "))))
+    }
+
     /// Fills its empty folder.
     pub(super) fn prepare(&mut self) -> Result<(), RealError> {
         let account = self.recipe.account().map_err(|why| self.failed(&why))?;
@@ -114,15 +124,7 @@ impl ManagedServer {
             return copy(&self.prepared, &self.folder)
                 .map_err(RealError::io("copy what is prepared"));
         }
-        for words in &self.recipe.prepare {
-            let done = self.command(words)?.status();
-            if !done.as_ref().is_ok_and(|status| status.success()) {
-                let how = done.map_or_else(|error| error.to_string(), |status| status.to_string());
-                return Err(
-                    self.failed(&format!("cannot be prepared: `{}`: {how}", words.join(" ")))
-                );
-            }
-        }
+        self.recipe.prepare.iter().try_for_each(|words| self.run(words, "prepared"))?;
         if self.recipe.prepared_alike {
             // Another run may do the same at this moment: who comes second throws its copy away.
             let unfinished = self.folder.with_extension("prepared");

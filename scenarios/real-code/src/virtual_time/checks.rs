@@ -1,6 +1,7 @@
 //! Runs a recipe's `ready`, `leads` and `flush` checks and its failover command inside a world.
 //!
-//! They run on the operator's node, which no fault affects.
+//! They run on the operator's node, which no fault affects, so they show what a server itself
+//! claims. Every check has a timeout.
 
 use super::engine_error;
 use super::layout::Layout;
@@ -12,6 +13,18 @@ use std::time::Duration;
 
 /// The time that a server has to reply to a request.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(300);
+
+/// The time that a command may take, unless its caller sets another.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// How a check ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Answer {
+    Yes,
+    No,
+    /// It timed out, or its connection ended, without any reply.
+    Silence,
+}
 
 /// Why a check is run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,6 +42,14 @@ pub(super) enum Purpose {
 pub(super) struct Check {
     pub(super) slot: usize,
     pub(super) purpose: Purpose,
+    /// The time that a command may take.
+    pub(super) timeout: Option<Duration>,
+}
+
+impl Check {
+    pub(super) fn new(slot: usize, purpose: Purpose) -> Self {
+        Self { slot, purpose, timeout: None }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -44,10 +65,10 @@ struct OpenRequest {
 #[derive(Clone, Debug)]
 pub(super) struct Checks {
     operator: NodeId,
-    commands: BTreeMap<ProcessId, Check>,
+    /// The running commands, with their deadlines.
+    commands: BTreeMap<ProcessId, (Check, Time)>,
     requests: BTreeMap<RequestId, OpenRequest>,
-    /// Finished checks, with whether they passed.
-    finished: VecDeque<(Check, bool)>,
+    finished: VecDeque<(Check, Answer)>,
 }
 
 impl Checks {
@@ -67,9 +88,9 @@ impl Checks {
         }
         let name = definition.port.as_deref().unwrap_or_default();
         let unknown = || layout.server_error(check.slot, format!("has no port named `{name}`"));
-        let port = layout.port(check.slot, name).ok_or_else(unknown)?;
+        let address = layout.address(check.slot, name).ok_or_else(unknown)?;
         let text = definition.ask.as_deref().unwrap_or_default();
-        let request = world.request(self.operator, port, text.as_bytes());
+        let request = world.request_to(self.operator, address, text.as_bytes());
         let expected = Some(definition.hears.clone()).filter(|text| !text.is_empty());
         let deadline = world.now() + REPLY_TIMEOUT;
         self.requests
@@ -87,7 +108,8 @@ impl Checks {
         let command = layout.server_command(check.slot, words)?;
         let process = world.spawn(self.operator, &command).map_err(engine_error)?;
         world.close_stdin(process);
-        self.commands.insert(process, check);
+        let deadline = world.now() + check.timeout.unwrap_or(COMMAND_TIMEOUT);
+        self.commands.insert(process, (check, deadline));
         Ok(())
     }
 
@@ -95,8 +117,8 @@ impl Checks {
     pub(super) fn handle(&mut self, world: &mut World, event: &Event) {
         match event {
             Event::Exited { process, status } => {
-                let check = self.commands.remove(process);
-                self.finished.extend(check.map(|check| (check, status.success())));
+                let answer = if status.success() { Answer::Yes } else { Answer::No };
+                self.finished.extend(self.commands.remove(process).map(|(it, _)| (it, answer)));
             }
             Event::Connected { request }
                 if self.requests.get(request).is_some_and(|open| open.expected.is_none()) =>
@@ -116,14 +138,20 @@ impl Checks {
     }
 
     pub(super) fn next_deadline(&self) -> Option<Time> {
-        self.requests.values().map(|open| open.deadline).min()
+        let commands = self.commands.values().map(|(_, deadline)| *deadline);
+        self.requests.values().map(|open| open.deadline).chain(commands).min()
     }
 
-    /// Takes the next finished check. Requests that have timed out have failed.
-    pub(super) fn pop_finished(&mut self, world: &mut World) -> Option<(Check, bool)> {
+    /// Takes the next finished check. A command that has timed out is killed.
+    pub(super) fn pop_finished(&mut self, world: &mut World) -> Option<(Check, Answer)> {
         let expired = self.requests.iter().find(|(_, open)| open.deadline <= world.now());
         if let Some((&request, _)) = expired {
             self.finish(world, request, false);
+        }
+        let now = world.now();
+        for (process, (check, _)) in self.commands.extract_if(.., |_, (_, at)| *at <= now) {
+            world.kill(process);
+            self.finished.push_back((check, Answer::Silence));
         }
         self.finished.pop_front()
     }
@@ -131,7 +159,8 @@ impl Checks {
     fn finish(&mut self, world: &mut World, request: RequestId, passed: bool) {
         if let Some(open) = self.requests.remove(&request) {
             world.close_request(request);
-            self.finished.push_back((open.check, passed));
+            let failure = if open.reply.is_empty() { Answer::Silence } else { Answer::No };
+            self.finished.push_back((open.check, if passed { Answer::Yes } else { failure }));
         }
     }
 }

@@ -1,12 +1,13 @@
-//! The life cycle of a recipe's servers in a world: prepare, start, wait until ready, fail over.
+//! The life cycle of a recipe's servers in a world: prepare, start, set up, fail over.
 //!
 //! Nothing here blocks, because a server may restart in the middle of a run. The cluster advances
 //! when it is given an event or polled.
 
-use super::checks::{Check, Checks, Purpose};
+use super::checks::{Answer, Check, Checks, Purpose};
 use super::engine_error;
-use super::layout::{LEADER_PORT, Layout};
-use super::leader::{LeaderWatch, Round};
+use super::failover::Failover;
+use super::layout::Layout;
+use super::leader::Role;
 use super::output::Log;
 use crate::RealError;
 use locklab_host::environment::Notice;
@@ -51,6 +52,19 @@ struct Server {
     log: Log,
 }
 
+impl Server {
+    fn is_running(&self) -> bool {
+        matches!(self.phase, Phase::Ready { .. }) && !self.is_paused
+    }
+}
+
+#[derive(Clone, Debug)]
+struct Setup {
+    process: ProcessId,
+    status: Option<ExitStatus>,
+    log: Log,
+}
+
 /// The servers of a world. A server's node id is its slot.
 #[derive(Clone, Debug)]
 pub(super) struct Cluster {
@@ -58,11 +72,13 @@ pub(super) struct Cluster {
     servers: Vec<Server>,
     checks: Checks,
     /// `None` if the recipe has no `leads` check: the first server always leads.
-    watch: Option<LeaderWatch>,
-    is_failing_over: bool,
+    failover: Option<Failover>,
+    /// The latest `setup` command.
+    setup: Option<Setup>,
 }
 
 impl Cluster {
+    /// The nodes between the servers and `operator` are clients.
     pub(super) fn new(layout: Arc<Layout>, operator: NodeId) -> Self {
         let server = Server {
             phase: Phase::Down,
@@ -72,13 +88,12 @@ impl Cluster {
             retry_at: None,
             log: Log::default(),
         };
-        let elects = layout.servers.iter().any(|server| server.leads.is_some());
         Self {
             servers: vec![server; layout.servers.len()],
+            failover: Failover::new(&layout, layout.servers.len()..operator.0),
             layout,
             checks: Checks::new(operator),
-            watch: elects.then(LeaderWatch::default),
-            is_failing_over: false,
+            setup: None,
         }
     }
 
@@ -88,19 +103,34 @@ impl Cluster {
     }
 
     pub(super) fn leaders(&self) -> Vec<ServerId> {
-        let slots = self.watch.as_ref().map_or(&[0][..], LeaderWatch::leaders);
+        let slots = self.failover.as_ref().map_or(&[0][..], |it| it.watch.last_known());
         slots.iter().map(|slot| ServerId::at(*slot)).collect()
+    }
+
+    /// Whether every server has answered whether it leads, and one does.
+    pub(super) fn has_first_leader(&self) -> bool {
+        !self.leaders().is_empty() && self.failover.iter().all(|it| it.watch.has_checked_all())
     }
 
     /// Looks for a new leader soon, because a fault began or ended.
     pub(super) fn expect_leader_change(&mut self, now: Time) {
-        self.watch.iter_mut().for_each(|watch| watch.hurry(now));
+        self.failover.iter_mut().for_each(|failover| failover.watch.hurry(now));
+    }
+
+    /// Records which directions between two slots are cut, after a link fault began or ended.
+    pub(super) fn set_cuts(&mut self, world: &mut World, is_cut: impl Fn(usize, usize) -> bool) {
+        if let Some(failover) = &mut self.failover {
+            failover.set_cuts((world, &self.layout), is_cut);
+        }
     }
 
     /// An error that names a server, with the end of its output.
     pub(super) fn error(&self, slot: usize, what: &str) -> RealError {
-        let tail = self.servers[slot].log.tail();
-        let tail: String = tail.iter().map(|line| format!("\n  {line}")).collect();
+        self.error_with(slot, what, &self.servers[slot].log)
+    }
+
+    fn error_with(&self, slot: usize, what: &str, log: &Log) -> RealError {
+        let tail: String = log.tail().iter().map(|line| format!("\n  {line}")).collect();
         self.layout.server_error(slot, format!("{what}{tail}"))
     }
 
@@ -134,6 +164,31 @@ impl Cluster {
         Ok(())
     }
 
+    /// Starts a `setup` command on the first server's node.
+    pub(super) fn start_setup(
+        &mut self,
+        world: &mut World,
+        words: &[String],
+    ) -> Result<(), RealError> {
+        let command = self.layout.server_command(0, words)?;
+        let process = world.spawn(NodeId(0), &command).map_err(engine_error)?;
+        world.close_stdin(process);
+        self.setup = Some(Setup { process, status: None, log: Log::default() });
+        Ok(())
+    }
+
+    /// Whether the `setup` command has succeeded. It is an error if it has failed or is overdue.
+    pub(super) fn is_set_up(&self, words: &[String], is_overdue: bool) -> Result<bool, RealError> {
+        let Some(setup) = &self.setup else { return Ok(true) };
+        let how = match setup.status {
+            Some(status) if !status.success() => status.to_string(),
+            None if is_overdue => "it does not end".to_owned(),
+            status => return Ok(status.is_some()),
+        };
+        let what = format!("cannot be set up: `{}`: {how}", words.join(" "));
+        Err(self.error_with(0, &what, &setup.log))
+    }
+
     pub(super) fn set_paused(&mut self, now: Time, slot: usize, is_paused: bool) {
         self.servers[slot].is_paused = is_paused;
         self.expect_leader_change(now);
@@ -157,14 +212,18 @@ impl Cluster {
         fault: usize,
     ) -> Result<(), RealError> {
         let Some(flush) = &self.layout.servers[slot].flush else { return Ok(()) };
-        let check = Check { slot, purpose: Purpose::Flush(fault) };
+        let check = Check::new(slot, Purpose::Flush(fault));
         self.checks.start((world, &self.layout), check, flush)
     }
 
     /// The slot and the log of the server that a process belongs to.
     pub(super) fn log_of(&mut self, process: ProcessId) -> Option<(usize, &mut Log)> {
-        let slot = self.slot_of(process)?;
-        Some((slot, &mut self.servers[slot].log))
+        match self.slot_of(process) {
+            Some(slot) => Some((slot, &mut self.servers[slot].log)),
+            None => {
+                self.setup.as_mut().filter(|it| it.process == process).map(|it| (0, &mut it.log))
+            }
+        }
     }
 
     fn slot_of(&self, wanted: ProcessId) -> Option<usize> {
@@ -179,13 +238,11 @@ impl Cluster {
     /// Handles an event if it concerns a server or a check.
     pub(super) fn handle(&mut self, world: &mut World, event: &Event) -> Result<(), RealError> {
         self.checks.handle(world, event);
-        match event {
-            Event::Exited { process, status } => match self.slot_of(*process) {
-                Some(slot) => self.exited(world, slot, status),
-                None => Ok(()),
-            },
-            _ => Ok(()),
+        let Event::Exited { process, status } = event else { return Ok(()) };
+        if let Some(setup) = self.setup.as_mut().filter(|it| it.process == *process) {
+            setup.status = Some(*status);
         }
+        self.slot_of(*process).map_or(Ok(()), |slot| self.exited(world, slot, status))
     }
 
     fn exited(
@@ -216,8 +273,8 @@ impl Cluster {
     /// The next time at which the cluster must be polled.
     pub(super) fn next_deadline(&self) -> Option<Time> {
         let retries = self.servers.iter().filter_map(|server| server.retry_at);
-        let round = self.watch.as_ref().and_then(LeaderWatch::next_round);
-        retries.chain(round).chain(self.checks.next_deadline()).min()
+        let failover = self.failover.as_ref().and_then(Failover::next_deadline);
+        retries.chain(failover).chain(self.checks.next_deadline()).min()
     }
 
     /// Acts on finished checks, and starts those that are due.
@@ -226,42 +283,29 @@ impl Cluster {
         world: &mut World,
         notices: &mut Vec<Notice>,
     ) -> Result<(), RealError> {
-        while let Some((Check { slot, purpose }, passed)) = self.checks.pop_finished(world) {
+        let now = world.now();
+        while let Some((Check { slot, purpose, .. }, answer)) = self.checks.pop_finished(world) {
+            let passed = answer == Answer::Yes;
             match purpose {
                 Purpose::Ready(process) => notices.extend(self.ready(world, slot, process, passed)),
-                Purpose::Leads => self.leads(world, slot, passed)?,
+                Purpose::Leads => self.leads(world, slot, answer),
                 Purpose::Flush(fault) => notices.push(Notice::Hits { fault, count: passed.into() }),
-                Purpose::Failover => {
-                    self.is_failing_over = false;
-                    self.expect_leader_change(world.now());
-                }
+                Purpose::Failover => self.failover.iter_mut().for_each(|it| it.end_promotion(now)),
             }
         }
-        let now = world.now();
         for slot in 0..self.servers.len() {
             if self.servers[slot].retry_at.take_if(|at| *at <= now).is_some() {
                 self.retry(world, slot)?;
             }
         }
-        let is_due = |watch: &&mut LeaderWatch| watch.next_round().is_some_and(|at| at <= now);
-        if let Some(watch) = self.watch.as_mut().filter(is_due) {
-            let servers = self.layout.servers.iter().enumerate();
-            let all: Vec<_> =
-                servers.filter_map(|(slot, it)| Some((slot, it.leads.as_ref()?))).collect();
-            watch.begin_round(all.len());
-            for (slot, leads) in all {
-                let check = Check { slot, purpose: Purpose::Leads };
-                self.checks.start((world, &self.layout), check, leads)?;
-            }
-        }
-        Ok(())
+        self.poll_failover(world)
     }
 
     fn retry(&mut self, world: &mut World, slot: usize) -> Result<(), RealError> {
         let Phase::Starting { process, .. } = self.servers[slot].phase else {
             return self.start(world, slot);
         };
-        let check = Check { slot, purpose: Purpose::Ready(process) };
+        let check = Check::new(slot, Purpose::Ready(process));
         self.checks.start((world, &self.layout), check, &self.layout.servers[slot].ready)
     }
 
@@ -282,42 +326,41 @@ impl Cluster {
             server.retry_at = Some(now + interval);
             return None;
         }
-        (server.phase, server.was_ever_ready) = (Phase::Ready { process }, true);
-        if self.servers.iter().all(|server| server.was_ever_ready) {
+        server.phase = Phase::Ready { process };
+        if std::mem::replace(&mut server.was_ever_ready, true) {
             self.expect_leader_change(now);
         }
         Some(Notice::ServerReady(slot))
     }
 
-    fn leads(&mut self, world: &mut World, slot: usize, passed: bool) -> Result<(), RealError> {
-        match self.watch.as_mut().and_then(|watch| watch.record(world.now(), slot, passed)) {
-            Some(Round::Leader(leader)) => self.send_clients_to(world, leader),
-            Some(Round::Leaderless(duration)) => self.fail_over(world, duration)?,
-            None => {}
+    fn leads(&mut self, world: &mut World, slot: usize, answer: Answer) {
+        let role = match answer {
+            Answer::Yes => Role::Leader,
+            Answer::No if self.servers[slot].is_running() => Role::Follower,
+            Answer::No | Answer::Silence => Role::Unknown,
+        };
+        if let Some(failover) = &mut self.failover {
+            failover.record((world, &self.layout), slot, role);
+        }
+    }
+
+    /// Starts the `leads` checks and the promotion that are due.
+    fn poll_failover(&mut self, world: &mut World) -> Result<(), RealError> {
+        let (Some(failover), layout) = (&mut self.failover, &*self.layout) else { return Ok(()) };
+        let now = world.now();
+        while let Some((slot, timeout)) = failover.watch.pop_due(now) {
+            if let Some(leads) = &layout.servers[slot].leads {
+                let check = Check { slot, purpose: Purpose::Leads, timeout };
+                self.checks.start((world, layout), check, leads)?;
+            }
+        }
+        let is_available = |slot: usize| self.servers[slot].is_running();
+        if let Some(command) = &layout.recipe.fail_over
+            && let Some(slot) = failover.begin_promotion(now, command.after, is_available)
+        {
+            let check = Check::new(slot, Purpose::Failover);
+            self.checks.start_command((world, layout), check, &command.run)?;
         }
         Ok(())
-    }
-
-    /// Forwards new connections on the leader's port to this server.
-    pub(super) fn send_clients_to(&self, world: &mut World, slot: usize) {
-        if let Some(port) = self.layout.port(slot, "") {
-            world.forward_port(LEADER_PORT, port);
-        }
-    }
-
-    /// Promotes the first available server, if the recipe has a command for that and it is due.
-    fn fail_over(&mut self, world: &mut World, leaderless: Duration) -> Result<(), RealError> {
-        let failover = self.layout.recipe.fail_over.as_ref();
-        let failover = failover.filter(|it| leaderless >= it.after && !self.is_failing_over);
-        let candidate =
-            self.servers.iter().zip(&self.layout.servers).position(|(server, recipe)| {
-                recipe.leads.is_some()
-                    && matches!(server.phase, Phase::Ready { .. })
-                    && !server.is_paused
-            });
-        let (Some(failover), Some(slot)) = (failover, candidate) else { return Ok(()) };
-        self.is_failing_over = true;
-        let check = Check { slot, purpose: Purpose::Failover };
-        self.checks.start_command((world, &self.layout), check, &failover.run)
     }
 }

@@ -43,6 +43,8 @@ pub(super) struct VirtualEnvironment {
     /// The limit on packets plus waits.
     max_events: u64,
     waits: u64,
+    /// Whether TCP resumes at its next retransmission after a link fault, instead of at once.
+    pub(super) has_backoff: bool,
     /// An error of a method that cannot return one. The next wait does.
     deferred_error: Option<RealError>,
 }
@@ -233,6 +235,11 @@ impl Environment for VirtualEnvironment {
         }
     }
 
+    fn power_off(&mut self, slot: usize) {
+        self.world.power_off(NodeId(slot));
+        self.kill(slot);
+    }
+
     fn restart_server(&mut self, slot: usize) -> Result<(), RealError> {
         self.cluster.start(&mut self.world, slot)
     }
@@ -256,16 +263,21 @@ impl Environment for VirtualEnvironment {
 
     fn put_rule(&mut self, rule: LinkRule) {
         self.network.links.rules.push(rule);
-        self.cluster.expect_leader_change(self.world.now());
+        self.cluster.set_cuts(&mut self.world, |from, to| self.network.is_cut(from, to));
     }
 
     fn lift_rules(&mut self, strike: u64) {
         let rules = &mut self.network.links.rules;
-        if rules.extract_if(.., |rule| rule.strike == strike).count() > 0 {
-            // Otherwise TCP's backoff would prolong the fault by up to its own duration.
-            self.world.retransmit_now();
-            self.cluster.expect_leader_change(self.world.now());
+        let lifted: Vec<_> = rules.extract_if(.., |rule| rule.strike == strike).collect();
+        if lifted.is_empty() {
+            return;
         }
+        if !self.has_backoff {
+            self.world.retransmit_between(|NodeId(from), NodeId(to)| {
+                from != to && lifted.iter().any(|it| it.from.contains(from) && it.to.contains(to))
+            });
+        }
+        self.cluster.set_cuts(&mut self.world, |from, to| self.network.is_cut(from, to));
     }
 
     fn reset_connections(&mut self, fault: usize, from: &NodeSet, to: &NodeSet, ends: ResetEnds) {

@@ -5,17 +5,19 @@
 
 use crate::adapter::AdapterFiles;
 use crate::commands::search_path;
+use crate::deployment::Deployment;
 use crate::placeholder::{Placeholder, fill};
 use crate::servers::RunFolders;
 use crate::{Adapter, ClientTarget, ProcessRecipe, RealError, Recipe};
-use locklab_virtual_time::{Command, GUEST_ROOT, World};
+use locklab_virtual_time::{Command, GUEST_ROOT, NodeId, World};
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::unix::fs::{lchown, symlink};
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-/// The port that is forwarded to the current leader. The servers' ports follow it.
-pub(super) const LEADER_PORT: u16 = 20_000;
+/// The address that is forwarded to each client's leader. The assigned ports follow its port.
+pub(super) const LEADER_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 20_000);
 
 /// The variables that programs inherit: those that locate programs and libraries.
 const INHERITED: [&str; 10] = [
@@ -39,6 +41,7 @@ type Owner = Option<(u32, u32)>;
 pub(super) struct Layout {
     pub(super) adapter: Adapter,
     pub(super) recipe: Recipe,
+    pub(super) deployment: Deployment,
     /// The servers, by slot.
     pub(super) servers: Vec<ProcessRecipe>,
     pub(super) folders: RunFolders,
@@ -47,11 +50,17 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    pub(super) fn new(adapter: Adapter, recipe: Recipe, folders: RunFolders) -> Self {
+    pub(super) fn new(
+        adapter: Adapter,
+        recipe: Recipe,
+        folders: RunFolders,
+    ) -> Result<Self, RealError> {
+        let deployment = Deployment::of(&recipe)?;
         let servers: Vec<ProcessRecipe> = recipe.each().cloned().collect();
         let mut port_names = BTreeSet::from([String::new()]);
         let failover = recipe.fail_over.iter().flat_map(|failover| &failover.run);
-        for text in servers.iter().flat_map(ProcessRecipe::templates).chain(failover) {
+        let commands = failover.chain(deployment.setup.iter().flatten());
+        for text in servers.iter().flat_map(ProcessRecipe::templates).chain(commands) {
             let _reported_on_use = fill(text, (0, servers.len()), &mut |placeholder| {
                 if let Placeholder::Port(_, name) = placeholder {
                     port_names.insert(name.to_owned());
@@ -59,7 +68,7 @@ impl Layout {
                 Some(String::new())
             });
         }
-        Self { adapter, recipe, servers, folders, port_names }
+        Ok(Self { adapter, recipe, deployment, servers, folders, port_names })
     }
 
     /// The name of a server, such as `redis-1`.
@@ -74,17 +83,52 @@ impl Layout {
     /// A named port of a server. Its main port has an empty name.
     pub(super) fn port(&self, slot: usize, name: &str) -> Option<u16> {
         let index = self.port_names.iter().position(|known| known == name)?;
-        u16::try_from(slot * self.port_names.len() + index + 1).ok()?.checked_add(LEADER_PORT)
+        let offset = u16::try_from(slot * self.port_names.len() + index + 1).ok()?;
+        let fixed = self.deployment.port(&self.servers[slot]).filter(|_| name.is_empty());
+        fixed.or(LEADER_ADDRESS.port().checked_add(offset))
+    }
+
+    pub(super) fn main_port(&self, slot: usize) -> Option<(NodeId, u16)> {
+        Some((NodeId(slot), self.port(slot, "")?))
+    }
+
+    /// Where other nodes reach a port of a server: on 127.0.0.1, unless it knows its own
+    /// address or another server has the same port.
+    pub(super) fn address(&self, slot: usize, name: &str) -> Option<SocketAddrV4> {
+        let port = self.port(slot, name)?;
+        let is_shared =
+            (0..self.servers.len()).any(|it| it != slot && self.port(it, "") == Some(port));
+        let knows_address = self.servers[slot].templates().any(|text| text.contains("{host}"));
+        let host =
+            if is_shared || knows_address { NodeId(slot).address() } else { Ipv4Addr::LOCALHOST };
+        Some(SocketAddrV4::new(host, port))
     }
 
     /// The addresses that clients are given.
     pub(super) fn endpoints(&self) -> Vec<String> {
-        let port = |slot| match self.recipe.clients_reach {
-            ClientTarget::Each => self.port(slot, ""),
-            ClientTarget::Leader => Some(LEADER_PORT),
+        let address = |slot| match self.recipe.clients_reach {
+            ClientTarget::Each => self.address(slot, ""),
+            ClientTarget::Leader => Some(LEADER_ADDRESS),
         };
-        let ports = self.recipe.endpoint_slots().into_iter().filter_map(port);
-        ports.map(|port| format!("127.0.0.1:{port}")).collect()
+        let addresses = self.recipe.endpoint_slots().into_iter().filter_map(address);
+        addresses.map(|address| address.to_string()).collect()
+    }
+
+    /// Gives the servers their names, such as `redis-1` and `redis`. Their ports then work with
+    /// these names, even if they bind 127.0.0.1.
+    pub(super) fn publish_servers(&self, world: &mut World) {
+        for (slot, server) in self.servers.iter().enumerate() {
+            let node = NodeId(slot);
+            world.add_name(node, &self.server_name(slot));
+            world.add_name(node, &server.name);
+            for port in self.port_names.iter().filter_map(|name| self.port(slot, name)) {
+                world.forward(None, SocketAddrV4::new(node.address(), port), (node, port));
+            }
+        }
+        if let Some(first) = self.recipe.endpoint_slots().first().and_then(|&it| self.main_port(it))
+        {
+            world.forward(None, LEADER_ADDRESS, first);
+        }
     }
 
     /// One of a server's commands, with its placeholders filled in.
@@ -168,6 +212,7 @@ impl Layout {
     fn fill(&self, slot: usize, text: &str) -> Result<String, RealError> {
         let filled = fill(text, (slot, self.servers.len()), &mut |placeholder| match placeholder {
             Placeholder::Port(slot, name) => Some(self.port(slot, name)?.to_string()),
+            Placeholder::Host(slot) => Some(NodeId(slot).address().to_string()),
             Placeholder::Directory(slot) => Some(self.directory(slot).display().to_string()),
             // Faults apply to every connection between two nodes, so a link needs no proxy port.
             Placeholder::Link(_, to) => Some(self.port(to, "")?.to_string()),

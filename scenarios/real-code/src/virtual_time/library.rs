@@ -37,6 +37,8 @@ pub struct VirtualLibrary {
     pub(super) confirmed: Mutex<BTreeSet<u64>>,
     /// Whether a failing run is repeated to check that it is deterministic.
     pub(super) repeats_failures: bool,
+    /// Whether some seeds leave TCP to its backoff after a link fault.
+    pub(super) has_backoff: bool,
     abilities: AdapterDescription,
     pub(super) declaration: Declaration,
     /// The files that the servers and an adapter read while starting.
@@ -83,7 +85,7 @@ impl VirtualLibrary {
         }
         let name = known_name(&Self::name_of(&adapter, &recipe));
         let folders = site.folders(site.folder_of(&adapter)?, false)?;
-        let layout = Arc::new(Layout::new(adapter, recipe, folders));
+        let layout = Arc::new(Layout::new(adapter, recipe, folders)?);
         let plan = Arc::new(Plan { clients: 1, ..Plan::default() });
         let (workers, shared) = (Workers::new(Arc::clone(&layout)), Arc::clone(&layout));
         let (lock, abilities, features, files) =
@@ -105,7 +107,11 @@ impl VirtualLibrary {
             lock: RealLock { name, ..lock },
             confirmed: Mutex::default(),
             repeats_failures: true,
-            declaration: features.declaration(&abilities),
+            has_backoff: true,
+            declaration: Declaration {
+                durable: layout.deployment.is_durable(&layout.recipe),
+                ..features.declaration(&abilities)
+            },
             abilities,
             files,
             workers,
@@ -121,6 +127,14 @@ impl VirtualLibrary {
     #[must_use]
     pub fn without_repetition(self) -> Self {
         Self { repeats_failures: false, ..self }
+    }
+
+    /// Makes TCP retransmit as soon as a link fault ends, with every seed. A fault then lasts as
+    /// long as it does for a built-in lock.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_backoff(self) -> Self {
+        Self { has_backoff: false, ..self }
     }
 
     /// Returns the names and versions of the library and of the server that its clients use.
@@ -148,7 +162,7 @@ impl VirtualLibrary {
         KnownLocks::add_to_program(vec![description.clone()]);
         let library = Arc::new(self);
         registry.with_setup(description, move |scenario| {
-            LibraryLock::new(Arc::clone(&library), scenario.lock.lease_or_default())
+            LibraryLock::new(Arc::clone(&library), scenario)
         })
     }
 

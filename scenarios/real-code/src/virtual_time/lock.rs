@@ -1,20 +1,22 @@
 //! A library as an [`AnyLock`]: runs, their verdicts, and the check that failures are reproducible.
 
 use super::environment::VirtualEnvironment;
+use super::leader::LEADS_TIMEOUT;
 use super::library::VirtualLibrary;
 use crate::RealError;
 use crate::unsupported::unsupported_fault;
 use locklab_host::host::{self, RunSpec};
 use locklab_host::seeded::{empty_outcome, mark_inconclusive, schedule_of, seed_of};
 use locklab_protocols::application::Arrivals;
-use locklab_protocols::contract::{Assumption, Promise, Semantics};
+use locklab_protocols::contract::{Assumption, Guarantee, Promise, Semantics};
+use locklab_protocols::id::NodeId;
 use locklab_protocols::spec::{Goal, Verdict};
 use locklab_protocols::stable_hash::StableHasher;
 use locklab_scenarios_core::any_lock::AnyLock;
 use locklab_scenarios_core::any_lock::hosted::unsupported_setting;
 use locklab_scenarios_core::artifact::Programs;
 use locklab_scenarios_core::scenario::Scenario;
-use locklab_sim::fault::Fault;
+use locklab_sim::fault::{Crash, DiskLoss, Fault, FaultAction, FaultSpec};
 use locklab_sim::{Recording, RunOutcome, Schedule, runs_are_stopped};
 use locklab_virtual_time::{Call, Config, first_difference};
 use std::sync::{Arc, PoisonError};
@@ -23,11 +25,16 @@ use std::time::Duration;
 /// The shortest lease that adapters are given.
 const MIN_LEASE: Duration = Duration::from_millis(100);
 
+/// The key under which a schedule records TCP's backoff. One without it retransmits at once.
+const BACKOFF_KEY: (NodeId, u32) = (NodeId::Storage, 3);
+
 /// A library with the lease of one scenario.
 #[derive(Debug)]
 pub(super) struct LibraryLock {
     library: Arc<VirtualLibrary>,
     lease: Duration,
+    /// The crash faults of the scenario.
+    crashes: Vec<Crash>,
 }
 
 /// One execution of a scenario.
@@ -62,29 +69,84 @@ impl Execution {
 }
 
 impl LibraryLock {
-    pub(super) fn new(library: Arc<VirtualLibrary>, lease: Duration) -> Self {
-        Self { library, lease }
+    pub(super) fn new(library: Arc<VirtualLibrary>, scenario: &Scenario) -> Self {
+        let crashes = scenario.faults.iter().filter_map(|fault| match &fault.kind {
+            FaultSpec::Crash(crash) => Some(crash.clone()),
+            _ => None,
+        });
+        let lease = scenario.lock.lease_or_default();
+        Self { library, lease, crashes: crashes.collect() }
     }
 
-    fn execute(&self, scenario: &Scenario, config: Config) -> Execution {
+    /// What a promise must also assume on TCP and on these servers.
+    fn implied_assumptions(&self, Promise { guarantee, assumes }: &Promise) -> Vec<Assumption> {
+        let mut implied = Vec::new();
+        // TCP turns packet loss into unbounded delay, so a bound on delay also excludes loss.
+        if assumes.iter().any(|it| matches!(it, Assumption::DelayAtMost(_))) {
+            implied.push(Assumption::NoLoss);
+        }
+        // A primary that does not answer is replaced as if it had crashed.
+        let bounds_pauses = |it: &Assumption| matches!(it, Assumption::ServerPauseAtMost(most) if *most <= LEADS_TIMEOUT);
+        if self.library.layout.recipe.fail_over.is_some()
+            && assumes.contains(&Assumption::ServersStayUp)
+            && !assumes.iter().any(bounds_pauses)
+        {
+            implied.push(Assumption::ServerPauseAtMost(LEADS_TIMEOUT));
+        }
+        // A flush deletes locks, even from servers that would keep them across a crash.
+        if assumes.contains(&Assumption::NoLockDeleted)
+            && self.crashes.iter().any(|it| it.flush)
+            && self.library.declaration.durable
+        {
+            implied.push(Assumption::ServersStayUp);
+        }
+        let has_power_loss = self.crashes.iter().any(|it| it.disk == DiskLoss::UnsyncedLost);
+        // Nothing ends the connection of a client without power, or a lock that depends on it.
+        if *guarantee == Guarantee::Progress && has_power_loss && !self.library.declaration.leases {
+            implied.push(Assumption::ClientsStayUp);
+        }
+        implied
+    }
+
+    fn execute(&self, scenario: &Scenario, config: Config, has_backoff: bool) -> Execution {
         let (layout, plan) = (Arc::clone(&self.library.layout), Arc::new(scenario.plan()));
         let (lease, semantics) = (self.lease, self.semantics());
         let (seed, traces) = (config.seed, config.report_traffic);
         self.library.workers.run((Arc::clone(&plan), config), move |environment| {
             let spec =
                 RunSpec { traces, ..layout.adapter.run_spec(&layout.recipe, plan, lease, seed) };
+            let environment = environment.map(|mut environment| {
+                environment.has_backoff = has_backoff;
+                environment
+            });
             Execution::of(&spec, semantics, environment)
         })
     }
 
+    /// The decisions of the run with this seed. Odd seeds have backoff, if packets can be dropped.
+    fn schedule(&self, scenario: &Scenario, seed: u64) -> Schedule {
+        let affects_links = |fault: &Fault| matches!(fault.kind.does(), FaultAction::ToLinks(..));
+        let mut schedule = schedule_of(seed);
+        if self.library.has_backoff && seed % 2 == 1 && scenario.faults.iter().any(affects_links) {
+            schedule.draws.insert(BACKOFF_KEY, 1);
+        }
+        schedule
+    }
+
     /// Repeats a failing run. If the repetition differs, returns where.
-    fn divergence(&self, scenario: &Scenario, first: &RunOutcome) -> Option<String> {
+    fn divergence(
+        &self,
+        scenario: &Scenario,
+        first: &RunOutcome,
+        has_backoff: bool,
+    ) -> Option<String> {
         let confirmed = || self.library.confirmed.lock().unwrap_or_else(PoisonError::into_inner);
         if !self.library.repeats_failures || confirmed().contains(&first.hash) {
             return None;
         }
         let repeat = |log_calls| {
-            self.execute(scenario, Config { seed: first.seed, log_calls, ..Config::default() })
+            let config = Config { seed: first.seed, log_calls, ..Config::default() };
+            self.execute(scenario, config, has_backoff)
         };
         if repeat(false).outcome.hash == first.hash {
             confirmed().insert(first.hash);
@@ -115,11 +177,9 @@ impl AnyLock for LibraryLock {
         let declaration = self.library.declaration;
         let mut promises =
             layout.adapter.promises_with_defaults(&layout.recipe, self.lease, declaration);
-        // TCP turns packet loss into unbounded delay, so a bound on delay also excludes loss.
-        for Promise { assumes, .. } in &mut promises {
-            if assumes.iter().any(|it| matches!(it, Assumption::DelayAtMost(_))) {
-                assumes
-                    .extend((!assumes.contains(&Assumption::NoLoss)).then_some(Assumption::NoLoss));
+        for promise in &mut promises {
+            for implied in self.implied_assumptions(promise) {
+                promise.assumes.extend((!promise.assumes.contains(&implied)).then_some(implied));
             }
         }
         promises
@@ -130,6 +190,12 @@ impl AnyLock for LibraryLock {
     }
 
     fn run(&self, scenario: &Scenario, seed: u64, record: Recording<'_>) -> RunOutcome {
+        self.play(scenario, &self.schedule(scenario, seed), record)
+    }
+
+    fn play(&self, scenario: &Scenario, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
+        let seed = seed_of(schedule);
+        let has_backoff = schedule.draws.get(&BACKOFF_KEY).is_some_and(|&drawn| drawn != 0);
         if let Some(reason) = scenario.why_not_for(self) {
             let mut outcome = empty_outcome(self.semantics(), &scenario.plan(), seed);
             mark_inconclusive(&mut outcome, &format!("the scenario was not run: {reason}"));
@@ -137,7 +203,7 @@ impl AnyLock for LibraryLock {
         }
         let report_traffic = !matches!(record, Recording::Nothing);
         let config = Config { seed, report_traffic, ..Config::default() };
-        let Execution { mut outcome, error, .. } = self.execute(scenario, config);
+        let Execution { mut outcome, error, .. } = self.execute(scenario, config, has_backoff);
         let warn = |problem: &str| {
             self.library.warn_once(&format!("in {}, seed {seed}", scenario.name), problem);
         };
@@ -156,7 +222,7 @@ impl AnyLock for LibraryLock {
             mark_inconclusive(&mut outcome, "no lock was granted in this run");
         }
         let failed = outcome.verdicts.values().any(Verdict::is_broken) && !runs_are_stopped();
-        let divergence = failed.then(|| self.divergence(scenario, &outcome)).flatten();
+        let divergence = failed.then(|| self.divergence(scenario, &outcome, has_backoff)).flatten();
         if let Some(divergence) = divergence.filter(|_| !runs_are_stopped()) {
             warn(&divergence);
             mark_irreproducible(&mut outcome);
@@ -173,11 +239,7 @@ impl AnyLock for LibraryLock {
         seed: u64,
         record: Recording<'_>,
     ) -> (RunOutcome, Schedule) {
-        (self.run(scenario, seed, record), schedule_of(seed))
-    }
-
-    fn play(&self, scenario: &Scenario, schedule: &Schedule, record: Recording<'_>) -> RunOutcome {
-        self.run(scenario, seed_of(schedule), record)
+        (self.run(scenario, seed, record), self.schedule(scenario, seed))
     }
 
     fn unsupported_fault(&self, fault: &Fault) -> Option<String> {

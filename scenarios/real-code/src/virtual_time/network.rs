@@ -4,6 +4,7 @@ use locklab_host::environment::{Notice, Trap};
 use locklab_protocols::id::NodeId;
 use locklab_sim::Plan;
 use locklab_sim::chance::Chance;
+use locklab_sim::fault::LinkFault;
 use locklab_sim::links::Links;
 use locklab_virtual_time::{Network, Packet, PacketKind};
 use std::collections::BTreeMap;
@@ -52,6 +53,15 @@ impl ScenarioNetwork {
 
     pub(super) fn record_hits(&mut self, fault: usize, count: u64) {
         *self.hits.entry(fault).or_default() += count;
+    }
+
+    /// Whether a fault drops every packet from one slot to another.
+    pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
+        self.links.rules.iter().any(|rule| {
+            matches!(rule.policy, LinkFault::Cut | LinkFault::Loss { percent: 100.. })
+                && rule.from.contains(from)
+                && rule.to.contains(to)
+        })
     }
 
     /// Counts a message against the traps. Returns its extra delay, or `None` if one drops it.

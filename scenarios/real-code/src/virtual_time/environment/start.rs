@@ -69,6 +69,7 @@ impl VirtualEnvironment {
             world.add_node(&node.to_string());
         }
         let cluster = Cluster::new(Arc::clone(layout), world.add_node("operator"));
+        layout.publish_servers(&mut world);
         layout.install_adapter(&world)?;
         let mut environment = Self::new(world, cluster, layout, (plan, &config));
         environment.start_servers()?;
@@ -109,11 +110,12 @@ impl VirtualEnvironment {
             origin: Time::ZERO,
             max_events: plan.most_events,
             waits: 0,
+            has_backoff: false,
             deferred_error: None,
         }
     }
 
-    /// Starts the servers in the recipe's order, and waits until they are ready and have a leader.
+    /// Starts the servers in the recipe's order, sets them up, and waits for a leader.
     fn start_servers(&mut self) -> Result<(), RealError> {
         let (layout, deadline) = (Arc::clone(&self.layout), Time::ZERO + START_TIMEOUT);
         for (slot, server) in layout.servers.iter().enumerate() {
@@ -131,10 +133,15 @@ impl VirtualEnvironment {
                 self.step(deadline, &mut Vec::new())?;
             }
         }
-        if let Some(&slot) = layout.recipe.endpoint_slots().first() {
-            self.cluster.send_clients_to(&mut self.world, slot);
+        let deadline = self.world.now() + START_TIMEOUT;
+        for words in &layout.deployment.setup {
+            self.cluster.start_setup(&mut self.world, words)?;
+            while !self.cluster.is_set_up(words, self.world.now() >= deadline)? {
+                self.step(deadline, &mut Vec::new())?;
+            }
         }
-        while self.cluster.leaders().is_empty() {
+        self.cluster.expect_leader_change(self.world.now());
+        while !self.cluster.has_first_leader() {
             if self.world.now() >= deadline {
                 return Err(self.cluster.error(0, "fails its `leads` check, and so do all others"));
             }
