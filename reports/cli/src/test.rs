@@ -7,7 +7,7 @@ mod requirements;
 use super::adapter_options::{AdapterOptions, lease};
 use super::error::CliError;
 use super::jobs::Jobs;
-use super::named::library::open_library;
+use super::named::library::{find_library, new_site, open_library};
 use super::note;
 use super::output::{self, Output};
 use super::require::Require;
@@ -19,7 +19,7 @@ use locklab_formats::merge::Shard;
 use locklab_formats::terminal::{Terminal, is_watched, many};
 use locklab_formats::{html, test_report};
 use locklab_scenarios::real::library_test::{self, Progress, TestArtifact, TestOptions};
-use locklab_scenarios::real::{RealError, VirtualLibrary};
+use locklab_scenarios::real::{VirtualLibrary, WallClockLibrary};
 use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::test_report::{TestFinding, TestReport};
 use requirements::Unmet;
@@ -78,6 +78,9 @@ pub(super) struct Test {
     /// Write a self-contained HTML report to FILE
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
+    /// Run only the standard cases, in wall-clock time [default where virtual time is unavailable]
+    #[arg(long)]
+    wall_clock: bool,
     /// Do not print progress or stories
     #[arg(long, short)]
     quiet: bool,
@@ -99,17 +102,9 @@ impl Test {
         let required = self.require.for_test()?;
         output::folder_at(&self.out)?;
         stop_runs_on_ctrl_c(&Arc::default())?;
-        let options = self.options.to_map();
-        let library = match open_library(&self.adapter, self.server.as_deref(), options) {
+        let report = match self.find_bugs() {
             Err(_) if locklab_scenarios::sim::runs_are_stopped() => return Ok(Exit::Stopped),
-            library => library?,
-        };
-        let reporter = Reporter::new(self, &library);
-        let report = library_test::test(&library, &self.test_options(), &reporter);
-        reporter.bar.finish_and_clear();
-        let report = match report {
-            Err(RealError::Stopped) => return Ok(Exit::Stopped),
-            report => report.map_err(CliError::asked)?,
+            report => report?,
         };
         let unmet = Unmet::of(&report, required);
         let junit = unmet.as_ref().map_or_else(|| test_report::junit(&report), Unmet::junit);
@@ -118,6 +113,23 @@ impl Test {
         }
         output::print(&test_report::text(&report, !self.quiet, terminal));
         Ok(unmet.map_or_else(|| test_report::exit(&report), |unmet| unmet.print(terminal)))
+    }
+
+    fn find_bugs(&self) -> Result<TestReport, CliError> {
+        let (options, server) = (self.options.to_map(), self.server.as_deref());
+        let unavailable = VirtualLibrary::check_platform().err();
+        unavailable.iter().for_each(|why| output::tell(&format!("warning: {why}")));
+        let report = if self.wall_clock || unavailable.is_some() {
+            let library =
+                WallClockLibrary::open(new_site()?, find_library(&self.adapter, server, options)?);
+            let (library, reporter) =
+                (library.map_err(CliError::asked)?, Reporter::new(self, None));
+            library_test::test_in_wall_clock_time(&library, &self.test_options(), &reporter)
+        } else {
+            let library = open_library(&self.adapter, server, options)?;
+            library_test::test(&library, &self.test_options(), &Reporter::new(self, Some(&library)))
+        };
+        report.map_err(CliError::asked)
     }
 
     fn test_options(&self) -> TestOptions {
@@ -135,7 +147,8 @@ impl Test {
 
 /// Shows progress, and saves each finding as soon as it is made.
 struct Reporter<'a> {
-    library: &'a VirtualLibrary,
+    /// `None` in wall-clock time, where nothing can be replayed.
+    library: Option<&'a VirtualLibrary>,
     out: &'a Path,
     quiet: bool,
     bar: ProgressBar,
@@ -143,7 +156,7 @@ struct Reporter<'a> {
 }
 
 impl<'a> Reporter<'a> {
-    fn new(command: &'a Test, library: &'a VirtualLibrary) -> Self {
+    fn new(command: &'a Test, library: Option<&'a VirtualLibrary>) -> Self {
         let bar = ProgressBar::with_draw_target(
             Some(command.time.as_secs()),
             ProgressDrawTarget::hidden(),
@@ -164,6 +177,12 @@ impl<'a> Reporter<'a> {
     }
 }
 
+impl Drop for Reporter<'_> {
+    fn drop(&mut self) {
+        self.bar.finish_and_clear();
+    }
+}
+
 impl Progress for Reporter<'_> {
     fn ran(&self, report: &TestReport) {
         let seconds = self.bar.elapsed().as_secs();
@@ -181,9 +200,26 @@ impl Progress for Reporter<'_> {
 
     fn found(&self, report: &TestReport, finding: &TestFinding, artifact: &TestArtifact) -> String {
         let directory = self.out.join(format!("{}-{}", report.lock, finding.id()));
-        let replay = artifact::save(&directory, self.library, artifact, finding);
+        let save = |library| artifact::save(&directory, library, artifact, finding);
+        let replay = self.library.map(save).unwrap_or_default();
         self.bar
             .suspend(|| note(self.quiet, &format!("found {}: {}", finding.id(), finding.summary)));
         replay
+    }
+
+    fn noted(
+        &self,
+        report: &TestReport,
+        finding: &TestFinding,
+        artifact: &TestArtifact,
+    ) -> Option<String> {
+        let number = report.design_limits.len() + report.warnings.len();
+        let name = format!("{}-{number}-{}", report.lock, finding.guarantee);
+        Some(artifact::save_note(
+            &self.out.join("not-bugs").join(name),
+            self.library?,
+            artifact,
+            finding,
+        ))
     }
 }

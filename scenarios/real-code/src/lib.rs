@@ -57,6 +57,8 @@ pub use shipped_adapters::{adapter, adapters, copy_adapter};
 pub use site::Site;
 pub use unsupported::unsupported_fault;
 pub use virtual_time::VirtualLibrary;
+#[doc(hidden)]
+pub use wall_clock::WallClockLibrary;
 
 use line_protocol::AdapterDescription;
 use locklab_host::host::{self, Fence, PlayedRun, RunMode, RunSpec};

@@ -5,8 +5,9 @@
 //! finds violations in the history, and decides for each whether a correct lock of the declared
 //! class could have caused it. If so, it is a limit of the design, and otherwise a bug.
 //!
-//! Cases come from a standard suite, from single faults at each message boundary, and from a
-//! search that is guided by new behaviour.
+//! Cases come from a standard suite, from single faults at each message boundary, from a swarm
+//! search that is guided by new behaviour, and from following up on excused violations. They run
+//! in the same environments as scenarios.
 //!
 //! # Design
 //!
@@ -25,10 +26,12 @@ mod campaign;
 mod case;
 mod checker;
 mod driver;
+mod finding;
+mod follow_up;
 mod history;
-mod network;
 mod profile;
 mod runner;
+mod schedule;
 mod search;
 mod shrink;
 mod story;
@@ -36,4 +39,4 @@ mod suite;
 mod tally;
 
 pub use artifact::{Replay, TestArtifact};
-pub use campaign::{Progress, TestOptions, test};
+pub use campaign::{Progress, TestOptions, test, test_in_wall_clock_time};

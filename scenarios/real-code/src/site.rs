@@ -116,6 +116,21 @@ impl Site {
         })
     }
 
+    /// Checks that a library and its servers are installed.
+    pub(crate) fn check_installed(
+        &self,
+        adapter: &Adapter,
+        recipe: &crate::Recipe,
+    ) -> Result<(), RealError> {
+        if let Some(how) = self.why_not(&adapter) {
+            return Err(RealError::Adapter { name: adapter.about.name.clone(), how });
+        }
+        if let Some(how) = recipe.why_not() {
+            return Err(RealError::Server { name: recipe.name.clone(), how: format!("is {how}") });
+        }
+        Ok(())
+    }
+
     /// The folder of an adapter, which is ready to run.
     pub(super) fn folder_of(&self, adapter: &Adapter) -> Result<PathBuf, RealError> {
         let known = {

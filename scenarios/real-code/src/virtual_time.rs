@@ -16,8 +16,8 @@ mod lock;
 mod network;
 mod output;
 mod programs;
+pub(super) mod scripted;
 mod sides;
-pub(super) mod testbed;
 mod wire;
 mod workers;
 

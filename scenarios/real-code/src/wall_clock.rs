@@ -1,6 +1,10 @@
 //! The environment of `locklab real`: ordinary processes, signals and a TCP proxy, in wall-clock
 //! time.
 
+mod library;
+
+pub use library::WallClockLibrary;
+
 use super::RealError;
 use super::adapter::Adapter;
 use super::adapter_process::{AdapterProcess, ENDS_WITHIN, HeardLines, last_words};
@@ -55,7 +59,9 @@ impl<'a> WallClockEnvironment<'a> {
         folders: &'a RunFolders,
     ) -> Result<Self, RealError> {
         let nodes = node_ids(recipe.each().count(), plan.clients);
-        let proxy = Proxy::start(&nodes, plan.faults.len(), seed);
+        // Scripted cases have no plan, and count all hits against the first fault.
+        let faults = plan.faults.len().max(1);
+        let proxy = Proxy::start(&nodes, faults, seed);
         let proxy = Arc::new(proxy.map_err(RealError::io("start a proxy"))?);
         let servers = Servers::start(recipe, folders, &proxy)?;
         let client = |index| {
@@ -72,7 +78,7 @@ impl<'a> WallClockEnvironment<'a> {
             servers,
             clients: (0..plan.clients).map(client).collect::<Result<_, _>>()?,
             paused: BTreeSet::new(),
-            reported_hits: vec![0; plan.faults.len()],
+            reported_hits: vec![0; faults],
             pending: Vec::new(),
         })
     }

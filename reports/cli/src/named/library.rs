@@ -8,7 +8,7 @@ mod open;
 mod used;
 
 #[cfg(unix)]
-pub(crate) use open::open_library;
+pub(crate) use open::{find_library, new_site, open_library};
 
 use crate::adapter_options::{self, AdapterOptions, OptionMap};
 use crate::error::CliError;

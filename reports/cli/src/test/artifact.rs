@@ -35,6 +35,31 @@ pub(super) fn save(
     finding.replay
 }
 
+/// Writes the artifact and the story of a violation that is not a bug, and returns the command that
+/// replays it.
+pub(super) fn save_note(
+    directory: &Path,
+    library: &VirtualLibrary,
+    artifact: &TestArtifact,
+    finding: &TestFinding,
+) -> String {
+    let reason = match artifact.assumption() {
+        Some(assumption) => format!("{} assumes that {assumption}", finding.guarantee),
+        None => "it did not recur with a longer lease".to_owned(),
+    };
+    let story = test_report::story(&finding.story, &Terminal::plain(100));
+    let text = format!("{}\nThis is not a bug: {reason}.\n\n{story}", visible(&finding.summary));
+    output::write_folder(directory, |directory| {
+        artifact.save(directory, library)?;
+        std::fs::write(directory.join("report.txt"), &text)
+    });
+    format!(
+        "{} replay {}",
+        program::call(),
+        ReplayCommands::quote(&directory.display().to_string())
+    )
+}
+
 /// Replays the finding in a directory. Returns `None` if it is not one of `locklab test`.
 pub(crate) fn replay(
     directory: &Path,
@@ -45,7 +70,7 @@ pub(crate) fn replay(
         return Ok(None);
     };
     let library = options.open_recorded(directory, artifact.options.clone())?;
-    let replay = artifact.replay(&library).map_err(CliError::asked)?;
+    let (replay, notes) = artifact.replay_with_notes(&library).map_err(CliError::asked)?;
     if !quiet {
         output::print(&(test_report::story(&replay.story, &Terminal::of_stdout()) + "\n"));
     }
@@ -55,13 +80,12 @@ pub(crate) fn replay(
             (format!("{guarantee} is still violated: {}", it.summary), Exit::Broken)
         }
         Some(it) => (format!("{} is violated instead: {}", it.guarantee, it.summary), Exit::Broken),
+        None if artifact.assumption().is_some() => ("no bug".to_owned(), Exit::Fine),
         None if replay.is_exercised => (format!("{guarantee} now holds"), Exit::Fine),
         None => (format!("{guarantee} is not violated, but was not exercised"), Exit::Undecided),
     };
     output::print(&format!("{}: {verdict}\n", library.name()));
-    if !replay.is_identical {
-        output::print("this run differs from the recorded one\n");
-    }
+    notes.iter().for_each(|note| output::print(&format!("{}\n", visible(note))));
     Ok(Some(exit))
 }
 

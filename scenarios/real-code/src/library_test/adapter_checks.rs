@@ -2,10 +2,11 @@
 //! look broken.
 //!
 //! Only mismatches that the adapter most likely causes are checked here. Whatever the library is
-//! likely to cause is left to the test itself.
+//! likely to cause is left to the test itself. The checks also record how the adapter behaves in the
+//! simplest situations, so that the checker does not blame the library for the adapter's habits.
 
-use super::case::{Action, Case, Nested, Phase, Session, Trigger};
-use super::history::{CallKind, History, Outcome};
+use super::case::{Action, LEASE, Nested, Phase, Session, Trigger};
+use super::history::{CallKind, History, Outcome, Record, Role, error_shape};
 use super::profile::Profile;
 use super::runner::{Run, Runner};
 use super::shrink::CONFIRMATION_FACTOR;
@@ -13,6 +14,7 @@ use super::suite;
 use crate::RealError;
 use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
+use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::AdapterCheckRow;
 use std::time::Duration;
 
@@ -24,6 +26,9 @@ struct Check {
     evaluate: fn(&Run, &Profile) -> Option<String>,
 }
 
+const GRANTS: &str = "a free lock is granted and released";
+const WAITS: &str = "acquire waits as long as it is told";
+const RECONNECTS: &str = "a client reconnects after a reset";
 const TWO_LOCKS: &str = "a client can hold two locks";
 const QUIET_RELEASE: &str = "a release is not reported as a loss";
 
@@ -33,14 +38,24 @@ fn checks(profile: &Profile) -> Vec<Check> {
     let nested = |nested| vec![Session { nested: Some(nested), ..session(0, 0, 50) }];
     let crashes = session(0, 0, 200).with(Phase::Hold, Trigger::After(100), Action::Crash);
     let mut checks = vec![
-        check("a free lock is granted and released", true, vec![session(0, 0, 50)], grants),
+        check(GRANTS, true, vec![session(0, 0, 50)], grants),
         check(
-            "acquire waits as long as it is told",
+            WAITS,
             false,
-            vec![session(0, 0, 700), session(1, 30, 10).waiting(300)],
+            vec![
+                session(0, 0, 700),
+                session(1, 30, 10).waiting(300),
+                session(2, 400, 10).waiting(0),
+            ],
             waits,
         ),
         check(TWO_LOCKS, false, nested(Nested::OtherLock), nests),
+        check(
+            RECONNECTS,
+            false,
+            vec![session(0, 0, 50).with(Phase::Hold, Trigger::After(20), Action::Reset)],
+            reconnects,
+        ),
     ];
     if profile.description.reentrant {
         checks.push(check(
@@ -51,12 +66,16 @@ fn checks(profile: &Profile) -> Vec<Check> {
         ));
     }
     if profile.class() == LockClass::RenewedLease {
-        let sessions = vec![session(0, 0, 50), session(1, 1500, 10)];
+        let sessions = vec![session(0, 0, 50), session(1, 7 * LEASE, 10)];
         checks.push(check(QUIET_RELEASE, false, sessions, releases_quietly));
     }
     checks.push(match profile.class() {
         LockClass::FixedLease => {
-            let sessions = vec![session(0, 0, 4000), session(1, 950, 10).waiting(3000)];
+            let sessions = vec![
+                session(0, 0, 4000),
+                session(1, 950, 10).waiting(3000),
+                session(2, 3500, 10).waiting(300),
+            ];
             check("the lease expires as declared", true, sessions, expires)
         }
         _ => check(
@@ -76,20 +95,15 @@ pub(super) fn run(
 ) -> Result<Vec<AdapterCheckRow>, RealError> {
     let mut rows = Vec::new();
     for Check { name, is_fatal, sessions, evaluate } in checks(&runner.profile) {
-        let case = suite::case(&runner.profile, lease, sessions);
-        let mut attempt = |case| {
-            let run = runner.run(case)?;
-            Ok::<_, RealError>(
-                run.history.exits.first().cloned().or_else(|| evaluate(&run, &runner.profile)),
-            )
-        };
-        let mut problem = attempt(case.clone())?;
-        let lease_ms = case.lease_ms * u64::from(CONFIRMATION_FACTOR);
-        if problem.is_some() && attempt(Case { lease_ms, ..case })?.is_none() {
-            problem = None;
+        // Only a client that is expected to reconnect is asked to.
+        runner.profile.reconnects |= name == RECONNECTS;
+        let run = runner.run(suite::case(&runner.profile, lease, sessions))?;
+        let mut problem = evaluate(&run, &runner.profile);
+        if problem.is_some() {
+            let longer = runner.run(run.case.clone().with_lease(lease * CONFIRMATION_FACTOR))?;
+            problem = problem.filter(|_| evaluate(&longer, &runner.profile).is_some());
         }
-        runner.profile.holds_two_locks |= name == TWO_LOCKS && problem.is_none();
-        runner.profile.notifies_on_release |= name == QUIET_RELEASE && problem.is_some();
+        learn(&mut runner.profile, name, &run.history, problem.is_none());
         let is_fatal = is_fatal && problem.is_some();
         rows.push(AdapterCheckRow { name: name.to_owned(), problem, is_fatal });
         if is_fatal {
@@ -99,7 +113,46 @@ pub(super) fn run(
     Ok(rows)
 }
 
+/// Records what a check has shown about the adapter.
+fn learn(profile: &mut Profile, check: &str, history: &History, has_passed: bool) {
+    match check {
+        GRANTS => profile.release_requests = history.records[0].release_requests(),
+        WAITS => {
+            let waiters = history.records[1..3].iter().filter_map(Record::acquire);
+            profile.refusals =
+                waiters.filter_map(|it| it.error.as_deref()).map(error_shape).collect();
+            let (took, is_granted) = second_acquire(history).unwrap_or_default();
+            (profile.times_out, profile.longest_wait) = (!is_granted, took);
+        }
+        TWO_LOCKS => profile.holds_two_locks = has_passed,
+        RECONNECTS => {
+            (profile.survives_reset, profile.reconnects) = (history.exits.is_empty(), has_passed)
+        }
+        QUIET_RELEASE => {
+            profile.notifies_on_release = !has_passed;
+            let (from, period) = (Time::ZERO + history.lease * 2, history.lease * 5);
+            let requests = history.requests(0, (from, from + period)).count();
+            profile.idle_rate = requests as f64 / period.as_secs_f64();
+            profile.idle_lease = history.lease;
+        }
+        _ => {}
+    }
+}
+
+fn reconnects(Run { history, .. }: &Run, _: &Profile) -> Option<String> {
+    let attempt = history.records.iter().rfind(|it| it.role == Role::Recovery);
+    let problem = match (history.exits.first(), attempt) {
+        (Some(_), _) => "exits",
+        (None, Some(attempt)) if attempt.granted().is_none() => "keeps failing",
+        _ => return None,
+    };
+    Some(format!("the adapter {problem} once its connections are reset, so recovery is not tested"))
+}
+
 fn grants(Run { history, .. }: &Run, profile: &Profile) -> Option<String> {
+    if let Some(exit) = history.exits.first() {
+        return Some(format!("as c{}, {}", exit.client + 1, exit.text));
+    }
     let record = &history.records[0];
     let acquire = record.acquire()?;
     let Outcome::Granted { token, valid } = acquire.outcome else {
@@ -166,7 +219,9 @@ fn releases_quietly(run: &Run, _: &Profile) -> Option<String> {
 
 fn expires(Run { history, .. }: &Run, _: &Profile) -> Option<String> {
     let (took, is_granted) = second_acquire(history)?;
-    (!is_granted && took > history.lease * 2).then(|| {
+    // If a newcomer gets the lock, the lease did expire, and the library failed to wake its waiter.
+    let has_expired = is_granted || history.records[2].granted().is_some();
+    (!has_expired && took > history.lease * 2).then(|| {
         "the lock had not expired after three leases. If the library renews it, declare `renews`; \
          if it ends with the connection, set `leases` to false; otherwise check the unit of the \
          lease"

@@ -1,6 +1,6 @@
 //! Enumerates single faults at the message boundaries of a few fault-free workloads.
 
-use super::case::{Action, BRIEF, Case, Phase, Session, Trigger};
+use super::case::{Action, BRIEF, Case, LEASE, Phase, RECOVERY, Server, Session, Ticks, Trigger};
 use super::history::{History, MessageKind};
 use super::profile::Profile;
 use super::suite::{self, PROBE, Workload};
@@ -9,8 +9,11 @@ use locklab_host::declaration::LockClass;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+/// Long enough to tell whether a paused client blocks the others beyond its lease.
+const STALL: Ticks = RECOVERY + 3 * LEASE;
+
 /// The faults, most likely to find a bug first. Each has whether it applies to a request or a reply.
-const FAULTS: [(bool, Action); 13] = [
+const FAULTS: [(bool, Action); 15] = [
     (true, Action::Release),
     (false, Action::Release),
     (true, Action::Crash),
@@ -24,6 +27,8 @@ const FAULTS: [(bool, Action); 13] = [
     (true, Action::Delay(1200)),
     (true, Action::Cut(100)),
     (false, Action::Delay(1200)),
+    (true, Action::Pause(STALL)),
+    (true, Action::RestartServer(Server::Leader, 100)),
 ];
 
 /// A poll or heartbeat is a boundary only the first times that it occurs, and the last time.

@@ -1,12 +1,18 @@
 //! Runs a whole test on several threads, within a time limit.
 
-use super::artifact::{TestArtifact, fault_kinds, finding};
-use super::runner::{Run, Runner};
-use super::search::{Search, behaviours};
+use super::artifact::TestArtifact;
+use super::case::{Case, Trigger};
+use super::checker::Violation;
+use super::finding::{Signature, finding};
+use super::profile::Profile;
+use super::runner::{Run, Runner, Subject};
+use super::schedule::{Job, Schedule, Source};
+use super::search::{Search, Twist, behaviours};
 use super::shrink::{confirm, shrink};
-use super::tally::{Job, Tally};
-use super::{adapter_checks, boundaries, suite};
+use super::tally::Tally;
+use super::{adapter_checks, boundaries, follow_up, suite};
 use crate::supervision::clocks::Epoch;
+use crate::wall_clock::WallClockLibrary;
 use crate::{RealError, VirtualLibrary};
 use locklab_scenarios_core::test_report::{SCHEMA, TestFinding, TestReport};
 use locklab_sim::runs_are_stopped;
@@ -17,7 +23,10 @@ use std::time::Duration;
 /// granularity of half a second or more.
 const MIN_DEFAULT_LEASE: Duration = Duration::from_secs(2);
 
-const MAX_SHRINK_RUNS: u32 = 40;
+const MAX_SHRINK_RUNS: u32 = 50;
+
+/// The work that is charged for a run that ended early, so that its kind is not repeated often.
+const FAILED_RUN_STEPS: u64 = 100_000;
 
 /// The settings of a test.
 #[derive(Clone, Debug)]
@@ -60,13 +69,28 @@ pub trait Progress: Sync {
 
     /// A new bug has been found and shrunk. Returns the command that replays it.
     fn found(&self, report: &TestReport, finding: &TestFinding, artifact: &TestArtifact) -> String;
+
+    /// A violation that is not a bug has been seen for the first time: a limit of the design, or the
+    /// subject of a warning. Returns the command that replays it, if it was saved.
+    fn noted(
+        &self,
+        _report: &TestReport,
+        _finding: &TestFinding,
+        _artifact: &TestArtifact,
+    ) -> Option<String> {
+        None
+    }
 }
 
 struct Campaign<'a> {
-    library: &'a VirtualLibrary,
+    subject: Subject<'a>,
     options: &'a TestOptions,
     progress: &'a dyn Progress,
     started: Epoch,
+    /// When the adapter checks ended.
+    checked: Duration,
+    /// Never locked while `tally` is.
+    schedule: Mutex<Schedule>,
     tally: Mutex<Tally>,
 }
 
@@ -81,15 +105,33 @@ pub fn test(
     options: &TestOptions,
     progress: &dyn Progress,
 ) -> Result<TestReport, RealError> {
+    run(Subject::Virtual(library), options, progress)
+}
+
+/// Like [`test`], for machines without virtual time. It runs only the standard cases.
+#[doc(hidden)]
+pub fn test_in_wall_clock_time(
+    library: &WallClockLibrary,
+    options: &TestOptions,
+    progress: &dyn Progress,
+) -> Result<TestReport, RealError> {
+    run(Subject::WallClock(library), options, progress)
+}
+
+fn run(
+    subject: Subject<'_>,
+    options: &TestOptions,
+    progress: &dyn Progress,
+) -> Result<TestReport, RealError> {
     let started = Epoch::now();
-    let lease = options.lease.unwrap_or(library.adapter().about.lease.max(MIN_DEFAULT_LEASE));
-    let mut runner = Runner::start(library, lease)?;
+    let lease = options.lease.unwrap_or(subject.adapter().about.lease.max(MIN_DEFAULT_LEASE));
+    let mut runner = Runner::new(subject, subject.profile(lease)?);
     let adapter_checks = adapter_checks::run(&mut runner, lease)?;
     let profile = runner.profile.clone();
     let is_testable = adapter_checks.iter().all(|check| !check.is_fatal);
     let report = TestReport {
         schema: SCHEMA.to_owned(),
-        lock: library.name().to_owned(),
+        lock: subject.name(),
         library: profile.description.label(),
         declares: profile.describe(),
         lease_ms: lease.as_millis() as u64,
@@ -98,16 +140,18 @@ pub fn test(
         adapter_checks,
         ..TestReport::default()
     };
-    let search = Search::new(options.seed, options.shard.0);
-    let tally = Mutex::new(Tally::new(report, &profile, suite::cases(&profile, lease), search));
-    let campaign = Campaign { library, options, progress, started, tally };
+    let mut tally = Tally::new(report, &profile);
+    let schedule = Mutex::new(schedule(subject, &profile, options, &mut tally));
+    let (checked, tally) = (started.elapsed(), Mutex::new(tally));
+    let campaign = Campaign { subject, options, progress, started, checked, schedule, tally };
     if is_testable {
         std::thread::scope(|scope| {
             for _ in 1..options.jobs {
-                scope.spawn(|| campaign.work(Runner::new(library, profile.clone())));
+                scope.spawn(|| campaign.work(Runner::new(subject, profile.clone())));
             }
             campaign.work(runner);
         });
+        campaign.report_gaps(&profile);
     }
     let report = campaign.tally.into_inner().unwrap_or_else(PoisonError::into_inner).report;
     Ok(TestReport {
@@ -117,34 +161,67 @@ pub fn test(
     })
 }
 
+fn schedule(
+    subject: Subject<'_>,
+    profile: &Profile,
+    options: &TestOptions,
+    tally: &mut Tally,
+) -> Schedule {
+    let mut standard = suite::cases(profile, tally.lease());
+    let search = match subject {
+        Subject::Virtual(_) => {
+            let twists = Twist::all(profile, options.lease.is_none());
+            Some(Search::new((options.seed, options.shard.0), standard.clone(), twists))
+        }
+        Subject::WallClock(_) => {
+            standard
+                .retain(|it| it.faults().all(|fault| matches!(fault.trigger, Trigger::After(_))));
+            None
+        }
+    };
+    let standard = tally.own_shard(standard);
+    tally.report.suite.planned = standard.len() as u64;
+    let mut schedule = Schedule::new(standard, search);
+    schedule.add_follow_ups(
+        Source::NameSweep,
+        tally.own_shard(vec![follow_up::name_probe(tally.lease())]),
+    );
+    schedule
+}
+
 impl Campaign<'_> {
     fn tally(&self) -> MutexGuard<'_, Tally> {
         self.tally.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn is_over(&self) -> bool {
-        let report = &self.tally().report;
-        runs_are_stopped()
-            || self.started.elapsed() >= self.options.time
-            || self.options.max_runs.is_some_and(|max| report.runs() >= max)
-            || self.options.stops_at_first && !report.findings.is_empty()
+    fn schedule(&self) -> MutexGuard<'_, Schedule> {
+        self.schedule.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The next job, or `None` if the test is over.
+    fn next_job(&self, profile: &Profile) -> Option<Job> {
+        let (lease, is_done) = {
+            let tally = self.tally();
+            (tally.lease(), self.options.stops_at_first && !tally.report.findings.is_empty())
+        };
+        let (mut schedule, elapsed) = (self.schedule(), self.started.elapsed());
+        let runs_left = self.options.max_runs.unwrap_or(u64::MAX).saturating_sub(schedule.issued);
+        let time_left = self.options.time.saturating_sub(elapsed);
+        if is_done || runs_are_stopped() || runs_left == 0 || time_left.is_zero() {
+            return None;
+        }
+        // The estimate includes the other work so far, and later standard cases are longer.
+        let needed = schedule.remaining_standard_cases();
+        let time_per_run = (elapsed - self.checked).div_f64(schedule.issued.max(1) as f64);
+        let is_short = needed >= runs_left || time_per_run.mul_f64(needed as f64 * 3.0) > time_left;
+        schedule.next(profile, lease, is_short)
     }
 
     fn work(&self, mut runner: Runner<'_>) {
-        while !self.is_over() {
-            let job = self.tally().next_job(&runner.profile);
+        while let Some(job) = self.next_job(&runner.profile) {
             let result = match job {
-                Job::Enumerate(lease) => self.enumerate(&mut runner, lease),
-                Job::Run(stage, case) => {
-                    let run = runner.run(case);
-                    if !matches!(run, Err(RealError::Stopped)) {
-                        self.tally().count(stage);
-                    }
-                    run.and_then(|run| {
-                        self.tally().record(&run);
-                        self.evaluate(&mut runner, &run)
-                    })
-                }
+                Job::Enumerate => self.enumerate(&mut runner),
+                Job::Run(source, case) => self.run_case(&mut runner, source, case),
             };
             let mut tally = self.tally();
             if let Some(error) = result.err().filter(|_| !runs_are_stopped()) {
@@ -155,68 +232,153 @@ impl Campaign<'_> {
         }
     }
 
-    fn enumerate(&self, runner: &mut Runner<'_>, lease: Duration) -> Result<(), RealError> {
-        let mut baselines = Vec::new();
+    fn run_case(
+        &self,
+        runner: &mut Runner<'_>,
+        source: Source,
+        case: Case,
+    ) -> Result<(), RealError> {
+        let run = runner.run(case);
+        if !matches!(run, Err(RealError::Stopped)) {
+            self.tally().count(source);
+        }
+        self.schedule()
+            .charge(source, run.as_ref().map_or(FAILED_RUN_STEPS, |it| it.history.steps));
+        let run = run?;
+        let firsts = self.tally().record(&run);
+        for violation in firsts {
+            self.note_limit(&run, violation);
+        }
+        if source == Source::NameSweep {
+            self.schedule().add_follow_ups(source, follow_up::name_collisions(&run));
+        } else if source != Source::FollowUp && self.tally().has_new_excuse(&run) {
+            let cases = follow_up::within_tolerances(&run.case);
+            self.schedule().add_follow_ups(Source::FollowUp, cases);
+        }
+        self.evaluate(runner, &run)
+    }
+
+    fn enumerate(&self, runner: &mut Runner<'_>) -> Result<(), RealError> {
+        let (mut baselines, lease) = (Vec::new(), self.tally().lease());
         for baseline in boundaries::baselines(&runner.profile, lease) {
             let run = runner.run(baseline.case.clone())?;
             self.evaluate(runner, &run)?;
             baselines.push((baseline, run.history));
         }
-        self.tally().queue_boundaries(boundaries::cases(&runner.profile, &baselines));
+        let cases = self.tally().own_shard(boundaries::cases(&runner.profile, &baselines));
+        self.tally().report.boundaries.planned = cases.len() as u64;
+        self.schedule().add_boundaries(cases);
         Ok(())
     }
 
     fn evaluate(&self, runner: &mut Runner<'_>, run: &Run) -> Result<(), RealError> {
-        let behaviours = behaviours(&run.history);
-        let mut tally = self.tally();
         let Some(bug) = run.verdict.bug() else {
-            tally.search.observe(&run.case, behaviours);
+            let behaviours = behaviours(&run.history);
+            self.schedule()
+                .search
+                .iter_mut()
+                .for_each(|it| it.observe(&run.case, behaviours.clone()));
             return Ok(());
         };
-        let faults = fault_kinds(run);
-        let mut known = tally.report.findings.iter_mut();
-        if let Some(known) = known.find(|it| it.explains(bug.property, &faults)) {
-            known.occurrences += 1;
+        let mut tally = self.tally();
+        if tally.recognises(&Signature::of(run, bug)) {
             return Ok(());
         }
         let found_after = (self.started.elapsed().as_secs_f64(), tally.report.runs());
-        let has_long_lease = run.case.lease() >= tally.long_lease();
+        let long_lease = tally.long_lease();
         drop(tally);
-        if has_long_lease || confirm(runner, run)? {
-            self.report(runner, run, found_after, has_long_lease);
-        } else {
-            self.tally().unconfirmed(bug.property);
+        if confirm(runner, run, long_lease)? {
+            self.report(runner, run, found_after);
+            return Ok(());
+        }
+        let mut tally = self.tally();
+        if tally.unconfirmed(bug.property) {
+            let replay = self.note(&tally.report, run, bug);
+            tally.report.warnings.last_mut().into_iter().for_each(|it| *it += &replay);
         }
         Ok(())
     }
 
+    /// Saves a violation that is not a bug. Returns the text that tells how to replay it.
+    fn note(&self, report: &TestReport, run: &Run, violation: &Violation) -> String {
+        let artifact = TestArtifact::new(self.subject.adapter(), report.lease_ms, run, violation);
+        let replay = self.progress.noted(report, &finding(run, violation), &artifact);
+        replay.map(|command| format!("; see `{command}`")).unwrap_or_default()
+    }
+
+    fn note_limit(&self, run: &Run, violation: &Violation) {
+        let report = &mut self.tally().report;
+        let replay = self.note(report, run, violation);
+        let assumption = violation.excuse.map(|it| it.describe());
+        let mut limits = report.design_limits.iter_mut();
+        let limit = limits
+            .find(|it| it.guarantee == violation.property && Some(&*it.assumption) == assumption);
+        limit.into_iter().for_each(|limit| limit.example += &replay);
+    }
+
     /// Shrinks a confirmed bug, checks that it replays, and adds it to the report.
-    fn report(
-        &self,
-        runner: &mut Runner<'_>,
-        run: &Run,
-        found_after: (f64, u64),
-        has_long_lease: bool,
-    ) {
-        let mut budget = 0..MAX_SHRINK_RUNS;
-        let smaller = shrink(runner, run, &mut || budget.next().is_some() && !runs_are_stopped());
+    fn report(&self, runner: &mut Runner<'_>, run: &Run, found_after: (f64, u64)) {
+        let (lease, long_lease) = {
+            let tally = self.tally();
+            (tally.lease(), tally.long_lease())
+        };
+        let is_deterministic = runner.is_deterministic();
+        let mut budget = 0..if is_deterministic { MAX_SHRINK_RUNS } else { 0 };
+        let smaller =
+            shrink(runner, (run, lease), &mut || budget.next().is_some() && !runs_are_stopped());
         // Shrinking must not turn the bug into an effect of the short lease.
-        let smaller = smaller.filter(|it| has_long_lease || confirm(runner, it).unwrap_or(false));
+        let smaller = smaller.filter(|it| confirm(runner, it, long_lease).unwrap_or(false));
         let run = smaller.as_ref().unwrap_or(run);
         let Some(bug) = run.verdict.bug() else { return };
-        let repeated = runner.run(run.case.clone());
+        let mut repeats = || {
+            runner
+                .run(run.case.clone())
+                .map_or(runs_are_stopped(), |it| it.history.hash == run.history.hash)
+        };
         let finding = TestFinding {
             found_after_seconds: found_after.0,
             found_after_runs: found_after.1,
-            reproducible: repeated
-                .map_or(runs_are_stopped(), |it| it.history.hash == run.history.hash),
+            reproducible: is_deterministic && repeats(),
             ..finding(run, bug)
         };
-        let report = &mut self.tally().report;
-        if report.add_finding(finding.clone()) {
-            let artifact = TestArtifact::new(self.library, run, bug.property);
+        let mut tally = self.tally();
+        if tally.add_bug(Signature::of(run, bug), finding.clone()) {
+            let report = &mut tally.report;
+            let artifact = TestArtifact::new(self.subject.adapter(), report.lease_ms, run, bug);
             let replay = self.progress.found(report, &finding, &artifact);
             report.findings.last_mut().into_iter().for_each(|it| it.replay.clone_from(&replay));
+        }
+    }
+
+    /// Warns of the kinds of case that the test did not reach.
+    fn report_gaps(&self, profile: &Profile) {
+        let unreached = self
+            .schedule()
+            .search
+            .as_ref()
+            .map(|it| Vec::from_iter(it.unreached().map(Twist::describe)));
+        let mut tally = self.tally();
+        if self.options.stops_at_first && !tally.report.findings.is_empty() {
+            return;
+        }
+        let gap = match unreached {
+            None => Some(
+                "in wall-clock time, faults at message boundaries, the search, shrinking and replay are omitted".to_owned(),
+            ),
+            Some(kinds) if !kinds.is_empty() => Some(format!("the search did not reach {}", kinds.join(", "))),
+            Some(_) => None,
+        };
+        tally.report.warnings.extend(gap);
+        if profile.elects {
+            match tally.leader_changes {
+                0 => tally
+                    .report
+                    .warnings
+                    .push("the leader never changed, so failover was not tested".to_owned()),
+                count => {
+                    tally.report.declares.push(format!("tested through {count} leader changes"))
+                }
+            }
         }
     }
 }

@@ -22,11 +22,12 @@ pub(super) const BRIEF: Ticks = 20;
 /// The latency of a slow network, in each direction.
 pub(super) const SLOW_LATENCY: Ticks = 15;
 
-/// The lock that is tested, and the one for warming up and for nesting.
+/// The lock that is tested by default, and the one for warming up and for nesting.
 pub(super) const LOCKS: [&str; 2] = ["L1", "L2"];
 
-const MAX_SESSIONS: usize = 32;
-const MAX_TICKS: Ticks = 20 * LEASE;
+pub(super) const MAX_TICKS: Ticks = 100 * LEASE;
+const MAX_SESSIONS: usize = 1024;
+const MAX_HOLDERS: u32 = 32;
 
 /// Everything that determines a run, apart from the programs.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -35,33 +36,68 @@ pub(super) struct Case {
     pub(super) lease_ms: u64,
     pub(super) seed: u64,
     /// Whether latencies vary and threads are preempted often.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub(super) jitter: bool,
     /// Whether the holders in a process share one lock object.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub(super) shared: bool,
     /// A factor for all liveness bounds.
     pub(super) patience: u32,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) start: Start,
+    /// How long all clients are idle before the audit.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) quiet: Ticks,
     pub(super) sessions: Vec<Session>,
+}
+
+/// The state of the clients at the start of a case.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Start {
+    /// Each has used another lock once, before a snapshot that all cases with this lease share.
+    #[default]
+    Snapshot,
+    /// The same, but without a snapshot, so that the case can have its own lease and lock names.
+    Warm,
+    /// Each is sent `init` when its first session is due. The servers are empty.
+    Cold,
 }
 
 /// One attempt to acquire the lock, hold it and release it. It always checks a fresh grant.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(default, deny_unknown_fields)]
 pub(super) struct Session {
     /// The client and its thread, both from 0. The sessions of one thread run in order.
     pub(super) client: usize,
+    #[serde(skip_serializing_if = "is_default")]
     pub(super) holder: u32,
+    /// The name of the lock, if it is not the first of [`LOCKS`].
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) lock: Option<String>,
+    #[serde(skip_serializing_if = "is_default")]
     pub(super) mode: Mode,
     pub(super) start: Ticks,
     /// `None` waits for longer than any correct lock can take.
+    #[serde(skip_serializing_if = "is_default")]
     pub(super) wait: Option<Ticks>,
     pub(super) hold: Ticks,
+    #[serde(skip_serializing_if = "is_default")]
     pub(super) check_every: Option<Ticks>,
+    #[serde(skip_serializing_if = "is_default")]
     pub(super) extend_every: Option<Ticks>,
     /// Whether it releases without checking the lock first.
+    #[serde(skip_serializing_if = "is_default")]
     pub(super) skips_last_check: bool,
     /// A lock that it acquires inside the critical section.
+    #[serde(skip_serializing_if = "is_default")]
     pub(super) nested: Option<Nested>,
+    #[serde(skip_serializing_if = "is_default")]
     pub(super) faults: Vec<Fault>,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -71,6 +107,8 @@ pub(super) enum Nested {
     OtherLock,
     /// The same reentrant lock, once it has been reported lost and before it is released.
     AfterLoss,
+    /// The same reentrant lock, at the end of the hold and before its last check.
+    Late,
 }
 
 /// A fault. It is not injected if its phase ends before the trigger.
@@ -119,26 +157,51 @@ pub(super) enum Action {
     Slow(Ticks),
     /// The client is partitioned from all servers.
     Cut(Ticks),
-    RestartServer(usize, Ticks),
-    PauseServer(usize, Ticks),
+    /// The client's packets reach the servers, but theirs do not reach it.
+    CutReplies(Ticks),
+    /// The client's wall clock jumps by this much, and stays wrong.
+    JumpClock(i32),
+    RestartServer(Server, Ticks),
+    PauseServer(Server, Ticks),
+    /// The server and the session's client are partitioned from all other nodes.
+    IsolateServer(Server, Ticks),
+}
+
+/// The target of a server fault.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Server {
+    /// The one that leads when the fault is injected.
+    Leader,
+    /// A server by its position, from 0.
+    #[serde(untagged)]
+    At(usize),
 }
 
 impl Action {
-    pub(super) fn duration(self) -> Ticks {
+    pub(super) fn duration(mut self) -> Ticks {
+        self.duration_mut().map_or(0, |ticks| *ticks)
+    }
+
+    pub(super) fn duration_mut(&mut self) -> Option<&mut Ticks> {
         match self {
-            Self::Crash | Self::Reset | Self::Cancel | Self::Release => 0,
+            Self::Crash | Self::Reset | Self::Cancel | Self::Release | Self::JumpClock(_) => None,
             Self::Pause(ticks)
             | Self::Delay(ticks)
             | Self::Slow(ticks)
             | Self::Cut(ticks)
+            | Self::CutReplies(ticks)
             | Self::RestartServer(_, ticks)
-            | Self::PauseServer(_, ticks) => ticks,
+            | Self::PauseServer(_, ticks)
+            | Self::IsolateServer(_, ticks) => Some(ticks),
         }
     }
 
-    pub(super) fn server(self) -> Option<usize> {
+    pub(super) fn server(self) -> Option<Server> {
         match self {
-            Self::RestartServer(server, _) | Self::PauseServer(server, _) => Some(server),
+            Self::RestartServer(server, _)
+            | Self::PauseServer(server, _)
+            | Self::IsolateServer(server, _) => Some(server),
             _ => None,
         }
     }
@@ -150,8 +213,11 @@ impl Action {
             Self::Reset => "reset",
             Self::Cancel => "cancel",
             Self::Release => "release",
-            Self::Pause(_) | Self::Delay(_) | Self::Slow(_) | Self::Cut(_) => "delay",
-            Self::RestartServer(..) | Self::PauseServer(..) => "server",
+            Self::Pause(_) => "pause",
+            Self::Delay(_) | Self::Slow(_) => "delay",
+            Self::Cut(_) | Self::CutReplies(_) => "partition",
+            Self::JumpClock(_) => "clock",
+            Self::RestartServer(..) | Self::PauseServer(..) | Self::IsolateServer(..) => "server",
         }
     }
 }
@@ -170,24 +236,56 @@ impl Session {
         self.faults.push(Fault { phase, trigger, action });
         self
     }
+
+    pub(super) fn lock(&self) -> &str {
+        self.lock.as_deref().unwrap_or(LOCKS[0])
+    }
 }
 
 impl Case {
     pub(super) fn new(lease: Duration, sessions: Vec<Session>) -> Self {
-        let lease_ms = lease.as_millis() as u64;
-        Self { lease_ms, seed: 1, jitter: false, shared: false, patience: 1, sessions }
+        Self {
+            lease_ms: lease.as_millis() as u64,
+            seed: 1,
+            jitter: false,
+            shared: false,
+            patience: 1,
+            start: Start::Snapshot,
+            quiet: 0,
+            sessions,
+        }
     }
 
     pub(super) fn lease(&self) -> Duration {
         Duration::from_millis(self.lease_ms)
     }
 
+    /// The same case with another lease, for which there is no snapshot.
+    pub(super) fn with_lease(self, lease: Duration) -> Self {
+        Self { lease_ms: lease.as_millis() as u64, ..self.without_snapshot() }
+    }
+
+    pub(super) fn without_snapshot(self) -> Self {
+        Self { start: if self.start == Start::Cold { Start::Cold } else { Start::Warm }, ..self }
+    }
+
     pub(super) fn faults(&self) -> impl Iterator<Item = &Fault> {
         self.sessions.iter().flat_map(|session| &session.faults)
     }
 
-    pub(super) fn fault_kinds(&self) -> BTreeSet<&'static str> {
-        self.faults().map(|fault| fault.action.kind()).collect()
+    pub(super) fn has_fault(&self, kind: &str) -> bool {
+        self.faults().any(|fault| fault.action.kind() == kind)
+    }
+
+    /// The locks that the sessions acquire, apart from nested ones.
+    pub(super) fn contended_locks(&self) -> BTreeSet<&str> {
+        self.sessions.iter().map(Session::lock).collect()
+    }
+
+    /// The names that the adapters are given in `init`.
+    pub(super) fn locks(&self) -> Vec<String> {
+        let others = self.contended_locks().into_iter().filter(|name| !LOCKS.contains(name));
+        LOCKS.into_iter().chain(others).map(str::to_owned).collect()
     }
 
     /// Checks that a case from a file can run with this adapter.
@@ -196,22 +294,25 @@ impl Case {
         let any = |test: &dyn Fn(&Session) -> bool| self.sessions.iter().any(test);
         let is_too_long = |it: &Session| {
             let faults = it.faults.iter().map(|fault| fault.action.duration());
-            [it.start, it.hold].into_iter().chain(it.wait).chain(faults).any(|it| it > MAX_TICKS)
+            let all = [it.start, it.hold, self.quiet].into_iter().chain(it.wait).chain(faults);
+            all.max() > Some(MAX_TICKS)
         };
         let is_too_frequent =
             |it: &Session| it.check_every.iter().chain(&it.extend_every).any(|it| *it < BRIEF);
         let servers = self.faults().filter_map(|fault| fault.action.server());
+        let has_own_names = self.locks().len() > LOCKS.len();
         let problems = [
             (self.sessions.len() > MAX_SESSIONS, "it has too many sessions"),
             (!(1..=10).contains(&self.patience), "`patience` must be from 1 to 10"),
             (any(&is_too_long) || any(&is_too_frequent), "a duration is out of range"),
             (any(&|it| it.client >= profile.contenders()), "it has too many clients"),
-            (servers.max() >= Some(profile.servers), "it needs more servers"),
-            (any(&|it| it.holder as usize >= MAX_SESSIONS), "it has too many holders"),
+            (servers.max() >= Some(Server::At(profile.servers)), "it needs more servers"),
+            (any(&|it| it.holder >= MAX_HOLDERS), "it has too many holders"),
+            (has_own_names && self.start == Start::Snapshot, "`lock` needs `\"start\": \"warm\"`"),
             (any(&|it| it.holder > 0) && !features.concurrent, "it needs `concurrent`"),
             (any(&|it| it.mode == Mode::Read) && !features.modes, "it needs `modes`"),
             (any(&|it| it.extend_every.is_some()) && !features.extends, "it needs `extends`"),
-            (self.fault_kinds().contains("cancel") && !features.cancels, "it needs `cancels`"),
+            (self.has_fault("cancel") && !features.cancels, "it needs `cancels`"),
             (self.shared && !features.shared_objects, "it needs `shared_objects`"),
         ];
         problems.iter().find(|(found, _)| *found).map_or(Ok(()), |(_, why)| Err((*why).to_owned()))

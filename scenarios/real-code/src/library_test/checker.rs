@@ -1,18 +1,23 @@
 //! Finds violations in a history, and separates bugs from the limits of the lock's design.
 
+mod calls;
 mod holds;
 mod liveness;
 mod ownership;
 mod safety;
+mod stalls;
 #[cfg(test)]
 mod tests;
+mod traffic;
 
-use super::history::History;
+pub(super) use holds::{TRANSIENT, USABLE_LEASE};
+
+use super::history::{History, Record};
 use super::profile::Profile;
 use holds::Hold;
 use locklab_protocols::time::Time;
-use locklab_scenarios_core::test_report::Property;
-use std::collections::BTreeSet;
+use locklab_scenarios_core::test_report::{Cause, Property};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Something that every lock of a class needs in order to keep a guarantee.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -37,7 +42,7 @@ impl Assumption {
                 "a holder has at most one pause, delay or error, of up to 15% of the lease"
             }
             Self::ConnectionStaysUp => "the holder's connection is not reset",
-            Self::ServersStayUp => "no server crashes or pauses",
+            Self::ServersStayUp => "no server loses its data or fails over",
             Self::NoErrors => "no errors occur (the library reports a loss when in doubt)",
             Self::TimeToNotice => "a client has had time to learn that it lost the lock",
             Self::ReleaseSucceeds => "the application retries a release that reports an error",
@@ -49,6 +54,8 @@ impl Assumption {
 #[derive(Clone, Debug)]
 pub(super) struct Violation {
     pub(super) property: Property,
+    /// The specific rule, if it is narrower than the guarantee.
+    pub(super) cause: Option<Cause>,
     /// When it began. Of several violations in a run, the earliest is taken as the cause.
     pub(super) at: Time,
     /// When it had become certain. The story ends there.
@@ -81,7 +88,24 @@ impl Verdict {
 
 impl Violation {
     fn new(property: Property, at: Time, summary: String) -> Self {
-        Self { property, at, evident_at: at, summary, excuse: None, depends_on_timing: true }
+        Self {
+            property,
+            cause: None,
+            at,
+            evident_at: at,
+            summary,
+            excuse: None,
+            depends_on_timing: true,
+        }
+    }
+
+    fn because(self, cause: Cause) -> Self {
+        Self { cause: Some(cause), ..self }
+    }
+
+    /// What makes two violations the same kind.
+    pub(super) fn rule(&self) -> (Property, Option<Cause>) {
+        (self.property, self.cause)
     }
 
     fn excused_by(self, excuse: Option<Assumption>) -> Self {
@@ -89,7 +113,9 @@ impl Violation {
     }
 }
 
+/// Checks the sessions of one lock.
 struct Checker<'a> {
+    records: Vec<&'a Record>,
     history: &'a History,
     profile: &'a Profile,
     /// The sessions that were granted the lock, in the order of their grants.
@@ -97,12 +123,22 @@ struct Checker<'a> {
 }
 
 pub(super) fn check(history: &History, profile: &Profile) -> Verdict {
-    let mut holds: Vec<Hold<'_>> =
-        history.records.iter().filter_map(|record| Hold::of(record, history.end)).collect();
-    holds.sort_by_key(|hold| hold.granted);
-    let (checker, mut verdict) = (Checker { history, profile, holds }, Verdict::default());
-    checker.check_safety(&mut verdict);
-    checker.check_ownership(&mut verdict);
-    checker.check_liveness(&mut verdict);
+    let mut by_lock: BTreeMap<&str, Vec<&Record>> = BTreeMap::new();
+    for record in &history.records {
+        by_lock.entry(&record.lock).or_default().push(record);
+    }
+    let mut verdict = Verdict::default();
+    for records in by_lock.into_values() {
+        let mut holds: Vec<_> = records.iter().filter_map(|it| Hold::of(it, history.end)).collect();
+        holds.sort_by_key(|hold| hold.granted);
+        let checker = Checker { records, history, profile, holds };
+        checker.check_safety(&mut verdict);
+        checker.check_ownership(&mut verdict);
+        checker.check_liveness(&mut verdict);
+        checker.check_calls(&mut verdict);
+        checker.check_traffic(&mut verdict);
+    }
+    calls::check_processes(history, profile, &mut verdict);
+    verdict.violations.extend(traffic::busy_loop(history));
     verdict
 }

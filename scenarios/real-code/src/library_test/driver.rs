@@ -1,53 +1,46 @@
-//! Runs one case on a testbed and records its history.
-//!
-//! When all sessions have finished and all faults have healed, an auditor acquires the lock. It is
-//! a client that took no part in the run, so it finds any lock that was left behind.
+//! Runs one case in an environment and records its history.
 
 mod calls;
+mod epilogue;
 mod faults;
+mod start;
 
-pub(super) use calls::request;
+pub(super) use epilogue::RECOVERY_PAUSES;
+pub(super) use start::{Setup, warm_up};
 
-use super::case::{Case, LEASE, LOCKS, Phase, Session, Ticks};
-use super::history::{CallKind, Entry, History, MessageKind, Outcome, Record, shape};
-use super::network::CaseNetwork;
+use super::case::{Case, LEASE, Phase, Session, Start, Ticks};
+use super::history::{CallKind, Entry, History, Message, MessageKind, Record, Role};
 use super::profile::Profile;
 use crate::RealError;
-use crate::virtual_time::testbed::{Message, Output, Testbed};
 use faults::Timer;
+use locklab_host::environment::{AdapterFailure, AdapterOutput, Environment, Notice};
+use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::time::Time;
+use locklab_sim::outcome::{TraceEntry, TraceEvent};
+use locklab_sim::trace::STDERR_PREFIX;
 use std::collections::VecDeque;
-use std::io;
 use std::time::Duration;
 
-/// How long patient sessions and auditors wait. Both exceed the checker's bounds.
+/// How long patient sessions and auditors wait at least. Both exceed the checker's bounds.
 const PATIENT_WAIT: Ticks = 12 * LEASE;
 const AUDIT_WAIT: Ticks = 8 * LEASE;
 
-/// An auditor's idle connection may have broken, so it retries after an error.
-const AUDIT_ATTEMPTS: usize = 3;
-
-/// While a trap is set, the world runs in slices of this length. A caught message is held for one
-/// slice, so that its fault is injected while it is in flight.
-const SLICE: Ticks = 2;
-
-const MAX_LOG_ENTRIES: usize = 50_000;
-const MAX_OUTPUTS: usize = 1_000_000;
-
 struct Driver<'a> {
-    testbed: Testbed,
-    network: CaseNetwork,
+    environment: &'a mut dyn Environment,
+    setup: &'a Setup<'a>,
     profile: &'a Profile,
     case: &'a Case,
-    /// The world's time at the start of the run.
-    origin: Time,
     /// The sessions, in the order of `history.records`.
     actors: Vec<Actor>,
+    /// The sessions before this one have all ended.
+    first_live: usize,
     clients: Vec<Client>,
+    /// The number of times that each client has been started.
+    lives: Vec<u32>,
     timers: Vec<(Time, Timer)>,
+    leader: Option<ServerId>,
     history: History,
     last_id: u64,
-    audits: usize,
 }
 
 /// A session in progress.
@@ -59,6 +52,8 @@ struct Actor {
     script: VecDeque<(Time, CallKind)>,
     /// The id of its pending call, and the time after which the run no longer waits for it.
     pending: Option<(u64, Time)>,
+    /// The previous session of its thread.
+    predecessor: Option<usize>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -70,146 +65,199 @@ enum Client {
     Starting(Time),
 }
 
-/// Runs a case. The testbed's adapters must be ready.
-pub(super) fn run(testbed: Testbed, profile: &Profile, case: &Case) -> Result<History, RealError> {
+impl Actor {
+    fn has_ended(&self) -> bool {
+        self.pending.is_none() && self.script.is_empty()
+    }
+}
+
+/// Runs a case. Unless it starts cold, the clients that it uses must be warmed up.
+pub(super) fn run(
+    environment: &mut dyn Environment,
+    setup: &Setup<'_>,
+    profile: &Profile,
+    case: &Case,
+) -> Result<History, RealError> {
+    environment.start_run();
+    let (client, life) =
+        if case.start == Start::Cold { (Client::Down, 0) } else { (Client::Running, 1) };
     let mut driver = Driver {
-        network: CaseNetwork::new(testbed.servers(), case.jitter.then_some(case.seed)),
-        origin: testbed.world.now(),
-        testbed,
+        leader: environment.leaders().first().copied(),
+        environment,
+        setup,
         profile,
         case,
         actors: Vec::new(),
-        clients: vec![Client::Running; profile.clients()],
+        first_live: 0,
+        clients: vec![client; profile.clients()],
+        lives: vec![life; profile.clients()],
         timers: Vec::new(),
         history: History { lease: case.lease(), patience: case.patience, ..History::default() },
         // Lower ids were used for warming up.
         last_id: 100,
-        audits: 0,
     };
     for session in &case.sessions {
-        driver.add_session(session.clone(), false);
+        driver.add_session(session.clone(), Role::Scripted);
     }
-    driver.run()?;
-    let (end, hash) = (driver.now(), driver.testbed.world.trace_hash());
-    Ok(History { end, hash, ..driver.history })
+    driver.finish_sessions()?;
+    driver.run_epilogue()?;
+    let Driver { environment, history, .. } = driver;
+    let (end, hash, steps) = (environment.now(), environment.trace_hash(), environment.steps());
+    Ok(History { end, hash, steps, ..history })
 }
 
 impl Driver<'_> {
     fn now(&self) -> Time {
-        Time::ZERO + self.testbed.world.now().since(self.origin)
+        self.environment.now()
     }
 
     fn after(&self, ticks: Ticks) -> Time {
         self.now() + self.history.ticks(ticks)
     }
 
-    fn log(&mut self, entry: Entry) {
-        let is_essential = matches!(entry, Entry::Call(..) | Entry::Fault(..));
-        if is_essential || self.history.log.len() < MAX_LOG_ENTRIES {
-            self.history.log.push((self.now(), entry));
-        }
+    fn slot(&self, client: usize) -> usize {
+        self.profile.servers + client
     }
 
-    fn add_session(&mut self, session: Session, is_audit: bool) {
+    fn log(&mut self, entry: Entry) {
+        self.history.log.push((self.now(), entry));
+    }
+
+    /// The wait of a session that must outlast the holds and faults of the others.
+    fn patient_wait(&self) -> Ticks {
+        let longest = self.case.sessions.iter().map(|session| {
+            let faults = session.faults.iter().map(|fault| fault.action.duration());
+            faults.fold(session.hold, Ticks::max)
+        });
+        PATIENT_WAIT.max(longest.max().unwrap_or(0) + AUDIT_WAIT)
+    }
+
+    fn add_session(&mut self, session: Session, role: Role) {
         let Session { client, holder, mode, .. } = session;
         let has_threads = self.case.sessions.iter().any(|it| it.client == client && it.holder > 0);
         let thread = if has_threads { format!(".{}", holder + 1) } else { String::new() };
-        let patient = if is_audit { AUDIT_WAIT } else { PATIENT_WAIT } * self.case.patience;
+        let patient = || if role == Role::Scripted { self.patient_wait() } else { AUDIT_WAIT };
+        let wait = session.wait.unwrap_or_else(|| patient() * self.case.patience);
         self.history.records.push(Record {
             name: format!("c{}{thread}", client + 1),
             client,
+            lock: session.lock().to_owned(),
             mode,
-            wait: self.history.ticks(session.wait.unwrap_or(patient)),
-            is_audit,
+            wait: self.history.ticks(wait),
+            role,
             ..Record::default()
         });
+        let is_same_thread =
+            |it: &Actor| (it.session.client, it.session.holder) == (client, holder);
+        let predecessor = self.actors.iter().rposition(is_same_thread);
         let script = [(self.after(session.start), CallKind::Acquire)].into();
-        self.actors.push(Actor { session, phase: None, script, pending: None });
+        self.actors.push(Actor { session, phase: None, script, pending: None, predecessor });
     }
 
-    fn run(&mut self) -> Result<(), RealError> {
-        let mut outputs = 0;
+    /// Runs until all sessions have ended or are overdue, and all faults have healed.
+    fn finish_sessions(&mut self) -> Result<(), RealError> {
         loop {
             self.fire_timers()?;
-            for actor in 0..self.actors.len() {
+            while self.actors.get(self.first_live).is_some_and(Actor::has_ended) {
+                self.first_live += 1;
+            }
+            for actor in self.first_live..self.actors.len() {
                 self.advance(actor)?;
             }
-            let Some(deadline) = self.next_deadline() else {
-                if self.start_audit() {
-                    continue;
-                }
-                return Ok(());
-            };
-            outputs += self.wait(deadline)?;
-            if outputs > MAX_OUTPUTS {
-                let why = format!("the programs wrote more than {MAX_OUTPUTS} messages and lines");
-                return Err(RealError::Io("continue the run", io::Error::other(why)));
-            }
+            let Some(deadline) = self.next_deadline() else { return Ok(()) };
+            self.wait(deadline)?;
         }
     }
 
-    /// Runs the programs until the driver may have something to do. Returns the number of outputs.
-    fn wait(&mut self, deadline: Time) -> Result<usize, RealError> {
-        let mut count = 0;
-        loop {
-            let limit = match self.network.traps.is_empty() {
-                true => deadline,
-                false => deadline.min(self.after(SLICE)),
-            };
-            let limit = self.origin + limit.since(Time::ZERO);
-            let outputs = self.testbed.step(limit, &mut self.network)?;
-            let is_traffic = |it: &Output| matches!(it, Output::Message(_) | Output::Log(..));
-            let is_quiet = outputs.iter().all(is_traffic) && self.network.sprung.is_empty();
-            count += outputs.len();
-            // The outputs were written before any of these faults.
-            outputs.into_iter().try_for_each(|output| self.handle(output))?;
-            for trap in std::mem::take(&mut self.network.sprung) {
-                self.inject(trap.fault);
-            }
-            if !is_quiet || self.now() >= deadline || count > MAX_OUTPUTS {
-                return Ok(count);
+    /// Runs the programs until the driver may have something to do.
+    fn wait(&mut self, deadline: Time) -> Result<(), RealError> {
+        if locklab_sim::runs_are_stopped() {
+            return Err(RealError::Stopped);
+        }
+        let (mut notices, mut caught) = (Vec::new(), Vec::new());
+        self.environment.wait(deadline, &mut notices)?;
+        for notice in notices {
+            match notice {
+                Notice::Trace(entry) => self.observe(entry),
+                Notice::ServerReady(server) => self.server_ready(server),
+                Notice::Caught(fault) => caught.push(fault),
+                _ => {}
             }
         }
+        for client in 0..self.clients.len() {
+            if matches!(self.clients[client], Client::Running | Client::Starting(_)) {
+                self.read_adapter(client)?;
+            }
+        }
+        // The adapters wrote their lines before any of these faults.
+        caught.into_iter().for_each(|fault| self.inject(fault));
+        self.watch_leader();
+        Ok(())
     }
 
-    fn handle(&mut self, output: Output) -> Result<(), RealError> {
-        match output {
-            Output::Line(client, line) => return self.receive(client, line),
-            Output::Log(client, line) => self.log(Entry::Stderr(client, line)),
-            Output::Message(message) => self.observe(message),
-            Output::Exited(client, status) => {
-                let error = self.testbed.adapter_error(client, &format!("it exited: {status}"));
-                self.history.exits.push(error.to_string());
-                self.exited(client, &status);
+    fn read_adapter(&mut self, client: usize) -> Result<(), RealError> {
+        let AdapterOutput { lines, failure } = self.environment.receive(client);
+        lines.into_iter().try_for_each(|line| self.receive(client, line))?;
+        match failure {
+            Some(AdapterFailure::ViolatedProtocol(how)) => return Err(self.error(client, &how)),
+            Some(AdapterFailure::Exited(how)) if self.clients[client] != Client::Down => {
+                self.exited(client, &how);
             }
-            Output::ServerReady(server) => self.server_ready(server),
+            _ => {}
         }
         Ok(())
     }
 
-    fn observe(&mut self, message: Message) {
-        let (shape, is_request, mut is_idle) = (shape(&message), message.is_request, true);
-        let sessions = self.actors.iter().zip(&mut self.history.records);
-        for (actor, record) in sessions.filter(|(_, record)| record.client == message.client) {
-            if let Some(phase) = actor.phase {
-                record.messages.push(MessageKind { phase, is_request, shape });
-                is_idle = false;
+    fn error(&self, client: usize, what: &str) -> RealError {
+        self.setup.error(self.environment, client, what)
+    }
+
+    fn watch_leader(&mut self) {
+        let Some(&leader) = self.environment.leaders().first() else { return };
+        if self.leader.replace(leader).is_some_and(|former| former != leader) {
+            self.history.leader_changes += 1;
+            self.log(Entry::Fault(leader.to_string(), "is now the leader".to_owned()));
+        }
+    }
+
+    fn observe(&mut self, TraceEntry { at, what }: TraceEntry) {
+        let entry = match what {
+            TraceEvent::Fired { node: NodeId::Client(client), timer } => {
+                Entry::Stderr(client.index(), timer.trim_start_matches(STDERR_PREFIX).to_owned())
             }
+            TraceEvent::Delivered { from, to, message, sent } => {
+                let (client, server, is_request) = match (from, to) {
+                    (NodeId::Client(client), NodeId::Server(server)) => (client, server, true),
+                    (NodeId::Server(server), NodeId::Client(client)) => (client, server, false),
+                    _ => return,
+                };
+                let text = message.trim_matches('`').to_owned();
+                let (client, server) = (client.index(), server.index());
+                let message = Message { client, server, is_request, sent, text };
+                self.count(&message);
+                Entry::Message(message)
+            }
+            _ => return,
+        };
+        self.history.log.push((at, entry));
+    }
+
+    /// Adds a message to the sessions of its client that are in progress.
+    fn count(&mut self, message: &Message) {
+        let (shape, is_request) = (message.shape(), message.is_request);
+        let sessions = self.actors.iter().zip(&mut self.history.records).skip(self.first_live);
+        for (actor, record) in sessions.filter(|(_, record)| record.client == message.client) {
+            record.messages.extend(actor.phase.map(|phase| MessageKind {
+                phase,
+                is_request,
+                shape,
+            }));
         }
-        let lock = LOCKS[0].as_bytes();
-        if is_idle && is_request && message.bytes.windows(lock.len()).any(|it| it == lock) {
-            self.history.idle_requests.insert(message.client, self.now());
-        }
-        self.log(Entry::Message(message));
     }
 
     /// True if another session occupies this session's thread, or is ahead of it there.
     fn is_queued(&self, index: usize) -> bool {
-        let own = &self.actors[index].session;
-        let earlier = self.actors[..index].iter();
-        let mut earlier =
-            earlier.filter(|it| (it.session.client, it.session.holder) == (own.client, own.holder));
-        earlier.any(|it| it.pending.is_some() || !it.script.is_empty())
+        self.actors[index].predecessor.is_some_and(|it| !self.actors[it].has_ended())
     }
 
     /// The next time at which something is due, or `None` if nothing is left to wait for.
@@ -229,30 +277,8 @@ impl Driver<'_> {
             _ => None,
         });
         let timers = self.timers.iter().map(|(at, _)| *at);
-        self.actors.iter().enumerate().filter_map(of_actor).chain(starts).chain(timers).min()
-    }
-
-    /// Starts the auditors, or restarts them after an error. Returns false if the run is over.
-    fn start_audit(&mut self) -> bool {
-        let permits = self.profile.permits();
-        let failed_early = |record: &Record| {
-            record.acquire().is_some_and(|call| {
-                call.outcome == Outcome::Refused { definite: false }
-                    && call.answered < Some(call.asked + record.wait / 2)
-            })
-        };
-        let failed = self.history.records.iter().rev().take(permits).any(failed_early);
-        if self.audits > 0 && !(failed && self.audits < AUDIT_ATTEMPTS) {
-            return false;
-        }
-        let start = if self.audits == 0 { 10 } else { LEASE };
-        self.audits += 1;
-        // The auditors of a semaphore must overlap for long enough to notice one missing permit.
-        let hold = if permits > 1 { 700 } else { 10 };
-        for client in self.profile.contenders()..self.profile.clients() {
-            self.add_session(Session::new(client, start, hold), true);
-        }
-        true
+        let actors = self.actors.iter().enumerate().skip(self.first_live);
+        actors.filter_map(of_actor).chain(starts).chain(timers).min()
     }
 }
 

@@ -3,10 +3,8 @@
 use super::case::{Action, LEASE, Phase, RECOVERY, Ticks};
 use crate::line_protocol::ReleaseOutcome;
 use crate::line_protocol::v2::Mode;
-use crate::virtual_time::testbed::Message;
 use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::time::Time;
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// What happened in a run. Times count from its start.
@@ -14,16 +12,41 @@ use std::time::Duration;
 pub(super) struct History {
     pub(super) lease: Duration,
     pub(super) patience: u32,
-    /// One record for each session of the case, followed by those of the auditors.
+    /// One record for each session of the case, followed by those of the epilogue.
     pub(super) records: Vec<Record>,
     pub(super) disturbances: Vec<Disturbance>,
-    /// When each client last sent a request with the lock's name outside any session.
-    pub(super) idle_requests: BTreeMap<usize, Time>,
     pub(super) log: Vec<(Time, Entry)>,
-    /// The adapters that exited by themselves, with how.
-    pub(super) exits: Vec<String>,
+    /// The adapters that exited by themselves.
+    pub(super) exits: Vec<Failure>,
+    /// The adapters that failed to answer `init` with `ready`.
+    pub(super) failed_starts: Vec<Failure>,
+    /// How many times another server became the leader.
+    pub(super) leader_changes: u64,
     pub(super) end: Time,
     pub(super) hash: u64,
+    /// A deterministic measure of the work that the run cost.
+    pub(super) steps: u64,
+}
+
+/// The failure of an adapter process.
+#[derive(Clone, Debug)]
+pub(super) struct Failure {
+    pub(super) client: usize,
+    pub(super) at: Time,
+    /// What happened, followed by the last lines of its standard error.
+    pub(super) text: String,
+}
+
+/// Why a session is run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) enum Role {
+    /// It is a part of the case.
+    #[default]
+    Scripted,
+    /// A client that took no part in the case looks for a lock that was left behind.
+    Audit,
+    /// A client that was disturbed shows that it works again.
+    Recovery,
 }
 
 /// What happened in one session.
@@ -32,10 +55,10 @@ pub(super) struct Record {
     /// The client and thread, such as `c1` or `c1.2`.
     pub(super) name: String,
     pub(super) client: usize,
+    pub(super) lock: String,
     pub(super) mode: Mode,
     pub(super) wait: Duration,
-    /// True for the final acquire by a client that took no part in the run.
-    pub(super) is_audit: bool,
+    pub(super) role: Role,
     /// The first call, if there is one, is the acquire.
     pub(super) calls: Vec<Call>,
     /// When the adapter sent `lost`.
@@ -84,15 +107,23 @@ pub(super) enum Outcome {
 /// A fault that was injected.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Disturbance {
-    /// `None` for a fault of a server.
-    pub(super) client: Option<usize>,
+    pub(super) victim: Victim,
     pub(super) action: Action,
+    /// The phase of the session that triggered it.
+    pub(super) phase: Phase,
     pub(super) from: Time,
     pub(super) to: Time,
     /// True if it was triggered by a message.
     pub(super) hit_message: bool,
     /// True if the client had a call pending.
     pub(super) during_call: bool,
+}
+
+/// The node that a fault was injected into.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Victim {
+    Client(usize),
+    Server { index: usize, was_leader: bool },
 }
 
 /// What repetitions of a message have in common.
@@ -113,15 +144,38 @@ pub(super) enum Entry {
     Message(Message),
 }
 
-/// Summarises a message by its length and its first capital letters, which are usually the command.
-/// Owner ids and timestamps do not change the result.
-pub(super) fn shape(message: &Message) -> u64 {
-    let head = message.bytes.iter().take(16);
-    let is_text = head.clone().all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace());
-    let command = head.skip_while(|byte| !byte.is_ascii_uppercase());
-    let command =
-        command.take_while(|byte| is_text && message.is_request && byte.is_ascii_uppercase());
-    StableHasher::hash_of(&(message.bytes.len() as u64, command.collect::<Vec<_>>()))
+/// One write that was delivered between a client and a server.
+#[derive(Clone, Debug)]
+pub(super) struct Message {
+    pub(super) client: usize,
+    pub(super) server: usize,
+    pub(super) is_request: bool,
+    pub(super) sent: Time,
+    pub(super) text: String,
+}
+
+impl Message {
+    /// A hash that owner ids, timestamps and sequence numbers do not change.
+    pub(super) fn shape(&self) -> u64 {
+        // A script is named by its hash, which follows the command.
+        let is_id = |(place, word): &(usize, &str)| {
+            let is_script = self.is_request && *place == 1 && word.len() == 40;
+            word.len() > 2 && word.contains(|it: char| it.is_ascii_digit()) && !is_script
+        };
+        let words = self.text.split(' ').enumerate().filter(|it| !is_id(it));
+        StableHasher::hash_of(&words.map(|(_, word)| word).take(6).collect::<Vec<_>>())
+    }
+
+    /// True if it contains this lock's name as a word.
+    pub(super) fn names(&self, lock: &str) -> bool {
+        self.text.split(|it: char| !it.is_ascii_alphanumeric()).any(|word| word == lock)
+    }
+}
+
+/// What errors of one kind have in common: their first words, without numbers and names.
+pub(super) fn error_shape(error: &str) -> u64 {
+    let words = error.split([' ', ':']).filter(|word| word.chars().all(char::is_alphabetic));
+    StableHasher::hash_of(&words.take(6).collect::<Vec<_>>())
 }
 
 impl History {
@@ -132,6 +186,51 @@ impl History {
     /// The time that a correct lock may take to recover from a fault.
     pub(super) fn recovery(&self) -> Duration {
         self.ticks(RECOVERY) * self.patience
+    }
+
+    /// When the clients that a fault affected must work normally again. With exponential backoff,
+    /// a long outage may be followed by a wait of the same length.
+    pub(super) fn recovered(&self, fault: &Disturbance) -> Time {
+        let outage = fault.to.since(fault.from);
+        let backoff = if outage > self.lease * 3 { outage } else { Duration::ZERO };
+        fault.to + self.recovery() + backoff
+    }
+
+    pub(super) fn messages(&self) -> impl Iterator<Item = (Time, &Message)> {
+        self.log.iter().filter_map(|(at, entry)| match entry {
+            Entry::Message(message) => Some((*at, message)),
+            _ => None,
+        })
+    }
+
+    /// A client's requests that arrived in a period.
+    pub(super) fn requests(
+        &self,
+        client: usize,
+        (from, to): (Time, Time),
+    ) -> impl Iterator<Item = (Time, &Message)> {
+        self.messages().filter(move |(at, it)| {
+            it.client == client && it.is_request && (from..=to).contains(at)
+        })
+    }
+}
+
+impl Disturbance {
+    /// `None` for a fault of a server.
+    pub(super) fn client(&self) -> Option<usize> {
+        match self.victim {
+            Victim::Client(client) => Some(client),
+            Victim::Server { .. } => None,
+        }
+    }
+
+    /// True for a fault of this client, or of any server.
+    pub(super) fn affects(&self, client: usize) -> bool {
+        self.client().is_none_or(|it| it == client)
+    }
+
+    pub(super) fn is_clock_jump(&self) -> bool {
+        matches!(self.action, Action::JumpClock(_))
     }
 }
 
@@ -156,6 +255,25 @@ impl Record {
 
     pub(super) fn conflicts_with(&self, other: &Self) -> bool {
         self.mode == Mode::Write || other.mode == Mode::Write
+    }
+
+    /// The period from its first call to its last result. `end` is the end of the run.
+    pub(super) fn period(&self, end: Time) -> Option<(Time, Time)> {
+        let last = self.crashed.or(self.calls.last()?.answered);
+        Some((self.acquire()?.asked, last.unwrap_or(end)))
+    }
+
+    /// The error of an acquire that failed well before its deadline.
+    pub(super) fn early_error(&self) -> Option<&str> {
+        let call =
+            self.acquire().filter(|it| it.outcome == Outcome::Refused { definite: false })?;
+        let is_early = call.answered < Some(call.asked + self.wait / 2);
+        is_early.then(|| call.error.as_deref().unwrap_or_default())
+    }
+
+    /// The number of requests that arrived during its release.
+    pub(super) fn release_requests(&self) -> usize {
+        self.messages.iter().filter(|it| it.phase == Phase::Release && it.is_request).count()
     }
 }
 

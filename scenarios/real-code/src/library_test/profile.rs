@@ -3,19 +3,35 @@
 use crate::line_protocol::AdapterDescription;
 use crate::line_protocol::v2::Features;
 use locklab_host::declaration::{Declaration, LockClass};
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 /// The number of clients that contend for an exclusive lock: one holder and two waiters.
 const CONTENDERS: usize = 3;
 
-/// An adapter's declaration, and what was observed while it warmed up.
+/// An adapter's declaration, and what was observed in the adapter checks.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Profile {
     pub(super) description: AdapterDescription,
     pub(super) features: Features,
     pub(super) servers: usize,
-    /// True if a release is one request per server. An error is then certainly the library's, and
-    /// not that of a query which the adapter makes first.
-    pub(super) releases_in_one_request: bool,
+    /// True if the servers have a leader that can change.
+    pub(super) elects: bool,
+    /// The number of requests in an ordinary release.
+    pub(super) release_requests: usize,
+    /// True if a wait ends by itself while another client holds the lock.
+    pub(super) times_out: bool,
+    /// How long an acquire is known to keep trying.
+    pub(super) longest_wait: Duration,
+    /// The shapes of the errors with which the adapter reports a taken lock.
+    pub(super) refusals: BTreeSet<u64>,
+    /// True if the adapter keeps running when its connections are reset.
+    pub(super) survives_reset: bool,
+    /// True if it also works again afterwards.
+    pub(super) reconnects: bool,
+    /// The requests per second of a client that has released its lock, with `idle_lease`.
+    pub(super) idle_rate: f64,
+    pub(super) idle_lease: Duration,
     /// True if a holder can hold two different locks.
     pub(super) holds_two_locks: bool,
     /// True if an ordinary release causes a `lost` event, which then says nothing about the lock.
@@ -44,6 +60,13 @@ impl Profile {
     /// The contenders, followed by one auditor for each permit.
     pub(super) fn clients(&self) -> usize {
         self.contenders() + self.permits()
+    }
+
+    /// The most requests that an idle client sends in a period. Its heartbeat may have a fixed
+    /// interval, or one that depends on the lease.
+    pub(super) fn idle_requests(&self, period: Duration, lease: Duration) -> usize {
+        let scale = (self.idle_lease.as_secs_f64() / lease.as_secs_f64()).max(1.0);
+        (self.idle_rate * scale * period.as_secs_f64() * 1.25) as usize + 2
     }
 
     /// The declaration in words.

@@ -1,27 +1,24 @@
-//! Runs cases, each on a fork of adapters that are ready and warmed up.
+//! Runs cases on the library under test, and checks their histories.
 
-use super::case::{Case, LOCKS, Session};
+use super::case::{Case, LOCKS, Start};
 use super::checker::{Verdict, check};
-use super::driver::{self, request};
-use super::history::{CallKind, History};
-use super::network::CaseNetwork;
+use super::driver::{self, Setup, warm_up};
+use super::history::History;
 use super::profile::Profile;
-use crate::line_protocol::v2::{Line, Operation, Request};
-use crate::line_protocol::{AdapterLine, AdapterOperation, AdapterResult};
-use crate::virtual_time::testbed::{FrozenTestbed, Output, Testbed};
-use crate::{RealError, VirtualLibrary};
-use locklab_virtual_time::Config;
+use crate::virtual_time::scripted::{Conditions, PreparedSnapshot};
+use crate::wall_clock::WallClockLibrary;
+use crate::{Adapter, RealError, VirtualLibrary};
+use locklab_host::environment::Environment;
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::time::Duration;
 
-/// The number of client nodes, enough for the largest semaphore.
-const MAX_CLIENTS: usize = 8;
-
-/// The time that an adapter may take to answer a request while it starts, besides its wait.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The percentage of system calls after which threads switch in a case with jitter.
-const JITTER_PREEMPTION: u32 = 30;
+/// The library under test, and the kind of time in which it runs.
+#[derive(Clone, Copy)]
+pub(super) enum Subject<'a> {
+    Virtual(&'a VirtualLibrary),
+    WallClock(&'a WallClockLibrary),
+}
 
 /// A finished run.
 pub(super) struct Run {
@@ -32,118 +29,103 @@ pub(super) struct Run {
 
 /// Belongs to one thread, because a snapshot does.
 pub(super) struct Runner<'a> {
-    library: &'a VirtualLibrary,
+    subject: Subject<'a>,
     pub(super) profile: Profile,
     /// By lease. `None` if the programs cannot be forked, and must be started for every run.
-    templates: BTreeMap<Duration, Option<FrozenTestbed>>,
+    snapshots: BTreeMap<Duration, Option<PreparedSnapshot>>,
+}
+
+impl<'a> Subject<'a> {
+    pub(super) fn adapter(self) -> &'a Adapter {
+        match self {
+            Self::Virtual(library) => library.adapter(),
+            Self::WallClock(library) => &library.adapter,
+        }
+    }
+
+    pub(super) fn name(self) -> String {
+        match self {
+            Self::Virtual(library) => library.name().to_owned(),
+            Self::WallClock(library) => VirtualLibrary::name_of(&library.adapter, &library.recipe),
+        }
+    }
+
+    /// What the adapter declares.
+    pub(super) fn profile(self, lease: Duration) -> Result<Profile, RealError> {
+        let (description, features, recipe) = match self {
+            Self::Virtual(it) => (it.abilities.clone(), it.features, it.recipe()),
+            Self::WallClock(it) => it.run(1, |environment| {
+                let setup = setup(&it.adapter, lease, LOCKS.map(str::to_owned).into());
+                Ok((warm_up(environment, &setup, 0)?, environment.features(0), &it.recipe))
+            })?,
+        };
+        let (servers, elects) = (recipe.each().count(), recipe.each().any(|it| it.leads.is_some()));
+        Ok(Profile { description, features, servers, elects, ..Profile::default() })
+    }
 }
 
 impl<'a> Runner<'a> {
-    /// Starts the programs, and learns the library's profile.
-    pub(super) fn start(library: &'a VirtualLibrary, lease: Duration) -> Result<Self, RealError> {
-        let (testbed, profile) = prepare(library, lease, config(0, false))?;
-        Ok(Self { library, profile, templates: [(lease, testbed.freeze()?)].into() })
+    /// The programs are started on first use.
+    pub(super) fn new(subject: Subject<'a>, profile: Profile) -> Self {
+        Self { subject, profile, snapshots: BTreeMap::new() }
     }
 
-    /// A runner for another thread. It starts its programs on first use.
-    pub(super) fn new(library: &'a VirtualLibrary, profile: Profile) -> Self {
-        Self { library, profile, templates: BTreeMap::new() }
+    pub(super) fn is_deterministic(&self) -> bool {
+        matches!(self.subject, Subject::Virtual(_))
     }
 
     pub(super) fn run(&mut self, case: Case) -> Result<Run, RealError> {
-        let (lease, config_of_case) = (case.lease(), config(case.seed, case.jitter));
-        if !self.templates.contains_key(&lease) {
-            let (testbed, _) = prepare(self.library, lease, config(0, false))?;
-            self.templates.insert(lease, testbed.freeze()?);
-        }
-        let is_unused = |client: &usize| case.sessions.iter().all(|it| it.client != *client);
-        let unused: Vec<usize> = (0..self.profile.contenders()).filter(is_unused).collect();
-        let testbed = match self.templates.get_mut(&lease).and_then(Option::as_mut) {
-            Some(template) => template.fork(config_of_case, &unused)?,
-            None => prepare(self.library, lease, config_of_case)?.0,
+        let history = match self.subject {
+            Subject::Virtual(library) => self.simulate(library, &case)?,
+            Subject::WallClock(library) => library.run(self.profile.clients(), |environment| {
+                run_fresh(environment, &library.adapter, &self.profile, &case)
+            })?,
         };
-        let history = driver::run(testbed, &self.profile, &case)?;
         Ok(Run { verdict: check(&history, &self.profile), case, history })
     }
-}
 
-fn config(seed: u64, jitter: bool) -> Config {
-    let default = Config::default();
-    let preempt_percent = if jitter { JITTER_PREEMPTION } else { default.preempt_percent };
-    Config { seed, report_traffic: true, preempt_percent, ..default }
-}
-
-/// Starts the servers and adapters. Each client uses the second lock once, so that code is loaded
-/// and connections are open before the snapshot.
-fn prepare(
-    library: &VirtualLibrary,
-    lease: Duration,
-    config: Config,
-) -> Result<(Testbed, Profile), RealError> {
-    let mut testbed = Testbed::start(library, MAX_CLIENTS, config)?;
-    let mut profile = Profile { servers: library.server_count(), ..Profile::default() };
-    let mut client = 0;
-    while client < profile.clients() {
-        let settings = testbed.spawn(client, lease, &LOCKS)?;
-        let endpoints = settings.endpoints.len();
-        let init = Request::new(1, Operation::Base(AdapterOperation::Init(settings)));
-        let (line, result, _) = exchange(&mut testbed, client, &init, Duration::ZERO)?;
-        profile.features = line.features.unwrap_or_default();
-        profile.description = match result {
-            AdapterResult::Ready(description) => description,
-            AdapterResult::Failed { why } => return Err(testbed.adapter_error(client, &why)),
-            _ => return Err(testbed.adapter_error(client, "it did not answer `init` with `ready`")),
-        };
-        for (id, kind) in (2..).zip([CallKind::Acquire, CallKind::Check, CallKind::Release]) {
-            let (wait, session) = (lease * 2, Session::default());
-            let call = request((id, kind), (LOCKS[1], wait), (&session, false), profile.features);
-            match exchange(&mut testbed, client, &call, wait)? {
-                (_, AdapterResult::Refused { .. }, _) => break,
-                (_, AdapterResult::Released { .. }, requests) => {
-                    profile.releases_in_one_request |= requests <= endpoints;
-                }
-                _ => {}
+    fn simulate(&mut self, library: &VirtualLibrary, case: &Case) -> Result<History, RealError> {
+        let (profile, clients) = (&self.profile, self.profile.clients());
+        let conditions = Conditions { clients, seed: case.seed, jitter: case.jitter };
+        if case.start == Start::Snapshot {
+            let setup = setup(library.adapter(), case.lease(), case.locks());
+            let snapshot = match self.snapshots.entry(case.lease()) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => new.insert(library.snapshot(clients, |environment| {
+                    (0..clients).try_for_each(|it| warm_up(environment, &setup, it).map(drop))
+                })?),
+            };
+            if let Some(snapshot) = snapshot {
+                let unused: Vec<_> = (0..clients).filter(|it| !uses(profile, case, *it)).collect();
+                return snapshot
+                    .run(conditions, &unused, |it| driver::run(it, &setup, profile, case));
             }
         }
-        client += 1;
+        let (adapter, profile, case) = (library.adapter().clone(), profile.clone(), case.clone());
+        library.run_fresh(conditions, move |it| run_fresh(it, &adapter, &profile, &case))
     }
-    Ok((testbed, profile))
 }
 
-/// Sends a request and waits for the response. Also returns the number of requests to the servers.
-fn exchange(
-    testbed: &mut Testbed,
-    client: usize,
-    request: &Request,
-    wait: Duration,
-) -> Result<(Line, AdapterResult, usize), RealError> {
-    let mut network = CaseNetwork::new(testbed.servers(), None);
-    let (deadline, mut requests) = (testbed.world.now() + wait + RESPONSE_TIMEOUT, 0);
-    testbed.send(client, request);
-    while testbed.world.now() < deadline {
-        for output in testbed.step(deadline, &mut network)? {
-            match output {
-                Output::Line(from, line) => match line.base.clone() {
-                    AdapterLine::Answer(it) if (from, it.id) == (client, request.id) => {
-                        return Ok((line, it.result, requests));
-                    }
-                    AdapterLine::Answer(it) => {
-                        let what = format!("it answered request {}, which is not pending", it.id);
-                        return Err(testbed.adapter_error(from, &what));
-                    }
-                    AdapterLine::Notice(_) => {}
-                },
-                Output::Exited(from, status) => {
-                    return Err(testbed.adapter_error(from, &format!("it exited: {status}")));
-                }
-                Output::Message(it) => {
-                    requests += usize::from(it.is_request && it.client == client)
-                }
-                Output::Log(..) | Output::ServerReady(_) => {}
-            }
+fn setup(adapter: &Adapter, lease: Duration, locks: Vec<String>) -> Setup<'_> {
+    Setup { name: &adapter.about.name, options: &adapter.about.options, lease, locks }
+}
+
+fn uses(profile: &Profile, case: &Case, client: usize) -> bool {
+    client >= profile.contenders() || case.sessions.iter().any(|it| it.client == client)
+}
+
+/// Runs a case with adapters that have not received `init`.
+fn run_fresh(
+    environment: &mut dyn Environment,
+    adapter: &Adapter,
+    profile: &Profile,
+    case: &Case,
+) -> Result<History, RealError> {
+    let setup = setup(adapter, case.lease(), case.locks());
+    if case.start != Start::Cold {
+        for client in (0..profile.clients()).filter(|it| uses(profile, case, *it)) {
+            warm_up(environment, &setup, client)?;
         }
     }
-    let request = serde_json::to_string(request).unwrap_or_default();
-    let what = format!("it did not answer {request}; does it flush its output after each line?");
-    Err(testbed.adapter_error(client, &what))
+    driver::run(environment, &setup, profile, case)
 }

@@ -1,75 +1,115 @@
 //! Confirms that a violation is a bug, and reduces its case.
 
-use super::case::{Case, Session};
+use super::case::{Case, LEASE, Session, Start};
+use super::checker::Violation;
+use super::follow_up::nearby;
 use super::runner::{Run, Runner};
 use crate::RealError;
 use crate::line_protocol::v2::Mode;
 use locklab_scenarios_core::test_report::Property;
+use std::time::Duration;
 
 /// The factor by which the lease, or the liveness bounds, grow for a confirmation.
 pub(super) const CONFIRMATION_FACTOR: u32 = 5;
 
-fn has_bug(run: &Run, property: Property) -> bool {
-    run.verdict.bug().is_some_and(|bug| bug.property == property)
+/// The number of nearby cases in which a violation may recur with the longer lease.
+const NEARBY_CONFIRMATIONS: usize = 6;
+
+/// With more sessions than this, groups of them are removed first.
+const FEW_SESSIONS: usize = 6;
+
+fn shows(run: &Run, bug: &Violation) -> bool {
+    run.verdict.bug().is_some_and(|it| it.rule() == bug.rule())
 }
 
-/// Returns true if the run's bug cannot be blamed on a short lease.
-pub(super) fn confirm(runner: &mut Runner<'_>, run: &Run) -> Result<bool, RealError> {
+/// Returns true if the run's bug cannot be blamed on a short lease. `long_lease` is long enough for
+/// a library's fixed delays not to matter.
+pub(super) fn confirm(
+    runner: &mut Runner<'_>,
+    run: &Run,
+    long_lease: Duration,
+) -> Result<bool, RealError> {
     let Some(bug) = run.verdict.bug() else { return Ok(false) };
-    if !bug.depends_on_timing {
+    if !bug.depends_on_timing || run.case.lease() >= long_lease {
         return Ok(true);
     }
-    let lease_ms = run.case.lease_ms * u64::from(CONFIRMATION_FACTOR);
-    let mut variants = vec![Case { lease_ms, ..run.case.clone() }];
+    let longer = run.case.clone().with_lease(long_lease);
+    let mut variants = vec![longer.clone()];
     // Another lease changes the schedule, and may miss a race. Waiting for longer does not.
     if matches!(bug.property, Property::NoLeak | Property::NoDeadlock | Property::NoLostWakeup) {
         variants.push(Case { patience: CONFIRMATION_FACTOR, ..run.case.clone() });
     }
+    if runner.is_deterministic() {
+        variants.extend(nearby(&longer).into_iter().take(NEARBY_CONFIRMATIONS));
+    }
     for case in variants {
-        if has_bug(&runner.run(case)?, bug.property) {
+        if shows(&runner.run(case)?, bug) {
             return Ok(true);
         }
     }
     Ok(false)
 }
 
-/// Simplifies a case for as long as it violates the same guarantee, and `may_continue` allows.
+/// Simplifies a case for as long as it violates the same rule, and `may_continue` allows. `lease` is
+/// the one that has a snapshot.
 pub(super) fn shrink(
     runner: &mut Runner<'_>,
-    run: &Run,
+    (run, lease): (&Run, Duration),
     may_continue: &mut dyn FnMut() -> bool,
 ) -> Option<Run> {
-    let property = run.verdict.bug()?.property;
+    let bug = run.verdict.bug()?;
     let (mut best, mut position): (Option<Run>, _) = (None, 0);
     loop {
         let case = &best.as_ref().unwrap_or(run).case;
-        let Some(candidate) = simplifications(case).into_iter().nth(position) else { return best };
+        let Some(candidate) = simplifications(case, lease).into_iter().nth(position) else {
+            return best;
+        };
         if !may_continue() {
             return best;
         }
+        let is_large = case.sessions.len() > FEW_SESSIONS;
         match runner.run(candidate) {
-            // The next simplification has moved up to this position.
-            Ok(smaller) if has_bug(&smaller, property) => best = Some(smaller),
+            Ok(smaller) if shows(&smaller, bug) => {
+                // Otherwise the next simplification has moved up to this position.
+                position = if is_large { 0 } else { position };
+                best = Some(smaller);
+            }
             _ => position += 1,
         }
     }
 }
 
 /// The cases that are one step simpler, with the largest steps first.
-fn simplifications(case: &Case) -> Vec<Case> {
+fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {
     let mut all = Vec::new();
     let mut add = |change: &dyn Fn(&mut Case)| {
         let mut simpler = case.clone();
         change(&mut simpler);
         all.extend((simpler != *case && !simpler.sessions.is_empty()).then_some(simpler));
     };
-    for (index, session) in case.sessions.iter().enumerate() {
-        (0..session.faults.len())
-            .for_each(|fault| add(&|it| _ = it.sessions[index].faults.remove(fault)));
+    let count = case.sessions.len();
+    if count > FEW_SESSIONS {
+        add(&|it| it.sessions.truncate(count / 2));
+        for quarter in (0..4).rev() {
+            add(&|it| _ = it.sessions.drain(count * quarter / 4..count * (quarter + 1) / 4));
+        }
     }
-    (0..case.sessions.len()).rev().for_each(|index| add(&|it| _ = it.sessions.remove(index)));
+    add(&|it| it.sessions.iter_mut().for_each(|session| session.lock = None));
+    if case.sessions.iter().all(|session| session.lock.is_none()) && case.lease() == lease {
+        add(&|it| it.start = Start::Snapshot);
+    }
+    let faults = case.sessions.iter().enumerate();
+    let faults: Vec<_> = faults
+        .flat_map(|(index, it)| (0..it.faults.len()).map(move |fault| (index, fault)))
+        .collect();
+    for &(index, fault) in &faults {
+        add(&|it| _ = it.sessions[index].faults.remove(fault));
+    }
+    (0..count).rev().for_each(|index| add(&|it| _ = it.sessions.remove(index)));
     add(&|it| (it.seed, it.jitter) = (1, false));
     add(&|it| it.shared = false);
+    add(&|it| it.quiet = 0);
+    add(&|it| it.start = if it.start == Start::Cold { Start::Warm } else { it.start });
     let changes: [fn(&mut Session); 5] = [
         |it| it.nested = None,
         |it| it.check_every = None,
@@ -78,7 +118,13 @@ fn simplifications(case: &Case) -> Vec<Case> {
         |it| it.hold = it.hold.min(100),
     ];
     for change in changes {
-        (0..case.sessions.len()).for_each(|index| add(&|it| change(&mut it.sessions[index])));
+        (0..count).for_each(|index| add(&|it| change(&mut it.sessions[index])));
+    }
+    for &(index, fault) in &faults {
+        add(&|it| {
+            let ticks = it.sessions[index].faults[fault].action.duration_mut();
+            ticks.filter(|ticks| **ticks > 4 * LEASE).into_iter().for_each(|ticks| *ticks /= 2);
+        });
     }
     all
 }

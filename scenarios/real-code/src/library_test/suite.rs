@@ -2,7 +2,7 @@
 //!
 //! Times are in thousandths of the lease.
 
-use super::case::{Action, Case, LEASE, Nested, Phase, RECOVERY, Session, Ticks, Trigger};
+use super::case::{Action, Case, LEASE, Nested, Phase, RECOVERY, Server, Session, Ticks, Trigger};
 use super::profile::Profile;
 use crate::line_protocol::v2::Mode;
 use locklab_host::declaration::LockClass;
@@ -11,7 +11,7 @@ use std::time::Duration;
 pub(super) type Workload = Vec<Session>;
 
 /// Long enough for any server to expire an unresponsive client's lease.
-const EXPIRY: Ticks = 2600;
+pub(super) const EXPIRY: Ticks = 2600;
 
 /// The wait of a client that only tests whether the lock is taken.
 pub(super) const PROBE: Ticks = 60;
@@ -66,7 +66,7 @@ pub(super) fn case(profile: &Profile, lease: Duration, mut sessions: Workload) -
 /// Turns the clients into threads of the first.
 pub(super) fn in_one_process(mut case: Case) -> Case {
     for session in &mut case.sessions {
-        (session.client, session.holder) = (0, session.client as u32);
+        (session.client, session.holder) = (0, session.holder.max(session.client as u32));
     }
     case
 }
@@ -296,8 +296,9 @@ fn slow_renewals(profile: &Profile) -> Option<Workload> {
 
 /// Clients must get the lock again after a server has restarted.
 fn server_restarts(profile: &Profile) -> Vec<Workload> {
-    let restart =
-        |hold| after(session(0, 0, hold), Phase::Hold, 200, Action::RestartServer(0, 100));
+    let restart = |hold| {
+        after(session(0, 0, hold), Phase::Hold, 200, Action::RestartServer(Server::At(0), 100))
+    };
     vec![
         vec![restart(600), session(1, 50, 50)],
         vec![restart(long_hold(profile) + 1500), session(1, 500, 50)],

@@ -1,49 +1,33 @@
-//! The shared state of a test: which cases remain, and what the runs have shown.
+//! What the runs of a test have shown so far.
 
-use super::case::Case;
+use super::checker::Violation;
+use super::finding::Signature;
 use super::profile::Profile;
 use super::runner::Run;
-use super::search::Search;
+use super::schedule::Source;
 use super::shrink::CONFIRMATION_FACTOR;
 use locklab_host::declaration::LockClass;
 use locklab_scenarios_core::search::shape;
-use locklab_scenarios_core::test_report::{DesignLimit, GuaranteeRow, Property, TestReport};
-use std::collections::{BTreeSet, VecDeque};
+use locklab_scenarios_core::test_report::{
+    DesignLimit, GuaranteeRow, Property, TestFinding, TestReport,
+};
+use std::collections::BTreeSet;
 use std::time::Duration;
-
-/// While boundaries remain, every Nth case comes from the search.
-const SEARCH_INTERVAL: u64 = 5;
-
-/// Every Nth case of the search has the long lease.
-const LONG_LEASE_INTERVAL: u64 = 16;
 
 /// After this many unconfirmed violations, the lease is evidently too short for the library.
 const MAX_UNCONFIRMED: u32 = 4;
 
 const MAX_WARNINGS: usize = 10;
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Stage {
-    Suite,
-    Boundaries,
-    Search,
-}
-
-pub(super) enum Job {
-    Run(Stage, Case),
-    /// Run the baselines with this lease, and queue the faults at their boundaries.
-    Enumerate(Duration),
-}
-
 pub(super) struct Tally {
     pub(super) report: TestReport,
-    pub(super) search: Search,
-    suite: VecDeque<Case>,
-    /// `None` until a worker has been told to enumerate them.
-    boundaries: Option<VecDeque<Case>>,
-    jobs: u64,
+    /// The signature of each shrunk bug, and the position of its finding.
+    bugs: Vec<(Signature, usize)>,
+    /// The kinds of excused violation that have been followed up.
+    questioned: BTreeSet<(Signature, Vec<&'static str>)>,
     unconfirmed: u32,
     warned: BTreeSet<String>,
+    pub(super) leader_changes: u64,
 }
 
 /// The guarantees that apply to a lock.
@@ -66,115 +50,112 @@ fn guarantees(profile: &Profile) -> Vec<GuaranteeRow> {
 }
 
 impl Tally {
-    pub(super) fn new(
-        report: TestReport,
-        profile: &Profile,
-        suite: Vec<Case>,
-        search: Search,
-    ) -> Self {
-        let mut tally = Self {
+    pub(super) fn new(report: TestReport, profile: &Profile) -> Self {
+        Self {
             report: TestReport { guarantees: guarantees(profile), ..report },
-            search,
-            suite: VecDeque::new(),
-            boundaries: None,
-            jobs: 0,
+            bugs: Vec::new(),
+            questioned: BTreeSet::new(),
             unconfirmed: 0,
             warned: BTreeSet::new(),
-        };
-        tally.suite = tally.own_shard(suite);
-        tally.report.suite.planned = tally.suite.len() as u64;
-        tally
+            leader_changes: 0,
+        }
     }
 
-    fn own_shard(&self, cases: Vec<Case>) -> VecDeque<Case> {
+    /// The part of a list that belongs to this shard.
+    pub(super) fn own_shard<T>(&self, all: Vec<T>) -> Vec<T> {
         let shards = (1..=self.report.shard_count).cycle();
-        let own = cases.into_iter().zip(shards).filter(|(_, it)| self.report.shards.contains(it));
-        own.map(|(case, _)| case).collect()
-    }
-
-    pub(super) fn queue_boundaries(&mut self, cases: Vec<Case>) {
-        let cases = self.own_shard(cases);
-        self.report.boundaries.planned = cases.len() as u64;
-        self.boundaries = Some(cases);
+        let own = all.into_iter().zip(shards).filter(|(_, it)| self.report.shards.contains(it));
+        own.map(|(item, _)| item).collect()
     }
 
     pub(super) fn long_lease(&self) -> Duration {
         Duration::from_millis(self.report.lease_ms) * CONFIRMATION_FACTOR
     }
 
-    fn lease(&self) -> Duration {
+    /// The lease of the cases that do not choose their own.
+    pub(super) fn lease(&self) -> Duration {
         match self.unconfirmed < MAX_UNCONFIRMED {
             true => Duration::from_millis(self.report.lease_ms),
             false => self.long_lease(),
         }
     }
 
-    pub(super) fn next_job(&mut self, profile: &Profile) -> Job {
-        let lease = self.lease();
-        let with_lease = |case| Case { lease_ms: lease.as_millis() as u64, ..case };
-        if let Some(case) = self.suite.pop_front() {
-            return Job::Run(Stage::Suite, with_lease(case));
-        }
-        let Some(boundaries) = &mut self.boundaries else {
-            self.boundaries = Some(VecDeque::new());
-            return Job::Enumerate(lease);
-        };
-        self.jobs += 1;
-        if !self.jobs.is_multiple_of(SEARCH_INTERVAL)
-            && let Some(case) = boundaries.pop_front()
-        {
-            return Job::Run(Stage::Boundaries, with_lease(case));
-        }
-        let is_long = boundaries.is_empty() && self.jobs.is_multiple_of(LONG_LEASE_INTERVAL);
-        let lease = if is_long { self.long_lease() } else { lease };
-        Job::Run(Stage::Search, self.search.next_case(profile, lease))
-    }
-
-    pub(super) fn count(&mut self, stage: Stage) {
-        *match stage {
-            Stage::Suite => &mut self.report.suite.done,
-            Stage::Boundaries => &mut self.report.boundaries.done,
-            Stage::Search => &mut self.report.search_runs,
+    pub(super) fn count(&mut self, source: Source) {
+        *match source {
+            Source::Suite => &mut self.report.suite.done,
+            Source::Boundaries => &mut self.report.boundaries.done,
+            Source::FollowUp | Source::NameSweep | Source::Search(_) => {
+                &mut self.report.search_runs
+            }
         } += 1;
     }
 
-    /// Records what a run exercised, and the design limits that it reached.
-    pub(super) fn record(&mut self, run: &Run) {
+    /// Records what a run exercised, and the design limits that it reached. Returns the violations
+    /// that are the first of their limit.
+    pub(super) fn record<'a>(&mut self, run: &'a Run) -> Vec<&'a Violation> {
         for row in &mut self.report.guarantees {
             row.exercised_runs += u64::from(run.verdict.exercised.contains(&row.guarantee));
         }
-        let mut seen = BTreeSet::new();
+        self.leader_changes += run.history.leader_changes;
+        let (mut seen, mut firsts) = (BTreeSet::new(), Vec::new());
         for violation in &run.verdict.violations {
             let guarantee = violation.property;
             if let Some(excuse) = violation.excuse.filter(|it| seen.insert((guarantee, *it))) {
                 let (assumption, example) =
                     (excuse.describe().to_owned(), violation.summary.clone());
+                let known = self.report.design_limits.len();
                 self.report.add_limit(DesignLimit { guarantee, assumption, runs: 1, example });
+                firsts.extend((self.report.design_limits.len() > known).then_some(violation));
             }
         }
-        for exit in &run.history.exits {
-            self.warn(format!("{exit}\n  this was treated as a crash of the client"));
-        }
+        firsts
     }
 
-    /// Records a violation that did not recur with the long lease.
-    pub(super) fn unconfirmed(&mut self, guarantee: Property) {
+    /// Returns true if the run has a kind of excused violation that no earlier run had.
+    pub(super) fn has_new_excuse(&mut self, run: &Run) -> bool {
+        let faults: Vec<_> = run.history.disturbances.iter().map(|it| it.action.kind()).collect();
+        let excused = run.verdict.violations.iter().filter(|it| it.excuse.is_some());
+        let kinds = excused.map(|it| (Signature::of(run, it), faults.clone()));
+        kinds.fold(false, |is_new, kind| self.questioned.insert(kind) | is_new)
+    }
+
+    /// Counts a violation as an occurrence of a known bug, if it is one.
+    pub(super) fn recognises(&mut self, signature: &Signature) -> bool {
+        let known = self.bugs.iter().find(|(known, _)| known.explains(signature));
+        known.map(|(_, position)| self.report.findings[*position].occurrences += 1).is_some()
+    }
+
+    /// Adds a shrunk bug. Returns true if it is new, and therefore the last finding.
+    pub(super) fn add_bug(&mut self, signature: Signature, finding: TestFinding) -> bool {
+        if self.recognises(&signature) {
+            return false;
+        }
+        let twin = self.report.findings.iter().position(|it| {
+            it.cause() == finding.cause() && it.explains(finding.guarantee, &finding.faults)
+        });
+        self.bugs.push((signature, twin.unwrap_or(self.report.findings.len())));
+        self.report.add_finding(finding)
+    }
+
+    /// Records a violation that did not recur with the long lease. Returns true if it is the first
+    /// of its guarantee, and therefore the last warning.
+    pub(super) fn unconfirmed(&mut self, guarantee: Property) -> bool {
         let (short, long) = (Duration::from_millis(self.report.lease_ms), self.long_lease());
-        self.warn(format!(
-            "{guarantee} was violated with a lease of {short:?} but not of {long:?}, which is not \
-             counted as a bug: the library may need a longer lease"
-        ));
         self.unconfirmed += 1;
         if self.unconfirmed == MAX_UNCONFIRMED {
             self.warn(format!("the test continued with a lease of {long:?}"));
         }
+        self.warn(format!(
+            "{guarantee} was violated with a lease of {short:?} but not of {long:?}, which is not \
+             counted as a bug: the library may need a longer lease"
+        ))
     }
 
-    /// Adds a warning, unless there is a similar one.
-    pub(super) fn warn(&mut self, warning: String) {
+    /// Adds a warning, unless there is a similar one. Returns true if it was added.
+    pub(super) fn warn(&mut self, warning: String) -> bool {
         let first_line = warning.lines().next().unwrap_or_default();
-        if self.warned.len() < MAX_WARNINGS && self.warned.insert(shape(first_line)) {
-            self.report.warnings.push(warning);
-        }
+        let is_new = self.warned.len() < MAX_WARNINGS && self.warned.insert(shape(first_line));
+        self.report.warnings.extend(is_new.then_some(warning));
+        is_new
     }
 }

@@ -37,7 +37,7 @@ pub(super) struct VirtualEnvironment {
     layout: Arc<Layout>,
     pub(super) cluster: Cluster,
     adapters: Vec<AdapterGuest>,
-    tracer: Tracer,
+    pub(super) tracer: Tracer,
     /// The world's time at which the run started.
     origin: Time,
     /// The limit on packets plus waits.

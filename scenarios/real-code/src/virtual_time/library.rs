@@ -7,6 +7,7 @@ use super::workers::Workers;
 use crate::adapter::AdapterFiles;
 use crate::commands::first_line;
 use crate::line_protocol::AdapterDescription;
+use crate::line_protocol::v2::Features;
 use crate::{Adapter, RealError, RealLock, Recipe, Site, known_name, recipe_text};
 use locklab_host::DEFAULT_LEASE;
 use locklab_host::declaration::Declaration;
@@ -39,7 +40,8 @@ pub struct VirtualLibrary {
     pub(super) repeats_failures: bool,
     /// Whether some seeds leave TCP to its backoff after a link fault.
     pub(super) has_backoff: bool,
-    abilities: AdapterDescription,
+    pub(crate) abilities: AdapterDescription,
+    pub(crate) features: Features,
     pub(super) declaration: Declaration,
     /// The files that the servers and an adapter read while starting.
     files: Vec<PathBuf>,
@@ -55,6 +57,19 @@ impl VirtualLibrary {
     /// The name in reports: `ADAPTER@RECIPE`. No built-in lock has such a name.
     pub fn name_of(adapter: &Adapter, recipe: &Recipe) -> String {
         format!("{}@{}", adapter.about.name, recipe.name)
+    }
+
+    /// Its name in reports: `ADAPTER@RECIPE`.
+    pub fn name(&self) -> &str {
+        self.lock.name
+    }
+
+    pub(crate) fn adapter(&self) -> &Adapter {
+        &self.layout.adapter
+    }
+
+    pub(crate) fn recipe(&self) -> &Recipe {
+        &self.layout.recipe
     }
 
     /// Checks that this machine can run programs in virtual time.
@@ -77,12 +92,7 @@ impl VirtualLibrary {
         (adapter, recipe): (Adapter, Recipe),
         warn: impl Fn(&str) + Send + Sync + 'static,
     ) -> Result<Self, RealError> {
-        if let Some(how) = site.why_not(&adapter) {
-            return Err(RealError::Adapter { name: adapter.about.name, how });
-        }
-        if let Some(how) = recipe.why_not() {
-            return Err(RealError::Server { name: recipe.name, how: format!("is {how}") });
-        }
+        site.check_installed(&adapter, &recipe)?;
         let name = known_name(&Self::name_of(&adapter, &recipe));
         let folders = site.folders(site.folder_of(&adapter)?, false)?;
         let layout = Arc::new(Layout::new(adapter, recipe, folders)?);
@@ -113,6 +123,7 @@ impl VirtualLibrary {
                 ..features.declaration(&abilities)
             },
             abilities,
+            features,
             files,
             workers,
             layout,

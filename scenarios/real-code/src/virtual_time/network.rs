@@ -19,6 +19,9 @@ pub(super) struct ScenarioNetwork {
     pub(super) links: Links,
     /// False while the programs start: the scenario's delays and losses apply only to the run.
     pub(super) is_active: bool,
+    /// True if no fault drops a reset. A reset is never retransmitted, so losing it leaves a
+    /// connection half-open for hours.
+    pub(super) spares_resets: bool,
     /// The number of packets during the run.
     pub(super) packets: u64,
     /// The number of those that carried new data.
@@ -40,6 +43,7 @@ impl ScenarioNetwork {
         Self {
             links: Links::new(&plan.network, nodes),
             is_active: false,
+            spares_resets: false,
             packets: 0,
             messages: 0,
             traps: Vec::new(),
@@ -86,7 +90,8 @@ impl ScenarioNetwork {
 impl Network for ScenarioNetwork {
     fn transit(&mut self, packet: Packet) -> Option<Duration> {
         let (from, to) = (packet.from.0, packet.to.0);
-        if !self.is_active || from.max(to) >= self.operator {
+        let is_spared = self.spares_resets && packet.kind == PacketKind::Reset;
+        if !self.is_active || is_spared || from.max(to) >= self.operator {
             return Some(LOCAL_LATENCY);
         }
         self.packets += 1;

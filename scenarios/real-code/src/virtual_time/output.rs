@@ -43,6 +43,8 @@ pub(super) struct Tracer {
     nodes: Vec<NodeId>,
     protocols: BTreeMap<ConnectionId, WireProtocol>,
     is_enabled: bool,
+    /// True if the logs of servers, and the traffic between them, are omitted.
+    pub(super) only_clients: bool,
     /// The events since the last [`take`](Self::take), with the world's time.
     events: Vec<(Time, TraceEvent)>,
     traced: usize,
@@ -50,11 +52,18 @@ pub(super) struct Tracer {
 
 impl Tracer {
     pub(super) fn new(nodes: Vec<NodeId>, is_enabled: bool) -> Self {
-        Self { nodes, protocols: BTreeMap::new(), is_enabled, events: Vec::new(), traced: 0 }
+        Self {
+            nodes,
+            protocols: BTreeMap::new(),
+            is_enabled,
+            only_clients: false,
+            events: Vec::new(),
+            traced: 0,
+        }
     }
 
     pub(super) fn log_lines(&mut self, now: Time, slot: usize, lines: &[u8]) {
-        if !self.is_enabled {
+        if !self.is_enabled || self.omits(&[self.nodes[slot]]) {
             return;
         }
         let text = String::from_utf8_lossy(lines);
@@ -68,7 +77,7 @@ impl Tracer {
     pub(super) fn delivery(&mut self, now: Time, delivery: &Delivery, sent: Time) {
         let ends = (self.nodes.get(delivery.from.0), self.nodes.get(delivery.to.0));
         let (Some(&from), Some(&to)) = ends else { return };
-        if from == to {
+        if from == to || self.omits(&[from, to]) {
             return;
         }
         let detect = || WireProtocol::detect(&delivery.bytes);
@@ -76,6 +85,10 @@ impl Tracer {
         let sender = if delivery.to_server { Sender::Client } else { Sender::Server };
         let message = wire_message(&protocol.render(sender, &delivery.bytes));
         self.push(now, TraceEvent::Delivered { from, to, message, sent });
+    }
+
+    fn omits(&self, nodes: &[NodeId]) -> bool {
+        self.only_clients && !nodes.iter().any(|node| matches!(node, NodeId::Client(_)))
     }
 
     pub(super) fn take(&mut self) -> Vec<(Time, TraceEvent)> {

@@ -31,16 +31,15 @@ pub(super) fn by_arguments(
     Ok(library.add_to(registry))
 }
 
-/// Starts a library. `options` override those of its adapter.
-pub(crate) fn open_library(
+/// Reads an adapter and its server configuration.
+pub(crate) fn find_library(
     adapter_argument: &str,
     server_argument: Option<&str>,
     options: OptionMap,
-) -> Result<VirtualLibrary, CliError> {
+) -> Result<(real::Adapter, real::Recipe), CliError> {
     let mut adapter = real::adapter(adapter_argument).map_err(CliError::asked)?;
-    let option_arguments = adapter_options::arguments(&options);
     if !options.is_empty() {
-        adapter.about.about += &format!(" ({})", option_arguments.trim_start());
+        adapter.about.about += &format!(" ({})", adapter_options::arguments(&options).trim_start());
     }
     adapter.about.options.extend(options);
     let server = server_argument.or(adapter.about.servers.first().map(String::as_str));
@@ -48,6 +47,23 @@ pub(crate) fn open_library(
     if let Some(warning) = adapter.server_warning(&recipe) {
         output::tell(&format!("warning: {warning}"));
     }
+    Ok((adapter, recipe))
+}
+
+pub(crate) fn new_site() -> Result<Site, CliError> {
+    let executable = std::env::current_exe()
+        .map_err(|error| CliError::asked(format!("cannot find this program: {error}")))?;
+    Site::new(&executable).map_err(CliError::asked)
+}
+
+/// Starts a library. `options` override those of its adapter.
+pub(crate) fn open_library(
+    adapter_argument: &str,
+    server_argument: Option<&str>,
+    options: OptionMap,
+) -> Result<VirtualLibrary, CliError> {
+    let option_arguments = adapter_options::arguments(&options);
+    let (adapter, recipe) = find_library(adapter_argument, server_argument, options)?;
     let name = VirtualLibrary::name_of(&adapter, &recipe);
     if name.contains(['/', '\0']) {
         return Err(CliError::asked(format!(
@@ -60,9 +76,7 @@ pub(crate) fn open_library(
         let real = format!("{} real{}", program::call(), arguments.trim_start_matches("--adapter"));
         CliError::asked(format!("{why}\n  help: `{real}` runs the adapter in wall-clock time"))
     })?;
-    let executable = std::env::current_exe()
-        .map_err(|error| CliError::asked(format!("cannot find this program: {error}")))?;
-    let site = Site::new(&executable).map_err(CliError::asked)?;
+    let site = new_site()?;
     let warn = |problem: &str| output::tell(&format!("warning: {problem}"));
     let library = VirtualLibrary::open(site, (adapter, recipe), warn).map_err(CliError::asked)?;
     let (adapter, server) = library.sources();

@@ -2,23 +2,26 @@
 
 use super::{Assumption, Checker};
 use crate::library_test::case::{Action, LEASE, Ticks};
-use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record};
+use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record, Victim};
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
 use std::time::Duration;
 
 /// The part of a fixed lease that every library lets its holder use.
-const USABLE_LEASE: Ticks = 750;
+pub(in super::super) const USABLE_LEASE: Ticks = 750;
 
 /// The longest interruption that a renewed lease must survive. Some libraries renew as late as
 /// 80% into the lease.
-const TRANSIENT: Ticks = 150;
+pub(in super::super) const TRANSIENT: Ticks = 150;
 
 /// A holder that lasts this long on a slow network has no timeout that the latency exceeds.
 const PROVEN_RENEWAL: Ticks = 3 * LEASE;
 
 /// The tolerance for the validity that a library reports with a grant.
 const VALIDITY_MARGIN: Ticks = 50;
+
+/// No cluster replaces a server that has been silent for this short a time.
+const HARMLESS_SERVER_PAUSE: Duration = Duration::from_millis(400);
 
 /// A session that was granted the lock.
 #[derive(Clone, Copy)]
@@ -62,20 +65,58 @@ impl<'a> Hold<'a> {
 }
 
 impl<'a> Checker<'a> {
-    /// The faults of the holder's client up to `at` that may affect its lease. Timeouts can take a
-    /// lease to show their effects, and a reset connection may stay unnoticed in a pool.
+    pub(super) fn hold_of(&self, record: &Record) -> Option<&Hold<'a>> {
+        self.holds.iter().find(|hold| std::ptr::eq(hold.record, record))
+    }
+
+    /// The faults up to `at` that may have delayed or broken the holder's requests. Timeouts can take
+    /// a lease to show their effects, and a broken connection may stay unnoticed in a pool.
     pub(super) fn interruptions(&self, hold: &Hold<'_>, at: Time) -> Vec<&'a Disturbance> {
         let is_relevant = |it: &&Disturbance| {
             let is_recent = it.to + self.history.lease >= hold.granted;
             let matters = match it.action {
                 Action::Crash => false,
-                Action::Reset => true,
+                Action::Reset | Action::RestartServer(..) | Action::JumpClock(_) => true,
                 Action::Slow(_) if self.copes_with_latency(hold, it, at) => false,
+                Action::PauseServer(..) if self.is_bystander(it) => false,
                 _ => is_recent,
             };
-            it.client == Some(hold.record.client) && it.from <= at && matters
+            it.affects(hold.record.client) && it.from <= at && matters
         };
         self.history.disturbances.iter().filter(is_relevant).collect()
+    }
+
+    fn serves_clients(&self, server: usize) -> bool {
+        self.history.messages().any(|(_, message)| message.server == server)
+    }
+
+    /// True for a fault of a server that neither leads nor serves a client. Pausing it can block a
+    /// renewal that waits for replication, but cannot shorten a fixed lease.
+    fn is_bystander(&self, fault: &Disturbance) -> bool {
+        let Victim::Server { index, was_leader } = fault.victim else { return false };
+        self.profile.class() == LockClass::FixedLease && !was_leader && !self.serves_clients(index)
+    }
+
+    /// True if a fault may make the servers forget a grant. A pause loses no data, unless another
+    /// server takes over.
+    pub(super) fn may_lose_data(&self, fault: &Disturbance) -> bool {
+        match fault.action {
+            Action::RestartServer(..) | Action::IsolateServer(..) => true,
+            Action::PauseServer(..) => {
+                let has_standby = || !(0..self.profile.servers).all(|it| self.serves_clients(it));
+                self.profile.servers > 1
+                    && fault.to.since(fault.from) > HARMLESS_SERVER_PAUSE
+                    && !self.is_bystander(fault)
+                    && (self.history.leader_changes > 0 || has_standby())
+            }
+            _ => false,
+        }
+    }
+
+    /// True if the servers may have forgotten something that they did between these times.
+    pub(super) fn servers_disturbed(&self, from: Time, to: Time) -> bool {
+        let mut all = self.history.disturbances.iter();
+        all.any(|it| it.from <= to && self.history.recovered(it) >= from && self.may_lose_data(it))
     }
 
     /// True if a slow network is this holder's only fault, and it has renewed its lease through it.
@@ -86,14 +127,6 @@ impl<'a> Checker<'a> {
             && hold.granted <= slow.from
             && at >= settled
             && hold.record.calls.iter().any(has_passed_check)
-    }
-
-    /// True if a server had a fault that may affect a call between these times.
-    pub(super) fn servers_disturbed(&self, from: Time, to: Time) -> bool {
-        let mut all = self.history.disturbances.iter();
-        all.any(|it| {
-            it.client.is_none() && it.from <= to && it.to + self.history.recovery() >= from
-        })
     }
 
     pub(super) fn is_undisturbed(&self, hold: &Hold<'_>, at: Time) -> bool {
@@ -108,11 +141,12 @@ impl<'a> Checker<'a> {
         let interruptions = self.interruptions(hold, at);
         let is_transient = match interruptions[..] {
             [] => true,
-            [one] => one.action.duration() <= TRANSIENT,
+            [one] => one.to.since(one.from) <= self.history.ticks(TRANSIENT),
             _ => false,
         };
-        let breaks_connection =
-            |it: &&Disturbance| matches!(it.action, Action::Reset | Action::Cancel);
+        let breaks_connection = |it: &&Disturbance| {
+            matches!(it.action, Action::Reset | Action::Cancel | Action::RestartServer(..))
+        };
         match self.profile.class() {
             LockClass::FixedLease => (at >= self.usable_until(hold, &interruptions, at))
                 .then_some(Assumption::WorkEndsWithinLease),
@@ -129,7 +163,8 @@ impl<'a> Checker<'a> {
     fn usable_until(&self, hold: &Hold<'_>, interruptions: &[&Disturbance], at: Time) -> Time {
         let ticks = |ticks| self.history.ticks(ticks);
         // The server may have granted the lock just before an interruption of the acquire.
-        let during_acquire = interruptions.iter().filter(|it| it.from <= hold.granted);
+        let during_acquire =
+            interruptions.iter().filter(|it| it.from <= hold.granted && !it.is_clock_jump());
         let first = during_acquire.clone().map(|it| it.from.max(hold.asked)).min();
         let extended = hold.extensions(at).next_back().map(|call| call.asked);
         let until = extended.or(first).unwrap_or(hold.granted) + ticks(USABLE_LEASE);
@@ -184,9 +219,11 @@ impl<'a> Checker<'a> {
     /// The last time at which a request of a crashed session can have reached a server.
     fn last_effect_of_crashed(&self, record: &Record) -> Option<Time> {
         let crashed = record.crashed?;
-        let delays = self.history.disturbances.iter().filter(|it| {
-            it.from <= crashed && it.client.is_none_or(|client| client == record.client)
-        });
+        let delays = self
+            .history
+            .disturbances
+            .iter()
+            .filter(|it| it.from <= crashed && it.affects(record.client));
         delays.map(|it| it.to).chain([crashed]).max()
     }
 }

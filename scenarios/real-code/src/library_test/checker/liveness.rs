@@ -5,15 +5,15 @@
 //! starves does not stall, because the lock is in use.
 
 use super::holds::Hold;
+use super::stalls::Stall;
 use super::{Assumption, Checker, Verdict, Violation};
 use crate::library_test::case::{Action, BRIEF, LEASE, Ticks};
-use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record};
+use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record, Role};
 use crate::line_protocol::ReleaseOutcome;
 use crate::line_protocol::v2::Mode;
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::Property;
-use std::time::Duration;
 
 /// The time within which a lone client must acquire a free lock.
 const ACQUIRE_BOUND: Ticks = 500;
@@ -22,6 +22,9 @@ const ACQUIRE_BOUND: Ticks = 500;
 /// long again as it has waited, up to the maximum.
 const WAKEUP_BOUND: Ticks = 750;
 const MAX_BACKOFF: Ticks = 2 * LEASE;
+
+/// The maximum does not apply to a client that has waited for longer than this.
+const LONG_WAIT: Ticks = 8 * LEASE;
 
 /// Requests that are this far apart have a definite order.
 const ORDER_MARGIN: Ticks = 25;
@@ -33,17 +36,9 @@ struct Obstacle {
     permits: usize,
 }
 
-struct Stall<'a> {
-    record: &'a Record,
-    from: Time,
-    to: Time,
-    /// True if the lock was already free when the client asked for it.
-    is_fresh: bool,
-}
-
 impl<'a> Checker<'a> {
     pub(super) fn check_liveness(&self, verdict: &mut Verdict) {
-        let records = &self.history.records;
+        let records = &self.records;
         let mut stalls: Vec<Stall<'_>> = records.iter().filter_map(|it| self.stall(it)).collect();
         stalls.sort_by_key(|stall| stall.from);
         verdict.violations.extend(self.diagnose(&stalls));
@@ -51,7 +46,7 @@ impl<'a> Checker<'a> {
 
         let has_queue = self.holds.iter().any(|it| self.waiters(it.until, it.until).count() > 1);
         let has_handover = self.holds.iter().any(|it| self.waiters(it.until, it.until).count() > 0);
-        let is_audited = self.holds.iter().any(|hold| hold.record.is_audit);
+        let is_audited = self.holds.iter().any(|hold| hold.record.role == Role::Audit);
         verdict.exercise(Property::NoLeak, is_audited);
         verdict.exercise(Property::NoLostWakeup, has_handover);
         verdict.exercise(Property::NoDeadlock, has_queue);
@@ -67,7 +62,7 @@ impl<'a> Checker<'a> {
     /// The sessions whose acquire overlaps a period.
     pub(super) fn waiters(&self, from: Time, to: Time) -> impl Iterator<Item = &'a Record> {
         let overlaps = move |(start, end)| start <= to && end > from;
-        self.history.records.iter().filter(move |it| self.waiting(it).is_some_and(overlaps))
+        self.records.iter().copied().filter(move |it| self.waiting(it).is_some_and(overlaps))
     }
 
     /// The period in which a holder may keep others waiting.
@@ -85,13 +80,16 @@ impl<'a> Checker<'a> {
         };
         let superseded =
             self.superseded(hold).map(|(since, _)| since).filter(|it| !has_regained(*it));
-        let ends = [released, expired, superseded, hold.record.crashed];
+        let silences = self.history.disturbances.iter().filter(|it| self.is_long_silence(it));
+        let mut silences = silences.filter(|it| it.client() == Some(hold.record.client));
+        let lapsed = silences.find(|it| it.from >= hold.granted).map(|it| it.from + recovery);
+        let ends = [released, expired, superseded, lapsed, hold.record.crashed];
         (hold.granted, ends.into_iter().flatten().min().unwrap_or(self.history.end))
     }
 
     /// True if the lock may stay taken after this call, until its lease expires.
     fn may_leave_lock(&self, record: &Record, call: &Call) -> bool {
-        let hold = self.holds.iter().find(|hold| std::ptr::eq(hold.record, record));
+        let hold = self.hold_of(record);
         let may_have_expired = hold.is_some_and(|hold| self.excuse(hold, call.asked).is_some());
         match (call.kind, call.outcome) {
             (_, Outcome::Refused { definite }) => !definite,
@@ -101,7 +99,7 @@ impl<'a> Checker<'a> {
             (_, Outcome::Released(ReleaseOutcome::Unknown)) => {
                 let explains = |fault: &Disturbance| {
                     let is_own_reset =
-                        fault.action == Action::Reset && fault.client == Some(record.client);
+                        fault.action == Action::Reset && fault.client() == Some(record.client);
                     Some(fault.from) <= call.answered && (call.error.is_some() || is_own_reset)
                 };
                 may_have_expired || self.history.disturbances.iter().any(explains)
@@ -121,31 +119,56 @@ impl<'a> Checker<'a> {
                 || self.waiters(from, to).any(|it| it.mode == Mode::Write);
             obstacles.extend(blocks.then_some(Obstacle { from, to, permits: 1 }));
         }
-        for record in &self.history.records {
+        for record in &self.records {
             // A lock that was acquired again after a loss is not among the holds.
             let last = record.calls.last().and_then(|call| call.answered).or(record.crashed);
             let to = last.unwrap_or(self.history.end) + recovery;
-            let reentry = record.reacquire().map(|call| call.asked);
+            let reentry = self.late_reentry(record).map(|call| call.asked);
             obstacles.extend(reentry.map(|from| Obstacle { from, to, permits: all }));
             let calls = record.calls.iter().filter(|call| self.may_leave_lock(record, call));
             let ends = calls.filter_map(|call| call.answered);
             obstacles.extend(ends.map(|from| Obstacle { from, to: from + recovery, permits: all }));
         }
-        let is_fixed = self.profile.class() == LockClass::FixedLease;
         for fault in &self.history.disturbances {
-            let is_idle = !fault.hit_message && !fault.during_call;
-            let aftermath = match fault.action {
-                Action::Cancel => Duration::ZERO,
-                Action::Pause(..=BRIEF) | Action::Delay(..=BRIEF) => Duration::ZERO,
-                // Nothing was in flight, so only the client itself is affected.
-                Action::Reset if is_fixed && is_idle && fault.client != Some(waiter.client) => {
-                    Duration::ZERO
-                }
-                _ => recovery,
-            };
-            obstacles.push(Obstacle { from: fault.from, to: fault.to + aftermath, permits: all });
+            let periods = self.unavailability(fault, waiter).into_iter();
+            obstacles.extend(periods.map(|(from, to)| Obstacle { from, to, permits: all }));
         }
         obstacles
+    }
+
+    /// A reentrant acquire that may have taken a lost lock again.
+    fn late_reentry<'r>(&self, record: &'r Record) -> Option<&'r Call> {
+        let may_be_lost = |call: &&Call| {
+            self.hold_of(record).is_some_and(|hold| self.excuse(hold, call.asked).is_some())
+        };
+        record.reacquire().or_else(|| record.calls_of(CallKind::NestedAcquire).find(may_be_lost))
+    }
+
+    /// True if a client sends nothing during this fault, for so long that its leases must expire.
+    pub(super) fn is_long_silence(&self, fault: &Disturbance) -> bool {
+        matches!(fault.action, Action::Pause(_) | Action::Cut(_))
+            && self.profile.class() != LockClass::Connection
+            && fault.to.since(fault.from) > self.history.recovery()
+    }
+
+    /// The periods in which a fault may keep the lock from a waiter.
+    fn unavailability(&self, fault: &Disturbance, waiter: &Record) -> Vec<(Time, Time)> {
+        let Disturbance { from, to, .. } = *fault;
+        let recovered = self.history.recovered(fault);
+        let is_fixed = self.profile.class() == LockClass::FixedLease;
+        let is_idle = !fault.hit_message && !fault.during_call;
+        match fault.action {
+            Action::Cancel | Action::Pause(..=BRIEF) | Action::Delay(..=BRIEF) => vec![(from, to)],
+            // A lock that trusts a wrong clock is reported for its safety instead.
+            Action::JumpClock(_) => vec![(from, self.history.end)],
+            _ if fault.affects(waiter.client) => vec![(from, recovered)],
+            // Nothing was in flight, so only the client itself is affected.
+            Action::Reset if is_fixed && is_idle => vec![(from, to)],
+            _ if self.is_long_silence(fault) => {
+                vec![(from, from + self.history.recovery()), (to, recovered)]
+            }
+            _ => vec![(from, recovered)],
+        }
     }
 
     /// The periods between two times in which the lock should have been available to a waiter.
@@ -173,11 +196,13 @@ impl<'a> Checker<'a> {
         let (asked, answered) = self.waiting(record)?;
         let ticks = |ticks| self.history.ticks(ticks);
         // A call may return while its release or cleanup is still in flight.
-        let mut calls = self.history.records.iter().flat_map(|it| &it.calls);
+        let mut calls = self.records.iter().flat_map(|it| &it.calls);
         let follows_call =
             calls.any(|it| it.answered.is_some_and(|at| at <= asked && asked < at + ticks(BRIEF)));
-        let is_refused =
-            record.acquire()?.outcome == Outcome::Refused { definite: true } && !follows_call;
+        // A deadline that has passed already may keep the library from even trying.
+        let is_refused = record.acquire()?.outcome == Outcome::Refused { definite: true }
+            && record.wait >= ticks(BRIEF)
+            && !follows_call;
         self.free_periods(record, (asked, answered)).into_iter().find_map(|(from, to)| {
             let waiters = self.waiters(from, to).filter_map(|it| self.waiting(it));
             let starts: Vec<Time> = waiters.map(|(start, _)| start).collect();
@@ -185,96 +210,13 @@ impl<'a> Checker<'a> {
             let waited = from.since(starts.into_iter().min().unwrap_or(from).min(from));
             let bound = match is_alone {
                 true => ticks(ACQUIRE_BOUND),
+                false if waited > ticks(LONG_WAIT) => waited,
                 false => waited.clamp(ticks(WAKEUP_BOUND), ticks(MAX_BACKOFF)),
             };
             let is_stall = to.since(from) >= bound * self.history.patience
                 || is_alone && is_refused && to == answered && self.profile.permits() == 1;
             is_stall.then_some(Stall { record, from, to, is_fresh: from == asked })
         })
-    }
-
-    fn diagnose(&self, stalls: &[Stall<'_>]) -> Option<Violation> {
-        let first = stalls.first()?;
-        let (name, from, duration) = (&first.record.name, first.from, first.to.since(first.from));
-        let is_leak = first.is_fresh || stalls.iter().any(|stall| stall.record.is_audit);
-        let partner = stalls[1..].iter().find(|stall| stall.from < first.to);
-        let (property, summary) = match (is_leak, partner) {
-            (true, _) => (
-                Property::NoLeak,
-                format!(
-                    "{name} could not acquire the lock for {duration:.3?} from {from}, although \
-                     no client held it{}",
-                    self.last_abnormal_end(from),
-                ),
-            ),
-            (false, Some(partner)) => (
-                Property::NoDeadlock,
-                format!(
-                    "{name} and {} both waited for {duration:.3?} from {from}, although no client \
-                     held the lock; it was available again once they had left",
-                    partner.record.name,
-                ),
-            ),
-            (false, None) => (
-                Property::NoLostWakeup,
-                format!(
-                    "the lock was free from {from}, but {name} kept waiting for {duration:.3?}"
-                ),
-            ),
-        };
-        let excuse = self.follows_failed_release(from).then_some(Assumption::ReleaseSucceeds);
-        Some(
-            Violation { evident_at: first.to, ..Violation::new(property, from, summary) }
-                .excused_by(excuse),
-        )
-    }
-
-    /// Names the last session before `at` that did not end with a plain release.
-    fn last_abnormal_end(&self, at: Time) -> String {
-        let ends = self.history.records.iter().filter_map(|record| {
-            let last = record.calls.last()?;
-            let was_cancelled = record.calls.iter().any(|call| call.outcome == Outcome::Cancelled);
-            let what = match (record.crashed, last.outcome) {
-                (Some(_), Outcome::Pending) => format!("crashed during {}", last.kind.name()),
-                (Some(_), _) => "crashed".to_owned(),
-                _ if was_cancelled => format!("cancelled its {}", last.kind.name()),
-                (_, Outcome::Released(ReleaseOutcome::Done)) => return None,
-                (_, Outcome::Released(ReleaseOutcome::Unknown)) if last.error.is_none() => {
-                    return None;
-                }
-                _ => format!("had an unsuccessful {}", last.kind.name()),
-            };
-            let when = record.crashed.or(last.answered).filter(|when| *when <= at)?;
-            let error = last.error.as_deref().filter(|_| last.kind == CallKind::Release);
-            let error = error.and_then(|error| error.lines().next());
-            let error = error.map(|error| format!(" ({error})")).unwrap_or_default();
-            Some((when, format!("; {} {what} at {when}{error}", record.name)))
-        });
-        ends.max().map(|(_, text)| text).unwrap_or_default()
-    }
-
-    /// True if a fault made a release fail before `at`, and a session or connection keeps that lock
-    /// alive. A library that goes on renewing this very lock has no such excuse.
-    fn follows_failed_release(&self, at: Time) -> bool {
-        let has_failed = |hold: &Hold<'_>| {
-            let is_failure = |call: &&Call| match call.outcome {
-                Outcome::Released(outcome) => outcome != ReleaseOutcome::Done,
-                Outcome::Refused { definite } => !definite,
-                _ => false,
-            };
-            let mut failures = hold.record.calls[1..].iter().filter(is_failure);
-            failures.any(|call| {
-                let Some(failed) = call.answered.filter(|failed| *failed <= at) else {
-                    return false;
-                };
-                let last_request = self.history.idle_requests.get(&hold.record.client);
-                let keeps_renewing = self.profile.releases_in_one_request
-                    && call.kind == CallKind::Release
-                    && last_request > Some(&(failed + self.history.lease * 3));
-                !self.is_undisturbed(hold, failed) && !keeps_renewing
-            })
-        };
-        self.profile.class() != LockClass::FixedLease && self.holds.iter().any(has_failed)
     }
 
     /// Finds a client that asked later than this waiter and was served first.

@@ -3,11 +3,11 @@
 use super::holds::Hold;
 use super::{Assumption, Checker, Verdict, Violation};
 use crate::library_test::case::{Action, LEASE, Ticks};
-use crate::library_test::history::{CallKind, Outcome};
+use crate::library_test::history::{CallKind, Disturbance, Outcome};
 use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
-use locklab_scenarios_core::test_report::Property;
+use locklab_scenarios_core::test_report::{Cause, Property};
 
 /// A loss this soon after a grant means that the grant was never usable.
 const FRESH: Ticks = 20;
@@ -95,6 +95,7 @@ impl Checker<'_> {
             // A cautious library gives up at the error. This one waited for the lease to expire.
             let is_late = self.profile.class() == LockClass::RenewedLease
                 && fault.hit_message
+                && !fault.is_clock_jump()
                 && !fault.during_call
                 && call.is_none()
                 && at > fault.to + self.history.ticks(REACTION);
@@ -119,7 +120,7 @@ impl Checker<'_> {
         let mut faults = self.history.disturbances.iter();
         let was_slow = faults.any(|it| {
             matches!(it.action, Action::Slow(_))
-                && it.client == Some(hold.record.client)
+                && it.client() == Some(hold.record.client)
                 && (it.from..=it.to).contains(&at)
         });
         let violation = match was_slow {
@@ -166,12 +167,26 @@ impl Checker<'_> {
             .then(|| Violation::new(Property::HolderKeepsLock, at, summary))
     }
 
-    /// The time from which a client must know that it lost the lock at `since`.
-    fn must_know_by(&self, hold: &Hold<'_>, since: Time, now: Time) -> Time {
+    /// True if a client cannot learn of a loss during this fault. A client with a lease that only
+    /// fails to reach the servers still has its clock.
+    fn prevents_noticing(&self, fault: &Disturbance) -> bool {
+        self.profile.class() == LockClass::Connection
+            || matches!(fault.action, Action::Pause(_))
+            || self.may_lose_data(fault)
+    }
+
+    /// The time from which a client must know that it lost the lock at `since`, if it cannot find
+    /// out during the faults that `delays` selects.
+    fn must_know_by(
+        &self,
+        hold: &Hold<'_>,
+        (since, now): (Time, Time),
+        delays: impl Fn(&Disturbance) -> bool,
+    ) -> Time {
         let lease = self.history.lease;
-        let faults = self.history.disturbances.iter().filter(|it| {
-            it.from <= now && it.client.is_none_or(|client| client == hold.record.client)
-        });
+        let faults = self.history.disturbances.iter();
+        let faults =
+            faults.filter(|it| it.from <= now && it.affects(hold.record.client) && delays(it));
         let healed = faults.map(|it| it.to).max().unwrap_or(Time::ZERO).max(since);
         match self.profile.class() {
             // The library may only consult its clock.
@@ -204,8 +219,20 @@ impl Checker<'_> {
                 successor.record.name,
                 successor.granted,
             );
-            let is_early = call.asked < self.must_know_by(hold, since, call.answered?);
-            let violation = Violation::new(Property::LossReported, call.answered?, summary);
+            let period = (since, call.answered?);
+            let is_early =
+                call.asked < self.must_know_by(hold, period, |it| self.prevents_noticing(it));
+            let is_isolated = call.asked < self.must_know_by(hold, period, |_| true);
+            let mut reentries = hold.record.calls_of(CallKind::NestedAcquire);
+            let has_reentered =
+                reentries.any(|it| it.is_granted() && since < it.asked && it.asked <= call.asked);
+            let cause = match (has_reentered, is_isolated) {
+                (true, _) => Some(Cause::ReentryReportsLoss),
+                (false, true) if !is_early => Some(Cause::NoticesIsolation),
+                (false, _) => None,
+            };
+            let violation =
+                Violation { cause, ..Violation::new(Property::LossReported, period.1, summary) };
             Some(violation.excused_by(is_early.then_some(Assumption::TimeToNotice)))
         });
         violations.min_by_key(|it| it.excuse)
@@ -214,7 +241,8 @@ impl Checker<'_> {
     fn missing_notification(&self, hold: &Hold<'_>) -> Option<Violation> {
         let (since, successor) =
             self.superseded(hold).filter(|_| self.profile.features.notifies)?;
-        let deadline = self.must_know_by(hold, since, hold.until) + self.history.lease;
+        // A library may report a loss only once the servers have confirmed it.
+        let deadline = self.must_know_by(hold, (since, hold.until), |_| true) + self.history.lease;
         let summary = format!(
             "{} had not been notified by {deadline} that its lock passed to {} at {}",
             hold.record.name, successor.record.name, successor.granted,

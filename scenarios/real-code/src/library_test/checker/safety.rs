@@ -54,8 +54,10 @@ impl Checker<'_> {
         } else {
             Property::MutualExclusion
         };
-        let is_certain =
-            is_undisturbed && self.is_undisturbed(hold, at) && age < self.history.ticks(IMMEDIATE);
+        // A short lease does not explain it either if the victim's only bad luck is a foreign call.
+        let is_certain = is_undisturbed
+            && (property == Property::OwnerIsolation || self.is_undisturbed(hold, at))
+            && age < self.history.ticks(IMMEDIATE);
         Some(Violation { depends_on_timing: !is_certain, ..Violation::new(property, at, summary) })
     }
 

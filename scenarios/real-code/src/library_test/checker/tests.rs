@@ -1,12 +1,19 @@
-//! Histories that differ only in whether they show a bug. Times are in milliseconds.
+//! Histories that differ only in whether they show a bug. The lease is one second, and times are in
+//! milliseconds.
 
-use super::check;
-use crate::library_test::case::Action;
-use crate::library_test::history::{Call, CallKind, Disturbance, History, Outcome, Record};
+mod calls;
+mod excuses;
+mod guarantees;
+
+use super::{Violation, check};
+use crate::library_test::case::{Action, Phase};
+use crate::library_test::history::{
+    Call, CallKind, Disturbance, Entry, History, Message, Outcome, Record, Victim,
+};
 use crate::library_test::profile::Profile;
 use crate::line_protocol::ReleaseOutcome;
 use locklab_protocols::time::Time;
-use locklab_scenarios_core::test_report::Property;
+use locklab_scenarios_core::test_report::{Cause, Property};
 use std::time::Duration;
 
 const GRANTED: Outcome = Outcome::Granted { token: None, valid: None };
@@ -16,6 +23,7 @@ fn time(millis: u64) -> Time {
     Time::ZERO + Duration::from_millis(millis)
 }
 
+/// A session of the first client, whose calls take a millisecond each.
 fn record(calls: &[(u64, CallKind, Outcome)]) -> Record {
     let call = |&(at, kind, outcome): &(u64, CallKind, Outcome)| Call {
         kind,
@@ -24,24 +32,87 @@ fn record(calls: &[(u64, CallKind, Outcome)]) -> Record {
         outcome,
         error: None,
     };
-    Record { calls: calls.iter().map(call).collect(), ..Record::default() }
+    let (lock, wait) = ("L1".to_owned(), Duration::from_secs(12));
+    Record { calls: calls.iter().map(call).collect(), lock, wait, ..Record::default() }
 }
 
-fn pause(from: u64, ticks: u32) -> Disturbance {
+/// A client that asks at `asked`, is granted the lock at `granted` and releases it at `released`.
+fn holder(client: usize, (asked, granted, released): (u64, u64, u64)) -> Record {
+    let mut record =
+        record(&[(granted, CallKind::Acquire, GRANTED), (released, CallKind::Release, DONE)]);
+    record.calls[0].asked = time(asked);
+    Record { client, ..record }
+}
+
+/// A client that waits in vain.
+fn waiter(client: usize, from: u64, to: u64) -> Record {
+    let mut record = record(&[(to, CallKind::Acquire, Outcome::Refused { definite: true })]);
+    record.calls[0].asked = time(from);
+    Record { client, wait: Duration::from_millis(to - from), ..record }
+}
+
+/// A fault of the first client, or of the first server.
+fn fault(from: u64, action: Action) -> Disturbance {
+    let server = Victim::Server { index: 0, was_leader: true };
     Disturbance {
-        client: Some(0),
-        action: Action::Pause(ticks),
+        victim: action.server().map_or(Victim::Client(0), |_| server),
+        action,
+        phase: Phase::Hold,
         from: time(from),
-        to: time(from + u64::from(ticks)),
+        to: time(from + u64::from(action.duration())),
         hit_message: false,
         during_call: false,
     }
 }
 
-fn renewed_lease() -> Profile {
-    let mut profile = Profile::default();
-    (profile.description.leases, profile.description.renews) = (true, true);
+fn pause(from: u64, ticks: u32) -> Disturbance {
+    fault(from, Action::Pause(ticks))
+}
+
+/// A request of the first client.
+fn request(at: u64, text: &str) -> (Time, Entry) {
+    let message =
+        Message { client: 0, server: 0, is_request: true, sent: time(at), text: text.to_owned() };
+    (time(at), Entry::Message(message))
+}
+
+fn fixed_lease() -> Profile {
+    let mut profile = Profile {
+        servers: 1,
+        times_out: true,
+        reconnects: true,
+        survives_reset: true,
+        longest_wait: Duration::from_millis(300),
+        ..Profile::default()
+    };
+    profile.description.leases = true;
     profile
+}
+
+fn renewed_lease() -> Profile {
+    let mut profile = fixed_lease();
+    profile.description.renews = true;
+    profile
+}
+
+fn history(records: Vec<Record>, disturbances: &[Disturbance]) -> History {
+    History {
+        lease: Duration::from_secs(1),
+        patience: 1,
+        records,
+        disturbances: disturbances.to_vec(),
+        end: time(60_000),
+        ..History::default()
+    }
+}
+
+fn rule(history: &History, profile: &Profile) -> Option<(Property, Option<Cause>)> {
+    check(history, profile).bug().map(Violation::rule)
+}
+
+fn cause(history: &History, profile: &Profile) -> Option<Cause> {
+    rule(history, profile)
+        .map(|(property, cause)| cause.unwrap_or_else(|| panic!("{property} has no cause")))
 }
 
 fn bug(record: Record, disturbances: &[Disturbance], profile: &Profile) -> Option<Property> {
@@ -53,101 +124,5 @@ fn bug_of(
     disturbances: &[Disturbance],
     profile: &Profile,
 ) -> Option<Property> {
-    let history = History {
-        lease: Duration::from_secs(1),
-        patience: 1,
-        records,
-        disturbances: disturbances.to_vec(),
-        end: time(10_000),
-        ..History::default()
-    };
-    check(&history, profile).bug().map(|bug| bug.property)
-}
-
-#[test]
-fn a_loss_after_a_release_is_a_bug_only_if_the_race_caused_it() {
-    let notified = |release_raced| Record {
-        release_raced,
-        notified_after_release: Some(time(805)),
-        ..record(&[(0, CallKind::Acquire, GRANTED), (800, CallKind::Release, DONE)])
-    };
-    let profile = renewed_lease();
-    assert_eq!(bug(notified(true), &[], &profile), Some(Property::HolderKeepsLock));
-    assert_eq!(bug(notified(false), &[], &profile), None);
-    assert_eq!(bug(notified(true), &[pause(100, 100)], &profile), None);
-    assert_eq!(bug(notified(true), &[], &Profile { notifies_on_release: true, ..profile }), None);
-}
-
-#[test]
-fn a_loss_on_a_slow_network_is_a_bug_only_after_renewal_has_worked() {
-    let lost_at = |at| {
-        let check = |at, outcome| (at, CallKind::Check, outcome);
-        let grant = (0, CallKind::Acquire, GRANTED);
-        record(&[grant, check(at - 1000, Outcome::Held), check(at, Outcome::Lost)])
-    };
-    let slow = Disturbance { action: Action::Slow(9000), ..pause(50, 9000) };
-    assert_eq!(bug(lost_at(8000), &[slow], &renewed_lease()), Some(Property::HolderKeepsLock));
-    assert_eq!(bug(lost_at(2000), &[slow], &renewed_lease()), None);
-    assert_eq!(bug(lost_at(8000), &[slow, pause(7000, 100)], &renewed_lease()), None);
-}
-
-#[test]
-fn a_lock_that_is_acquired_again_after_a_loss_must_be_renewed() {
-    use Outcome::{Held, Lost};
-    let reacquired = |first, last| {
-        record(&[
-            (0, CallKind::Acquire, GRANTED),
-            (3200, CallKind::Check, Lost),
-            (4300, CallKind::NestedAcquire, GRANTED),
-            (4301, CallKind::NestedCheck, first),
-            (6900, CallKind::NestedCheck, last),
-        ])
-    };
-    let (profile, loss) = (renewed_lease(), pause(100, 2600));
-    assert_eq!(bug(reacquired(Held, Lost), &[loss], &profile), Some(Property::HolderKeepsLock));
-    assert_eq!(bug(reacquired(Held, Held), &[loss], &profile), None);
-    assert_eq!(bug(reacquired(Lost, Lost), &[loss], &profile), None);
-    assert_eq!(bug(reacquired(Held, Lost), &[loss, pause(4400, 2000)], &profile), None);
-}
-
-#[test]
-fn a_refusal_is_a_leak_only_once_the_last_release_has_had_time_to_arrive() {
-    let refused_at = |at| {
-        let holder = record(&[(0, CallKind::Acquire, GRANTED), (100, CallKind::Release, DONE)]);
-        let next = record(&[(at, CallKind::Acquire, Outcome::Refused { definite: true })]);
-        bug_of(vec![holder, next], &[], &renewed_lease())
-    };
-    assert_eq!(refused_at(102), None);
-    assert_eq!(refused_at(200), Some(Property::NoLeak));
-}
-
-#[test]
-fn a_crashed_release_is_blamed_only_if_it_can_still_arrive() {
-    let bug_with = |disturbances: &[Disturbance]| {
-        let mut former = record(&[(0, CallKind::Acquire, GRANTED), (100, CallKind::Release, DONE)]);
-        (former.calls[1].answered, former.crashed) = (None, Some(time(100)));
-        let crash = Disturbance { action: Action::Crash, ..pause(100, 0) };
-        let lost = [(1200, CallKind::Acquire, GRANTED), (1900, CallKind::Check, Outcome::Lost)];
-        let records = vec![former, Record { client: 1, ..record(&lost) }];
-        bug_of(records, &[&[crash, pause(50, 10)], disturbances].concat(), &renewed_lease())
-    };
-    assert_eq!(bug_with(&[]), Some(Property::HolderKeepsLock));
-    let delay = Disturbance { action: Action::Delay(1500), ..pause(100, 1500) };
-    assert_eq!(bug_with(&[delay]), Some(Property::OwnerIsolation));
-}
-
-#[test]
-fn a_release_without_a_result_may_leave_a_fixed_lease_only_after_a_reset() {
-    let mut profile = Profile::default();
-    profile.description.leases = true;
-    let bug_with = |outcome, disturbances: &[Disturbance]| {
-        let release = (100, CallKind::Release, Outcome::Released(outcome));
-        let holder = record(&[(0, CallKind::Acquire, GRANTED), release]);
-        let next = record(&[(200, CallKind::Acquire, Outcome::Refused { definite: true })]);
-        bug_of(vec![holder, Record { client: 1, ..next }], disturbances, &profile)
-    };
-    let reset = Disturbance { action: Action::Reset, ..pause(50, 0) };
-    assert_eq!(bug_with(ReleaseOutcome::Unknown, &[reset]), None);
-    assert_eq!(bug_with(ReleaseOutcome::Unknown, &[]), Some(Property::NoLeak));
-    assert_eq!(bug_with(ReleaseOutcome::Done, &[reset]), Some(Property::NoLeak));
+    rule(&history(records, disturbances), profile).map(|(property, _)| property)
 }

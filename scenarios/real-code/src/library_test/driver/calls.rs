@@ -1,9 +1,10 @@
 //! Sends the calls of sessions, and handles the adapters' responses.
 
+use super::start::{RESPONSE_TIMEOUT, with_stderr};
 use super::{Client, Driver, seconds};
 use crate::RealError;
 use crate::library_test::case::{LEASE, LOCKS, Nested, Phase, Session, Ticks};
-use crate::library_test::history::{Call, CallKind, Entry, Outcome};
+use crate::library_test::history::{Call, CallKind, Entry, Failure, Outcome};
 use crate::line_protocol::v2::{Features, Line, Mode, Operation, Request};
 use crate::line_protocol::{
     AdapterAnswer, AdapterEvent, AdapterLine, AdapterMessage, AdapterOperation, AdapterResult,
@@ -12,9 +13,6 @@ use crate::line_protocol::{
 use locklab_protocols::time::Time;
 use std::collections::VecDeque;
 use std::time::Duration;
-
-/// The time that a restarted adapter may take to answer `init`.
-const INIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long a nested acquire may wait.
 const NESTED_WAIT: Ticks = 100;
@@ -26,7 +24,7 @@ const REACQUIRE_DELAY: Ticks = LEASE + 100;
 const REACQUIRED_HOLD: Ticks = 2600;
 
 /// Builds a request with the version 2 fields that the adapter has declared.
-pub(in super::super) fn request(
+pub(super) fn request(
     (id, kind): (u64, CallKind),
     (lock, wait): (&str, Duration),
     (session, shared): (&Session, bool),
@@ -64,24 +62,32 @@ impl Driver<'_> {
         }
         match self.clients[actor.session.client] {
             Client::Running => self.call(index, kind),
-            Client::Down => self.restart(actor.session.client)?,
+            Client::Down => self.start(actor.session.client)?,
             Client::Paused | Client::Starting(_) => {}
         }
         Ok(())
     }
 
-    fn restart(&mut self, client: usize) -> Result<(), RealError> {
-        let settings = self.testbed.spawn(client, self.history.lease, &LOCKS)?;
-        let operation = Operation::Base(AdapterOperation::Init(settings));
-        self.testbed.send(client, &Request::new(1, operation));
-        self.clients[client] = Client::Starting(self.now() + INIT_TIMEOUT);
-        self.log(Entry::Fault(format!("c{}", client + 1), "restarts".to_owned()));
+    fn start(&mut self, client: usize) -> Result<(), RealError> {
+        self.lives[client] += 1;
+        let init = self.setup.start(self.environment, client, self.lives[client])?;
+        self.environment.send(client, &init);
+        self.clients[client] = Client::Starting(self.now() + RESPONSE_TIMEOUT);
+        let name = format!("c{}", client + 1);
+        self.log(match self.lives[client] {
+            1 => Entry::Call(name, "calls init".to_owned()),
+            _ => Entry::Fault(name, "restarts".to_owned()),
+        });
         Ok(())
     }
 
     /// Skips the remaining sessions of a client that cannot start, as during a server outage.
-    pub(super) fn abandon(&mut self, client: usize) {
-        self.testbed.crash_client(client);
+    pub(super) fn abandon(&mut self, client: usize, why: &str) {
+        let text = with_stderr(self.environment, client, why);
+        self.history.failed_starts.push(Failure { client, at: self.now(), text });
+        let error = why.lines().next().unwrap_or_default();
+        self.log(Entry::Call(format!("c{}", client + 1), format!("init fails ({error})")));
+        self.environment.kill(self.slot(client));
         self.clients[client] = Client::Down;
         let actors = self.actors.iter_mut().filter(|actor| actor.session.client == client);
         actors.for_each(|actor| actor.script.clear());
@@ -90,7 +96,8 @@ impl Driver<'_> {
     fn call(&mut self, index: usize, kind: CallKind) {
         let (now, session) = (self.now(), &self.actors[index].session);
         let is_nested = matches!(kind, CallKind::NestedAcquire | CallKind::NestedRelease);
-        let lock = LOCKS[usize::from(is_nested && session.nested == Some(Nested::OtherLock))];
+        let is_other = is_nested && session.nested == Some(Nested::OtherLock);
+        let lock = if is_other { LOCKS[1] } else { session.lock() };
         let wait = match kind {
             CallKind::Acquire => self.history.records[index].wait,
             CallKind::NestedAcquire => self.history.ticks(NESTED_WAIT),
@@ -99,10 +106,10 @@ impl Driver<'_> {
         self.last_id += 1;
         let (id, features) = (self.last_id, self.profile.features);
         let request = request((id, kind), (lock, wait), (session, self.case.shared), features);
-        self.testbed.send(session.client, &request);
+        self.environment.send(session.client, &request);
 
         let mut text = format!("calls {}({lock})", kind.name());
-        if !wait.is_zero() {
+        if matches!(kind, CallKind::Acquire | CallKind::NestedAcquire) {
             let mode = match (features.modes, session.mode) {
                 (false, _) => "",
                 (true, Mode::Read) => " for reading",
@@ -114,9 +121,11 @@ impl Driver<'_> {
         let call =
             Call { kind, asked: now, answered: None, outcome: Outcome::Pending, error: None };
         self.history.records[index].calls.push(call);
+        let faults = self.history.disturbances.iter().map(|it| self.history.recovered(it));
+        let overdue = faults.fold(now + wait * 3 / 2 + self.history.recovery(), Time::max);
         let actor = &mut self.actors[index];
         actor.script.pop_front();
-        actor.pending = Some((id, now + wait * 3 / 2 + self.history.recovery()));
+        actor.pending = Some((id, overdue + self.history.lease));
         match kind {
             CallKind::Acquire => self.enter(index, Some(Phase::Acquire)),
             CallKind::Release => self.enter(index, Some(Phase::Release)),
@@ -135,7 +144,8 @@ impl Driver<'_> {
         if matches!(self.clients[client], Client::Starting(_)) {
             match result {
                 AdapterResult::Ready(_) => self.clients[client] = Client::Running,
-                _ => self.abandon(client),
+                AdapterResult::Failed { why } => self.abandon(client, &why),
+                _ => return Err(self.error(client, "it did not answer `init` with `ready`")),
             }
             return Ok(());
         }
@@ -146,13 +156,14 @@ impl Driver<'_> {
         let call = index.and_then(|index| self.history.records[index].calls.last_mut());
         let (Some(index), Some(call)) = (index, call) else {
             let what = format!("it answered request {id}, which is not pending");
-            return Err(self.testbed.adapter_error(client, &what));
+            return Err(self.error(client, &what));
         };
         let (outcome, error) = match line.is_cancelled {
             true => (Outcome::Cancelled, None),
-            false => {
-                outcome(call.kind, result).map_err(|it| self.testbed.adapter_error(client, &it))?
-            }
+            false => match outcome(call.kind, result) {
+                Ok(outcome) => outcome,
+                Err(problem) => return Err(self.error(client, &problem)),
+            },
         };
         let text = describe(call.kind, outcome, error.as_deref());
         (call.answered, call.outcome, call.error) = (Some(now), outcome, error);
@@ -185,6 +196,9 @@ impl Driver<'_> {
                     let times = [self.after(REACQUIRED_HOLD), Time::ZERO];
                     calls.extend(times.map(|at| (at, CallKind::NestedCheck)));
                 }
+                if self.actors[index].session.nested == Some(Nested::Late) {
+                    calls.push((Time::ZERO, CallKind::Check));
+                }
                 calls.into_iter().for_each(|call| self.actors[index].script.push_front(call));
             }
             (CallKind::Check | CallKind::Extend, Outcome::Held)
@@ -205,7 +219,11 @@ impl Driver<'_> {
             let Some(interval) = interval else { continue };
             calls.extend((interval..session.hold).step_by(interval as usize).map(|at| (at, kind)));
         }
-        calls.extend((!session.skips_last_check).then_some((session.hold, CallKind::Check)));
+        let last = match session.nested {
+            Some(Nested::Late) => Some(CallKind::NestedAcquire),
+            _ => (!session.skips_last_check).then_some(CallKind::Check),
+        };
+        calls.extend(last.map(|kind| (session.hold, kind)));
         calls.push((session.hold, CallKind::Release));
         calls.sort_by_key(|(at, _)| *at);
         calls.into_iter().map(|(at, kind)| (self.after(at), kind)).collect()
@@ -238,7 +256,7 @@ impl Driver<'_> {
         for index in 0..self.actors.len() {
             let (session, phase) = (&self.actors[index].session, self.actors[index].phase);
             let is_addressed = session.client == client
-                && notice.lock == LOCKS[0]
+                && notice.lock == session.lock()
                 && holder.is_none_or(|holder| holder == session.holder + 1);
             let is_holding = phase == Some(Phase::Hold);
             if !is_addressed || !is_holding && !self.has_just_released(index) {

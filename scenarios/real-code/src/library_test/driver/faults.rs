@@ -1,16 +1,27 @@
 //! Arms, injects and heals the faults of a case.
 
-use super::{Client, Driver, SLICE, seconds};
+use super::start::with_stderr;
+use super::{Client, Driver, seconds};
 use crate::RealError;
-use crate::library_test::case::{Action, Fault, Phase, SLOW_LATENCY, Trigger};
-use crate::library_test::history::{Disturbance, Entry};
-use crate::library_test::network::Trap;
+use crate::library_test::case::{Action, Fault, Phase, SLOW_LATENCY, Server, Ticks, Trigger};
+use crate::library_test::history::{Disturbance, Entry, Failure, Victim};
 use crate::line_protocol::v2::{Operation, Request};
-use locklab_protocols::time::Time;
+use locklab_host::environment::{ClockChange, Trap};
+use locklab_sim::aim::NodeSet;
+use locklab_sim::chance::Chance;
+use locklab_sim::fault::{LinkFault, ResetEnds};
+use locklab_sim::links::LinkRule;
+use locklab_sim::network::Delay;
+use locklab_sim::text::SignedDuration;
 use std::time::Duration;
 
 /// The time that a restarted server may take to become ready.
 const SERVER_START_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// A caught message is held for this long, so that its fault is injected while it is in flight. The
+/// limit is well below TCP's retransmission timeout.
+const REACTION: Ticks = 2;
+const MAX_REACTION: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Timer {
@@ -28,14 +39,16 @@ impl Driver<'_> {
         if std::mem::replace(&mut self.actors[index].phase, phase) == phase {
             return;
         }
-        self.network.traps.retain(|trap| trap.fault.0 != index);
         self.timers.retain(|(_, timer)| !matches!(timer, Timer::Inject((it, _)) if *it == index));
-        let (client, faults) =
-            (self.actors[index].session.client, &self.actors[index].session.faults);
-        for (number, fault) in faults.iter().enumerate().filter(|(_, it)| Some(it.phase) == phase) {
+        let (session, mut traps) = (&self.actors[index].session, Vec::new());
+        let (slot, reaction) =
+            (self.slot(session.client), self.history.ticks(REACTION).min(MAX_REACTION));
+        let faults = session.faults.iter().enumerate();
+        for (number, fault) in faults.filter(|(_, it)| Some(it.phase) == phase) {
+            let id = (index, number);
             let (is_request, remaining) = match fault.trigger {
                 Trigger::After(ticks) => {
-                    self.timers.push((self.after(ticks), Timer::Inject((index, number))));
+                    self.timers.push((self.after(ticks), Timer::Inject(id)));
                     continue;
                 }
                 Trigger::Request(nth) => (true, nth),
@@ -43,12 +56,13 @@ impl Driver<'_> {
             };
             let delay = match fault.action {
                 Action::Reset | Action::Cut(_) => None,
+                Action::CutReplies(_) if !is_request => None,
                 Action::Delay(ticks) => Some(self.history.ticks(ticks)),
-                _ => Some(self.history.ticks(SLICE)),
+                _ => Some(reaction),
             };
-            let fault = (index, number);
-            self.network.traps.push(Trap { fault, client, is_request, remaining, delay });
+            traps.push(Trap { id, slot, is_request, remaining, delay, reaction });
         }
+        self.environment.set_traps(&|trap| trap.id.0 != index, traps);
     }
 
     pub(super) fn fire_timers(&mut self) -> Result<(), RealError> {
@@ -58,15 +72,15 @@ impl Driver<'_> {
                 Timer::Inject(fault) => self.inject(fault),
                 Timer::Heal(index) => self.heal(index)?,
                 Timer::ServerOverdue(index) => {
-                    let server = self.history.disturbances[index].action.server().unwrap_or(0);
+                    let name = node_name(self.history.disturbances[index].victim);
                     let how = "did not become ready after a restart".to_owned();
-                    return Err(RealError::Server { name: format!("s{}", server + 1), how });
+                    return Err(RealError::Server { name, how });
                 }
             }
         }
         for client in 0..self.clients.len() {
             if matches!(self.clients[client], Client::Starting(limit) if limit <= now) {
-                self.abandon(client);
+                self.abandon(client, "it did not answer within a minute");
             }
         }
         Ok(())
@@ -75,7 +89,7 @@ impl Driver<'_> {
     pub(super) fn inject(&mut self, (index, number): (usize, usize)) {
         let actor = &self.actors[index];
         let (client, pending) = (actor.session.client, actor.pending);
-        let Fault { trigger, mut action, .. } = actor.session.faults[number];
+        let Fault { phase, trigger, mut action } = actor.session.faults[number];
         let message = match trigger {
             Trigger::After(_) => None,
             Trigger::Request(_) => Some("request"),
@@ -95,59 +109,104 @@ impl Driver<'_> {
             Action::Cancel => pending.is_some() && actor.phase != Some(Phase::Hold),
             Action::Pause(_) => self.clients[client] == Client::Running,
             // Faults of servers do not overlap.
-            Action::RestartServer(..) | Action::PauseServer(..) => {
-                self.active().all(|it| it.client.is_some())
-            }
-            _ => true,
+            _ => action.server().is_none() || self.active().all(|it| it.client().is_some()),
         };
         if !is_applicable {
             return;
         }
-        self.record(client, action, message.is_some());
-        let text = describe(action, message, self.history.ticks(action.duration()));
-        self.log(Entry::Fault(node_name(client, action), text));
-        match action {
-            Action::Crash => self.crash(client),
-            Action::Reset => self.testbed.reset_connections(client),
-            Action::Cancel => {
-                let id = pending.map_or(0, |(id, _)| id);
-                self.testbed.send(client, &Request::new(id, Operation::Cancel));
-            }
-            Action::Pause(_) => {
-                self.clients[client] = Client::Paused;
-                self.testbed.world.pause(self.testbed.node(client));
-            }
-            Action::Delay(_) | Action::Release => {}
-            Action::Slow(_) => {
-                _ = self.network.slow.insert(client, self.history.ticks(SLOW_LATENCY))
-            }
-            Action::Cut(_) => _ = self.network.cut.insert(client),
-            Action::RestartServer(server, _) => self.testbed.crash_server(server),
-            Action::PauseServer(server, _) => self.testbed.set_server_paused(server, true),
+        let victim = action.server().map_or(Victim::Client(client), |it| self.resolve(it));
+        self.record((client, victim), (action, phase), message.is_some());
+        let text = self.describe(action, client, message);
+        self.log(Entry::Fault(node_name(victim), text));
+        self.apply(action, (client, victim), pending.map_or(0, |(id, _)| id));
+    }
+
+    fn resolve(&self, server: Server) -> Victim {
+        let leader = self.leader.map_or(0, |it| it.index());
+        let index = if let Server::At(index) = server { index } else { leader };
+        Victim::Server { index, was_leader: index == leader }
+    }
+
+    fn victim_slot(&self, victim: Victim) -> usize {
+        match victim {
+            Victim::Client(client) => self.slot(client),
+            Victim::Server { index, .. } => index,
         }
     }
 
-    fn record(&mut self, client: usize, action: Action, hit_message: bool) {
-        let (from, to) = (self.now(), self.after(action.duration()));
-        if to > from {
-            self.timers.push((to, Timer::Heal(self.history.disturbances.len())));
+    fn nodes(&self, is_member: impl Fn(usize) -> bool) -> NodeSet {
+        NodeSet::new((0..=self.slot(self.clients.len())).map(is_member))
+    }
+
+    /// Carries out the disturbance that was recorded last.
+    fn apply(&mut self, action: Action, (client, victim): (usize, Victim), pending: u64) {
+        let (slot, client_slot) = (self.victim_slot(victim), self.slot(client));
+        let (own, servers) =
+            (self.nodes(|it| it == slot), self.nodes(|it| it < self.profile.servers));
+        match action {
+            Action::Crash => self.crash(client),
+            Action::Reset => self.environment.reset_connections(0, &own, &servers, ResetEnds::Both),
+            Action::Cancel => {
+                self.environment.send(client, &Request::new(pending, Operation::Cancel))
+            }
+            Action::Pause(_) => {
+                self.clients[client] = Client::Paused;
+                self.environment.pause(slot);
+            }
+            Action::Delay(_) | Action::Release => {}
+            Action::Slow(_) => {
+                let latency = Delay::Constant(self.history.ticks(SLOW_LATENCY));
+                self.put_rules(&[(&own, &servers), (&servers, &own)], LinkFault::Delay(latency));
+            }
+            Action::Cut(_) => self.put_rules(&[(&own, &servers), (&servers, &own)], LinkFault::Cut),
+            Action::CutReplies(_) => self.put_rules(&[(&servers, &own)], LinkFault::Cut),
+            Action::JumpClock(by) => {
+                let by = SignedDuration { back: by < 0, by: self.history.ticks(by.unsigned_abs()) };
+                // Only virtual time runs such cases, and there every clock can be set.
+                let _always_succeeds = self.environment.change_clock(slot, ClockChange::Jump(by));
+            }
+            Action::RestartServer(..) => self.environment.kill(slot),
+            Action::PauseServer(..) => self.environment.pause(slot),
+            Action::IsolateServer(..) => {
+                let is_inside = |it| it == slot || it == client_slot;
+                let (inside, outside) = (self.nodes(is_inside), self.nodes(|it| !is_inside(it)));
+                self.put_rules(&[(&inside, &outside), (&outside, &inside)], LinkFault::Cut);
+            }
         }
-        // Pending calls are given the full recovery time after the fault.
-        let overdue = to + self.history.recovery();
-        for (_, deadline) in self.actors.iter_mut().filter_map(|actor| actor.pending.as_mut()) {
-            *deadline = overdue.max(*deadline);
+    }
+
+    fn put_rules(&mut self, links: &[(&NodeSet, &NodeSet)], policy: LinkFault) {
+        let strike = self.history.disturbances.len() as u64 - 1;
+        for &(from, to) in links {
+            let (from, to, chance) =
+                (from.clone(), to.clone(), Chance::new(self.case.seed, &strike));
+            self.environment.put_rule(LinkRule { strike, fault: 0, from, to, policy, chance });
+        }
+    }
+
+    fn record(
+        &mut self,
+        (client, victim): (usize, Victim),
+        (action, phase): (Action, Phase),
+        hit_message: bool,
+    ) {
+        let (from, to) = (self.now(), self.after(action.duration()));
+        if to > from || action.server().is_some() {
+            self.timers.push((to, Timer::Heal(self.history.disturbances.len())));
         }
         let during_call =
             self.actors.iter().any(|it| it.session.client == client && it.pending.is_some());
-        let client = action.server().is_none().then_some(client);
-        self.history.disturbances.push(Disturbance {
-            client,
-            action,
-            from,
-            to,
-            hit_message,
-            during_call,
-        });
+        let fault = Disturbance { victim, action, phase, from, to, hit_message, during_call };
+        self.history.disturbances.push(fault);
+        self.extend_deadlines(fault);
+    }
+
+    /// Gives pending calls the full recovery time after a fault.
+    fn extend_deadlines(&mut self, fault: Disturbance) {
+        let overdue = self.history.recovered(&fault) + self.history.lease;
+        for (_, deadline) in self.actors.iter_mut().filter_map(|actor| actor.pending.as_mut()) {
+            *deadline = overdue.max(*deadline);
+        }
     }
 
     /// The disturbances that have not ended.
@@ -161,62 +220,67 @@ impl Driver<'_> {
     }
 
     fn heal(&mut self, index: usize) -> Result<(), RealError> {
-        let Disturbance { client, action, .. } = self.history.disturbances[index];
-        let is_cut = |it: &Disturbance| it.client == client && matches!(it.action, Action::Cut(_));
-        let client = client.unwrap_or(0);
-        let text = match action {
-            Action::Pause(_) if self.clients[client] == Client::Paused => {
+        let Disturbance { victim, action, .. } = self.history.disturbances[index];
+        let slot = self.victim_slot(victim);
+        let text = match (action, victim) {
+            (Action::Pause(_), Victim::Client(client))
+                if self.clients[client] == Client::Paused =>
+            {
                 self.clients[client] = Client::Running;
-                self.testbed.world.resume(self.testbed.node(client));
+                self.environment.resume(slot);
                 "resumes"
             }
-            Action::Cut(_) if !self.active().any(is_cut) => {
-                self.network.cut.remove(&client);
-                // Otherwise TCP's backoff would prolong the fault.
-                self.testbed.world.retransmit_now();
-                "can reach the servers again"
+            (Action::Cut(_) | Action::CutReplies(_) | Action::IsolateServer(..), _) => {
+                self.environment.lift_rules(index as u64);
+                "is no longer partitioned"
             }
-            Action::Slow(_) if self.network.slow.remove(&client).is_some() => {
+            (Action::Slow(_), _) => {
+                self.environment.lift_rules(index as u64);
                 "has a fast network again"
             }
-            Action::RestartServer(server, _) => {
-                self.testbed.restart_server(server)?;
+            (Action::RestartServer(..), _) => {
+                self.environment.restart_server(slot)?;
                 self.timers.push((self.now() + SERVER_START_TIMEOUT, Timer::ServerOverdue(index)));
                 "restarts"
             }
-            Action::PauseServer(server, _) => {
-                self.testbed.set_server_paused(server, false);
+            (Action::PauseServer(..), _) => {
+                self.environment.resume(slot);
                 "resumes"
             }
             _ => return Ok(()),
         };
-        self.log(Entry::Fault(node_name(client, action), text.to_owned()));
+        self.log(Entry::Fault(node_name(victim), text.to_owned()));
         Ok(())
     }
 
     pub(super) fn server_ready(&mut self, server: usize) {
-        let now = self.now();
-        let is_overdue = |(_, timer): &mut (Time, Timer)| matches!(timer, Timer::ServerOverdue(_));
-        for (_, timer) in self.timers.extract_if(.., is_overdue) {
-            if let Timer::ServerOverdue(index) = timer {
-                self.history.disturbances[index].to = now;
-            }
+        let overdue = self.timers.iter().enumerate().find_map(|(place, (_, timer))| match timer {
+            Timer::ServerOverdue(index) => Some((place, *index)),
+            _ => None,
+        });
+        if let Some((place, index)) = overdue {
+            self.timers.remove(place);
+            self.history.disturbances[index].to = self.now();
+            self.extend_deadlines(self.history.disturbances[index]);
         }
         self.log(Entry::Fault(format!("s{}", server + 1), "is ready".to_owned()));
     }
 
-    /// Treats an adapter that exited by itself as crashed.
-    pub(super) fn exited(&mut self, client: usize, status: &str) {
-        self.record(client, Action::Crash, false);
-        self.log(Entry::Fault(format!("c{}", client + 1), format!("exits by itself: {status}")));
-        match self.clients[client] {
-            Client::Starting(_) => self.abandon(client),
-            _ => self.crash(client),
+    /// Records that an adapter exited by itself, and then treats it as crashed.
+    pub(super) fn exited(&mut self, client: usize, how: &str) {
+        if matches!(self.clients[client], Client::Starting(_)) {
+            return self.abandon(client, how);
         }
+        let text = with_stderr(self.environment, client, how);
+        self.history.exits.push(Failure { client, at: self.now(), text });
+        let victim = Victim::Client(client);
+        self.log(Entry::Fault(node_name(victim), how.trim_start_matches("it ").to_owned()));
+        self.record((client, victim), (Action::Crash, Phase::Hold), false);
+        self.crash(client);
     }
 
     fn crash(&mut self, client: usize) {
-        self.testbed.crash_client(client);
+        self.environment.kill(self.slot(client));
         self.clients[client] = Client::Down;
         for index in 0..self.actors.len() {
             let actor = &mut self.actors[index];
@@ -228,35 +292,45 @@ impl Driver<'_> {
             }
         }
     }
+
+    /// `message` names the message that triggered the fault.
+    fn describe(&self, action: Action, client: usize, message: Option<&str>) -> String {
+        let duration = seconds(self.history.ticks(action.duration()));
+        let what = match (action, message) {
+            (Action::Reset, Some(message)) => {
+                return format!("loses a {message}: its connections are reset");
+            }
+            (Action::Delay(_), Some(message)) => {
+                return format!("has a {message} delayed by {duration}");
+            }
+            (Action::Reset, None) => "has its connections reset".to_owned(),
+            (Action::Crash, _) => "crashes".to_owned(),
+            (Action::Cancel, _) => "cancels its call".to_owned(),
+            (Action::Release, _) => "releases early".to_owned(),
+            (Action::Pause(_) | Action::PauseServer(..), _) => format!("is paused for {duration}"),
+            (Action::Delay(_) | Action::Cut(_), _) => format!("is partitioned for {duration}"),
+            (Action::CutReplies(_), _) => format!("receives no packets for {duration}"),
+            (Action::Slow(_), _) => {
+                let percent = f64::from(SLOW_LATENCY) / 10.0;
+                format!("has a latency of {percent}% of the lease for {duration}")
+            }
+            (Action::JumpClock(by), _) => {
+                let direction = if by < 0 { "back" } else { "forward" };
+                let by = seconds(self.history.ticks(by.unsigned_abs()));
+                format!("has its wall clock set {direction} by {by}")
+            }
+            (Action::RestartServer(..), _) => format!("crashes for {duration}"),
+            (Action::IsolateServer(..), _) => {
+                format!("and c{} are partitioned from all others for {duration}", client + 1)
+            }
+        };
+        what + &message.map(|message| format!(", with a {message} in flight")).unwrap_or_default()
+    }
 }
 
-fn node_name(client: usize, action: Action) -> String {
-    action.server().map_or_else(|| format!("c{}", client + 1), |server| format!("s{}", server + 1))
-}
-
-/// `message` names the message that triggered the fault.
-fn describe(action: Action, message: Option<&str>, duration: Duration) -> String {
-    let duration = seconds(duration);
-    let what = match (action, message) {
-        (Action::Reset, Some(message)) => {
-            return format!("loses a {message}: its connections are reset");
-        }
-        (Action::Delay(_), Some(message)) => {
-            return format!("has a {message} delayed by {duration}");
-        }
-        (Action::Reset, None) => "has its connections reset".to_owned(),
-        (Action::Crash, _) => "crashes".to_owned(),
-        (Action::Cancel, _) => "cancels its call".to_owned(),
-        (Action::Release, _) => "releases early".to_owned(),
-        (Action::Pause(_) | Action::PauseServer(..), _) => format!("is paused for {duration}"),
-        (Action::Delay(_) | Action::Cut(_), _) => format!("is partitioned for {duration}"),
-        (Action::Slow(_), _) => {
-            format!(
-                "has a latency of {}% of the lease for {duration}",
-                f64::from(SLOW_LATENCY) / 10.0
-            )
-        }
-        (Action::RestartServer(..), _) => format!("crashes for {duration}"),
-    };
-    what + &message.map(|message| format!(", with a {message} in flight")).unwrap_or_default()
+fn node_name(victim: Victim) -> String {
+    match victim {
+        Victim::Client(client) => format!("c{}", client + 1),
+        Victim::Server { index, .. } => format!("s{}", index + 1),
+    }
 }

@@ -24,7 +24,7 @@ const LOAD_TIME: Duration = Duration::from_millis(500);
 /// The numbers of adapters in templates. Most scenarios have three clients, and a search up to five.
 const TEMPLATE_SIZES: [usize; 3] = [3, 5, 8];
 
-/// Ready servers and loaded adapters that have not received `init` yet.
+/// A snapshot of ready servers and of adapters, which have usually not received `init` yet.
 pub(in super::super) struct Template {
     snapshot: Snapshot,
     layout: Arc<Layout>,
@@ -46,8 +46,18 @@ impl Template {
         plan: &Plan,
         config: Config,
     ) -> Result<VirtualEnvironment, RealError> {
-        let node = |client| NodeId(self.layout.servers.len() + client);
-        let unused: Vec<_> = (plan.clients..self.adapters.len()).map(node).collect();
+        self.fork_without(plan, config, &Vec::from_iter(plan.clients..self.adapters.len()))
+    }
+
+    /// A copy in which the nodes of these clients are empty.
+    pub(in super::super) fn fork_without(
+        &mut self,
+        plan: &Plan,
+        config: Config,
+        unused: &[usize],
+    ) -> Result<VirtualEnvironment, RealError> {
+        let node = |client: &usize| NodeId(self.layout.servers.len() + client);
+        let unused: Vec<_> = unused.iter().map(node).collect();
         let world = self.snapshot.fork_without(config.clone(), &unused).map_err(engine_error)?;
         let cluster = self.cluster.clone();
         let environment = VirtualEnvironment::new(world, cluster, &self.layout, (plan, &config));
@@ -86,6 +96,11 @@ impl VirtualEnvironment {
         while self.world.now() < loaded {
             self.step(loaded, &mut Vec::new())?;
         }
+        self.freeze()
+    }
+
+    /// Takes a snapshot of the programs as they are.
+    pub(in super::super) fn freeze(self) -> Result<Result<Template, Error>, RealError> {
         let Self { world, layout, cluster, adapters, .. } = self;
         match world.snapshot() {
             Err(Error::Interrupted) => Err(RealError::Stopped),

@@ -1,0 +1,158 @@
+//! What every call must do, whatever its result: return in time, and fail only for a reason.
+
+use super::{Checker, Verdict, Violation};
+use crate::library_test::case::{Action, BRIEF};
+use crate::library_test::driver::RECOVERY_PAUSES;
+use crate::library_test::history::{
+    Call, CallKind, Disturbance, Failure, History, Outcome, Record, Role, error_shape,
+};
+use crate::library_test::profile::Profile;
+use crate::line_protocol::ReleaseOutcome;
+use locklab_protocols::time::Time;
+use locklab_scenarios_core::test_report::{Cause, Property};
+
+impl Checker<'_> {
+    pub(super) fn check_calls(&self, verdict: &mut Verdict) {
+        for record in &self.records {
+            for call in &record.calls {
+                verdict.violations.extend(self.late_return(record, call));
+                verdict.violations.extend(self.needless_error(record, call));
+            }
+        }
+        let clients = 0..self.profile.contenders();
+        verdict.violations.extend(clients.filter_map(|client| self.lasting_failure(client)));
+    }
+
+    /// The faults of a client or of the servers that began by this time.
+    fn faults_of(&self, client: usize, until: Time) -> impl Iterator<Item = &Disturbance> {
+        self.history.disturbances.iter().filter(move |it| it.affects(client) && it.from <= until)
+    }
+
+    fn late_return(&self, record: &Record, call: &Call) -> Option<Violation> {
+        let history = self.history;
+        let returned = call.answered.or(record.crashed).unwrap_or(history.end);
+        let (allowed, expected) = match call.kind {
+            // If no wait ever times out, the library may have no timed acquire.
+            CallKind::Acquire
+                if !self.profile.times_out && !matches!(call.outcome, Outcome::Refused { .. }) =>
+            {
+                return None;
+            }
+            CallKind::Acquire => (
+                record.wait * 3 / 2 + history.lease * history.patience,
+                format!(", although it was to wait for {:.3?}", record.wait),
+            ),
+            CallKind::NestedAcquire => return None,
+            _ => (history.recovery(), String::new()),
+        };
+        let mut deadline = call.asked + allowed;
+        for fault in self.faults_of(record.client, returned) {
+            // The adapter may time its wait by the wall clock, or never repair a broken connection.
+            if fault.is_clock_jump() || !self.profile.reconnects {
+                return None;
+            }
+            // A call that is retried after a fault may start its wait again.
+            let resumed = history.recovered(fault);
+            deadline = deadline.max(resumed).max(fault.to.max(call.asked) + allowed);
+        }
+        let how =
+            if call.answered.is_some() { "returned only after" } else { "had not returned after" };
+        let summary = format!(
+            "{}'s {} {how} {:.3?}{expected}",
+            record.name,
+            call.kind.name(),
+            returned.since(call.asked),
+        );
+        (returned > deadline).then(|| Violation {
+            evident_at: returned,
+            ..Violation::new(Property::NoLostWakeup, returned, summary)
+                .because(Cause::ReturnsInTime)
+        })
+    }
+
+    /// Checks that nothing fails before the first fault of a run.
+    fn needless_error(&self, record: &Record, call: &Call) -> Option<Violation> {
+        let (error, at) = (call.error.as_deref()?, call.answered?);
+        let is_wrong = match (call.kind, call.outcome) {
+            (CallKind::Acquire, Outcome::Refused { definite: false }) => {
+                !self.may_be_refusal(record, call, error)
+            }
+            (CallKind::Check | CallKind::Extend, Outcome::Unknown)
+            | (CallKind::Release, Outcome::Released(ReleaseOutcome::Unknown)) => {
+                let hold = self.hold_of(record)?;
+                self.excuse(hold, at).is_none() && self.superseded(hold).is_none()
+            }
+            _ => false,
+        };
+        let has_fault = self.history.disturbances.iter().any(|fault| fault.from <= at);
+        let (name, error) = (&record.name, error.lines().next().unwrap_or_default());
+        let summary = format!("{name}'s {} failed without any fault: {error}", call.kind.name());
+        // If the lock also stays taken, the leak is the better description.
+        (is_wrong && !has_fault).then(|| Violation {
+            at: self.history.end,
+            ..Violation::new(Property::UsableGrant, at, summary).because(Cause::CallsSucceed)
+        })
+    }
+
+    /// True if an acquire's error may be how the library reports a timeout or a taken lock.
+    fn may_be_refusal(&self, record: &Record, call: &Call, error: &str) -> bool {
+        let at = call.answered.unwrap_or(call.asked);
+        let took = at.since(call.asked);
+        let margin = self.history.ticks(BRIEF);
+        let overlaps = |(from, to): (Time, Time)| from <= at && call.asked <= to + margin;
+        let others = self.records.iter().filter(|it| !std::ptr::eq(**it, record));
+        let rivals: Vec<_> =
+            others.filter(|it| it.period(self.history.end).is_some_and(overlaps)).collect();
+        // A library may give up after a number of attempts, or reject a second use of one object.
+        let may_give_up = self.profile.refusals.contains(&error_shape(error))
+            || took * 2 >= self.profile.longest_wait
+            || rivals.iter().any(|it| it.client == record.client);
+        record.wait < margin || took * 2 >= record.wait || !rivals.is_empty() && may_give_up
+    }
+
+    /// Checks that a client does not keep failing after the auditor has acquired the lock.
+    fn lasting_failure(&self, client: usize) -> Option<Violation> {
+        let attempts =
+            self.records.iter().filter(|it| (it.client, it.role) == (client, Role::Recovery));
+        let last = attempts.clone().next_back()?;
+        let error = last.early_error()?.lines().next().unwrap_or_default();
+        let healed = self.faults_of(client, self.history.end).map(|fault| fault.to).max()?;
+        let at = last.acquire()?.answered?;
+        let summary = format!(
+            "{} still could not acquire a free lock {:.3?} after its last fault had ended: {error}",
+            last.name,
+            at.since(healed),
+        );
+        (attempts.count() == RECOVERY_PAUSES.len()).then(|| {
+            Violation::new(Property::UsableGrant, at, summary).because(Cause::ClientRecovers)
+        })
+    }
+}
+
+/// Checks that adapters start, and keep running.
+pub(super) fn check_processes(history: &History, profile: &Profile, verdict: &mut Verdict) {
+    let faults_before = |failure: &Failure| {
+        let (client, at) = (failure.client, failure.at);
+        history.disturbances.iter().filter(move |it| it.affects(client) && it.from < at)
+    };
+    let mut report = |failure: &Failure, (property, cause), what: &str| {
+        let error = failure.text.lines().next().unwrap_or_default();
+        let summary = format!("c{} {what} at {} ({error})", failure.client + 1, failure.at);
+        let violation = Violation::new(property, failure.at, summary).because(cause);
+        verdict.violations.push(Violation { depends_on_timing: false, ..violation });
+    };
+    for exit in &history.exits {
+        // An adapter that exits at any broken connection probably lacks an error handler.
+        let may_break_connection =
+            |it: &Disturbance| !matches!(it.action, Action::Crash | Action::Cancel);
+        if profile.survives_reset || !faults_before(exit).any(may_break_connection) {
+            report(exit, (Property::HolderKeepsLock, Cause::ProcessSurvives), "ended");
+        }
+    }
+    for start in &history.failed_starts {
+        if history.disturbances.iter().all(|fault| fault.from > start.at) {
+            let what = "failed to start on empty servers, beside other clients,";
+            report(start, (Property::UsableGrant, Cause::CallsSucceed), what);
+        }
+    }
+}

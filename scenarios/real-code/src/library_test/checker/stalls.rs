@@ -1,0 +1,157 @@
+//! Explains why clients could not acquire a lock that should have been free.
+
+use super::holds::Hold;
+use super::{Assumption, Checker, Violation};
+use crate::library_test::history::{Call, CallKind, Outcome, Record, Role};
+use crate::line_protocol::ReleaseOutcome;
+use locklab_host::declaration::LockClass;
+use locklab_protocols::time::Time;
+use locklab_scenarios_core::test_report::{Cause, Property};
+
+/// A period in which a client waited without any obstacle.
+pub(super) struct Stall<'a> {
+    pub(super) record: &'a Record,
+    pub(super) from: Time,
+    pub(super) to: Time,
+    /// True if the lock was already free when the client asked for it.
+    pub(super) is_fresh: bool,
+}
+
+impl Checker<'_> {
+    /// The violation that the first of these stalls shows.
+    pub(super) fn diagnose(&self, stalls: &[Stall<'_>]) -> Option<Violation> {
+        let first = stalls.first()?;
+        let violation = self.blame_client(first).unwrap_or_else(|| {
+            let excuse = self.follows_failed_release(first.from);
+            self.classify(first, &stalls[1..])
+                .excused_by(excuse.then_some(Assumption::ReleaseSucceeds))
+        });
+        Some(Violation { evident_at: first.to, ..violation })
+    }
+
+    /// Finds a client that visibly keeps the lock from the others.
+    fn blame_client(&self, stall: &Stall<'_>) -> Option<Violation> {
+        let Stall { record, from, to, .. } = *stall;
+        let wait = format!(
+            "{} could not acquire the lock for {:.3?} from {from}",
+            record.name,
+            to.since(from)
+        );
+        let mut faults = self.history.disturbances.iter();
+        let silence =
+            faults.find(|it| self.is_long_silence(it) && (it.from..it.to).contains(&from));
+        // If the lock stays taken after the fault, it has leaked instead.
+        let ends_with_fault = |healed| self.holds.iter().any(|it| it.granted >= healed);
+        if let Some(fault) = silence.filter(|it| ends_with_fault(it.to)) {
+            let client = fault.client()? + 1;
+            let summary =
+                format!("{wait}, although c{client} had been silent since {}", fault.from);
+            return Some(
+                Violation::new(Property::NoLeak, from, summary).because(Cause::StallBounded),
+            );
+        }
+        self.holds
+            .iter()
+            .find_map(|hold| {
+                let request =
+                    self.lingering_request(hold, to).filter(|_| self.reached_library(hold))?;
+                let (name, request) = (&hold.record.name, &request.text);
+                let summary =
+                    format!("{wait}, because {name} kept sending `{request}` after its release");
+                Some(Violation::new(Property::NoLeak, from, summary).because(Cause::RenewalStops))
+            })
+            .or_else(|| {
+                let former = self
+                    .holds
+                    .iter()
+                    .find(|it| it.believes_at(to) && self.superseded(it).is_some())?;
+                let requests = self.history.requests(former.record.client, (from, to));
+                let (_, request) = requests.filter(|(_, it)| it.names(&record.lock)).nth(1)?;
+                let (name, request) = (&former.record.name, &request.text);
+                let summary =
+                    format!("{wait}, because the former holder {name} kept sending `{request}`");
+                Some(Violation::new(Property::OwnerIsolation, from, summary))
+            })
+    }
+
+    /// True if a release got as far as its last request. An earlier error may be that of a query
+    /// which the adapter makes before it calls the library.
+    fn reached_library(&self, hold: &Hold<'_>) -> bool {
+        let release = hold.record.calls_of(CallKind::Release).next_back();
+        release.is_some_and(|it| it.error.is_none())
+            || hold.record.release_requests() + 1 >= self.profile.release_requests
+    }
+
+    /// Who else stalls tells the causes apart.
+    fn classify(&self, first: &Stall<'_>, others: &[Stall<'_>]) -> Violation {
+        let (name, from, duration) = (&first.record.name, first.from, first.to.since(first.from));
+        let is_leak =
+            first.is_fresh || others.iter().chain([first]).any(|it| it.record.role == Role::Audit);
+        let partner = others.iter().find(|stall| stall.from < first.to);
+        let (property, summary) = match (is_leak, partner) {
+            (true, _) => (
+                Property::NoLeak,
+                format!(
+                    "{name} could not acquire the lock for {duration:.3?} from {from}, although \
+                     no client held it{}",
+                    self.last_abnormal_end(from),
+                ),
+            ),
+            (false, Some(partner)) => (
+                Property::NoDeadlock,
+                format!(
+                    "{name} and {} both waited for {duration:.3?} from {from}, although no client \
+                     held the lock; it was available again once they had left",
+                    partner.record.name,
+                ),
+            ),
+            (false, None) => (
+                Property::NoLostWakeup,
+                format!(
+                    "the lock was free from {from}, but {name} kept waiting for {duration:.3?}"
+                ),
+            ),
+        };
+        Violation::new(property, from, summary)
+    }
+
+    /// Names the last session before `at` that did not end with a plain release.
+    fn last_abnormal_end(&self, at: Time) -> String {
+        let ends = self.records.iter().filter_map(|record| {
+            let last = record.calls.last()?;
+            let was_cancelled = record.calls.iter().any(|call| call.outcome == Outcome::Cancelled);
+            let what = match (record.crashed, last.outcome) {
+                (Some(_), Outcome::Pending) => format!("crashed during {}", last.kind.name()),
+                (Some(_), _) => "crashed".to_owned(),
+                _ if was_cancelled => format!("cancelled its {}", last.kind.name()),
+                (_, Outcome::Released(ReleaseOutcome::Done)) => return None,
+                (_, Outcome::Released(ReleaseOutcome::Unknown)) if last.error.is_none() => {
+                    return None;
+                }
+                _ => format!("had an unsuccessful {}", last.kind.name()),
+            };
+            let when = record.crashed.or(last.answered).filter(|when| *when <= at)?;
+            let error = last.error.as_deref().filter(|_| last.kind == CallKind::Release);
+            let error = error.and_then(|error| error.lines().next());
+            let error = error.map(|error| format!(" ({error})")).unwrap_or_default();
+            Some((when, format!("; {} {what} at {when}{error}", record.name)))
+        });
+        ends.max().map(|(_, text)| text).unwrap_or_default()
+    }
+
+    /// True if a fault made a release fail before `at`, and a session or connection keeps that lock
+    /// alive.
+    fn follows_failed_release(&self, at: Time) -> bool {
+        let has_failed = |hold: &Hold<'_>| {
+            let is_failure = |call: &&Call| match call.outcome {
+                Outcome::Released(outcome) => outcome != ReleaseOutcome::Done,
+                Outcome::Refused { definite } => !definite,
+                _ => false,
+            };
+            let mut failures =
+                hold.record.calls[1..].iter().filter(is_failure).flat_map(|it| it.answered);
+            failures.any(|failed| failed <= at && !self.is_undisturbed(hold, failed))
+        };
+        self.profile.class() != LockClass::FixedLease && self.holds.iter().any(has_failed)
+    }
+}

@@ -1,0 +1,158 @@
+//! What a fault does and does not excuse.
+
+use super::*;
+use crate::library_test::case::Server;
+
+#[test]
+fn a_loss_after_a_release_is_a_bug_only_if_the_race_caused_it() {
+    let notified = |release_raced| Record {
+        release_raced,
+        notified_after_release: Some(time(805)),
+        ..record(&[(0, CallKind::Acquire, GRANTED), (800, CallKind::Release, DONE)])
+    };
+    let profile = renewed_lease();
+    assert_eq!(bug(notified(true), &[], &profile), Some(Property::HolderKeepsLock));
+    assert_eq!(bug(notified(false), &[], &profile), None);
+    assert_eq!(bug(notified(true), &[pause(100, 100)], &profile), None);
+    assert_eq!(bug(notified(true), &[], &Profile { notifies_on_release: true, ..profile }), None);
+}
+
+#[test]
+fn a_loss_on_a_slow_network_is_a_bug_only_after_renewal_has_worked() {
+    let lost_at = |at| {
+        let check = |at, outcome| (at, CallKind::Check, outcome);
+        let grant = (0, CallKind::Acquire, GRANTED);
+        record(&[grant, check(at - 1000, Outcome::Held), check(at, Outcome::Lost)])
+    };
+    let slow = Disturbance { action: Action::Slow(9000), ..pause(50, 9000) };
+    assert_eq!(bug(lost_at(8000), &[slow], &renewed_lease()), Some(Property::HolderKeepsLock));
+    assert_eq!(bug(lost_at(2000), &[slow], &renewed_lease()), None);
+    assert_eq!(bug(lost_at(8000), &[slow, pause(7000, 100)], &renewed_lease()), None);
+}
+
+#[test]
+fn a_lock_that_is_acquired_again_after_a_loss_must_be_renewed() {
+    use Outcome::{Held, Lost};
+    let reacquired = |first, last| {
+        record(&[
+            (0, CallKind::Acquire, GRANTED),
+            (3200, CallKind::Check, Lost),
+            (4300, CallKind::NestedAcquire, GRANTED),
+            (4301, CallKind::NestedCheck, first),
+            (6900, CallKind::NestedCheck, last),
+        ])
+    };
+    let (profile, loss) = (renewed_lease(), pause(100, 2600));
+    assert_eq!(bug(reacquired(Held, Lost), &[loss], &profile), Some(Property::HolderKeepsLock));
+    assert_eq!(bug(reacquired(Held, Held), &[loss], &profile), None);
+    assert_eq!(bug(reacquired(Lost, Lost), &[loss], &profile), None);
+    assert_eq!(bug(reacquired(Held, Lost), &[loss, pause(4400, 2000)], &profile), None);
+}
+
+#[test]
+fn a_refusal_is_a_leak_only_once_the_last_release_has_had_time_to_arrive() {
+    let refused_at = |at| {
+        let holder = record(&[(0, CallKind::Acquire, GRANTED), (100, CallKind::Release, DONE)]);
+        let next = record(&[(at, CallKind::Acquire, Outcome::Refused { definite: true })]);
+        bug_of(vec![holder, next], &[], &renewed_lease())
+    };
+    assert_eq!(refused_at(102), None);
+    assert_eq!(refused_at(200), Some(Property::NoLeak));
+}
+
+#[test]
+fn a_crashed_release_is_blamed_only_if_it_can_still_arrive() {
+    let bug_with = |disturbances: &[Disturbance]| {
+        let mut former = record(&[(0, CallKind::Acquire, GRANTED), (100, CallKind::Release, DONE)]);
+        (former.calls[1].answered, former.crashed) = (None, Some(time(100)));
+        let crash = Disturbance { action: Action::Crash, ..pause(100, 0) };
+        let lost = [(1200, CallKind::Acquire, GRANTED), (1900, CallKind::Check, Outcome::Lost)];
+        let records = vec![former, Record { client: 1, ..record(&lost) }];
+        bug_of(records, &[&[crash, pause(50, 10)], disturbances].concat(), &renewed_lease())
+    };
+    assert_eq!(bug_with(&[]), Some(Property::HolderKeepsLock));
+    let delay = Disturbance { action: Action::Delay(1500), ..pause(100, 1500) };
+    assert_eq!(bug_with(&[delay]), Some(Property::OwnerIsolation));
+}
+
+#[test]
+fn a_release_without_a_result_may_leave_a_fixed_lease_only_after_a_reset() {
+    let profile = fixed_lease();
+    let bug_with = |outcome, disturbances: &[Disturbance]| {
+        let release = (100, CallKind::Release, Outcome::Released(outcome));
+        let holder = record(&[(0, CallKind::Acquire, GRANTED), release]);
+        let next = record(&[(200, CallKind::Acquire, Outcome::Refused { definite: true })]);
+        bug_of(vec![holder, Record { client: 1, ..next }], disturbances, &profile)
+    };
+    let reset = Disturbance { action: Action::Reset, ..pause(50, 0) };
+    assert_eq!(bug_with(ReleaseOutcome::Unknown, &[reset]), None);
+    assert_eq!(bug_with(ReleaseOutcome::Unknown, &[]), Some(Property::NoLeak));
+    assert_eq!(bug_with(ReleaseOutcome::Done, &[reset]), Some(Property::NoLeak));
+}
+
+#[test]
+fn a_server_fault_excuses_two_holders_only_if_it_can_lose_the_lock() {
+    let overlap = || vec![holder(0, (0, 0, 700)), holder(1, (300, 500, 600))];
+    let single = |action| bug_of(overlap(), &[fault(200, action)], &fixed_lease());
+    assert_eq!(single(Action::PauseServer(Server::Leader, 280)), Some(Property::MutualExclusion));
+    assert_eq!(single(Action::RestartServer(Server::Leader, 100)), None);
+
+    let cluster = Profile { servers: 2, ..fixed_lease() };
+    let leader = fault(20, Action::PauseServer(Server::Leader, 450));
+    assert_eq!(bug_of(overlap(), &[leader], &cluster), None);
+    let replica = Disturbance { victim: Victim::Server { index: 1, was_leader: false }, ..leader };
+    assert_eq!(bug_of(overlap(), &[replica], &cluster), Some(Property::MutualExclusion));
+}
+
+#[test]
+fn a_wrong_clock_does_not_excuse_two_holders() {
+    let overlap = vec![holder(1, (0, 0, 700)), holder(0, (300, 300, 600))];
+    let jump = fault(300, Action::JumpClock(5000));
+    assert_eq!(bug_of(overlap, &[jump], &fixed_lease()), Some(Property::MutualExclusion));
+}
+
+#[test]
+fn a_partitioned_holder_still_has_a_clock_but_a_paused_one_does_not() {
+    let told_at = |at, action| {
+        let calls = [
+            (0, CallKind::Acquire, GRANTED),
+            (at, CallKind::Check, Outcome::Held),
+            (at + 5, CallKind::Release, DONE),
+        ];
+        let records = vec![record(&calls), holder(1, (50, 1200, 1300))];
+        cause(&history(records, &[fault(100, action)]), &renewed_lease())
+    };
+    assert_eq!(told_at(4200, Action::Cut(4000)), Some(Cause::NoticesIsolation));
+    assert_eq!(told_at(4200, Action::Pause(4000)), None);
+    assert_eq!(told_at(2000, Action::Cut(4000)), None);
+}
+
+#[test]
+fn a_stalled_client_may_block_others_only_until_its_lease_has_expired() {
+    let granted_at = |at, profile| {
+        let records = vec![holder(0, (0, 0, 8200)), holder(1, (50, at, at + 10))];
+        cause(&history(records, &[pause(100, 8000)]), &profile)
+    };
+    assert_eq!(granted_at(8300, renewed_lease()), Some(Cause::StallBounded));
+    assert_eq!(granted_at(1200, renewed_lease()), None);
+    assert_eq!(granted_at(8300, Profile { servers: 1, ..Profile::default() }), None);
+}
+
+#[test]
+fn a_failed_release_excuses_a_live_session_but_not_a_renewal() {
+    let leak = |text, requests, profile: Profile| {
+        let mut failed = holder(0, (0, 0, 100));
+        failed.calls[1].outcome = Outcome::Released(ReleaseOutcome::Unknown);
+        failed.calls[1].error = Some("connection reset".to_owned());
+        let mut history = history(vec![failed, waiter(1, 200, 8200)], &[fault(100, Action::Reset)]);
+        history.log = (1..=requests).map(|it| request(it * 8000 / requests, text)).collect();
+        cause(&history, &profile)
+    };
+    let pings =
+        || Profile { idle_rate: 3.0, idle_lease: Duration::from_secs(1), ..renewed_lease() };
+    assert_eq!(leak("ping", 24, pings()), None);
+    assert_eq!(leak("ping", 48, pings()), Some(Cause::RenewalStops));
+    assert_eq!(leak("touch L1", 24, pings()), Some(Cause::RenewalStops));
+    // The error may be that of the adapter's own query.
+    assert_eq!(leak("touch L1", 24, Profile { release_requests: 2, ..pings() }), None);
+}

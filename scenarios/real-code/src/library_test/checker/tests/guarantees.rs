@@ -1,0 +1,108 @@
+//! The basic rule of each guarantee.
+
+use super::*;
+use crate::library_test::history::Role;
+use crate::line_protocol::v2::Mode;
+
+#[test]
+fn two_holders_are_a_bug_within_the_usable_part_of_a_fixed_lease() {
+    let second_at = |at| vec![holder(0, (0, 0, 2000)), holder(1, (at, at, at + 10))];
+    assert_eq!(bug_of(second_at(700), &[], &fixed_lease()), Some(Property::MutualExclusion));
+    assert_eq!(bug_of(second_at(800), &[], &fixed_lease()), None);
+    assert_eq!(bug_of(second_at(1800), &[], &renewed_lease()), Some(Property::MutualExclusion));
+}
+
+#[test]
+fn readers_permits_and_other_names_may_overlap() {
+    let overlap = |change: fn(&mut Record)| {
+        let mut records = vec![holder(0, (0, 0, 500)), holder(1, (100, 100, 200))];
+        records.iter_mut().for_each(change);
+        records
+    };
+    assert_eq!(bug_of(overlap(|it| it.mode = Mode::Read), &[], &fixed_lease()), None);
+    assert_eq!(bug_of(overlap(|it| it.lock = it.client.to_string()), &[], &fixed_lease()), None);
+    let mut semaphore = fixed_lease();
+    semaphore.features.permits = 2;
+    assert_eq!(bug_of(overlap(|_| ()), &[], &semaphore), None);
+    let three = [overlap(|_| ()), vec![holder(2, (150, 150, 160))]].concat();
+    assert_eq!(bug_of(three, &[], &semaphore), Some(Property::MutualExclusion));
+}
+
+#[test]
+fn a_grant_must_have_half_of_its_lease_left() {
+    let valid_for = |millis| {
+        let mut record = holder(0, (0, 0, 10));
+        record.calls[0].outcome =
+            Outcome::Granted { token: None, valid: Some(Duration::from_millis(millis)) };
+        bug(record, &[], &fixed_lease())
+    };
+    assert_eq!((valid_for(400), valid_for(600)), (Some(Property::UsableGrant), None));
+}
+
+#[test]
+fn tokens_must_increase() {
+    let with_tokens = |tokens: [u64; 2]| {
+        let mut records = vec![holder(0, (0, 0, 10)), holder(1, (50, 50, 60))];
+        for (record, token) in records.iter_mut().zip(tokens) {
+            record.calls[0].outcome = Outcome::Granted { token: Some(token), valid: None };
+        }
+        bug_of(records, &[], &fixed_lease())
+    };
+    assert_eq!((with_tokens([7, 7]), with_tokens([7, 8])), (Some(Property::TokenOrder), None));
+}
+
+#[test]
+fn renewal_must_survive_a_short_interruption_only() {
+    let overlap = || vec![holder(0, (0, 0, 2600)), holder(1, (1500, 1500, 1510))];
+    let after = |ticks| bug_of(overlap(), &[pause(300, ticks)], &renewed_lease());
+    assert_eq!((after(150), after(160)), (Some(Property::RenewalSurvivesErrors), None));
+}
+
+#[test]
+fn a_former_holder_must_learn_of_its_loss_and_reentry_must_not_hide_it() {
+    let told = |calls: &[(u64, CallKind, Outcome)]| {
+        let calls = [&[(0, CallKind::Acquire, GRANTED)], calls, &[(2100, CallKind::Release, DONE)]]
+            .concat();
+        rule(&history(vec![record(&calls), holder(1, (950, 1000, 1050))], &[]), &fixed_lease())
+    };
+    let check = |at, outcome| (at, CallKind::Check, outcome);
+    assert_eq!(told(&[check(2000, Outcome::Held)]), Some((Property::LossReported, None)));
+    assert_eq!(told(&[check(1100, Outcome::Held)]), None);
+    assert_eq!(told(&[check(2000, Outcome::Lost)]), None);
+    let reentry = told(&[(1990, CallKind::NestedAcquire, GRANTED), check(2000, Outcome::Held)]);
+    assert_eq!(reentry, Some((Property::LossReported, Some(Cause::ReentryReportsLoss))));
+}
+
+#[test]
+fn a_promised_notification_must_arrive() {
+    let mut profile = renewed_lease();
+    profile.features.notifies = true;
+    let notified = |notified| {
+        let records =
+            vec![Record { notified, ..holder(0, (0, 0, 6000)) }, holder(1, (50, 1200, 1300))];
+        bug_of(records, &[pause(100, 2600)], &profile)
+    };
+    assert_eq!((notified(None), notified(Some(time(3000)))), (Some(Property::LossReported), None));
+}
+
+#[test]
+fn who_stalls_tells_a_leak_from_a_deadlock_and_a_lost_wakeup() {
+    let stalled = |waiters: &[Record]| {
+        bug_of([&[holder(0, (0, 0, 100))], waiters].concat(), &[], &fixed_lease())
+    };
+    assert_eq!(stalled(&[waiter(1, 50, 700)]), None);
+    assert_eq!(stalled(&[waiter(1, 50, 3000)]), Some(Property::NoLostWakeup));
+    assert_eq!(stalled(&[waiter(1, 50, 3000), waiter(2, 60, 3000)]), Some(Property::NoDeadlock));
+    let auditor = Record { role: Role::Audit, ..waiter(3, 3010, 9000) };
+    assert_eq!(stalled(&[waiter(1, 50, 3000), auditor]), Some(Property::NoLeak));
+}
+
+#[test]
+fn only_a_fair_lock_must_serve_waiters_in_order() {
+    let records =
+        || vec![holder(0, (0, 0, 200)), holder(1, (50, 400, 410)), holder(2, (100, 210, 390))];
+    let mut fair = fixed_lease();
+    fair.features.fair = true;
+    assert_eq!(bug_of(records(), &[], &fair), Some(Property::Fairness));
+    assert_eq!(bug_of(records(), &[], &fixed_lease()), None);
+}

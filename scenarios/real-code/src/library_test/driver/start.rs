@@ -1,0 +1,120 @@
+//! Starts adapters, and warms them up before a case.
+
+use super::calls::request;
+use crate::RealError;
+use crate::library_test::case::{LOCKS, Session};
+use crate::library_test::history::CallKind;
+use crate::line_protocol::v2::{Operation, Request};
+use crate::line_protocol::{
+    AdapterDescription, AdapterLine, AdapterOperation, AdapterResult, AdapterSettings,
+    LINE_PROTOCOL,
+};
+use locklab_host::environment::{AdapterFailure, AdapterOutput, Environment};
+use serde_json::{Map, Value};
+use std::time::Duration;
+
+/// The time that an adapter may take to answer a request while it starts, besides its wait.
+pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// What the adapters of a run are told.
+pub(in super::super) struct Setup<'a> {
+    /// The name of the adapter, for errors.
+    pub(in super::super) name: &'a str,
+    pub(in super::super) options: &'a Map<String, Value>,
+    pub(in super::super) lease: Duration,
+    pub(in super::super) locks: Vec<String>,
+}
+
+impl Setup<'_> {
+    /// Starts a client's adapter, and returns its `init`.
+    pub(super) fn start(
+        &self,
+        environment: &mut dyn Environment,
+        client: usize,
+        life: u32,
+    ) -> Result<Request, RealError> {
+        environment.start_adapter(client)?;
+        let settings = AdapterSettings {
+            version: LINE_PROTOCOL,
+            client: client as u32 + 1,
+            life,
+            locks: self.locks.clone(),
+            lease_ms: self.lease.as_millis() as u64,
+            endpoints: environment.endpoints(client)?,
+            options: self.options.clone(),
+        };
+        Ok(Request::new(1, Operation::Base(AdapterOperation::Init(settings))))
+    }
+
+    /// An error that names a client, with the end of its adapter's standard error.
+    pub(super) fn error(
+        &self,
+        environment: &dyn Environment,
+        client: usize,
+        what: &str,
+    ) -> RealError {
+        let how = format!("as c{}, {}", client + 1, with_stderr(environment, client, what));
+        RealError::Adapter { name: self.name.to_owned(), how }
+    }
+}
+
+pub(super) fn with_stderr(environment: &dyn Environment, client: usize, what: &str) -> String {
+    let tail = environment.stderr_tail(client);
+    tail.iter().fold(what.to_owned(), |text, line| format!("{text}\n  {line}"))
+}
+
+/// Starts a client, and lets it use the second lock once, so that its code is loaded and its
+/// connections are open.
+pub(in super::super) fn warm_up(
+    environment: &mut dyn Environment,
+    setup: &Setup<'_>,
+    client: usize,
+) -> Result<AdapterDescription, RealError> {
+    let init = setup.start(environment, client, 1)?;
+    let description = match exchange(environment, setup, client, &init)? {
+        AdapterResult::Ready(description) => description,
+        AdapterResult::Failed { why } => return Err(setup.error(environment, client, &why)),
+        _ => return Err(setup.error(environment, client, "it did not answer `init` with `ready`")),
+    };
+    let (features, session) = (environment.features(client), Session::default());
+    for (id, kind) in (2..).zip([CallKind::Acquire, CallKind::Check, CallKind::Release]) {
+        let call = request((id, kind), (LOCKS[1], setup.lease * 2), (&session, false), features);
+        if let AdapterResult::Refused { .. } = exchange(environment, setup, client, &call)? {
+            break;
+        }
+    }
+    Ok(description)
+}
+
+/// Sends a request and waits for the response.
+fn exchange(
+    environment: &mut dyn Environment,
+    setup: &Setup<'_>,
+    client: usize,
+    request: &Request,
+) -> Result<AdapterResult, RealError> {
+    let deadline = environment.now() + setup.lease * 2 + RESPONSE_TIMEOUT;
+    environment.send(client, request);
+    loop {
+        let AdapterOutput { lines, failure } = environment.receive(client);
+        let answer = lines.into_iter().find_map(|line| match line.base {
+            AdapterLine::Answer(answer) => Some(answer),
+            AdapterLine::Notice(_) => None,
+        });
+        let problem = match (answer, failure) {
+            (_, Some(AdapterFailure::ViolatedProtocol(how))) => how,
+            (Some(answer), _) if answer.id == request.id => return Ok(answer.result),
+            (Some(answer), _) => format!("it answered request {}, which is not pending", answer.id),
+            (None, Some(AdapterFailure::Exited(how))) => how,
+            (None, None) if environment.now() >= deadline => {
+                let request = serde_json::to_string(request).unwrap_or_default();
+                format!("it did not answer {request}; does it flush its output after each line?")
+            }
+            (None, None) => {
+                environment.wait(deadline, &mut Vec::new())?;
+                continue;
+            }
+        };
+        return Err(setup.error(environment, client, &problem));
+    }
+}

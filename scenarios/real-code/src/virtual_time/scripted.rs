@@ -1,0 +1,93 @@
+//! Environments for the scripted cases of `locklab test`, which report every message of a client.
+
+use super::VirtualLibrary;
+use super::environment::{Template, VirtualEnvironment};
+use crate::RealError;
+use locklab_host::environment::Environment;
+use locklab_sim::Plan;
+use locklab_sim::network::{Delay, Network};
+use locklab_virtual_time::Config;
+use std::sync::Arc;
+use std::time::Duration;
+
+const LATENCY: Duration = Duration::from_micros(250);
+const MAX_JITTERED_LATENCY: Duration = Duration::from_millis(2);
+
+/// The percentage of system calls after which threads switch in a run with jitter.
+const JITTER_PREEMPTION: u32 = 30;
+
+/// The limit on the packets of one run.
+const MAX_EVENTS: u64 = 1_000_000;
+
+/// How a run is simulated.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Conditions {
+    pub(crate) clients: usize,
+    pub(crate) seed: u64,
+    /// Whether latencies vary and threads are preempted often.
+    pub(crate) jitter: bool,
+}
+
+impl Conditions {
+    fn plan(self) -> Plan {
+        let delay = match self.jitter {
+            true => Delay::Uniform(LATENCY, MAX_JITTERED_LATENCY),
+            false => Delay::Constant(LATENCY),
+        };
+        let network = Network { delay, ..Network::default() };
+        Plan { clients: self.clients, network, most_events: MAX_EVENTS, ..Plan::default() }
+    }
+
+    fn config(self) -> Config {
+        let default = Config::default();
+        let preempt_percent = if self.jitter { JITTER_PREEMPTION } else { default.preempt_percent };
+        Config { seed: self.seed, report_traffic: true, preempt_percent, ..default }
+    }
+}
+
+/// A snapshot of programs that the caller has prepared. It belongs to the caller's thread.
+pub(crate) struct PreparedSnapshot(Template);
+
+impl PreparedSnapshot {
+    /// Calls `run` with a copy of the programs, without the unused clients.
+    pub(crate) fn run<T>(
+        &mut self,
+        conditions: Conditions,
+        unused: &[usize],
+        run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError>,
+    ) -> Result<T, RealError> {
+        run(&mut scripted(self.0.fork_without(&conditions.plan(), conditions.config(), unused)?))
+    }
+}
+
+impl VirtualLibrary {
+    /// Starts the servers, calls `prepare`, and takes a snapshot. Returns `None` if the programs
+    /// cannot be forked.
+    pub(crate) fn snapshot(
+        &self,
+        clients: usize,
+        prepare: impl FnOnce(&mut dyn Environment) -> Result<(), RealError>,
+    ) -> Result<Option<PreparedSnapshot>, RealError> {
+        let conditions = Conditions { clients, ..Conditions::default() };
+        let mut environment =
+            VirtualEnvironment::start(&self.layout, &conditions.plan(), conditions.config())?;
+        prepare(&mut environment)?;
+        Ok(environment.freeze()?.ok().map(PreparedSnapshot))
+    }
+
+    /// Calls `run` with empty servers, and with adapters that have not received `init`.
+    pub(crate) fn run_fresh<T: Send + 'static>(
+        &self,
+        conditions: Conditions,
+        run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError> + Send + 'static,
+    ) -> Result<T, RealError> {
+        let simulation = (Arc::new(conditions.plan()), conditions.config());
+        self.workers.run(simulation, |environment| run(&mut scripted(environment?)))
+    }
+}
+
+fn scripted(mut environment: VirtualEnvironment) -> VirtualEnvironment {
+    environment.network.spares_resets = true;
+    environment.tracer.only_clients = true;
+    environment
+}

@@ -1,0 +1,42 @@
+//! A library whose scripted cases run in wall-clock time.
+
+use super::WallClockEnvironment;
+use crate::{Adapter, RealError, Recipe, Site};
+use locklab_host::environment::Environment;
+use locklab_sim::Plan;
+
+/// An adapter on its servers, for machines without virtual time.
+#[derive(Debug)]
+pub struct WallClockLibrary {
+    pub(crate) adapter: Adapter,
+    pub(crate) recipe: Recipe,
+    site: Site,
+}
+
+impl WallClockLibrary {
+    /// Checks that the library and its servers are installed.
+    ///
+    /// # Errors
+    ///
+    /// Returns what is missing.
+    pub fn open(site: Site, (adapter, recipe): (Adapter, Recipe)) -> Result<Self, RealError> {
+        site.check_installed(&adapter, &recipe)?;
+        Ok(Self { adapter, recipe, site })
+    }
+
+    /// Starts the servers, calls `run`, and stops all programs.
+    pub(crate) fn run<T>(
+        &self,
+        clients: usize,
+        run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError>,
+    ) -> Result<T, RealError> {
+        let folders = self.site.folders(self.site.folder_of(&self.adapter)?, false)?;
+        let plan = Plan { clients, ..Plan::default() };
+        let mut environment =
+            WallClockEnvironment::start((&self.adapter, &self.recipe), (&plan, 0), &folders)?;
+        let result = run(&mut environment);
+        environment.shut_down();
+        let _removed_later = std::fs::remove_dir_all(&folders.folder);
+        result
+    }
+}
