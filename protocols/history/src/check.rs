@@ -9,7 +9,6 @@ use locklab_core::spec::linearizable::{
 };
 use locklab_core::spec::{MonitorSettings, Monitors, Verdict};
 use locklab_core::time::Time;
-use std::borrow::Cow;
 use std::time::Duration;
 
 /// The result of checking a history.
@@ -41,10 +40,8 @@ impl HistoryReport {
 impl RecordedHistory {
     /// Checks the history against a lock model, or against the one that its operations suggest.
     pub fn check(&self, semantics: Option<LockSemantics>, budget: Budget) -> HistoryReport {
-        let mut history = Cow::Borrowed(&self.ranked);
-        if semantics.is_some() && history.semaphore {
-            history.to_mut().semaphore = false;
-        }
+        let mut history = self.for_checker();
+        history.semaphore &= semantics.is_none();
         let model = semantics.map_or_else(|| LockModel::infer(&history), LockModel::chosen);
         let succeeded = |outcome| matches!(outcome, OperationOutcome::Ok(_));
         let (mut failing_prefix, mut alternative) = (None, None);
@@ -65,7 +62,11 @@ impl RecordedHistory {
             }
         };
         let mut verdicts = vec![(Guarantee::Linearizable, linearizable)];
-        verdicts.extend(monitor(&history, model.semantics));
+        verdicts.extend(monitor(
+            &self.ranked,
+            model.semantics,
+            history.has_exclusive_owners(model.semantics),
+        ));
         for (_, verdict) in &mut verdicts {
             if let Verdict::Broken { reason, .. } | Verdict::Unknown { reason } = verdict {
                 *reason = self.translate(reason);
@@ -76,8 +77,12 @@ impl RecordedHistory {
 }
 
 /// Runs the monitors that need only what clients observe.
-fn monitor(history: &History, semantics: LockSemantics) -> Vec<(Guarantee, Verdict)> {
-    let exclusion = history.has_exclusive_owners(semantics).then_some(Guarantee::MutualExclusion);
+fn monitor(
+    history: &History,
+    semantics: LockSemantics,
+    has_owners: bool,
+) -> Vec<(Guarantee, Verdict)> {
+    let exclusion = has_owners.then_some(Guarantee::MutualExclusion);
     let guarantees: Vec<Guarantee> = exclusion.into_iter().chain([Guarantee::TokenOrder]).collect();
     let semantics = semantics.for_monitors();
     let settings = MonitorSettings { semantics, progress_bound: Duration::ZERO };

@@ -15,8 +15,13 @@
 //! ```
 
 mod check;
+mod columns;
+mod failures;
 mod format;
+mod jepsen;
+mod json;
 mod model;
+mod reading;
 mod recorded;
 mod rows;
 mod table;
@@ -24,8 +29,14 @@ mod time;
 mod translate;
 
 pub use check::HistoryReport;
+#[doc(hidden)]
+pub use columns::ColumnChoice;
 pub use format::Format;
 pub use locklab_core::spec::linearizable::SourceError;
 pub use model::LockModel;
+#[doc(hidden)]
+pub use reading::Layout;
 pub use recorded::{ReadOptions, RecordedHistory};
+#[doc(hidden)]
+pub use time::DateOrder;
 pub use time::TimeUnit;

@@ -1,11 +1,13 @@
 //! A history that was read from a file.
 
 use crate::format::Format;
-use crate::time::{Clock, TimeReader, TimeUnit};
+use crate::reading::{Layout, Parsed, events};
+use crate::time::{Clock, TimeUnit};
+use crate::{failures, json};
 use locklab_core::contract::Mode;
 use locklab_core::id::{ClientId, LockId};
 use locklab_core::spec::linearizable::{
-    History, LockAction, LockOperation, OperationOutcome, SourceError, SourceEvent, SourceHistory,
+    History, LockAction, LockOperation, OperationOutcome, SourceError, SourceHistory,
 };
 use locklab_core::time::Time;
 use serde_json::Value;
@@ -36,6 +38,8 @@ pub struct RecordedHistory {
     pub(crate) times: Vec<i128>,
     /// The same operations as in `source`, with ranks as times.
     pub(crate) ranked: History,
+    /// The indices of the operations that are evidence for or against linearizability.
+    pub(crate) evidence: Vec<usize>,
 }
 
 impl RecordedHistory {
@@ -45,23 +49,42 @@ impl RecordedHistory {
     ///
     /// If the text is malformed or ambiguous.
     pub fn read(text: &str, options: ReadOptions) -> Result<Self, SourceError> {
+        Self::read_with(text, options, &Layout::default())
+    }
+
+    /// Reads a history whose columns or dates need an explanation.
+    #[doc(hidden)]
+    pub fn read_with(
+        text: &str,
+        options: ReadOptions,
+        layout: &Layout,
+    ) -> Result<Self, SourceError> {
         let text = with_plain_lines(text);
-        let format = options.format.unwrap_or_else(|| Format::detect(&text));
-        let mut reader = TimeReader::default();
-        let mut source = format.parse(&text, &mut reader)?;
+        let list = json::unwrapped(&text);
+        let text = list.as_ref().map_or(&*text, |(_, list)| list);
+        let format = options.format.unwrap_or_else(|| Format::detect(text));
+        let Parsed { mut source, reading } = Parsed::new(text, format, options.time_unit, layout)?;
+        source.notes.extend(list.map(|(key, _)| format!("read only the list in `{key}`")));
         let mut times: Vec<i128> = events(&source).map(|event| event.time).collect();
         times.sort();
         times.dedup();
-        check_times(&source, &times, options.time_unit)?;
+        let clock = Clock::detect(&reading.times, span(&source), options.time_unit);
+        check_times(&source, &times, clock, options.time_unit)?;
         source.end_abandoned_operations();
         renumber(&mut source);
-        let clock = Clock::detect(&reader, span(&source), options.time_unit);
         if options.time_unit.is_some() && !clock.is_numeric() {
             source.notes.push("the time unit has no effect: there are no numeric times".to_owned());
         }
         let rank = |time| times.partition_point(|earlier| *earlier < time) as u64;
         let ranked = source.to_history(|time| rank(time) * NANOS_PER_RANK);
-        Ok(Self { source, format, clock, times, ranked })
+        let evidence = failures::evidence(&source.operations, &reading.unrelated_failures);
+        Ok(Self { source, format, clock, times, ranked, evidence })
+    }
+
+    /// Returns the history without the failed releases that show nothing about the lock.
+    pub(crate) fn for_checker(&self) -> History {
+        let operations = self.evidence.iter().map(|index| self.ranked.operations[*index]);
+        History { operations: operations.collect(), semaphore: self.ranked.semaphore }
     }
 
     /// Returns the format that was read.
@@ -122,7 +145,7 @@ impl RecordedHistory {
     pub fn prefix_as_json_lines(&self, events: usize) -> String {
         let nanos = |time: &i128| self.clock.to_nanos(*time).unwrap_or(Clock::ticks(*time));
         let nanos = strictly_increasing(self.times.iter().map(nanos));
-        let prefix = retimed(&self.ranked.first_events(events), &nanos);
+        let prefix = retimed(&self.for_checker().first_events(events), &nanos);
         prefix.operations.iter().map(|operation| self.json_line(operation)).collect()
     }
 
@@ -203,10 +226,6 @@ fn with_plain_lines(text: &str) -> Cow<'_, str> {
     Cow::Owned(text.replace('\u{feff}', "").replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-fn events(source: &SourceHistory) -> impl Iterator<Item = SourceEvent> {
-    source.operations.iter().flat_map(|operation| [operation.call].into_iter().chain(operation.end))
-}
-
 /// Returns the first and the last timestamp. The return of an unknown outcome is left out, because
 /// it is often a stand-in for the end of time.
 fn span(source: &SourceHistory) -> (i128, i128) {
@@ -218,28 +237,21 @@ fn span(source: &SourceHistory) -> (i128, i128) {
     times.reduce(|(first, last), (time, _)| (first.min(time), last.max(time))).unwrap_or_default()
 }
 
+/// Rejects times whose order is not that of the events.
 fn check_times(
     source: &SourceHistory,
     times: &[i128],
+    clock: Clock,
     unit: Option<TimeUnit>,
 ) -> Result<(), SourceError> {
-    if let Some((coarse, fine)) = Clock::mixed_units(times).filter(|_| unit.is_none()) {
-        let line = events(source).max_by_key(|event| event.time).map_or(1, |event| event.line);
-        let message = format!(
+    let message = match Clock::mixed_units(times).filter(|_| unit.is_none()) {
+        Some((coarse, fine)) => Some(format!(
             "this time is in {fine} since 1970, but others are in {coarse}; convert all to one unit"
-        );
-        return Err(SourceError { line, message });
-    }
-    let mut operations = source.operations.iter();
-    match operations.find(|one| one.end.is_some_and(|end| end.time < one.call.time)) {
-        Some(operation) => Err(SourceError {
-            line: operation.call.line,
-            message: "time goes backwards: the operation returns before it is called; record \
-                      both times from one monotonic clock"
-                .to_owned(),
-        }),
-        None => Ok(()),
-    }
+        )),
+        None => clock.check_span(span(source)).err().map(str::to_owned),
+    };
+    let line = || events(source).max_by_key(|event| event.time).map_or(1, |event| event.line);
+    message.map_or(Ok(()), |message| Err(SourceError { line: line(), message }))
 }
 
 /// Numbers the clients and locks that have operations from 1 without gaps, as monitors need.

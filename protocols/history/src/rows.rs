@@ -1,77 +1,19 @@
-//! Operations as named fields: the common part of the JSON and CSV readers.
+//! Operations as named fields: the common part of the JSON and table readers.
 
-use crate::time::TimeReader;
+use crate::columns::{Columns, Field, is_among, normalized};
+use crate::failures::is_unrelated;
+use crate::reading::Reading;
 use locklab_core::contract::Mode;
 use locklab_core::id::{ClientId, Incarnation, LockId, Owner, Token};
 use locklab_core::spec::linearizable::{
-    JsonRecords, LockAction, OperationOutcome, SourceError, SourceEvent, SourceHistory,
-    SourceOperation,
+    LockAction, OperationOutcome, SourceError, SourceEvent, SourceHistory, SourceOperation,
 };
-use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
-/// A field of an operation.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Field {
-    Client,
-    Lock,
-    Action,
-    Called,
-    Returned,
-    Outcome,
-    Token,
-    Mode,
-    Life,
-    Semaphore,
-}
-
-/// The names of each field in the order of [`Field`], the preferred name first.
-const NAMES: [&[&str]; 10] = [
-    &["client", "clientid", "process"],
-    &["lock", "lockid", "lockname", "key", "resource"],
-    &["action", "op", "operation"],
-    &["called", "call", "start", "starttime"],
-    &["returned", "return", "end", "endtime"],
-    &["outcome", "result", "status"],
-    &["token", "fence", "fencingtoken"],
-    &["mode"],
-    &["life", "incarnation"],
-    &["semaphore"],
-];
-
-/// The fields without which a table is not a history.
-pub(crate) const REQUIRED: [Field; 5] =
-    [Field::Client, Field::Action, Field::Called, Field::Returned, Field::Outcome];
-
-impl Field {
-    pub(crate) fn name(self) -> &'static str {
-        NAMES[self as usize][0]
-    }
-}
-
-/// Drops letter case, spaces and punctuation from a name or a keyword.
-pub(crate) fn normalized(word: &str) -> String {
-    word.chars().filter(|sign| sign.is_alphanumeric()).flat_map(char::to_lowercase).collect()
-}
-
-/// The position of each field in a row.
-#[derive(Default)]
-pub(crate) struct Columns {
-    pub(crate) names: Vec<String>,
-    positions: [Option<usize>; NAMES.len()],
-}
-
-impl Columns {
-    pub(crate) fn new(names: Vec<String>) -> Self {
-        let plain: Vec<String> = names.iter().map(|name| normalized(name)).collect();
-        let position = |wanted: &&str| plain.iter().position(|name| name == wanted);
-        Self { positions: NAMES.map(|aliases| aliases.iter().find_map(position)), names }
-    }
-
-    pub(crate) fn position(&self, field: Field) -> Option<usize> {
-        self.positions[field as usize]
-    }
-}
+/// How programs and databases write a missing value.
+const MISSING: &str =
+    r"null nil none na n/a #n/a nan nat - \n (null) [null] <null> <nil> undefined";
 
 /// Collects rows into a history.
 #[derive(Default)]
@@ -79,6 +21,9 @@ pub(crate) struct Rows {
     pub(crate) source: SourceHistory,
     clients: BTreeMap<String, usize>,
     locks: BTreeMap<String, usize>,
+    /// The columns of each kind of record so far.
+    layouts: BTreeMap<Vec<String>, Rc<Columns>>,
+    names: BTreeSet<String>,
 }
 
 /// The text of a row's fields.
@@ -94,13 +39,15 @@ impl Row<'_> {
     }
 
     fn required(&self, field: Field) -> Result<&str, String> {
-        self.get(field).ok_or_else(|| format!("`{}` is missing", field.name()))
+        self.get(field).ok_or_else(|| match (field.name(), self.columns.position(field)) {
+            (name, Some(_)) => format!("`{name}` is missing"),
+            (name, None) => format!("`{name}` is missing: {}", self.columns.how_to_map(name)),
+        })
     }
 
     /// Treats the usual markers of a missing value as an empty cell.
     fn optional(&self, field: Field) -> Option<&str> {
-        const MISSING: [&str; 8] = ["null", "nil", "none", "na", "n/a", "#n/a", "nan", "-"];
-        self.get(field).filter(|cell| !MISSING.iter().any(|mark| cell.eq_ignore_ascii_case(mark)))
+        self.get(field).filter(|cell| !MISSING.split(' ').any(|it| cell.eq_ignore_ascii_case(it)))
     }
 
     fn number<T: std::str::FromStr>(&self, field: Field) -> Result<Option<T>, String> {
@@ -114,9 +61,11 @@ impl Row<'_> {
 
     fn action(&self) -> Result<LockAction, String> {
         let word = self.required(Field::Action)?;
-        let action = LockAction::from_word(word).or_else(|| {
-            let ended = matches!(&*normalized(word), "leaseended" | "leaseexpired");
-            ended.then_some(LockAction::LeaseEnded)
+        let action = LockAction::from_word(word).or_else(|| match &*normalized(word) {
+            "acquired" | "locked" | "acquirelock" | "obtain" => Some(LockAction::Acquire),
+            "released" | "unlocked" | "releaselock" => Some(LockAction::Release),
+            "leaseended" | "leaseexpired" | "expire" | "expired" => Some(LockAction::LeaseEnded),
+            _ => None,
         });
         let action = action
             .ok_or_else(|| invalid(Field::Action, word, "acquire, release or lease-ended"))?;
@@ -134,10 +83,18 @@ impl Row<'_> {
     fn outcome(&self, action: LockAction) -> Result<OperationOutcome, String> {
         let word = self.required(Field::Outcome)?;
         let token = if action.acquires() { self.number(Field::Token)?.map(Token) } else { None };
+        // In a column such as `status`, 0 could mean either.
+        let is_flag =
+            || is_among(&normalized(self.columns.name(Field::Outcome)), "ok success succeeded");
         let outcome = match &*normalized(word) {
-            "ok" | "success" | "true" => return Ok(OperationOutcome::Ok(token)),
-            "fail" | "failed" | "false" => OperationOutcome::Fail,
-            "unknown" | "info" | "timeout" => OperationOutcome::Unknown,
+            "ok" | "success" | "successful" | "succeeded" | "granted" | "acquired" | "released"
+            | "true" | "t" | "yes" => return Ok(OperationOutcome::Ok(token)),
+            "1" if word == "1" && is_flag() => return Ok(OperationOutcome::Ok(token)),
+            "fail" | "failed" | "failure" | "denied" | "busy" | "false" | "f" | "no" => {
+                OperationOutcome::Fail
+            }
+            "0" if is_flag() => OperationOutcome::Fail,
+            "unknown" | "info" | "timeout" | "timedout" | "error" => OperationOutcome::Unknown,
             _ => return Err(invalid(Field::Outcome, word, "ok, fail or unknown")),
         };
         match token {
@@ -179,19 +136,38 @@ fn intern(indices: &mut BTreeMap<String, usize>, name: &str) -> usize {
 }
 
 impl Rows {
-    /// Rejects a field that appears twice, and records the columns that will not be used.
-    pub(crate) fn accept_columns(&mut self, columns: &Columns) -> Result<(), String> {
-        let used = || columns.positions.iter().flatten();
-        for (position, name) in columns.names.iter().enumerate() {
-            if name.is_empty() || used().any(|used| *used == position) {
-                continue;
-            }
-            if used().any(|used| normalized(&columns.names[*used]) == normalized(name)) {
-                return Err(format!("`{name}` appears twice; rename or remove one"));
-            }
+    /// Rejects ambiguous columns, and records which will not be used.
+    pub(crate) fn accept_columns(
+        &mut self,
+        columns: &Columns,
+        reading: &mut Reading<'_>,
+    ) -> Result<(), String> {
+        for name in columns.unused()? {
             self.source.ignore_field(name);
         }
+        self.names.extend(columns.names.iter().cloned());
+        reading.times.named_unit = columns.time_unit()?.or(reading.times.named_unit);
         Ok(())
+    }
+
+    /// Adds an operation that names its own fields.
+    pub(crate) fn push_record(
+        &mut self,
+        line: usize,
+        record: Vec<(String, String)>,
+        reading: &mut Reading<'_>,
+    ) -> Result<(), String> {
+        let (names, values): (Vec<String>, Vec<String>) = record.into_iter().unzip();
+        let columns = match self.layouts.get(&names) {
+            Some(columns) => Rc::clone(columns),
+            None => {
+                let columns = Rc::new(Columns::new(names.clone(), reading.choices));
+                self.accept_columns(&columns, reading)?;
+                Rc::clone(self.layouts.entry(names).or_insert(columns))
+            }
+        };
+        let cells: Vec<&str> = values.iter().map(String::as_str).collect();
+        self.push(line, &columns, &cells, reading)
     }
 
     pub(crate) fn push(
@@ -199,7 +175,7 @@ impl Rows {
         line: usize,
         columns: &Columns,
         cells: &[&str],
-        times: &mut TimeReader,
+        reading: &mut Reading<'_>,
     ) -> Result<(), String> {
         let row = Row { columns, cells };
         let action = row.action()?;
@@ -208,7 +184,7 @@ impl Rows {
         if self.locks.len() > 1 && self.locks.contains_key("") {
             return Err("some operations name a lock and others do not; name it in all".to_owned());
         }
-        let mut event = |field: Field, cell: &str| match times.parse(cell) {
+        let mut event = |field: Field, cell: &str| match reading.times.parse(cell) {
             Ok(time) => Ok(SourceEvent { line, time, timed: true }),
             Err(problem) => Err(format!("`{}` is `{cell}`: {problem}", field.name())),
         };
@@ -216,7 +192,13 @@ impl Rows {
         let end = row.optional(Field::Returned).map(|cell| event(Field::Returned, cell));
         let (end, outcome) = (end.transpose()?, row.outcome(action)?);
         if end.is_none() && outcome != OperationOutcome::Unknown {
-            return Err("`returned` is missing; only an unknown outcome may omit it".to_owned());
+            let missing = row.required(Field::Returned).err();
+            let missing = missing.unwrap_or_else(|| "`returned` is missing".to_owned());
+            return Err(format!("{missing}; only an unknown outcome may omit it"));
+        }
+        if outcome == OperationOutcome::Fail && row.optional(Field::Error).is_some_and(is_unrelated)
+        {
+            reading.unrelated_failures.insert(self.source.operations.len());
         }
         let incarnation = Incarnation(row.number(Field::Life)?.unwrap_or(1));
         let process = Owner { client, incarnation };
@@ -226,45 +208,21 @@ impl Rows {
         Ok(())
     }
 
-    pub(crate) fn finish(self) -> SourceHistory {
-        let Self { mut source, clients, locks } = self;
+    pub(crate) fn finish(self, reading: &Reading<'_>) -> Result<SourceHistory, SourceError> {
+        let Self { mut source, clients, locks, names, .. } = self;
+        let names = Vec::from_iter(names);
+        if let Some(choice) = reading.choices.iter().find(|it| it.position(&names).is_none()) {
+            return Err(SourceError { line: 1, message: choice.not_found(&names) });
+        }
         if locks.contains_key("") {
-            source.notes.push("no `lock` field, so all operations are on one lock".to_owned());
+            let hint = match source.ignored_fields.is_empty() {
+                true => "",
+                false => " (name it with `--column lock=COLUMN`)",
+            };
+            source.notes.push(format!("no `lock` field, so all operations are on one lock{hint}"));
         }
         source.clients = clients.into_iter().map(|(name, at)| (ClientId::at(at), name)).collect();
         source.locks = locks.into_iter().map(|(name, at)| (LockId::at(at), name)).collect();
-        source
-    }
-}
-
-/// Reads JSON objects, one per operation.
-pub(crate) fn parse_json(text: &str, times: &mut TimeReader) -> Result<SourceHistory, SourceError> {
-    let mut rows = Rows::default();
-    // Optional fields give the objects of a file a few different layouts.
-    let mut layouts: BTreeMap<Vec<String>, Columns> = BTreeMap::new();
-    for record in JsonRecords::new(text) {
-        let (line, fields) = record?;
-        let at_line = |message| SourceError { line, message };
-        let (names, values): (Vec<String>, Vec<String>) =
-            fields.into_iter().map(|(name, value)| (name, text_of(value))).unzip();
-        let columns = match layouts.get(&names) {
-            Some(columns) => columns,
-            None => {
-                let columns = Columns::new(names.clone());
-                rows.accept_columns(&columns).map_err(at_line)?;
-                layouts.entry(names).or_insert(columns)
-            }
-        };
-        let cells: Vec<&str> = values.iter().map(String::as_str).collect();
-        rows.push(line, columns, &cells, times).map_err(at_line)?;
-    }
-    Ok(rows.finish())
-}
-
-fn text_of(value: Value) -> String {
-    match value {
-        Value::Null => String::new(),
-        Value::String(text) => text,
-        other => other.to_string(),
+        Ok(source)
     }
 }

@@ -1,12 +1,15 @@
-//! CSV and TSV, as programs and spreadsheets write them.
+//! CSV and TSV, as programs and spreadsheets write them, and the tables that database clients print.
 
-use crate::rows::{Columns, Field, REQUIRED, Rows};
-use crate::time::TimeReader;
+mod printed;
+
+use crate::columns::{ColumnChoice, Columns, Field, REQUIRED};
+use crate::reading::Reading;
+use crate::rows::Rows;
 use csv::{Reader, ReaderBuilder, StringRecord};
 use locklab_core::spec::linearizable::{SourceError, SourceHistory};
 use std::cmp::Reverse;
 
-const DELIMITERS: [u8; 4] = *b",;\t|";
+pub(crate) const DELIMITERS: [u8; 4] = *b",;\t|";
 
 /// How many lines are searched for the header. Titles and comments may come before it.
 const HEADER_WITHIN: usize = 30;
@@ -19,8 +22,36 @@ struct Header {
     columns: Columns,
 }
 
-pub(crate) fn parse(text: &str, times: &mut TimeReader) -> Result<SourceHistory, SourceError> {
-    let Header { line: header_line, offset, delimiter, mut columns } = find_header(text)?;
+pub(crate) fn parse(text: &str, reading: &mut Reading<'_>) -> Result<SourceHistory, SourceError> {
+    let (text, stated_rows) = printed::without_decoration(text);
+    let source = match printed::has_records(&text) {
+        true => printed::parse_records(&text, reading)?,
+        false => match find_header(&text, reading.choices) {
+            Ok(header) => parse_rows(&text, header, reading)?,
+            Err(error) => {
+                let text = printed::with_bars(&text, reading.choices).ok_or(error)??;
+                parse_rows(&text, find_header(&text, reading.choices)?, reading)?
+            }
+        },
+    };
+    match stated_rows.filter(|(_, rows)| *rows != source.operations.len()) {
+        None => Ok(source),
+        Some((line, rows)) => {
+            let message = format!(
+                "the table should have {rows} rows, but has {}; export it again, or delete the \
+                 row count if you edited it",
+                source.operations.len()
+            );
+            Err(SourceError { line, message })
+        }
+    }
+}
+
+fn parse_rows(
+    text: &str,
+    Header { line: header_line, offset, delimiter, mut columns }: Header,
+    reading: &mut Reading<'_>,
+) -> Result<SourceHistory, SourceError> {
     let mut rows = Rows::default();
     if text[..offset].contains(char::is_alphanumeric) {
         rows.source.notes.push(format!("skipped the text before the header on line {header_line}"));
@@ -42,13 +73,16 @@ pub(crate) fn parse(text: &str, times: &mut TimeReader) -> Result<SourceHistory,
             return Err(at_line("a quotation mark is not closed".to_owned()));
         }
         let mut cells: Vec<&str> = record.iter().map(unpadded).collect();
-        if cells.iter().all(|cell| cell.is_empty()) {
+        let is_comment = cells.len() == 1 && cells[0].starts_with('#');
+        if is_comment || cells.iter().all(|cell| cell.is_empty()) {
             continue;
         }
         // Concatenated files repeat the header, possibly with the columns in another order.
-        if let Some(header) = as_header(&cells) {
-            columns = header;
-            rows.accept_columns(&columns).map_err(at_line)?;
+        let is_header = cells.iter().eq(&columns.names);
+        let other = (!is_header).then(|| as_header(&cells, reading.choices)).flatten();
+        if is_header || other.is_some() {
+            columns = other.unwrap_or(columns);
+            rows.accept_columns(&columns, reading).map_err(at_line)?;
             continue;
         }
         if cells.iter().skip(columns.names.len()).any(|cell| !cell.is_empty()) {
@@ -64,13 +98,13 @@ pub(crate) fn parse(text: &str, times: &mut TimeReader) -> Result<SourceHistory,
                 None => check_precision(cells.get(position).unwrap_or(&"")).map_err(at_line)?,
             }
         }
-        rows.push(line, &columns, &cells, times).map_err(at_line)?;
+        rows.push(line, &columns, &cells, reading).map_err(at_line)?;
     }
     commas.check()?;
-    Ok(rows.finish())
+    rows.finish(reading)
 }
 
-fn reader(text: &str, delimiter: u8) -> Reader<&[u8]> {
+pub(crate) fn reader(text: &str, delimiter: u8) -> Reader<&[u8]> {
     let mut builder = ReaderBuilder::new();
     builder.has_headers(false).flexible(true).delimiter(delimiter).from_reader(text.as_bytes())
 }
@@ -86,54 +120,56 @@ fn has_open_quote(record: &str) -> bool {
     record.trim_end().contains('\n') && record.matches('"').count() % 2 == 1
 }
 
-fn missing(columns: &Columns) -> Vec<&'static str> {
-    let missing = REQUIRED.into_iter().filter(|field| columns.position(*field).is_none());
-    missing.map(Field::name).collect()
+fn columns_of(cells: &[&str], choices: &[ColumnChoice]) -> Columns {
+    Columns::new(cells.iter().map(|cell| unpadded(cell).to_owned()).collect(), choices)
 }
 
-fn columns_of(cells: &[&str]) -> Columns {
-    Columns::new(cells.iter().map(|cell| unpadded(cell).to_owned()).collect())
-}
-
-fn as_header(cells: &[&str]) -> Option<Columns> {
-    // This test is cheap and rules out nearly every operation.
-    if cells.iter().filter(|cell| cell.starts_with(char::is_alphabetic)).count() < REQUIRED.len() {
+fn as_header(cells: &[&str], choices: &[ColumnChoice]) -> Option<Columns> {
+    // This test is cheap and rules out every operation, because each has a time.
+    let is_time = |cell: &&str| cell.bytes().filter(u8::is_ascii_digit).count() * 3 > cell.len();
+    let is_chosen = |cell: &str| choices.iter().any(|it| it.position(&[cell.to_owned()]).is_some());
+    if cells.iter().any(|cell| is_time(cell) && !is_chosen(cell)) {
         return None;
     }
-    let columns = columns_of(cells);
-    missing(&columns).is_empty().then_some(columns)
+    Some(columns_of(cells, choices)).filter(|columns| columns.missing().is_empty())
 }
 
-fn find_header(text: &str) -> Result<Header, SourceError> {
+fn find_header(text: &str, choices: &[ColumnChoice]) -> Result<Header, SourceError> {
     let mut candidates = Vec::new();
     let mut offset = 0;
     for (index, line) in text.split_inclusive('\n').take(HEADER_WITHIN).enumerate() {
-        for delimiter in DELIMITERS {
+        for delimiter in DELIMITERS.into_iter().filter(|it| line.as_bytes().contains(it)) {
             if let Some(Ok(record)) = reader(line, delimiter).records().next() {
-                let columns = columns_of(&record.iter().collect::<Vec<_>>());
+                let columns = columns_of(&record.iter().collect::<Vec<_>>(), choices);
                 candidates.push(Header { line: index + 1, offset, delimiter, columns });
             }
         }
         offset += line.len();
+        if candidates.iter().any(|header| header.columns.missing().is_empty()) {
+            break;
+        }
     }
     let best = candidates.into_iter().min_by_key(|header| {
-        (missing(&header.columns).len(), header.line, Reverse(header.columns.names.len()))
+        (header.columns.missing().len(), header.line, Reverse(header.columns.names.len()))
     });
     let expected = "client,lock,action,called,returned,outcome";
-    let Some(best) = best.filter(|header| missing(&header.columns).len() < REQUIRED.len()) else {
+    let Some(best) = best.filter(|header| header.columns.missing().len() < REQUIRED.len()) else {
         let message = format!(
-            "unrecognized format: expected JSON, Jepsen EDN, or CSV with a header such as \
-             `{expected}`"
+            "unrecognized format: expected JSON, a Jepsen history, or a table with a header such \
+             as `{expected}`; map other column names with `--column FIELD=COLUMN`"
         );
         return Err(SourceError { line: 1, message });
     };
-    match missing(&best.columns).join("`, `") {
-        missing if missing.is_empty() => Ok(best),
-        missing => {
-            let message = format!("the header lacks `{missing}`; expected `{expected}`");
-            Err(SourceError { line: best.line, message })
+    let not_found = choices.iter().find(|it| it.position(&best.columns.names).is_none());
+    let message = match (not_found, &best.columns.missing()[..]) {
+        (None, []) => return Ok(best),
+        (Some(choice), _) => choice.not_found(&best.columns.names),
+        (None, missing @ [first, ..]) => {
+            let how = best.columns.how_to_map(first);
+            format!("the header lacks `{}`: {how}", missing.join("`, `"))
         }
-    }
+    };
+    Err(SourceError { line: best.line, message })
 }
 
 /// Rejects a time such as `1.76761E+12`, which a spreadsheet has rounded. Rounding makes all

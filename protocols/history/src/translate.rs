@@ -11,7 +11,7 @@ enum Reference {
     Client(ClientId, Option<u32>),
     Lock(LockId),
     Rank(usize),
-    /// An index into the operations.
+    /// An index into the operations that the checker got.
     Operation(usize),
 }
 
@@ -83,7 +83,8 @@ impl RecordedHistory {
                 Reference::Client(id, _) => client = Some(id),
                 Reference::Lock(id) => lock = Some(id),
                 Reference::Rank(rank) => return self.moment(*self.times.get(rank)?, client, lock),
-                Reference::Operation(index) => {
+                Reference::Operation(checked) => {
+                    let index = *self.evidence.get(checked)?;
                     return Some(self.place(index, self.source.operations.get(index)?.call));
                 }
             }

@@ -83,9 +83,12 @@ impl Clock {
             dates.is_some_and(|(first, last)| last - first < PLAUSIBLE_SPAN)
         };
         let date_unit = TimeUnit::ALL.into_iter().find(spans_dates);
+        let given = given.or(reader.named_unit);
         let (unit, is_date, is_assumed) = match (reader.notation, given, date_unit) {
             (None, ..) => (None, false, false),
-            (Some(Notation::Zoned | Notation::Local), ..) => (Some(TimeUnit::Seconds), true, false),
+            (Some(Notation::Zoned | Notation::Local(_)), ..) => {
+                (Some(TimeUnit::Seconds), true, false)
+            }
             (_, Some(unit), _) => (given, unit.as_date(first).is_some(), false),
             (_, None, Some(_)) => (date_unit, true, false),
             _ if reader.has_fractions => (Some(TimeUnit::Seconds), false, true),
@@ -103,6 +106,14 @@ impl Clock {
         let ((first, start), (last, _)) = (date(times.first()?)?, date(times.last()?)?);
         let is_near = |time| date(time).is_some_and(|(_, at)| (at - start).abs() < PLAUSIBLE_SPAN);
         (first != last && times.iter().all(is_near)).then_some((first, last))
+    }
+
+    /// Returns an error if the timestamps omit a part of the date that may have changed.
+    pub(crate) fn check_span(self, (first, last): (i128, i128)) -> Result<(), &'static str> {
+        match self.notation {
+            Some(Notation::Local(extent)) => extent.check_span((last - first) / ONE),
+            _ => Ok(()),
+        }
     }
 
     pub(crate) fn is_date(self) -> bool {
@@ -129,7 +140,7 @@ impl Clock {
         let Some(date) = date.map(DateTime::from_timestamp_nanos) else { return seconds(nanos) };
         let text = date.to_rfc3339_opts(SecondsFormat::AutoSi, true);
         match self.notation {
-            Some(Notation::Local) => text.trim_end_matches('Z').to_owned(),
+            Some(Notation::Local(extent)) => text[extent.start()..text.len() - 1].to_owned(),
             _ => text,
         }
     }
@@ -141,8 +152,8 @@ impl Clock {
             (_, None) => {
                 return "small numbers without a unit (set one with --time-unit)".to_owned();
             }
-            (Some(Notation::Zoned), _) => "ISO 8601".to_owned(),
-            (Some(Notation::Local), _) => "ISO 8601 in one unspecified time zone".to_owned(),
+            (Some(Notation::Zoned), _) => "timestamps with UTC offsets".to_owned(),
+            (Some(Notation::Local(extent)), _) => format!("timestamps {}", extent.assumption()),
             (_, Some(unit)) if self.is_date => format!("{unit} since 1970"),
             (_, Some(unit)) if self.is_assumed => format!("{unit} (assumed; see --time-unit)"),
             (_, Some(unit)) => unit.to_string(),

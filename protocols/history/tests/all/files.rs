@@ -1,43 +1,15 @@
-//! Histories as users save them, with the verdicts that they must get.
+//! The basic formats, and what the reader reports about a file.
 
+use crate::{assert_mentions, check, file, read, reason};
 use locklab_core::contract::Guarantee;
-use locklab_core::spec::Verdict;
 use locklab_core::spec::linearizable::Budget;
-use locklab_history::{Format, HistoryReport, ReadOptions, RecordedHistory, TimeUnit};
+use locklab_history::{Format, ReadOptions, RecordedHistory, TimeUnit};
 
 const HEADER: &str = "client,lock,action,called,returned,outcome";
 const TWO_HOLDERS: &str = "client,lock,action,called,returned,outcome
 pod-a,billing,acquire,1.5,2.25,ok
 pod-b,billing,acquire,3,4,ok
 ";
-
-fn file(name: &str) -> String {
-    let path = format!("{}/tests/files/{name}", env!("CARGO_MANIFEST_DIR"));
-    std::fs::read_to_string(path).expect(name)
-}
-
-#[track_caller]
-fn read(text: &str) -> RecordedHistory {
-    RecordedHistory::read(text, ReadOptions::default()).expect(text)
-}
-
-#[track_caller]
-fn check(text: &str) -> HistoryReport {
-    read(text).check(None, Budget::default())
-}
-
-#[track_caller]
-fn reason(report: &HistoryReport) -> &str {
-    match &report.verdicts[0].1 {
-        Verdict::Broken { reason, .. } => reason,
-        other => panic!("{other:?}"),
-    }
-}
-
-#[track_caller]
-fn assert_mentions(text: &str, parts: &[&str]) {
-    assert!(parts.iter().all(|part| text.contains(part)), "{parts:?} in {text}");
-}
 
 #[test]
 fn sample_files_get_their_verdicts() {
@@ -110,7 +82,8 @@ fn detects_the_time_unit() {
         ("1767607200000000000", "1767607200500000000", "nanoseconds since 1970"),
         ("1500000000", "2000000000", "nanoseconds (assumed"),
         ("-0.25", "0.25", "seconds (assumed"),
-        ("2026-01-05T11:00:00+01:00", "2026-01-05T10:00:00.5Z", "ISO 8601"),
+        ("2026-01-05T11:00:00+01:00", "2026-01-05T10:00:00.5Z", "timestamps with UTC offsets"),
+        ("20260105100000", "20260105100000.5", "timestamps in one"),
     ] {
         let text = describe(called, returned, None);
         assert!(text.starts_with(unit) && text.ends_with("spanning 0.500 s"), "{text}");
@@ -158,7 +131,8 @@ fn rejects_malformed_and_ambiguous_files() {
         (row("a,x,acquire,6,5,ok"), 4, "goes backwards"),
         (row("a,x,acquire,1.76761E+12,1.76761E+12,ok"), 4, "was rounded"),
         (row("a,x,acquire,2026-01-05T10:00:00Z,6,ok"), 4, "are mixed"),
-        (row("a,x,acquire,01/05/2026 10:00,6,ok"), 4, "ISO 8601"),
+        (row("a,x,acquire,01/05/2026 10:00,6,ok"), 4, "no seconds"),
+        (row("a,x,acquire,noon,6,ok"), 4, "ISO 8601"),
         (row("a,x,acquire,5,,ok"), 4, "`returned` is missing"),
         (row("a,,acquire,5,6,ok"), 4, "name a lock"),
         (row("a,x,renew,5,6,ok"), 4, "`action` is `renew`"),
@@ -221,13 +195,15 @@ fn the_failing_prefix_is_minimal_and_keeps_the_names() {
     assert!(check(&history.prefix_as_json_lines(events - 1)).is_held());
 }
 
-/// Every truncation of a sample, and every deletion of one character, gets a verdict or an error.
+/// A truncation of a sample, or the deletion of one character, gets a verdict or an error.
 /// A truncated array must not pass for a shorter history.
 #[test]
 fn damaged_files_never_panic() {
-    for name in ["epoch-millis.jsonl", "iso-times.jsonl", "log.csv", "named-locks.edn"] {
+    let small = ["epoch-millis.jsonl", "iso-times.jsonl", "log.csv", "named-locks.edn"];
+    let large = ["failed-release.edn", "jepsen-as-json.json", "jepsen.log", "psql-aligned.txt"];
+    for (name, step) in small.map(|it| (it, 1)).into_iter().chain(large.map(|it| (it, 5))) {
         let text = file(name);
-        for at in 0..text.len() {
+        for at in (0..text.len()).step_by(step) {
             for damaged in [text[..at].to_owned(), format!("{}{}", &text[..at], &text[at + 1..])] {
                 match RecordedHistory::read(&damaged, ReadOptions::default()) {
                     Ok(history) => {

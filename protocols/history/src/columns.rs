@@ -1,0 +1,262 @@
+//! Finds the fields of an operation among the columns of a table or the keys of a JSON object.
+
+use crate::time::TimeUnit;
+use std::str::FromStr;
+
+/// A field of an operation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Field {
+    Client,
+    Lock,
+    Action,
+    Called,
+    Returned,
+    Outcome,
+    Token,
+    Mode,
+    Life,
+    Semaphore,
+    Error,
+}
+
+/// The fields without which a table is not a history.
+pub(crate) const REQUIRED: [Field; 5] =
+    [Field::Client, Field::Action, Field::Called, Field::Returned, Field::Outcome];
+
+/// Each field with its names, the preferred one first, and its synonyms. A synonym counts only if
+/// no column has one of the names. It may come with [`FILLERS`], and in a time with a unit.
+const FIELDS: [(Field, &str, &str); 11] = [
+    (
+        Field::Client,
+        "client clientid process",
+        "client process owner holder lockowner lockholder worker node host hostname pod instance \
+         thread pid session actor",
+    ),
+    (
+        Field::Lock,
+        "lock lockid lockname key resource",
+        "lockkey lockpath resource resourcekey mutex",
+    ),
+    (Field::Action, "action op operation", "action op operation event type method command cmd f"),
+    (
+        Field::Called,
+        "called call start starttime",
+        "called call start started begin began invoke invoked invocation requested sent",
+    ),
+    (
+        Field::Returned,
+        "returned return end endtime",
+        "returned return end ended finish finished complete completed completion responded stop \
+         stopped",
+    ),
+    (Field::Outcome, "outcome result status", "outcome result status ok success succeeded"),
+    (Field::Token, "token fence fencingtoken", "fencing fencetoken fencingnumber"),
+    (Field::Mode, "mode", "lockmode"),
+    (Field::Life, "life incarnation", ""),
+    (Field::Semaphore, "semaphore", ""),
+    (Field::Error, "error", "err errormessage exception"),
+];
+
+/// Words that do not change what a column means.
+const FILLERS: &str = "id name type";
+const TIME_FILLERS: &str = "at on t ts time timestamp date datetime utc unix epoch op";
+
+impl Field {
+    pub(crate) fn name(self) -> &'static str {
+        FIELDS[self as usize].1.split(' ').next().unwrap_or_default()
+    }
+
+    fn is_time(self) -> bool {
+        matches!(self, Self::Called | Self::Returned)
+    }
+}
+
+/// Drops letter case, spaces and punctuation from a name or a keyword.
+pub(crate) fn normalized(word: &str) -> String {
+    word.chars().filter(|sign| sign.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}
+
+/// Returns true if a list of words that are separated by spaces has this one.
+pub(crate) fn is_among(word: &str, list: &str) -> bool {
+    list.split_whitespace().any(|known| known == word)
+}
+
+/// Splits `startTimeMs`, `start_time_ms` or `Start time (ms)` into lowercase words.
+fn words(name: &str) -> Vec<String> {
+    let (mut spaced, mut previous) = (String::new(), ' ');
+    for sign in name.chars() {
+        if sign.is_uppercase() && previous.is_lowercase() {
+            spaced.push(' ');
+        }
+        spaced.push(if sign.is_alphanumeric() { sign } else { ' ' });
+        previous = sign;
+    }
+    spaced.split_whitespace().map(str::to_lowercase).collect()
+}
+
+fn unit(word: &str) -> Option<TimeUnit> {
+    Some(match word {
+        "s" | "sec" | "secs" | "seconds" => TimeUnit::Seconds,
+        "ms" | "msec" | "milli" | "millis" | "milliseconds" => TimeUnit::Millis,
+        "us" | "µs" | "usec" | "micro" | "micros" | "microseconds" => TimeUnit::Micros,
+        "ns" | "nsec" | "nano" | "nanos" | "nanoseconds" => TimeUnit::Nanos,
+        _ => return None,
+    })
+}
+
+/// Returns the fields of which a column is a synonym. Of a path such as `fields.client`, the last
+/// part may stand for the whole.
+fn meanings(column: &str) -> Vec<Field> {
+    let mut meanings = Vec::new();
+    for name in [column].into_iter().chain(column.rsplit_once('.').map(|(_, last)| last)) {
+        let words = words(name);
+        let without = |is_filler: fn(&str) -> bool| -> String {
+            words.iter().map(String::as_str).filter(|word| !is_filler(word)).collect()
+        };
+        let time = without(|word| is_among(word, TIME_FILLERS) || unit(word).is_some());
+        let (whole, other) = (words.concat(), without(|word| is_among(word, FILLERS)));
+        let fields = FIELDS.iter().filter(|(field, names, synonyms)| {
+            let stem = if field.is_time() { &time } else { &other };
+            is_among(stem, synonyms) || is_among(&whole, synonyms) || is_among(&whole, names)
+        });
+        meanings.extend(fields.map(|(field, ..)| field));
+    }
+    meanings
+}
+
+/// The user's choice of the column for a field, written `FIELD=COLUMN`.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct ColumnChoice {
+    field: Field,
+    column: String,
+}
+
+impl FromStr for ColumnChoice {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let parts = text.split_once('=').filter(|(_, column)| !column.trim().is_empty());
+        let (name, column) = parts.ok_or("expected FIELD=COLUMN, such as `client=pod`")?;
+        let mut fields = FIELDS.iter();
+        let Some((field, ..)) = fields.find(|it| is_among(&normalized(name), it.1)) else {
+            let known = FIELDS.map(|(field, ..)| field.name()).join(", ");
+            return Err(format!("`{name}` is not a field; the fields are {known}"));
+        };
+        Ok(Self { field: *field, column: column.trim().to_owned() })
+    }
+}
+
+impl ColumnChoice {
+    /// Prefers a column that is spelled exactly like the choice.
+    pub(crate) fn position(&self, names: &[String]) -> Option<usize> {
+        let exact = names.iter().position(|name| *name == self.column);
+        let plain = Some(normalized(&self.column)).filter(|plain| !plain.is_empty());
+        exact.or_else(|| names.iter().position(|name| Some(normalized(name)) == plain))
+    }
+
+    pub(crate) fn not_found(&self, names: &[String]) -> String {
+        let Self { field, column } = self;
+        format!("`--column {}={column}` matches no column; {}", field.name(), listed(names))
+    }
+
+    /// Rejects two choices for one field.
+    pub(crate) fn check_distinct(choices: &[Self]) -> Result<(), String> {
+        let is_repeated = |(index, choice): &(usize, &Self)| {
+            choices[..*index].iter().any(|earlier| earlier.field == choice.field)
+        };
+        match choices.iter().enumerate().find(is_repeated) {
+            Some((_, choice)) => Err(format!("`--column` sets `{}` twice", choice.field.name())),
+            None => Ok(()),
+        }
+    }
+}
+
+fn listed(names: &[String]) -> String {
+    let names: Vec<&str> = names.iter().map(String::as_str).filter(|it| !it.is_empty()).collect();
+    format!("the columns are `{}`", names[..names.len().min(30)].join("`, `"))
+}
+
+/// The position of each field in a row.
+#[derive(Default)]
+pub(crate) struct Columns {
+    pub(crate) names: Vec<String>,
+    /// The columns that could be each field. Several are an error.
+    candidates: [Vec<usize>; FIELDS.len()],
+}
+
+impl Columns {
+    pub(crate) fn new(names: Vec<String>, choices: &[ColumnChoice]) -> Self {
+        let plain: Vec<String> = names.iter().map(|name| normalized(name)).collect();
+        let mut candidates: [Vec<usize>; FIELDS.len()] = Default::default();
+        for choice in choices {
+            candidates[choice.field as usize].extend(choice.position(&names));
+        }
+        let is_chosen = |field: Field| choices.iter().any(|choice| choice.field == field);
+        let mut used = candidates.concat();
+        for (field, own_names, _) in FIELDS.into_iter().filter(|it| !is_chosen(it.0)) {
+            let by_name =
+                |name| (0..names.len()).find(|at| plain[*at] == name && !used.contains(at));
+            candidates[field as usize].extend(own_names.split(' ').find_map(by_name));
+        }
+        used = candidates.concat();
+        let is_open = FIELDS.map(|it| candidates[it.0 as usize].is_empty() && !is_chosen(it.0));
+        for at in (0..names.len()).filter(|at| !used.contains(at)) {
+            let field = meanings(&names[at]).into_iter().find(|field| is_open[*field as usize]);
+            if let Some(field) = field {
+                candidates[field as usize].push(at);
+            }
+        }
+        Self { names, candidates }
+    }
+
+    pub(crate) fn position(&self, field: Field) -> Option<usize> {
+        self.candidates[field as usize].first().copied()
+    }
+
+    pub(crate) fn name(&self, field: Field) -> &str {
+        self.position(field).map_or(field.name(), |at| &self.names[at])
+    }
+
+    pub(crate) fn missing(&self) -> Vec<&'static str> {
+        let missing = REQUIRED.into_iter().filter(|field| self.position(*field).is_none());
+        missing.map(Field::name).collect()
+    }
+
+    /// Explains how to supply a field that no column has.
+    pub(crate) fn how_to_map(&self, field: &str) -> String {
+        format!("{}; name one with `--column {field}=COLUMN`", listed(&self.names))
+    }
+
+    /// Returns the columns that are not used, or an error if two could be the same field.
+    pub(crate) fn unused(&self) -> Result<Vec<&str>, String> {
+        for ((field, ..), candidates) in FIELDS.iter().zip(&self.candidates) {
+            if let [one, other, ..] = candidates[..] {
+                let (one, other, field) = (&self.names[one], &self.names[other], field.name());
+                return Err(format!(
+                    "`{field}` could be `{one}` or `{other}`; choose with `--column {field}={one}`"
+                ));
+            }
+        }
+        let used = self.candidates.concat();
+        let unused = (0..self.names.len()).filter(|at| !used.contains(at));
+        let unused = unused.map(|at| &*self.names[at]).filter(|name| !name.is_empty());
+        let is_used = |name: &str| used.iter().any(|at| normalized(&self.names[*at]) == name);
+        let checked = unused.map(|name| match is_used(&normalized(name)) {
+            true => Err(format!("`{name}` appears twice; rename or remove one")),
+            false => Ok(name),
+        });
+        checked.collect()
+    }
+
+    /// Returns the unit in the names of the time columns, as in `start_ms`.
+    pub(crate) fn time_unit(&self) -> Result<Option<TimeUnit>, String> {
+        let [called, returned] = [Field::Called, Field::Returned].map(|field| self.name(field));
+        match [called, returned].map(|name| words(name).iter().find_map(|word| unit(word))) {
+            [Some(one), Some(other)] if one != other => Err(format!(
+                "`{called}` is in {one}, but `{returned}` is in {other}; convert both to one unit"
+            )),
+            [one, other] => Ok(one.or(other)),
+        }
+    }
+}
