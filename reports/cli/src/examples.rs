@@ -216,17 +216,19 @@ Examples:
       Check a log and draw its timeline
   locklab judge history.edn --as fenced-mutex
       Check a Jepsen history against a given lock model
+  locklab judge - --column client=pod --column called=t0
+      Read standard input, whose columns have other names
   locklab judge operations.json --prefix shortest.jsonl
       Check Porcupine operations and save the shortest failing prefix
 
 Formats:
   client,lock,action,called,returned,outcome,token
   pod-a,billing,acquire,2026-01-05T10:00:00.120Z,2026-01-05T10:00:00.150Z,ok,4
-      CSV or TSV. Actions: acquire, release, lease-ended. Outcomes: ok, fail, unknown
+      CSV, TSV or psql output. Actions: acquire, release, lease-ended. Outcomes: ok, fail, unknown
   {\"client\":2,\"lock\":1,\"action\":\"acquire\",\"mode\":\"read\",\"called\":4,\"returned\":8,\"outcome\":\"ok\"}
       JSON, with the same fields; `token` and `mode` are optional
   {:process 0, :type :invoke, :f :acquire, :value nil, :time 10}
-      Jepsen; use :read-lock for a shared acquire
+      Jepsen, also as JSON or log lines; use :read-lock for a shared acquire
   {\"ClientId\":0,\"Input\":{\"op\":\"lock\",\"key\":\"a\"},\"Call\":3,\"Output\":{\"ok\":true},\"Return\":9}
       Porcupine; use `rlock` for a shared acquire";
 

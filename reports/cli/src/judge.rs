@@ -10,13 +10,17 @@ use locklab_formats::report::ReportFailure;
 use locklab_formats::tables::painted;
 use locklab_formats::terminal::{Terminal, TextStyle, many};
 use locklab_formats::visible::{visible, visible_path};
-use locklab_history::{Format, HistoryReport, ReadOptions, RecordedHistory, SourceError, TimeUnit};
+use locklab_history::{
+    ColumnChoice, DateOrder, Format, HistoryReport, Layout, ReadOptions, RecordedHistory,
+    SourceError, TimeUnit,
+};
 use locklab_protocols::spec::Verdict;
 use locklab_protocols::spec::linearizable::{Budget, LockSemantics};
 use locklab_scenarios::history::judged;
-use locklab_scenarios::input::decode_leniently;
+use locklab_scenarios::input::{decode_leniently, read_all};
 use locklab_scenarios::program;
 use locklab_scenarios::story::{self, ALL_TIME};
+use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
 /// Histories of a million operations exceed the limit for other files.
@@ -28,11 +32,19 @@ const MAX_QUOTED_LINE: usize = 300;
 /// Checks a lock history that was recorded elsewhere.
 #[derive(Args, Debug)]
 pub(super) struct Judge {
-    /// The history file
+    /// The history file, or `-` for standard input
     file: PathBuf,
     /// The format of the file [default: detected from its content]
     #[arg(long, value_enum)]
     format: Option<FormatArg>,
+    /// Read FIELD from COLUMN, as in `client=pod` (repeatable). The fields are client, lock, action,
+    /// called, returned, outcome, token, mode, life and error [default: recognised by their names]
+    #[arg(long = "column", value_name = "FIELD=COLUMN", value_delimiter = ',')]
+    columns: Vec<ColumnChoice>,
+    /// The order of day, month and year in a date such as 01/05/2026 [default: the one that fits
+    /// the file]
+    #[arg(long, value_enum, value_name = "ORDER")]
+    date_order: Option<DateOrderArg>,
     /// The unit of numeric times; it affects how times are shown, not the verdict [default:
     /// auto-detected for Unix timestamps; otherwise seconds for decimals and nanoseconds for
     /// integers]
@@ -59,10 +71,11 @@ pub(super) struct Judge {
 enum FormatArg {
     /// One JSON object per operation
     Json,
-    /// CSV or TSV with a header
-    #[value(alias = "tsv")]
+    /// A table with a header: CSV, TSV, or the output of psql, mysql or sqlite3
+    #[value(alias = "tsv", alias = "table")]
     Csv,
-    /// Jepsen's history.edn or history.txt
+    /// Jepsen's history.edn, history.txt or jepsen.log, or its events as JSON
+    #[value(alias = "jepsen")]
     Edn,
     /// Porcupine's operations, as Go writes them in JSON
     Porcupine,
@@ -78,6 +91,13 @@ enum TimeUnitArg {
     Us,
     #[value(alias = "nanoseconds")]
     Ns,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
+enum DateOrderArg {
+    Dmy,
+    Mdy,
+    Ymd,
 }
 
 impl Judge {
@@ -118,8 +138,15 @@ impl Judge {
         })
     }
 
+    fn reads_stdin(&self) -> bool {
+        self.file.as_os_str() == "-"
+    }
+
     fn read(&self) -> Result<RecordedHistory, CliError> {
-        let bytes = read_file(&self.file, MAX_HISTORY_BYTES)?;
+        let bytes = match self.reads_stdin() {
+            true => read_stdin()?,
+            false => read_file(&self.file, MAX_HISTORY_BYTES)?,
+        };
         let format = self.format.map(|format| match format {
             FormatArg::Json => Format::Json,
             FormatArg::Csv => Format::Csv,
@@ -132,10 +159,20 @@ impl Judge {
             TimeUnitArg::Us => TimeUnit::Micros,
             TimeUnitArg::Ns => TimeUnit::Nanos,
         });
+        let mut layout = Layout::default();
+        layout.columns.clone_from(&self.columns);
+        layout.date_order = self.date_order.map(|order| match order {
+            DateOrderArg::Dmy => DateOrder::DayFirst,
+            DateOrderArg::Mdy => DateOrder::MonthFirst,
+            DateOrderArg::Ymd => DateOrder::YearFirst,
+        });
         let invalid = |why: &str| {
-            let name = visible_path(&self.file);
+            let name = match self.reads_stdin() {
+                true => "standard input".to_owned(),
+                false => format!("`{}`", visible_path(&self.file)),
+            };
             let help = format!("`{} judge --help` shows the formats", program::name());
-            CliError::File(format!("`{name}` is not a history: {why}\n  help: {help}"))
+            CliError::File(format!("{name} is not a history: {why}\n  help: {help}"))
         };
         let text = decode_leniently(bytes).ok_or_else(|| {
             invalid("it is not text in UTF-8 or UTF-16; export it as CSV or JSON")
@@ -143,7 +180,7 @@ impl Judge {
         if text.trim().is_empty() {
             return Err(invalid("it is empty"));
         }
-        match RecordedHistory::read(&text, ReadOptions { format, time_unit }) {
+        match RecordedHistory::read_with(&text, ReadOptions { format, time_unit }, &layout) {
             Err(error) => Err(invalid(&with_line(&error, &text))),
             Ok(history) if history.counts().0 == 0 => {
                 Err(invalid("it contains no operation that could have taken effect"))
@@ -161,10 +198,11 @@ impl Judge {
                 *at = history.timeline_time(*at);
             }
         }
-        let name = self.file.file_stem().unwrap_or_default().to_string_lossy();
+        let stem = self.file.file_stem().unwrap_or_default().to_string_lossy();
+        let name = if self.reads_stdin() { "standard input" } else { &stem };
         let command = format!("{} judge {}", program::call(), self.file.display());
         let story = story::excerpt(&outcome, ALL_TIME);
-        let mut failure = ReportFailure::of(&outcome, &story, ("a history", &name), command);
+        let mut failure = ReportFailure::of(&outcome, &story, ("a history", name), command);
         let mut texts = Vec::new();
         for line in &mut failure.story {
             texts.extend(&mut line.node);
@@ -182,6 +220,14 @@ impl Judge {
         }
         failure
     }
+}
+
+fn read_stdin() -> Result<Vec<u8>, CliError> {
+    if io::stdin().is_terminal() {
+        output::tell("reading the history from standard input; end it with Ctrl-D");
+    }
+    read_all(io::stdin(), MAX_HISTORY_BYTES)
+        .map_err(|error| CliError::File(format!("cannot read standard input: {error}")))
 }
 
 /// Quotes the line of an error below its message.

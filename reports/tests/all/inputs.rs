@@ -1,6 +1,7 @@
 //! Files and values as users write them, through the binary.
 
-use crate::program::{locklab_in, stderr, stdout};
+use crate::program::{command, locklab_in, stderr, stdout};
+use std::io::{Seek, Write};
 use std::process::Output;
 
 const TWO_HOLDERS: &str = "client;lock;action;called;returned;outcome\r
@@ -31,6 +32,35 @@ fn judge_reads_a_spreadsheet_export_in_any_encoding() {
     let windows_1252 = TWO_HOLDERS.chars().map(|letter| letter as u8).collect();
     for content in unicode_encodings(TWO_HOLDERS).into_iter().chain([windows_1252]) {
         assert_eq!(stdout(&judge(&content)), stdout(&clean));
+    }
+}
+
+#[test]
+fn judge_reads_standard_input_with_chosen_columns_and_dates() {
+    let text = "who,action,t0,t1,outcome
+        a,acquire,02/01/2026 10:00:00,02/01/2026 10:00:01,ok
+        a,release,02/01/2026 10:00:02,02/01/2026 10:00:03,ok
+        b,acquire,01/02/2026 10:00:00,01/02/2026 10:00:01,ok";
+    let judge = |options: &str| {
+        let mut input = tempfile::tempfile().expect("a file");
+        input.write_all(&unicode_encodings(text)[0]).expect("written");
+        input.rewind().expect("a regular file");
+        let line = format!("judge - --column client=who,called=t0 {options}");
+        command(&line.split_whitespace().collect::<Vec<_>>())
+            .stdin(input)
+            .output()
+            .expect("it runs")
+    };
+    for (options, code, message) in [
+        ("--column returned=t1 --date-order dmy", 0, ""),
+        ("--column returned=t1 --date-order mdy", 1, ""),
+        ("--column returned=t1", 2, "are ambiguous"),
+        ("", 2, "standard input is not a history: line 1: the header lacks `returned`"),
+        ("--column who=client", 2, "`who` is not a field"),
+    ] {
+        let output = judge(options);
+        assert_eq!(output.status.code(), Some(code), "{options}: {}", stderr(&output));
+        assert!(stderr(&output).contains(message), "{options}: {}", stderr(&output));
     }
 }
 

@@ -27,16 +27,25 @@ pub fn read_input(path: &Path) -> io::Result<Vec<u8>> {
 /// If the file cannot be read or is too large.
 pub fn read_at_most(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
-    let mut bytes = Vec::new();
-    // A device or a pipe has no size, and may never end.
-    if file.metadata()?.len() <= max_bytes {
-        file.take(max_bytes + 1).read_to_end(&mut bytes)?;
-        if bytes.len() as u64 <= max_bytes {
-            return Ok(to_utf8(&bytes).map_or(bytes, String::into_bytes));
-        }
+    match file.metadata()?.len() <= max_bytes {
+        true => read_all(file, max_bytes),
+        false => Err(too_large(max_bytes)),
     }
-    let why = format!("it is larger than {} MiB", max_bytes >> 20);
-    Err(io::Error::new(ErrorKind::FileTooLarge, why))
+}
+
+/// Like [`read_at_most`], for a stream. A device or a pipe has no size, and may never end.
+#[doc(hidden)]
+pub fn read_all(stream: impl Read, max_bytes: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    stream.take(max_bytes + 1).read_to_end(&mut bytes)?;
+    match bytes.len() as u64 <= max_bytes {
+        true => Ok(to_utf8(&bytes).map_or(bytes, String::into_bytes)),
+        false => Err(too_large(max_bytes)),
+    }
+}
+
+fn too_large(max_bytes: u64) -> io::Error {
+    io::Error::new(ErrorKind::FileTooLarge, format!("it is larger than {} MiB", max_bytes >> 20))
 }
 
 /// Decodes text that has a byte order mark or is UTF-16.
