@@ -18,6 +18,7 @@ mod examples;
 mod explore;
 mod file_kinds;
 mod gate;
+mod help;
 #[cfg(unix)]
 mod interactive;
 mod jobs;
@@ -84,59 +85,44 @@ const EXIT_CODES: &str = "Exit codes:
   130  Interrupted by Ctrl-C, SIGTERM or SIGHUP
   141  No failure, but the output pipe was closed early";
 
-const FIRST_STEPS: &str =
-    "Locklab tests distributed locks in a deterministic simulator. It injects faults and reports
-which guarantees are violated, and how.
-
-Get started:
-  locklab choose                                    find a lock for your requirements
-  locklab compare                                   run every lock in every scenario
-  locklab run gc-pause-past-lease ttl               follow one run, event by event
-  locklab about redisson                            see how a product is modelled
-  locklab lease --pause 12s                         choose a lease duration
-  locklab list scenarios                            list the fault scenarios
-
-`locklab help` lists all commands.
-";
-
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Compare the guarantees and costs of locks on the same scenarios and seeds
+    /// Compare the guarantees and costs of locks under the same faults
     #[command(after_help = examples::COMPARE)]
     Compare(compare::Compare),
-    /// Recommend a lock for your requirements, based on simulated runs
+    /// Recommend a lock for your requirements
     #[command(after_help = examples::CHOOSE)]
     Choose(choose::Choose),
-    /// Run one scenario with one lock and print what happened
+    /// Run one fault scenario with one lock, and print what happened
     #[command(after_help = examples::RUN)]
     Run(run::Run),
     /// Show a saved report or convert it to another format
     #[command(after_help = examples::REPORT)]
     Report(report::Report),
-    /// Search random scenarios for violations of the guarantees that a lock promises
+    /// Run random fault scenarios for a long time, to find where a lock breaks a promise
     #[command(after_help = examples::SEARCH)]
     Search(search::Search),
     /// Replay a failure saved by `search`, `test` or `check`
     #[command(after_help = examples::REPLAY)]
     Replay(replay::Replay),
     /// Shrink a saved failure to a minimal example
-    #[command(after_help = examples::SHRINK)]
+    #[command(after_help = examples::SHRINK, hide = true)]
     Shrink(shrink::Shrink),
     /// Measure how much of each fault a lock tolerates, compared with what it promises
-    #[command(after_help = examples::ENVELOPE)]
+    #[command(after_help = examples::ENVELOPE, hide = true)]
     Envelope(envelope::Envelope),
-    /// Measure the longest safe pause and the takeover time for different lease durations
+    /// Choose a lease duration, from its longest safe pause and its takeover time
     #[command(after_help = examples::LEASE)]
     Lease(lease::Lease),
     /// Measure throughput and acquire latency, locally and across regions
     #[command(after_help = examples::LOAD)]
     Load(load::Load),
-    /// Compare results with a baseline, and fail on regressions
+    /// Fail CI if results are worse than a saved baseline
     #[command(after_help = examples::GATE)]
     Gate(gate::Gate),
     /// Run mutation tests: insert known bugs into the built-in locks, and check that the tests
     /// catch them
-    #[command(after_help = examples::MUTANTS)]
+    #[command(after_help = examples::MUTANTS, hide = true)]
     Mutants(mutants::Mutants),
     /// Run one mutation trial (internal)
     #[command(hide = true)]
@@ -152,36 +138,34 @@ enum Command {
     Explore(explore::Explore),
     /// Run a built-in lock as local processes, with real sockets, files and signals
     #[cfg(unix)]
-    #[command(after_help = examples::LIVE)]
+    #[command(after_help = examples::LIVE, hide = true)]
     Live(Box<live::Live>),
-    /// Find bugs in a lock library in any language, by running it and its servers on a simulated
-    /// clock and network
+    /// Find bugs in a lock library in any language, with its real servers; start here
     #[cfg(unix)]
     #[command(after_help = examples::TEST)]
     Test(Box<test::Test>),
-    /// Run a lock library on real servers under injected faults, in wall-clock time
+    /// Run a lock library in fault scenarios in wall-clock time, on any Unix system
     #[cfg(unix)]
     #[command(after_help = examples::REAL)]
     Real(Box<real::Real>),
-    /// Create and check adapters, which connect lock libraries to Locklab
+    /// Create an adapter: the small program that connects your library to Locklab
     #[cfg(unix)]
     #[command(after_help = examples::ADAPTER)]
     Adapter(adapter::AdapterCommand),
     /// Compare product profiles with the real libraries and servers
     #[cfg(unix)]
-    #[command(after_help = examples::VALIDATE)]
+    #[command(after_help = examples::VALIDATE, hide = true)]
     Validate(validate::Validate),
-    /// Check that a recorded history of lock operations is linearizable (CSV, JSON, Jepsen or
-    /// Porcupine)
+    /// Check a log of lock operations for two holders (CSV, JSON, Jepsen or Porcupine)
     #[command(after_help = examples::JUDGE)]
     Judge(judge::Judge),
     /// Run one server of a built-in lock locally, for experiments
     #[cfg(unix)]
-    #[command(after_help = examples::SERVE)]
+    #[command(after_help = examples::SERVE, hide = true)]
     Serve(interactive::Serve),
     /// Connect interactively to servers started with `serve`
     #[cfg(unix)]
-    #[command(after_help = examples::CLIENT)]
+    #[command(after_help = examples::CLIENT, hide = true)]
     Client(interactive::Client),
     /// Run one node of a live run (internal)
     #[cfg(unix)]
@@ -194,7 +178,7 @@ enum Command {
         /// Directory to remove
         folder: std::path::PathBuf,
     },
-    /// Describe a lock, the products that it models, and when to use it
+    /// Describe a product or a lock: its guarantees, its limits and when to use it
     #[cfg(unix)]
     #[command(after_help = examples::ABOUT)]
     About(about::About),
@@ -209,19 +193,10 @@ enum Command {
     Man(shell::ManPage),
 }
 
-fn first_steps() -> String {
-    let (name, call) = (program::name(), program::call());
-    let mut text = FIRST_STEPS.replace("locklab ", &format!("{name} "));
-    if call.starts_with("cargo") {
-        text += &format!("Run `{name}` as `{call}` in this checkout.\n");
-    }
-    text
-}
-
 /// Returns the command-line definition, under the name of the running program.
 fn command() -> clap::Command {
     let name = program::name();
-    let command = Arguments::command();
+    let command = help::grouped(Arguments::command());
     if name == "locklab" {
         return command;
     }
@@ -298,7 +273,7 @@ fn done(arguments: Arguments) -> Result<Exit, CliError> {
     let terminal = Terminal::of_stdout();
     match arguments.command {
         None => {
-            output::print(&first_steps());
+            output::print(&help::first_steps());
             Ok(Exit::Fine)
         }
         Some(Command::Compare(compare)) => compare.jobs.limit(|| compare.run(&terminal)),
@@ -415,8 +390,10 @@ mod tests {
     #[test]
     fn every_command_has_examples_and_each_of_them_is_understood() {
         let all = Arguments::command();
-        // What is hidden is for the program itself: the nodes of a live run.
-        for command in all.get_subcommands().filter(|command| !command.is_hide_set()) {
+        let is_internal = |command: &&clap::Command| {
+            command.get_about().is_some_and(|about| about.to_string().ends_with("(internal)"))
+        };
+        for command in all.get_subcommands().filter(|command| !is_internal(command)) {
             let help = command.get_after_help().map(ToString::to_string).unwrap_or_default();
             let examples: Vec<&str> =
                 help.lines().filter(|line| line.starts_with("  locklab ")).collect();

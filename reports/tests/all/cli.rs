@@ -38,18 +38,18 @@ fn without_arguments_it_says_what_to_try_first() {
     let output = locklab(&[]);
     assert_eq!(output.status.code(), Some(0));
     insta::assert_snapshot!(stdout(&output), @r"
-    Locklab tests distributed locks in a deterministic simulator. It injects faults and reports
-    which guarantees are violated, and how.
+    Locklab tests distributed locks. It injects faults and reports which guarantees are violated.
 
-    Get started:
-      locklab choose                                    find a lock for your requirements
-      locklab compare                                   run every lock in every scenario
-      locklab run gc-pause-past-lease ttl               follow one run, event by event
-      locklab about redisson                            see how a product is modelled
-      locklab lease --pause 12s                         choose a lease duration
-      locklab list scenarios                            list the fault scenarios
+    Choose and compare locks:
+      locklab choose                         find a lock for your requirements
+      locklab run gc-pause-past-lease ttl    watch a lock fail, event by event
+    Test your code:
+      locklab test redis-py                  find bugs in a lock library
+      locklab adapter new my-lock            connect your own library
+    Model-check a design:
+      locklab check ttl                      check every interleaving of a small system
 
-    `locklab help` lists all commands.
+    `locklab help` lists the commands.
     Run `locklab` as `cargo run --release --` in this checkout.
     ");
 }
@@ -60,6 +60,18 @@ fn help_tells_the_exit_codes() {
     assert_eq!(output.status.code(), Some(0));
     for part in ["compare", "run", "list", "130  Interrupted by Ctrl-C"] {
         assert!(stdout(&output).contains(part), "{part}");
+    }
+}
+
+#[test]
+fn help_groups_commands_by_task_and_hidden_ones_keep_their_help() {
+    let help = stdout(&locklab(&["--help"]));
+    assert!(help.contains("Test your code:\n  test "), "{help}");
+    for name in ["mutants", "shrink", "envelope"] {
+        assert!(!help.contains(&format!("\n  {name} ")), "{help}");
+        assert!(
+            stdout(&locklab(&["help", name])).contains(&format!("Examples:\n  locklab {name}"))
+        );
     }
 }
 

@@ -227,9 +227,8 @@ fn commands() -> String {
         stdout(&command.env_remove("CARGO_PKG_NAME").output().expect("the binary runs"))
     };
     let all = help(&["--help"]);
-    let (_, commands) = all.split_once("Commands:\n").expect("it lists its commands");
-    let names = commands.lines().map_while(|line| line.strip_prefix("  ")?.split(' ').next());
-    let names = names.filter(|name| !["", "help"].contains(name));
+    let (commands, _) = all.split_once("\nOptions:").expect("the options follow the commands");
+    let names = commands.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
     let of = |name: &str| {
         let text = help(&[name, "--help"]);
         let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
