@@ -2,10 +2,8 @@
 # Checks the proof of the fencing theorem with z3. Each query is preceded by its expected result.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-if ! command -v z3 > /dev/null; then
-    apt-get update --quiet
-    DEBIAN_FRONTEND=noninteractive apt-get install --quiet --yes --no-install-recommends z3
-fi
+. .ci/tools.sh
+need z3 z3
 
 proof=models/proofs/fencing.smt2
 results=$(z3 -T:30 "$proof")

@@ -2,14 +2,10 @@
 # Checks that `locklab test` finds two known bugs in redis-py, and passes the release that fixed one of them.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. .ci/tools.sh
 
-if command -v gofmt > /dev/null; then
-    gofmt -d scenarios/library-bugs | { ! grep .; }
-fi
-if [ "$(uname -sm)" != "Linux x86_64" ]; then
-    echo "virtual time needs Linux x86-64: the known bugs were NOT checked"
-    exit 0
-fi
+check_gofmt scenarios/library-bugs
+need_virtual_time
 command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-server -- redis
 
 scratch=$(mktemp -d)

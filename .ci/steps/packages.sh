@@ -2,8 +2,10 @@
 # Lints, tests and packages the adapter kits, and checks that the wheel works without Rust.
 #
 # PROFILE names the cargo profile whose build goes into the wheel (default: dev).
+# shellcheck disable=SC2329 # The checks are called by name.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. .ci/tools.sh
 root=$PWD
 kits=$root/scenarios/kits
 scratch=$(mktemp -d)
@@ -12,6 +14,10 @@ export OUT=$scratch/packages PROFILE=${PROFILE:-dev}
 export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_COMPILE=0 PYTHONDONTWRITEBYTECODE=1
 export npm_config_update_notifier=false npm_config_audit=false npm_config_fund=false
 
+need python3 python3-venv
+need npm npm
+need mvn maven
+need go golang-go
 command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-server -- redis
 
 check_python() {
@@ -63,7 +69,8 @@ check_java() {
 }
 
 check_go() {
-    (cd "$kits/go" && gofmt -d . | { ! grep .; } && go vet && go test)
+    check_gofmt "$kits/go"
+    (cd "$kits/go" && go vet && go test)
     reports/ci/package-kit.sh go
     mkdir "$scratch/go"
     tar --extract --file "$OUT"/locklab-adapter-go-*.tar.gz --directory "$scratch/go"
@@ -73,13 +80,9 @@ check_go() {
 
 # Much of the time is spent waiting for downloads and leases, so the checks run concurrently.
 declare -A pids
-for check in python:python3 node:npm java:mvn go:go; do
-    if command -v "${check#*:}" > /dev/null; then
-        "check_${check%:*}" > "$scratch/${check%:*}.log" 2>&1 &
-        pids[${check%:*}]=$!
-    else
-        echo "== no ${check#*:} here: the ${check%:*} kit was NOT checked"
-    fi
+for kit in python node java go; do
+    "check_$kit" > "$scratch/$kit.log" 2>&1 &
+    pids[$kit]=$!
 done
 status=0
 for kit in "${!pids[@]}"; do

@@ -3,24 +3,20 @@
 # every profile against the recorded runs.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. .ci/tools.sh
 locklab=$PWD/target/debug/locklab
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-if [ "$(uname -sm)" = "Linux x86_64" ]; then
-    if ! command -v redis-server > /dev/null || ! python3 -c 'import redis' 2> /dev/null; then
-        [ -e target/clients/activate ] || reports/ci/install-servers.sh redis-server -- redis
-        # shellcheck disable=SC1091
-        . target/clients/activate
-    fi
-    "$locklab" validate redis-py --dir "$scratch/live" --scenarios 2 --seeds 1 --quiet
-    status=0
-    "$locklab" validate redis-py --dir "$scratch/live" --recorded --set persist=always > /dev/null || status=$?
-    [ "$status" = 1 ] || { echo "a wrong profile did not fail the suite" >&2 && exit 1; }
-else
-    echo "virtual time needs Linux x86-64: no library was run"
+need_virtual_time
+if ! command -v redis-server > /dev/null || ! python3 -c 'import redis' 2> /dev/null; then
+    [ -e target/clients/activate ] || reports/ci/install-servers.sh redis-server -- redis
+    # shellcheck disable=SC1091
+    . target/clients/activate
 fi
+"$locklab" validate redis-py --dir "$scratch/live" --scenarios 2 --seeds 1 --quiet
+status=0
+"$locklab" validate redis-py --dir "$scratch/live" --recorded --set persist=always > /dev/null || status=$?
+[ "$status" = 1 ] || { echo "a wrong profile did not fail the suite" >&2 && exit 1; }
 
-if command -v gofmt > /dev/null; then
-    gofmt -d scenarios/adapters scenarios/servers | { ! grep .; }
-fi
+check_gofmt scenarios/adapters scenarios/servers

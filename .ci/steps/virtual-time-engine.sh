@@ -2,22 +2,12 @@
 # Lints the engine's C code, and repeats its tests as an ordinary user if `cargo test` ran as root.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. .ci/tools.sh
 
-if [ "$(uname -sm)" != "Linux x86_64" ]; then
-    echo "virtual time needs Linux on x86-64: the engine was NOT checked"
-    exit 0
-fi
-
-if ! command -v cppcheck > /dev/null && [ "$(id -u)" = 0 ] && command -v apt-get > /dev/null; then
-    apt-get update --quiet
-    DEBIAN_FRONTEND=noninteractive apt-get install --quiet --yes --no-install-recommends cppcheck
-fi
-if command -v cppcheck > /dev/null; then
-    cppcheck --quiet --error-exitcode=1 --enable=warning,portability --inline-suppr \
-        sim/virtual-time/shim sim/virtual-time/tests/guests
-else
-    echo "cppcheck is not installed: the C code was NOT linted"
-fi
+need_virtual_time
+need cppcheck cppcheck
+cppcheck --quiet --error-exitcode=1 --enable=warning,portability --inline-suppr \
+    sim/virtual-time/shim sim/virtual-time/tests/guests
 
 if [ "$(id -u)" = 0 ]; then
     tests=$(cargo test --locked --profile "${PROFILE:-dev}" --test engine --no-run 2>&1 |

@@ -7,16 +7,14 @@
 # On a machine that is already loaded, set BUSY_LOOP=no.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. .ci/tools.sh
 
 runs=${LIBRARY_RUNS:-$PWD/target/debug/examples/library-runs}
 seeds=${1:-5}
 libraries=("${@:2}")
 [ ${#libraries[@]} -gt 0 ] || libraries=(redis-py@redis)
 
-if [ "$(uname -sm)" != "Linux x86_64" ]; then
-    echo "virtual time needs Linux x86-64: determinism was NOT checked"
-    exit 0
-fi
+need_virtual_time
 if ! command -v redis-server > /dev/null || ! python3 -c 'import redis' 2> /dev/null; then
     [ -e target/clients/activate ] || reports/ci/install-servers.sh redis-server -- redis
     # shellcheck disable=SC1091

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Lints the shipped CI recipes with actionlint and shellcheck.
+# Lints every shell script with shellcheck, and the shipped CI recipes with actionlint.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 top=$PWD
@@ -14,7 +14,8 @@ if ! { command -v actionlint && command -v shellcheck; } > /dev/null; then
     PATH=$tools/bin:$PATH
 fi
 
-shellcheck reports/ci/action/*.sh reports/ci/*.sbatch .ci/steps/{compatibility,workflows}.sh
+git grep --null --files-with-matches --extended-regexp '^(#!.*sh|# shellcheck shell=.*)$' -- ':!*.md' ':!*.rs' |
+    xargs --null shellcheck --external-sources
 
 # actionlint reads a composite action only through a workflow that uses it, inside a repository.
 scratch=$(mktemp -d)

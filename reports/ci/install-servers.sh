@@ -11,7 +11,7 @@
 # `etcd-current` (built with Go). A LIBRARY is a Python or Node.js package, and gets its pinned version unless it names
 # another. The Java and Go adapters pin their libraries in pom.xml and go.mod, and fetch them when they first run.
 set -uo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit
 clients=$PWD/target/clients
 
 # The versions that the recorded validation runs used.

@@ -36,7 +36,8 @@ config=(--config profile.dev.package.locklab-models.opt-level=0)
 for group in classic consensus database redis; do
     config+=(--config "profile.dev.package.locklab-locks-$group.opt-level=0")
 done
-LOCKLAB_COVERAGE_WRAPPER=1 LOCKLAB_INNER_WRAPPER=${RUSTC_WRAPPER:-} RUSTC_WRAPPER=$script \
+inner=${RUSTC_WRAPPER:-}
+LOCKLAB_COVERAGE_WRAPPER=1 LOCKLAB_INNER_WRAPPER=$inner RUSTC_WRAPPER=$script \
     cargo build --bin locklab "${config[@]}"
 mv "${CARGO_TARGET_DIR:-target}/debug/locklab" "$out/locklab"
 

@@ -27,7 +27,8 @@ grep --quiet 'FAILED  a lost lock is not reported as held' checked || { cat chec
 
 told 'locklab real my-lock --scenario gc-pause-past-lease --html my-lock.html'
 locklab real my-lock --scenario gc-pause-past-lease --html my-lock.html > run || true
-grep --quiet 'mutual-exclusion' run && grep --quiet 'no-lost-update' my-lock.html || { cat run; exit 1; }
+grep --quiet 'mutual-exclusion' run || { cat run; exit 1; }
+grep --quiet 'no-lost-update' my-lock.html || { cat run; exit 1; }
 
 told 'locklab real my-lock --scenario calm --scenario holder-crash --repeat 20 --json now.json'
 told 'locklab gate --baseline my-lock.json --report now.json --update    # once; later without --update'

@@ -23,7 +23,9 @@ shipped_pairs() {
 
 printf 'name = "short"\nheal_at = "1s"\nsettle = "4s"\nprogress_within = "3s"\n' > "$scratch/short.toml"
 status=0
-for pair in ${*:-$(shipped_pairs)}; do
+pairs=("$@")
+[ $# -gt 0 ] || mapfile -t pairs < <(shipped_pairs)
+for pair in "${pairs[@]}"; do
     # A run without a grant is inconclusive, and exits with 3.
     if "$locklab" run "$scratch/short.toml" --adapter "${pair%@*}" --server "${pair##*@}" --seed 1 \
         > "$scratch/story" 2> "$scratch/warnings" && [ ! -s "$scratch/warnings" ]; then

@@ -231,7 +231,10 @@ impl Columns {
     /// Returns the columns that are not used, or an error if two could be the same field.
     pub(crate) fn unused(&self) -> Result<Vec<&str>, String> {
         for ((field, ..), candidates) in FIELDS.iter().zip(&self.candidates) {
-            if let [one, other, ..] = candidates[..] {
+            // Logs often have several columns about an error, and the first will do.
+            if let [one, other, ..] = candidates[..]
+                && *field != Field::Error
+            {
                 let (one, other, field) = (&self.names[one], &self.names[other], field.name());
                 return Err(format!(
                     "`{field}` could be `{one}` or `{other}`; choose with `--column {field}={one}`"

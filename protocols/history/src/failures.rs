@@ -17,7 +17,7 @@ const NOT_THE_HOLDER: &str = "notheld nothold nolongerheld notown notlockown not
 /// Returns true if there is an error, and it does not state that the caller is not the holder.
 pub(crate) fn is_unrelated(error: &str) -> bool {
     let error = normalized(error);
-    !matches!(&*error, "" | "nil")
+    !matches!(&*error, "" | "nil" | "false" | "0")
         && !NOT_THE_HOLDER.split_whitespace().any(|phrase| error.contains(phrase))
 }
 

@@ -119,7 +119,9 @@ fn form(value: &Value) -> String {
             format!("[{}]", items.iter().map(form).collect::<Vec<_>>().join(" "))
         }
         Value::Object(fields) => map(fields.iter(), false),
-        // EDN and JSON have the same booleans, numbers and strings.
+        // Data frames write whole numbers as floats.
+        Value::Number(number) => number.to_string().trim_end_matches(".0").to_owned(),
+        // EDN and JSON have the same booleans and strings.
         other => other.to_string(),
     }
 }

@@ -1,5 +1,6 @@
 //! A history that was read from a file.
 
+use crate::columns::normalized;
 use crate::format::Format;
 use crate::reading::{Layout, Parsed, events};
 use crate::time::{Clock, TimeUnit};
@@ -218,8 +219,11 @@ fn strictly_increasing(nanos: impl Iterator<Item = i128>) -> Vec<u64> {
     times.collect()
 }
 
-/// Normalises line endings, and drops the byte order marks that concatenation leaves in a text.
+/// Normalises line endings. Drops the byte order marks that concatenation leaves in a text, and a
+/// Markdown fence around it.
 fn with_plain_lines(text: &str) -> Cow<'_, str> {
+    let fenced = text.strip_prefix("```").and_then(|it| it.trim_end().strip_suffix("```"));
+    let text = fenced.map_or(text, |it| it.trim_start_matches(char::is_alphanumeric));
     if !text.contains('\r') && !text.contains('\u{feff}') {
         return Cow::Borrowed(text);
     }
@@ -244,6 +248,13 @@ fn check_times(
     clock: Clock,
     unit: Option<TimeUnit>,
 ) -> Result<(), SourceError> {
+    let is_date = |name: &&String| ["date", "day"].iter().any(|it| normalized(name).ends_with(it));
+    if let Some(name) =
+        source.ignored_fields.iter().find(is_date).filter(|_| clock.is_time_of_day())
+    {
+        let message = format!("the times have no date; join the column `{name}` with each of them");
+        return Err(SourceError { line: 1, message });
+    }
     let message = match Clock::mixed_units(times).filter(|_| unit.is_none()) {
         Some((coarse, fine)) => Some(format!(
             "this time is in {fine} since 1970, but others are in {coarse}; convert all to one unit"

@@ -1,6 +1,6 @@
 //! The unit and the origin of a file's times.
 
-use super::{Notation, ONE, TimeReader};
+use super::{Extent, Notation, ONE, TimeReader};
 use chrono::{DateTime, SecondsFormat};
 use std::fmt;
 use std::ops::Range;
@@ -114,6 +114,10 @@ impl Clock {
             Some(Notation::Local(extent)) => extent.check_span((last - first) / ONE),
             _ => Ok(()),
         }
+    }
+
+    pub(crate) fn is_time_of_day(self) -> bool {
+        self.notation == Some(Notation::Local(Extent::NoDate))
     }
 
     pub(crate) fn is_date(self) -> bool {

@@ -103,6 +103,7 @@ fn jepsen_events_as_json_as_a_table_and_in_a_log() {
         assert_eq!((read(text).format(), read(text).counts()), (Format::Edn, (1, 1, 1)), "{text}");
         assert!(check(text).is_held(), "{text}");
     }
+    assert!(check(&json.replace(":0,", ":0.0,")).is_held());
     let damaged = json.replace("},", "},\n\n").replace("\"ok\"", "\"done\"");
     assert_mentions(&error(&damaged), &["line 3", ":type is none of"]);
 
@@ -136,6 +137,7 @@ fn tables_as_database_clients_print_them() {
         lay_out("| --- | :-- |\n", &framed),
         lay_out(&(format!("{}  ", "-".repeat(26)).repeat(6) + "\n"), &padded),
         lay_out("", &padded),
+        format!("```text\n{psql}```\n"),
         records("-[ RECORD 1 ]------", " | "),
         records("*********** 1. row ***********", ": ") + "6 rows in set (0.00 sec)\n",
         psql.replace("| ok", "| t").replace("| fail", "| f"),
@@ -178,9 +180,11 @@ fn common_column_names_are_recognised() {
         assert_eq!((history.counts(), history.notes()), ((2, 2, 2), vec![]), "{header}");
         assert!(history.describe_times().starts_with(unit), "{}", history.describe_times());
     }
+    assert!(check("client,op,start,end,ok,err,exception\na,lock,1,2,t,,").is_held());
     assert!(check("client,op,start,end,ok\na,lock,1,2,1\nb,lock,3,4,0").is_held());
     for (text, problem) in [
         ("host,thread,op,start,end,ok\n", "could be `host` or `thread`; choose with `--column"),
+        ("date,client,op,start,end,ok\n2026-01-05,a,lock,10:00:00,10:00:01,t", "join the column"),
         ("client,op,start_ms,end_us,ok\n", "convert both to one unit"),
         ("client,op,start,end,status\na,lock,1,2,0", "`outcome` is `0`"),
         (
