@@ -1,5 +1,5 @@
 # A GitHub Action that runs `locklab compare`, checks the result against a baseline, and publishes the gate's verdict.
-# Use `OWNER/locklab/reports/ci/action@v0.1.0`, or `./reports/ci/action` in a clone of this repository.
+# Use `OWNER/locklab/reports/ci/action@COMMIT`, or `./reports/ci/action` in a clone of this repository.
 name: Locklab
 description: Injects faults into locks, and fails if the results are worse than a baseline.
 inputs:
