@@ -17,7 +17,7 @@ pub(super) fn page() -> String {
     let optimistic = all.iter().filter(|it| it.is_optimistic()).map(|it| code(&it.product));
     let optimistic = match Vec::from_iter(optimistic).join(", ") {
         names if names.is_empty() => {
-            "No profile misses a violation that its library showed.".into()
+            "In these scenarios, no profile misses a violation that its library showed.".into()
         }
         names => format!("These profiles miss a violation that their library showed: {names}."),
     };
