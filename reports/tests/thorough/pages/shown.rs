@@ -194,6 +194,7 @@ fn commands_that_pages_name_are_understood() {
         for block in code_blocks(&page.text).into_iter().filter(|block| block.info == "sh") {
             let lines = page.text[block.place].lines();
             let lines = lines.map(|line| line.split(" #").next().unwrap_or_default());
+            let lines = lines.map(|line| line.split(" || ").next().unwrap_or_default());
             for line in lines.flat_map(|line| line.split("&& ").map(str::trim)) {
                 if arguments(line).is_none() {
                     continue;
