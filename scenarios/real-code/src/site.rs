@@ -122,7 +122,7 @@ impl Site {
         adapter: &Adapter,
         recipe: &crate::Recipe,
     ) -> Result<(), RealError> {
-        if let Some(how) = self.why_not(&adapter) {
+        if let Some(how) = self.why_not(adapter) {
             return Err(RealError::Adapter { name: adapter.about.name.clone(), how });
         }
         if let Some(how) = recipe.why_not() {
