@@ -9,6 +9,7 @@ mod checks;
 mod cluster;
 mod environment;
 mod failover;
+mod group;
 mod layout;
 mod leader;
 mod library;

@@ -60,6 +60,7 @@ impl Server {
 
 #[derive(Clone, Debug)]
 struct Setup {
+    slot: usize,
     process: ProcessId,
     status: Option<ExitStatus>,
     log: Log,
@@ -71,8 +72,8 @@ pub(super) struct Cluster {
     layout: Arc<Layout>,
     servers: Vec<Server>,
     checks: Checks,
-    /// `None` if the recipe has no `leads` check: the first server always leads.
-    failover: Option<Failover>,
+    /// One for each recipe that has a `leads` check. In others, the first server always leads.
+    failover: Vec<Failover>,
     /// The latest `setup` command.
     setup: Option<Setup>,
 }
@@ -88,9 +89,10 @@ impl Cluster {
             retry_at: None,
             log: Log::default(),
         };
+        let failover = |group| Failover::new(&layout, group, layout.servers.len()..operator.0);
         Self {
             servers: vec![server; layout.servers.len()],
-            failover: Failover::new(&layout, layout.servers.len()..operator.0),
+            failover: layout.groups.iter().filter_map(failover).collect(),
             layout,
             checks: Checks::new(operator),
             setup: None,
@@ -103,13 +105,14 @@ impl Cluster {
     }
 
     pub(super) fn leaders(&self) -> Vec<ServerId> {
-        let slots = self.failover.as_ref().map_or(&[0][..], |it| it.watch.last_known());
-        slots.iter().map(|slot| ServerId::at(*slot)).collect()
+        let slots = self.failover.iter().flat_map(|it| it.watch.last_known()).copied();
+        slots.chain(self.failover.is_empty().then_some(0)).map(ServerId::at).collect()
     }
 
     /// Whether every server has answered whether it leads, and one does.
     pub(super) fn has_first_leader(&self) -> bool {
-        !self.leaders().is_empty() && self.failover.iter().all(|it| it.watch.has_checked_all())
+        let mut watches = self.failover.iter().map(|failover| &failover.watch);
+        watches.all(|watch| watch.has_checked_all() && !watch.last_known().is_empty())
     }
 
     /// Looks for a new leader soon, because a fault began or ended.
@@ -119,8 +122,8 @@ impl Cluster {
 
     /// Records which directions between two slots are cut, after a link fault began or ended.
     pub(super) fn set_cuts(&mut self, world: &mut World, is_cut: impl Fn(usize, usize) -> bool) {
-        if let Some(failover) = &mut self.failover {
-            failover.set_cuts((world, &self.layout), is_cut);
+        for failover in &mut self.failover {
+            failover.set_cuts((world, &self.layout), &is_cut);
         }
     }
 
@@ -164,16 +167,17 @@ impl Cluster {
         Ok(())
     }
 
-    /// Starts a `setup` command on the first server's node.
+    /// Starts a `setup` command on the node of its recipe's first server.
     pub(super) fn start_setup(
         &mut self,
         world: &mut World,
+        slot: usize,
         words: &[String],
     ) -> Result<(), RealError> {
-        let command = self.layout.server_command(0, words)?;
-        let process = world.spawn(NodeId(0), &command).map_err(engine_error)?;
+        let command = self.layout.server_command(slot, words)?;
+        let process = world.spawn(NodeId(slot), &command).map_err(engine_error)?;
         world.close_stdin(process);
-        self.setup = Some(Setup { process, status: None, log: Log::default() });
+        self.setup = Some(Setup { slot, process, status: None, log: Log::default() });
         Ok(())
     }
 
@@ -186,7 +190,7 @@ impl Cluster {
             status => return Ok(status.is_some()),
         };
         let what = format!("cannot be set up: `{}`: {how}", words.join(" "));
-        Err(self.error_with(0, &what, &setup.log))
+        Err(self.error_with(setup.slot, &what, &setup.log))
     }
 
     pub(super) fn set_paused(&mut self, now: Time, slot: usize, is_paused: bool) {
@@ -220,9 +224,11 @@ impl Cluster {
     pub(super) fn log_of(&mut self, process: ProcessId) -> Option<(usize, &mut Log)> {
         match self.slot_of(process) {
             Some(slot) => Some((slot, &mut self.servers[slot].log)),
-            None => {
-                self.setup.as_mut().filter(|it| it.process == process).map(|it| (0, &mut it.log))
-            }
+            None => self
+                .setup
+                .as_mut()
+                .filter(|it| it.process == process)
+                .map(|it| (it.slot, &mut it.log)),
         }
     }
 
@@ -273,7 +279,7 @@ impl Cluster {
     /// The next time at which the cluster must be polled.
     pub(super) fn next_deadline(&self) -> Option<Time> {
         let retries = self.servers.iter().filter_map(|server| server.retry_at);
-        let failover = self.failover.as_ref().and_then(Failover::next_deadline);
+        let failover = self.failover.iter().filter_map(Failover::next_deadline);
         retries.chain(failover).chain(self.checks.next_deadline()).min()
     }
 
@@ -290,7 +296,11 @@ impl Cluster {
                 Purpose::Ready(process) => notices.extend(self.ready(world, slot, process, passed)),
                 Purpose::Leads => self.leads(world, slot, answer),
                 Purpose::Flush(fault) => notices.push(Notice::Hits { fault, count: passed.into() }),
-                Purpose::Failover => self.failover.iter_mut().for_each(|it| it.end_promotion(now)),
+                Purpose::Failover => self
+                    .failover
+                    .iter_mut()
+                    .filter(|it| it.slots.contains(&slot))
+                    .for_each(|it| it.end_promotion(now)),
             }
         }
         for slot in 0..self.servers.len() {
@@ -298,7 +308,7 @@ impl Cluster {
                 self.retry(world, slot)?;
             }
         }
-        self.poll_failover(world)
+        (0..self.failover.len()).try_for_each(|index| self.poll_failover(world, index))
     }
 
     fn retry(&mut self, world: &mut World, slot: usize) -> Result<(), RealError> {
@@ -339,14 +349,14 @@ impl Cluster {
             Answer::No if self.servers[slot].is_running() => Role::Follower,
             Answer::No | Answer::Silence => Role::Unknown,
         };
-        if let Some(failover) = &mut self.failover {
+        if let Some(failover) = self.failover.iter_mut().find(|it| it.slots.contains(&slot)) {
             failover.record((world, &self.layout), slot, role);
         }
     }
 
     /// Starts the `leads` checks and the promotion that are due.
-    fn poll_failover(&mut self, world: &mut World) -> Result<(), RealError> {
-        let (Some(failover), layout) = (&mut self.failover, &*self.layout) else { return Ok(()) };
+    fn poll_failover(&mut self, world: &mut World, index: usize) -> Result<(), RealError> {
+        let (failover, layout) = (&mut self.failover[index], &*self.layout);
         let now = world.now();
         while let Some((slot, timeout)) = failover.watch.pop_due(now) {
             if let Some(leads) = &layout.servers[slot].leads {
@@ -355,7 +365,7 @@ impl Cluster {
             }
         }
         let is_available = |slot: usize| self.servers[slot].is_running();
-        if let Some(command) = &layout.recipe.fail_over
+        if let Some(command) = &layout.group_of(failover.slots.start).recipe.fail_over
             && let Some(slot) = failover.begin_promotion(now, command.after, is_available)
         {
             let check = Check::new(slot, Purpose::Failover);

@@ -1,10 +1,12 @@
 //! Follows the leaders of a cluster, sends each client to its own, and decides on promotions.
 
-use super::layout::{LEADER_ADDRESS, Layout};
+use super::group::Group;
+use super::layout::Layout;
 use super::leader::{LeaderWatch, Role};
 use super::sides::Sides;
 use locklab_protocols::time::Time;
 use locklab_virtual_time::{NodeId, World};
+use std::net::SocketAddrV4;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -15,21 +17,30 @@ enum Promotion {
     Running,
 }
 
-/// The leadership among servers that have a `leads` check.
+/// The leadership among the servers of one recipe that have a `leads` check.
 #[derive(Clone, Debug)]
 pub(super) struct Failover {
     pub(super) watch: LeaderWatch,
+    pub(super) slots: Range<usize>,
+    address: SocketAddrV4,
     sides: Sides,
     promotion: Promotion,
 }
 
 impl Failover {
     /// `None` if no server has a `leads` check: the first one always leads.
-    pub(super) fn new(layout: &Layout, clients: Range<usize>) -> Option<Self> {
-        let slots = (0..layout.servers.len()).filter(|&it| layout.servers[it].leads.is_some());
+    pub(super) fn new(layout: &Layout, group: &Group, clients: Range<usize>) -> Option<Self> {
+        let slots = group.slots.clone().filter(|&it| layout.servers[it].leads.is_some());
         let (watch, sides) = (LeaderWatch::new(slots), Sides::new(clients));
         let has_candidates = watch.candidates().next().is_some();
-        has_candidates.then_some(Self { watch, sides, promotion: Promotion::Unneeded })
+        let (slots, address) = (group.slots.clone(), group.leader_address);
+        has_candidates.then_some(Self {
+            watch,
+            slots,
+            address,
+            sides,
+            promotion: Promotion::Unneeded,
+        })
     }
 
     pub(super) fn next_deadline(&self) -> Option<Time> {
@@ -60,7 +71,7 @@ impl Failover {
     ) {
         let leaders = self.watch.leaders();
         let has_no_leader = |server| self.sides.leader_of(server, &leaders).is_none();
-        let expects_election = (0..layout.servers.len()).any(has_no_leader);
+        let expects_election = self.slots.clone().any(has_no_leader);
         self.watch.record(world.now(), slot, role, expects_election);
         self.route(world, layout);
     }
@@ -72,7 +83,7 @@ impl Failover {
         let others = (None, leaders.first().copied());
         for (from, leader) in self.sides.clients.clone().map(own).chain([others]) {
             if let Some(target) = leader.and_then(|slot| layout.main_port(slot)) {
-                world.forward(from, LEADER_ADDRESS, target);
+                world.forward(from, self.address, target);
             }
         }
     }

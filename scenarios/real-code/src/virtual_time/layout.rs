@@ -3,6 +3,7 @@
 //! All of them are inputs of a run, so none depends on the working directory or on the name of a
 //! temporary directory.
 
+use super::group::Group;
 use crate::adapter::AdapterFiles;
 use crate::commands::search_path;
 use crate::deployment::Deployment;
@@ -36,12 +37,15 @@ const INHERITED: [&str; 10] = [
 /// A user id and a group id.
 type Owner = Option<(u32, u32)>;
 
-/// Where the programs of one adapter and one recipe run.
+/// Where the programs of one adapter and its recipes run.
 #[derive(Debug)]
 pub(super) struct Layout {
     pub(super) adapter: Adapter,
+    /// The first recipe. A library has no other.
     pub(super) recipe: Recipe,
     pub(super) deployment: Deployment,
+    /// The servers of each recipe.
+    pub(super) groups: Vec<Group>,
     /// The servers, by slot.
     pub(super) servers: Vec<ProcessRecipe>,
     pub(super) folders: RunFolders,
@@ -55,11 +59,15 @@ impl Layout {
         recipe: Recipe,
         folders: RunFolders,
     ) -> Result<Self, RealError> {
-        let deployment = Deployment::of(&recipe)?;
-        let servers: Vec<ProcessRecipe> = recipe.each().cloned().collect();
+        Ok(Self::of_groups(adapter, vec![Group::new(recipe, 0)?], folders))
+    }
+
+    /// `groups` must not be empty.
+    pub(super) fn of_groups(adapter: Adapter, groups: Vec<Group>, folders: RunFolders) -> Self {
+        let (recipe, deployment) = (groups[0].recipe.clone(), groups[0].deployment.clone());
+        let servers = Vec::from_iter(groups.iter().flat_map(|it| it.recipe.each()).cloned());
         let mut port_names = BTreeSet::from([String::new()]);
-        let failover = recipe.fail_over.iter().flat_map(|failover| &failover.run);
-        let commands = failover.chain(deployment.setup.iter().flatten());
+        let commands = groups.iter().flat_map(Group::templates);
         for text in servers.iter().flat_map(ProcessRecipe::templates).chain(commands) {
             let _reported_on_use = fill(text, (0, servers.len()), &mut |placeholder| {
                 if let Placeholder::Port(_, name) = placeholder {
@@ -68,12 +76,16 @@ impl Layout {
                 Some(String::new())
             });
         }
-        Ok(Self { adapter, recipe, deployment, servers, folders, port_names })
+        Self { adapter, recipe, deployment, groups, servers, folders, port_names }
+    }
+
+    pub(super) fn group_of(&self, slot: usize) -> &Group {
+        &self.groups[self.groups.partition_point(|group| group.slots.end <= slot)]
     }
 
     /// The name of a server, such as `redis-1`.
     pub(super) fn server_name(&self, slot: usize) -> String {
-        format!("{}-{}", self.servers[slot].name, slot + 1)
+        format!("{}-{}", self.servers[slot].name, slot - self.group_of(slot).slots.start + 1)
     }
 
     pub(super) fn server_error(&self, slot: usize, how: String) -> RealError {
@@ -84,7 +96,8 @@ impl Layout {
     pub(super) fn port(&self, slot: usize, name: &str) -> Option<u16> {
         let index = self.port_names.iter().position(|known| known == name)?;
         let offset = u16::try_from(slot * self.port_names.len() + index + 1).ok()?;
-        let fixed = self.deployment.port(&self.servers[slot]).filter(|_| name.is_empty());
+        let fixed =
+            self.group_of(slot).deployment.port(&self.servers[slot]).filter(|_| name.is_empty());
         fixed.or(LEADER_ADDRESS.port().checked_add(offset))
     }
 
@@ -210,7 +223,7 @@ impl Layout {
     }
 
     fn fill(&self, slot: usize, text: &str) -> Result<String, RealError> {
-        let filled = fill(text, (slot, self.servers.len()), &mut |placeholder| match placeholder {
+        let filled = self.group_of(slot).fill(text, slot, &mut |placeholder| match placeholder {
             Placeholder::Port(slot, name) => Some(self.port(slot, name)?.to_string()),
             Placeholder::Host(slot) => Some(NodeId(slot).address().to_string()),
             Placeholder::Directory(slot) => Some(self.directory(slot).display().to_string()),

@@ -149,10 +149,12 @@ impl VirtualEnvironment {
             }
         }
         let deadline = self.world.now() + START_TIMEOUT;
-        for words in &layout.deployment.setup {
-            self.cluster.start_setup(&mut self.world, words)?;
-            while !self.cluster.is_set_up(words, self.world.now() >= deadline)? {
-                self.step(deadline, &mut Vec::new())?;
+        for group in &layout.groups {
+            for words in &group.deployment.setup {
+                self.cluster.start_setup(&mut self.world, group.slots.start, words)?;
+                while !self.cluster.is_set_up(words, self.world.now() >= deadline)? {
+                    self.step(deadline, &mut Vec::new())?;
+                }
             }
         }
         self.cluster.expect_leader_change(self.world.now());
