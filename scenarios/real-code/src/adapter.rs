@@ -12,10 +12,13 @@
 //! An adapter is a directory with this file and whatever its command needs. The command runs in
 //! that directory.
 
+mod interface;
+
 use super::RealError;
 use super::promises::WrittenPromise;
 use super::recipe::Recipe;
 use super::shipped::{recipe, recipe_text};
+use interface::{Interface, WrittenAdapter};
 use locklab_host::declaration::Declaration;
 use locklab_host::host::{RunMode, RunSpec};
 use locklab_protocols::contract::Promise;
@@ -24,7 +27,6 @@ use locklab_scenarios_core::program;
 use locklab_scenarios_core::scenario::ScenarioError;
 use locklab_sim::Plan;
 use locklab_sim::names::unknown;
-use locklab_sim::text::duration;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use std::fmt::Display;
@@ -36,6 +38,8 @@ use std::time::Duration;
 /// The name of the file that describes an adapter.
 pub const ADAPTER_FILE: &str = "adapter.toml";
 
+const DEFAULT_LEASE: Duration = Duration::from_secs(1);
+
 /// An adapter: a program that speaks the [line protocol](super::line_protocol) for one lock library.
 #[derive(Clone, Debug)]
 pub struct Adapter {
@@ -45,6 +49,7 @@ pub struct Adapter {
     pub(super) files: AdapterFiles,
     /// The file that it was loaded from, if any.
     pub(super) path: Option<PathBuf>,
+    interface: Interface,
 }
 
 /// Where the files of an adapter are.
@@ -58,45 +63,32 @@ pub(super) enum AdapterFiles {
 
 /// The contents of `adapter.toml`.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "WrittenAdapter")]
 pub struct AdapterFile {
     /// Its name in reports.
     pub name: String,
     /// A one-line description of the lock.
-    #[serde(default)]
     pub about: String,
     /// The URL of the library's documentation.
-    #[serde(default)]
     pub source: String,
     /// The command that runs it, in its directory.
     pub command: Vec<String>,
     /// A command that runs once beforehand, in its directory, such as a compiler.
-    #[serde(default)]
     pub build: Vec<String>,
     /// A command that fails if a dependency is missing.
-    #[serde(default)]
     pub probe: Vec<String>,
     /// How to install the dependencies.
-    #[serde(default)]
     pub install: String,
     /// The server recipes that it supports. The first is the default.
     pub servers: Vec<String>,
     /// The default lease. A shorter lease makes runs faster, but some libraries have a minimum.
-    #[serde(default = "one_second", with = "duration")]
     pub lease: Duration,
     /// The most similar built-in lock, whose results are shown next to the library's.
-    #[serde(default)]
     pub simulated_as: Option<String>,
     /// The options that are sent with `init`.
-    #[serde(default)]
     pub options: Map<String, Value>,
     /// Promises that replace the default promises for their guarantees.
-    #[serde(default, rename = "promise")]
     pub promises: Vec<WrittenPromise>,
-}
-
-fn one_second() -> Duration {
-    Duration::from_secs(1)
 }
 
 impl AdapterFile {
@@ -166,13 +158,14 @@ impl Adapter {
         }
         let bytes = read_input(&file).map_err(|error| unread(&error))?;
         let text = String::from_utf8(bytes).map_err(|_| ScenarioError::not_text(&called))?;
-        let mut about: AdapterFile = toml::from_str(&text)
+        let (mut about, interface) = toml::from_str(&text)
+            .map(WrittenAdapter::split)
             .map_err(|error| ScenarioError::of_toml(&called, &text, &error))?;
         let help = "`locklab adapter new my-lock` creates a template";
         about
             .resolve_and_check(&folder)
             .map_err(|(words, why)| ScenarioError::of_words((&called, &text), &words, why, help))?;
-        Ok(Self { about, files: AdapterFiles::Folder(folder), path: Some(file) })
+        Ok(Self { about, files: AdapterFiles::Folder(folder), path: Some(file), interface })
     }
 
     /// An executable without an `adapter.toml`.
@@ -198,20 +191,21 @@ impl Adapter {
             probe: Vec::new(),
             install: String::new(),
             servers: servers.iter().map(|&name| name.to_owned()).collect(),
-            lease: one_second(),
+            lease: DEFAULT_LEASE,
             simulated_as: None,
             options: Map::new(),
             promises: Vec::new(),
         };
-        Self { about, files: AdapterFiles::Folder(folder), path: None }
+        Self { about, files: AdapterFiles::Folder(folder), path: None, interface: Interface::default() }
     }
 
     /// A shipped adapter.
     pub(super) fn shipped(files: &'static [(&'static str, &'static str)]) -> Self {
         let text =
             files.iter().find(|(name, _)| *name == ADAPTER_FILE).map_or("", |(_, text)| text);
-        let about = toml::from_str(text).expect("shipped adapters are tested");
-        Self { about, files: AdapterFiles::Shipped(files), path: None }
+        let written: WrittenAdapter = toml::from_str(text).expect("shipped adapters are tested");
+        let (about, interface) = written.split();
+        Self { about, files: AdapterFiles::Shipped(files), path: None, interface }
     }
 
     /// The error for a command that cannot be started.

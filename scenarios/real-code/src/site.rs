@@ -172,6 +172,9 @@ impl Site {
 
     /// The reason why an adapter cannot run here; `None` if it can, as far as it can be told.
     pub fn why_not(&self, adapter: &Adapter) -> Option<String> {
+        if let Some(why) = adapter.unknown_entry_point() {
+            return Some(why);
+        }
         let probe = &adapter.about.probe;
         let (program, arguments) = probe.split_first()?;
         let mut command = Command::new(program);

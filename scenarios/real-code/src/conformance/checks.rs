@@ -195,6 +195,9 @@ fn two_locks(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
 fn reentrant(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
     let mut second = env.adapter()?;
     let mut holder = env.holder()?;
+    if env.adapter.lacks_timed_acquire() && !env.abilities.reentrant {
+        return Ok(Outcome::Skipped("a holder that acquired again would wait forever".to_owned()));
+    }
     let (again, _) = env.acquire(&mut holder, env.lease / 5, false)?;
     let is_granted = matches!(again, AdapterResult::Granted { .. });
     if is_granted {
@@ -350,6 +353,9 @@ fn displace_holder(
 }
 
 fn notices(env: &mut TestEnvironment<'_>) -> Result<Outcome, Outcome> {
+    if env.adapter.lacks_check() {
+        return Ok(Outcome::Skipped("the library has no ownership check".to_owned()));
+    }
     let (mut holder, mut second) = displace_holder(env)?;
     // The library may need a moment to learn of the loss.
     std::thread::sleep(env.lease / 2);

@@ -28,7 +28,7 @@ const STARTS_WITHIN: Duration = Duration::from_secs(30);
 
 /// Real servers, and room for adapters.
 pub(super) struct TestEnvironment<'a> {
-    adapter: &'a Adapter,
+    pub(super) adapter: &'a Adapter,
     folders: &'a RunFolders,
     pub(super) lease: Duration,
     proxy: Arc<Proxy>,
