@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Runs the commands of the tutorial in docs/how-to/any-language.md, and fails if the results differ
+# Runs the commands of the tutorial in docs/how-to/test.md, and fails if the results differ
 # from its description.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-tutorial=$root/docs/how-to/any-language.md
+tutorial=$root/docs/how-to/test.md
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 cd "$folder"
@@ -11,8 +11,8 @@ locklab() { "$root/target/debug/locklab" "$@"; }
 
 # The program and the commands are extracted from the tutorial.
 told() { grep --quiet --fixed-strings --line-regexp -- "$1" "$tutorial" || { echo "the tutorial does not say: $1"; exit 1; }; }
-told 'locklab adapter new my-lock --from redis-py'
-locklab adapter new my-lock --from redis-py
+told 'locklab adapter new my-lock --language python'
+locklab adapter new my-lock --language python
 awk '/^```python$/ { on = 1; next } /^```$/ { on = 0 } on' "$tutorial" > my-lock/adapter.py
 
 told 'locklab test my-lock'
@@ -30,9 +30,7 @@ locklab real my-lock --scenario gc-pause-past-lease --html my-lock.html > run ||
 grep --quiet 'mutual-exclusion' run || { cat run; exit 1; }
 grep --quiet 'no-lost-update' my-lock.html || { cat run; exit 1; }
 
-told 'locklab real my-lock --scenario calm --scenario holder-crash --repeat 20 --json now.json'
-told 'locklab gate --baseline my-lock.json --report now.json --update    # once; later without --update'
-# Two runs are enough to test the commands.
+# The CI guide gates wall-clock runs. Two runs are enough to test the commands.
 locklab real my-lock --scenario calm --repeat 2 --json now.json > run || true
 locklab gate --baseline my-lock.json --report now.json --update > gated
 locklab gate --baseline my-lock.json --report now.json > gated
