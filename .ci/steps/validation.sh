@@ -19,4 +19,11 @@ status=0
 "$locklab" validate redis-py --dir "$scratch/live" --recorded --set persist=always > /dev/null || status=$?
 [ "$status" = 1 ] || { echo "a wrong profile did not fail the suite" >&2 && exit 1; }
 
+# The stored limits are those of the real library, and a known violation still occurs.
+"$locklab" validate redis-py --limits --dir "$scratch/limits" --quiet > "$scratch/limits.txt"
+grep -q 'pause: .* pauses for 9' "$scratch/limits.txt"
+grep -q 'partition: no violation found' "$scratch/limits.txt"
+"$locklab" run redis-py-late-grant --adapter redis-py --option defaults=true --option plain=true --seed 2 > "$scratch/known.txt"
+grep -q 'mutual-exclusion violated' "$scratch/known.txt"
+
 check_gofmt scenarios/adapters scenarios/servers

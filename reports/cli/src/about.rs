@@ -6,7 +6,9 @@ mod validation;
 use super::error::CliError;
 use super::output;
 use clap::Args;
+use locklab_formats::advice::LimitTable;
 use locklab_formats::exit::Exit;
+use locklab_formats::tables::limit_items;
 use locklab_formats::terminal::{Terminal, TextStyle};
 use locklab_protocols::locks;
 use locklab_protocols::profiles::Product;
@@ -14,6 +16,8 @@ use locklab_scenarios::catalogue;
 use locklab_scenarios::program;
 use locklab_scenarios::real::Adapter;
 use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::scenario::OwnNumbers;
+use profile::Section;
 use std::fmt::Write;
 
 /// Applies to every lock, and is the deciding fact for many users.
@@ -27,13 +31,19 @@ pub(super) struct About {
     /// Locks, products or libraries
     #[arg(required = true)]
     names: Vec<String>,
+    /// For a product, also show replay commands, settings, known bugs, differences and sources
+    #[arg(long)]
+    details: bool,
 }
 
 impl About {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let about = |name: &String| -> Result<String, CliError> {
             let lock = crate::named::lock(name)?;
-            Ok(of_lock(lock, terminal))
+            Ok(match lock.product().filter(|_| !self.details) {
+                Some(product) => of_product(lock, product, terminal),
+                None => of_lock(lock, terminal),
+            })
         };
         let all = self.names.iter().map(about).collect::<Result<Vec<String>, _>>()?;
         output::print(&format!("{}\n{}\n", all.join("\n\n"), terminal.wrap(TWICE, 0)));
@@ -41,17 +51,28 @@ impl About {
     }
 }
 
-fn of_lock(lock: &RegisteredLock, terminal: &Terminal) -> String {
+/// Returns a product's limits and behavior, which fit on one screen.
+fn of_product(lock: &'static RegisteredLock, product: &Product, terminal: &Terminal) -> String {
+    let sections = [limits(lock, false), profile::behavior_section(product)];
     let (name, call) = (lock.name(), program::call());
+    let more =
+        format!("For replay commands, known bugs and sources: {call} about {name} --details");
+    format!("{}\n{}\n", with_sections(lock, sections.into(), terminal), terminal.wrap(&more, 2))
+}
+
+fn limits(lock: &'static RegisteredLock, replays: bool) -> Section {
+    let table = LimitTable::measure(&[lock], &OwnNumbers::default());
+    let items = table.products.iter().flat_map(|limits| limit_items(limits, replays));
+    ("Limits without fencing".to_owned(), items.collect())
+}
+
+fn with_sections(lock: &RegisteredLock, sections: Vec<Section>, terminal: &Terminal) -> String {
+    let name = lock.name();
     let head = terminal.wrap(&format!("{name}: {}", lock.about()), 2);
     let mut text = head.replacen(name, &terminal.paint(TextStyle::Bold, name), 1) + "\n";
     let others = &lock.description().also_called;
     if !others.is_empty() {
         let _ = writeln!(text, "{}", terminal.wrap(&format!("also: {}", others.join(", ")), 6));
-    }
-    let mut sections = lock.product().map(profile::sections).unwrap_or_default();
-    if let Some(product) = lock.product() {
-        sections.insert(1, validation::section(product));
     }
     for (heading, items) in sections {
         let _ = writeln!(text, "\n{}\n", terminal.paint(TextStyle::Bold, &heading));
@@ -59,6 +80,18 @@ fn of_lock(lock: &RegisteredLock, terminal: &Terminal) -> String {
             let _ = writeln!(text, "{}", terminal.wrap(&format!("- {item}"), 2).trim_end());
         }
     }
+    text
+}
+
+fn of_lock(lock: &'static RegisteredLock, terminal: &Terminal) -> String {
+    let (name, call) = (lock.name(), program::call());
+    let mut sections = Vec::new();
+    if let Some(product) = lock.product() {
+        sections.push(limits(lock, true));
+        sections.extend(profile::sections(product));
+        sections.push(validation::section(product));
+    }
+    let mut text = with_sections(lock, sections, terminal);
     // The algorithm's page describes guarantees that a product on it may not have.
     let algorithm = lock.product().filter(|product| !product.is_builtin()).map(Product::algorithm);
     let directory = lock.description().family.replace('-', "_");
@@ -135,7 +168,7 @@ mod tests {
 
     #[test]
     fn every_built_in_lock_has_a_page() {
-        for lock in locklab_scenarios::registry::Registry::shelf().entries() {
+        for lock in program::locks().entries() {
             let page = of_lock(lock, &Terminal::plain(80));
             assert!(page.contains("Do not use it when"), "{}", lock.name());
         }

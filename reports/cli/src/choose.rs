@@ -14,7 +14,7 @@ use locklab_formats::exit::Exit;
 use locklab_formats::terminal::{Terminal, is_watched, many};
 use locklab_formats::{html, tables};
 use locklab_protocols::profiles::TIMEOUTS;
-use locklab_scenarios::limits::Trial;
+use locklab_scenarios::limits::{Trial, known};
 use locklab_scenarios::program;
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::sim::text::parse_duration;
@@ -67,6 +67,9 @@ pub(super) struct Choose {
     /// Lease duration, for locks that use leases [default: each product's own]
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     lease: Option<Duration>,
+    /// Show every candidate, with its limits, caveats and replay commands
+    #[arg(long)]
+    details: bool,
     /// Do not print progress
     #[arg(long, short)]
     quiet: bool,
@@ -136,7 +139,8 @@ impl Choose {
         }
         output::print(&match self.json {
             Some(None) => choice.to_json(),
-            _ => tables::choice(&choice, terminal),
+            _ if self.details => tables::choice(&choice, terminal),
+            _ => tables::short_choice(&choice, terminal),
         });
         let mut answers = choice.candidates.iter().map(|candidate| &candidate.safety);
         let is_untested = answers.all(|safety| matches!(safety, Safety::NotTested { .. }));
@@ -177,8 +181,11 @@ fn write_scenarios(
     }
     for limits in choice.candidates.iter().map(|candidate| &candidate.limits) {
         for (fault, run) in limits.counterexamples() {
-            let trial = Trial::find(&run.scenario).expect("a counterexample is a trial");
-            write(&format!("{}-{}", limits.lock, fault.replace(' ', "-")), &trial.scenario())?;
+            let trial = Trial::find(&run.scenario).map(|trial| trial.scenario());
+            // A violation that follows from a product's design has no run.
+            if let Some(scenario) = trial.or_else(|| known::scenario(&run.scenario)) {
+                write(&format!("{}-{}", limits.lock, fault.replace(' ', "-")), &scenario)?;
+            }
         }
     }
     Ok(())

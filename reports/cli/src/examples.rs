@@ -269,8 +269,10 @@ pub(super) const MAN: &str = "Examples:
 
 pub(super) const LEASE: &str = "Examples:
   locklab lease
-      Show the longest safe pause and the takeover time for several Redis lease durations
+      Show the pause limit and the takeover time for several Redis lease durations
   locklab lease --pause 12s --hold 3s --rtt 40ms
       Find a lease that tolerates your pauses
+  locklab lease --adapter redis-py --leases 5s,10s
+      Measure a real library
   locklab lease redlock etcd --leases 5s,15s,45s --html leases.html
       Measure other locks and write an HTML report";

@@ -2,6 +2,7 @@
 
 use super::error::CliError;
 use super::named;
+use super::named::library::{LibraryOptions, is_library};
 use super::output::{self, Output};
 use super::own_numbers::{SystemOptions, fits_envelopes, options};
 use super::stop::end_on_ctrl_c;
@@ -12,7 +13,7 @@ use locklab_formats::html;
 use locklab_formats::terminal::Terminal;
 use locklab_protocols::profiles::TIMEOUTS;
 use locklab_scenarios::envelope::{LeaseTradeOff, MeasuredLease, ScalableFault};
-use locklab_scenarios::registry::RegisteredLock;
+use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::sim::text::parse_duration;
 use locklab_scenarios::story::span;
@@ -24,9 +25,11 @@ use std::time::Duration;
 /// Without `--hold`, a job takes up to an hour if its lease is renewed, and a second if not.
 #[derive(Args, Debug)]
 pub(super) struct Lease {
-    /// Locks to measure
-    #[arg(value_name = "LOCK", default_value = "ttl")]
+    /// Locks to measure [default: ttl]
+    #[arg(value_name = "LOCK")]
     protocols: Vec<String>,
+    #[command(flatten)]
+    library: LibraryOptions,
     /// Lease durations to compare
     #[arg(long, value_name = "TIME", value_delimiter = ',', value_parser = parse_duration, default_value = "2s,5s,10s,20s,30s,60s")]
     leases: Vec<Duration>,
@@ -53,7 +56,16 @@ impl Lease {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let mut settings = Scenario::default();
         settings.lock.set_of("where-possible", TIMEOUTS, "product");
-        let registry = named::protocols_in(&self.protocols, Some(&settings))?;
+        let (libraries, mut locks): (Vec<String>, Vec<String>) =
+            self.protocols.iter().cloned().partition(|name| is_library(name));
+        if self.protocols.is_empty() && !self.library.is_given() {
+            locks.push("ttl".to_owned());
+        }
+        let registry = match locks.is_empty() {
+            true => Registry::empty(),
+            false => named::protocols_in(&locks, Some(&settings))?,
+        };
+        let registry = self.library.add_to(registry, &libraries)?;
         self.check(registry.entries())?;
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let page = self.html.as_deref().map(Output::at).transpose()?;
@@ -102,7 +114,10 @@ impl Lease {
     /// Rejects locks without a lease, and leases that are out of range.
     fn check(&self, locks: &[RegisteredLock]) -> Result<(), CliError> {
         for lock in locks {
-            if !lock.has_lease() {
+            let is_library = is_library(lock.name());
+            let never_expires =
+                || lock.build(&Scenario::default()).semantics().keeps_until_released;
+            if !lock.has_lease() || is_library && never_expires() {
                 let name = lock.name();
                 return Err(CliError::Asked(format!(
                     "`{name}` has no lease: see `locklab about {name}`"

@@ -135,7 +135,8 @@ impl ListKind {
 
 fn with_status(product: &RegisteredLock) -> Listed {
     let Listed { name, about } = with_aliases(product);
-    let about = format!("{about} [{}]", locklab_scenarios::validation::status(&name).label());
+    let is_measured = locklab_scenarios::limits::measured::of(&name).is_some();
+    let about = format!("{about} [{}]", if is_measured { "measured" } else { "derived" });
     Listed { name, about }
 }
 

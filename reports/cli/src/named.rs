@@ -262,6 +262,9 @@ fn find_scenario(
     if let Some(trial) = Trial::find(name) {
         return checked_leniently(&trial.scenario(), registry);
     }
+    if let Some(found) = locklab_scenarios::limits::known::scenario(name) {
+        return checked_leniently(&found, registry);
+    }
     if let Some(found) = find_danger(name) {
         return budgeted(found, registry);
     }

@@ -1,6 +1,7 @@
 //! `locklab validate`: compares product profiles with the real libraries.
 
 mod library;
+mod limits;
 mod page;
 mod store;
 
@@ -57,6 +58,10 @@ pub(super) struct Validate {
     /// Print the named scenario as TOML and exit; requires exactly one PRODUCT
     #[arg(long, value_name = "SCENARIO", requires = "products", conflicts_with_all = ["recorded", "shard", "set"])]
     print: Option<String>,
+    /// Instead of comparing, measure each library's limits and save them in limits.json. Products
+    /// that are already there are skipped, and the files of shards are merged
+    #[arg(long, conflicts_with_all = ["scenarios", "first_scenario", "seeds", "recorded", "set", "print"])]
+    limits: bool,
     /// Do not print progress
     #[arg(long, short)]
     quiet: bool,
@@ -69,6 +74,9 @@ impl Validate {
             return print_scenario(&pairs, name);
         }
         stop_runs_on_ctrl_c(&Arc::default())?;
+        if self.limits {
+            return limits::measure(&pairs, &self.dir, self.shard, self.quiet);
+        }
         let mut store = Store::open(&self.dir, self.shard, !self.recorded)?;
         let mut exit = if self.recorded { Exit::Fine } else { self.record(&pairs, &mut store)? };
         let mut results = Vec::new();
@@ -114,7 +122,7 @@ impl Validate {
             if !known().any(|product| product == name) {
                 return Err(CliError::Asked(match profiles::find(typed) {
                     Some(_) => format!(
-                        "`{name}` cannot be validated, because it has no adapter; these products can: {}",
+                        "`{name}` cannot be compared, because it has no adapter; these products can: {}",
                         known().collect::<Vec<_>>().join(", ")
                     ),
                     None => unknown("product", name, known()),
@@ -143,7 +151,8 @@ impl Validate {
             if runs.is_empty() || runs_are_stopped() {
                 continue;
             }
-            let library = match library::Library::open(pair) {
+            // A profile has no TCP, so both sides get faults of the same length.
+            let library = match library::Library::open(pair, false) {
                 Ok(library) => library,
                 Err(why) => {
                     output::tell(&format!("skipped: {}: {why}", pair.product));

@@ -7,10 +7,14 @@
 //! [`rank`], [`Advice`] and [`Answers`] summarize the fixed-timing [`dangers`] instead. A lock that
 //! passes those can still fail at another timing, so no command uses them for advice.
 
+pub(crate) mod answer;
 mod choice;
 mod dangers;
+mod design;
+pub(crate) mod evidence;
 mod lock_limits;
 mod measure;
+mod notes;
 mod requirements;
 mod sampled;
 mod table;

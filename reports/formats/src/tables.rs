@@ -27,7 +27,7 @@ pub(crate) use comparison::{not_run, verdict_count};
 pub use detail::detail;
 pub use findings::findings;
 pub use glance::glance;
-pub use limits::{choice, limits};
+pub use limits::{choice, limit_items, limits, short_choice};
 pub use measures::measures;
 pub(crate) use measures::recovery_p50;
 pub use models::models;

@@ -1,6 +1,7 @@
 //! The advice of `choose`, `lease`, `envelope` and `compare` holds at the worst timing.
 
 mod attack;
+mod evidence;
 mod limits;
 
 use crate::program::{locklab, locklab_in, stderr, stdout};
@@ -78,27 +79,31 @@ fn a_database_restart_rules_out_session_locks_at_any_job_length() {
     }
     assert_eq!(recommended("--impact damage", "postgres"), [""; 0]);
     assert_eq!(recommended("--impact damage --hold 20m", "postgres"), [""; 0]);
-    let text = assert_prints("choose --have postgres --hold 20m", 0, &["when a server restarts"]);
+    let text = assert_prints(
+        "choose --have postgres --hold 20m --details",
+        0,
+        &["when a server restarts"],
+    );
     assert_replay_loses_an_update(&text);
 }
 
 #[test]
 fn a_row_lock_is_recommended_only_for_data_in_its_database() {
-    let options = "--impact damage --replicas no --hold 20m";
+    let options = "--impact damage --hold 20m";
     assert_eq!(
         recommended(&format!("{options} --same-database"), "postgres"),
-        ["select-for-update"]
+        ["select-for-update", "pg-advisory-xact-lock"]
     );
+    assert_prints("choose --have postgres", 0, &["If the data is in your database, lock its row"]);
     assert_eq!(recommended(&format!("{options} --fence"), "postgres"), [""; 0]);
 }
 
 #[test]
-fn a_limit_is_stated_with_its_margin_and_is_not_exceeded() {
-    let options = "--impact damage --workload short --pause";
-    let phrases = ["1. etcd", "Safe only while no pause exceeds 39.4 s, a margin of 24.4 s"];
-    assert_prints(&format!("choose --have etcd {options} 15s"), 0, &phrases);
-    assert_eq!(recommended(&format!("{options} 40s"), "etcd"), [""; 0]);
-    assert_eq!(recommended(&format!("{options} 18s --lease 25s"), "etcd"), [""; 0]);
+fn a_lease_without_a_fence_is_never_recommended_against_damage() {
+    let options = "--impact damage --workload short --pause 1s";
+    assert_eq!(recommended(options, "etcd,zookeeper,consul,redis-py-on-aof"), [""; 0]);
+    let phrases = ["No violation found for pauses of up to", "nothing rejects a former holder"];
+    assert_prints(&format!("choose --have curator {options}"), 0, &phrases);
 }
 
 #[test]
@@ -114,24 +119,21 @@ fn an_unfenced_answer_counts_a_delayed_write_as_a_pause() {
     assert!(run.contains("no-lost-update violated"), "{run}");
 
     let condition = "cut off from the storage, counts as a pause";
-    let phrases =
-        [condition, "safe\u{2021}", "\u{2021} Only while the holder can reach the storage"];
-    for harm in ["damage", "waste"] {
-        let line = format!("choose --have hazelcast --workload short --impact {harm}");
-        assert_prints(&line, 0, &phrases);
-    }
+    let line = "choose --have hazelcast --workload short --impact waste --details";
+    let text = assert_prints(line, 0, &[condition, "none found"]);
+    assert!(!text.contains(" safe "), "{text}");
     let text = assert_prints("lease redisson --leases 30s", 0, &[condition]);
     assert!(!text.contains("The lease is 10 s"), "{text}");
 }
 
 #[test]
 fn a_first_pick_states_its_assumptions_and_suits_the_workload() {
-    let assumption = "Safe only if no job takes over 1 s (an assumption";
-    assert_prints("choose --have redis-py-on-aof --replicas no --pause 5s", 0, &[assumption]);
+    let assumption = "Fits only if no job takes over 1 s (an assumption";
+    assert_prints("choose --have redis-py --impact waste", 0, &[assumption]);
     let leader = "--workload leader --pause 5s";
     let same_database = format!("{leader} --same-database --replicas no");
     assert_eq!(recommended(&same_database, "select-for-update"), [""; 0]);
-    assert_eq!(recommended(leader, "statefulset,client-go"), ["client-go", "statefulset"]);
+    assert_eq!(recommended(leader, "statefulset,client-go"), ["statefulset"]);
 }
 
 #[test]
@@ -140,7 +142,7 @@ fn fencing_needs_a_token_that_survives_every_fault() {
     assert_eq!(recommended(fenced, "redisson,redis-py,redis-py-on-aof,rfencedlock"), [""; 0]);
     assert_eq!(recommended(fenced, "rfencedlock-on-aof,kubernetes"), ["rfencedlock-on-aof"]);
     let phrases = ["Safe at any timing, provided that", "check etcd` model-checks"];
-    assert_prints(&format!("choose --have etcd {fenced}"), 0, &phrases);
+    assert_prints(&format!("choose --have etcd {fenced} --details"), 0, &phrases);
 }
 
 #[test]
@@ -155,8 +157,9 @@ fn a_failover_is_tested_unless_there_is_no_replica() {
     // no recommendation.
     let synced = "redis-py-on-aof";
     assert_eq!(failover("--replicas yes", synced), "not-tested");
-    assert_eq!(recommended("--pause 1s --replicas yes", synced), [""; 0]);
-    assert_eq!(recommended("--pause 1s --replicas no", synced), [synced]);
+    let synced = "rfencedlock-on-aof";
+    assert_eq!(recommended("--fence --replicas yes", synced), [""; 0]);
+    assert_eq!(recommended("--fence --replicas no", synced), [synced]);
     assert_prints("choose --have elasticache --replicas no", 2, &["has a replica"]);
 }
 
@@ -239,7 +242,7 @@ fn the_comparison_shows_products_at_their_defaults_and_algorithms_at_equal_lease
     let text = locklab::tables::limits(&table, &Terminal::plain(100));
     assert!(text.starts_with("Without fencing, every per-operation lock here can fail"), "{text}");
     let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(words.contains("use a row lock, but only if no asynchronous replica"), "{text}");
+    assert!(words.contains("use a row lock; an asynchronous failover can still lose"), "{text}");
     let page = locklab::html::report(&Report { limits: Some(table.clone()), ..Report::default() });
     for limits in &table.products {
         assert_eq!(page.matches(&format!(">{}<title>", limits.lock)).count(), 2, "{}", limits.lock);

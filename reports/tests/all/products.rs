@@ -34,9 +34,9 @@ fn about_shows_the_profile() {
         "Known differences",
         "redisson-on-elasticache",
     ];
-    assert_prints("about Redisson", 0, &phrases);
+    assert_prints("about Redisson --details", 0, &phrases);
     assert_prints(
-        "about etcd",
+        "about etcd --details",
         0,
         &["all of 3.4; fixed in 3.5.0", "Mutant E1", "Do not use it when"],
     );
@@ -47,9 +47,17 @@ fn about_shows_the_profile() {
 #[test]
 fn about_shows_the_differences_that_the_simulator_causes_for_this_product() {
     let heading = "Differences that the simulator causes";
-    let sql = assert_prints("about flyway", 0, &[heading, "Round trips:", "Keep-alive probes:"]);
-    assert!(!sql.contains("Leader elections:"), "{sql}");
-    let raft = assert_prints("about etcd", 0, &["Round trips:", "Leader elections:"]);
+    let sql = assert_prints(
+        "about flyway --details",
+        0,
+        &[heading, "Resource limits:", "Keep-alive probes:"],
+    );
+    assert!(!sql.contains("Forwarding to the leader:"), "{sql}");
+    let raft = assert_prints(
+        "about etcd --details",
+        0,
+        &["Resource limits:", "Forwarding to the leader:"],
+    );
     assert!(!raft.contains("Keep-alive probes:"), "{raft}");
 }
 

@@ -34,12 +34,20 @@
 //! the first few, so a longer job costs no more to simulate.
 
 mod answer;
+mod boundaries;
 mod cycle;
+#[doc(hidden)]
+pub mod known;
+mod library;
+#[doc(hidden)]
+pub mod measured;
 mod plan;
 mod search;
 mod trial;
 
 pub use answer::{Baseline, Limit, NotTested, Witness};
+#[doc(hidden)]
+pub use library::LibrarySearch;
 pub use search::{LimitSearch, SHORT_JOB};
 pub use trial::Trial;
 

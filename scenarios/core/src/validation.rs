@@ -71,9 +71,9 @@ impl<'a> Status<'a> {
     /// Returns a few words for a table cell.
     pub fn label(self) -> String {
         match self {
-            Self::Validated(_) => "validated".to_owned(),
+            Self::Validated(_) => "agrees".to_owned(),
             Self::PartlyValidated(evidence) => {
-                format!("partly validated: {} random scenarios", evidence.random.scenarios)
+                format!("agrees in only {} random scenarios", evidence.random.scenarios)
             }
             Self::Differs(_) => "differs".to_owned(),
             Self::Documented => "docs only".to_owned(),
@@ -104,17 +104,14 @@ impl fmt::Display for Status<'_> {
         let Evidence { library, server, .. } = evidence;
         let scenarios = evidence.standard.scenarios + evidence.random.scenarios;
         if self.is_validated() {
-            write!(f, "validated against {library} on {server} in {scenarios} scenarios")
+            write!(f, "compared with {library} on {server} in {scenarios} scenarios")
         } else if evidence.agrees() {
             let count = evidence.random.scenarios;
-            write!(
-                f,
-                "partly validated against {library} on {server}, in only {count} random scenarios"
-            )
+            write!(f, "compared with {library} on {server}, in only {count} random scenarios")
         } else if evidence.is_optimistic() {
-            write!(f, "not validated: more optimistic than {library} on {server}")
+            write!(f, "more optimistic than {library} on {server}")
         } else {
-            write!(f, "not validated: differs from {library} on {server}")
+            write!(f, "different from {library} on {server}")
         }
     }
 }

@@ -12,6 +12,7 @@ pub(super) fn sections(product: &Product) -> Vec<Section> {
     let caveats = product.caveats(&SettingsTable::new()).into_iter().map(str::to_owned);
     let shared = product.shared_differences().map(|one| format!("{}: {}", one.topic, one.text));
     let hosted = product.deployment().into_iter().flat_map(|on| &on.differences);
+    let own = hosted.chain(&profile.differences).cloned();
     let section = |heading: &str, items| (heading.to_owned(), items);
     let mut sections = vec![
         section("Profile", identity(product)),
@@ -20,13 +21,31 @@ pub(super) fn sections(product: &Product) -> Vec<Section> {
         section("Default timeouts", timeouts(&product.timeouts())),
         section("Settings of the simulation", sourced(&product.settings())),
         section("Known bugs", profile.bugs.iter().map(bug).collect()),
-        section("Known differences", hosted.chain(&profile.differences).cloned().collect()),
-        section("Differences that the simulator causes", shared.collect()),
+        section("Known differences", decisive(own)),
+        section("Differences that the simulator causes", decisive(shared)),
         section("Deployments", deployments(product)),
         section("Sources of the profile", profile.sources.clone()),
     ];
     sections.retain(|(_, items)| !items.is_empty());
     sections
+}
+
+/// Returns the library's version and how it behaves.
+pub(super) fn behavior_section(product: &Product) -> Section {
+    let library = format!("Library: {}.", product.profile().library);
+    let items = [library].into_iter().chain(behavior(&product.profile().behavior));
+    ("Behavior".to_owned(), items.collect())
+}
+
+/// Keeps the differences that can change a decision: those that hide a violation of safety.
+fn decisive(differences: impl Iterator<Item = String>) -> Vec<String> {
+    let hides_a_violation = |difference: &String| {
+        difference.split("can miss").skip(1).any(|rest| {
+            let missed = rest.split(['.', ';']).next().unwrap_or_default();
+            missed.contains("`mutual-exclusion`") || missed.contains("`no-lost-update`")
+        })
+    };
+    differences.filter(hides_a_violation).collect()
 }
 
 fn identity(product: &Product) -> Vec<String> {

@@ -10,7 +10,7 @@ pub(super) fn section(product: &Product) -> Section {
     let status = status(product.name());
     let mut items = vec![format!("Status: {status}.")];
     items.extend(status.evidence().into_iter().flat_map(findings));
-    ("Validation".to_owned(), items)
+    ("The profile compared with the library".to_owned(), items)
 }
 
 fn findings(evidence: &Evidence) -> Vec<String> {

@@ -10,6 +10,9 @@ use std::collections::BTreeSet;
 
 type Locks = Vec<&'static RegisteredLock>;
 
+/// PostgreSQL's advisory lock that ends with its transaction.
+const TRANSACTION_LOCK: &str = "pg-advisory-xact-lock";
+
 /// Words that people put around a product's name.
 const FILLERS: [&str; 8] = ["amazon", "aws", "apache", "hashicorp", "microsoft", "ms", "and", "or"];
 
@@ -32,6 +35,11 @@ pub(super) fn candidates(have: &[String], needs: &Requirements) -> Result<Locks,
             product.deployment().is_none() && (is_leader || product.profile().per_operation)
         };
         locks.extend(compared_locks().filter(|lock| lock.product().is_none_or(suits)));
+    }
+    // Without a row to lock, PostgreSQL offers the same protection under an advisory key.
+    let has = |name: &str| locks.iter().any(|lock| lock.name() == name);
+    if needs.same_database && has("postgres") && !has(TRANSACTION_LOCK) {
+        locks.extend(program::locks().entry(TRANSACTION_LOCK));
     }
     Ok(locks)
 }

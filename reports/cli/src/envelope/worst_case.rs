@@ -10,7 +10,7 @@ use locklab_formats::ReplayCommands;
 use locklab_formats::envelope::EnvelopeRow;
 use locklab_scenarios::envelope::ScalableFault;
 use locklab_scenarios::limits::{
-    Baseline, Conditions, Hazard, Limit, LimitSearch, NotTested, SHORT_JOB,
+    Baseline, Conditions, Hazard, LibrarySearch, Limit, LimitSearch, NotTested, SHORT_JOB,
 };
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::{OwnNumbers, Scenario};
@@ -47,17 +47,20 @@ pub(super) fn tighten(
         _ => return Some(()),
     };
     let Some(sampled) = row.tolerates else { return Some(()) };
-    // A real library (`ADAPTER@SERVER`) does not reveal its renewals, which the search aims at.
-    if entry.name().contains('@') {
+    let conditions = Conditions::from(overrides);
+    let limit = if !LibrarySearch::applies_to(entry) {
+        let search = LimitSearch::new(entry, &conditions, seed..seed + 1);
+        search.and_then(|search| match search.baseline()? {
+            Baseline::Overlaps(_) => {
+                Err(NotTested("the job outlasts the lock; pass `--hold`".to_owned()))
+            }
+            Baseline::Completes | Baseline::Aborts => search.limit(hazard),
+        })
+    } else if matches!(hazard, Hazard::Pause | Hazard::Partition) {
+        LibrarySearch::new(entry, &conditions, seed..seed + 1).and_then(|it| it.limit(hazard))
+    } else {
         return Some(());
-    }
-    let search = LimitSearch::new(entry, &Conditions::from(overrides), seed..seed + 1);
-    let limit = search.and_then(|search| match search.baseline()? {
-        Baseline::Overlaps(_) => {
-            Err(NotTested("the job outlasts the lock; pass `--hold`".to_owned()))
-        }
-        Baseline::Completes | Baseline::Aborts => search.limit(hazard),
-    });
+    };
     if runs_are_stopped() {
         return None;
     }

@@ -1,6 +1,8 @@
 //! Runs the real side of a pair in virtual time.
 
 use crate::output;
+use locklab_scenarios::limits::NotTested;
+use locklab_scenarios::limits::measured::Measurement;
 use locklab_scenarios::real::{self, Site, VirtualLibrary};
 use locklab_scenarios::registry::Registry;
 use locklab_scenarios::validation::{Case, Observed, Pair, Record};
@@ -15,17 +17,28 @@ pub(super) struct Library {
 }
 
 impl Library {
-    pub(super) fn open(pair: &Pair) -> Result<Self, Box<dyn Error>> {
+    /// Without `has_backoff`, TCP retransmits as soon as a fault ends.
+    pub(super) fn open(pair: &Pair, has_backoff: bool) -> Result<Self, Box<dyn Error>> {
         VirtualLibrary::check_platform()?;
         let (mut adapter, recipe) = (real::adapter(&pair.adapter)?, real::recipe(&pair.server)?);
         adapter.about.options.extend(pair.options.clone());
         let site = Site::new(&std::env::current_exe()?)?;
         let warn = |problem: &str| output::tell(&format!("warning: {problem}"));
         let opened = VirtualLibrary::open(site, (adapter, recipe), warn)?;
-        // A profile has no TCP, so both sides get faults of the same length.
-        let opened = opened.without_repetition().without_backoff();
+        let opened = opened.without_repetition();
+        let opened = if has_backoff { opened } else { opened.without_backoff() };
         let (library, server) = opened.versions();
         Ok(Self { registry: opened.add_to(Registry::empty()), library, server })
+    }
+
+    /// Searches the library's limits.
+    pub(super) fn measure(
+        &self,
+        pair: &Pair,
+        progress: impl Fn(&str),
+    ) -> Result<Measurement, NotTested> {
+        let versions = [self.library.clone(), self.server.clone()];
+        Measurement::of(pair, &self.registry.entries()[0], versions, progress)
     }
 
     pub(super) fn run(&self, pair: &Pair, case: &Case, seed: u64) -> Record {

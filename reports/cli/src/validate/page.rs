@@ -39,9 +39,9 @@ fn details(evidence: &Evidence, terminal: &Terminal) -> String {
 fn row(evidence: &Evidence) -> Vec<(TextStyle, String)> {
     let (style, result) = match Status::of(evidence) {
         _ if evidence.fails() => (TextStyle::Bad, "FAILED"),
-        Status::Validated(_) => (TextStyle::Good, "validated"),
-        Status::PartlyValidated(_) => (TextStyle::Plain, "partly validated"),
-        Status::Differs(_) | Status::Documented => (TextStyle::Plain, "not validated"),
+        Status::Validated(_) => (TextStyle::Good, "agrees"),
+        Status::PartlyValidated(_) => (TextStyle::Plain, "too few scenarios"),
+        Status::Differs(_) | Status::Documented => (TextStyle::Plain, "differs"),
     };
     let limit = |measured: Option<Measured>| {
         measured

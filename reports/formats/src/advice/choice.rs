@@ -1,11 +1,13 @@
 //! Ranks locks against a user's requirements.
 
+use super::answer::{Answer, failover_loss};
 use super::lock_limits::{FaultOutcome, LockLimits, ModelCheck, Safety, TokenKind};
 use super::measure::{Scope, is_per_operation, lacks_default_lease, measure};
+use super::notes::{describe, notes, without_failover};
 use super::requirements::{Requirements, WorkloadKind};
-use super::wording::{DELAYED_WRITES, duration, list, millis};
+use super::wording::{duration, list, millis};
 use locklab_protocols::contract::Sharing;
-use locklab_scenarios::limits::{Conditions, Trial};
+use locklab_scenarios::limits::{Conditions, Trial, measured};
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::Scenario;
 use rayon::prelude::*;
@@ -32,6 +34,8 @@ pub struct Choice {
     pub candidates: Vec<Candidate>,
     /// Advice that applies to all of them.
     pub notes: Vec<String>,
+    #[serde(skip)]
+    pub(crate) answer: Answer,
 }
 
 /// The verdict on one lock.
@@ -76,6 +80,7 @@ impl Choice {
             requirements: describe(needs),
             recommended: recommended.map(|candidate| candidate.limits.lock.clone()).collect(),
             notes: notes(needs, &candidates),
+            answer: Answer::of(needs, &candidates),
             candidates,
         }
     }
@@ -107,7 +112,12 @@ impl Candidate {
         limits.lease_is_assumed |= fitted_lease.is_some();
 
         let pause = millis(needs.pause);
-        let (safety, margin_ms) = match limits.safety() {
+        // No lock keeps the commits that a failover loses, so that loss is stated separately.
+        let safety = match failover_loss(&limits) {
+            Some(_) => without_failover(&limits).safety(),
+            None => limits.safety(),
+        };
+        let (safety, margin_ms) = match safety {
             safety @ Safety::SafeUpTo { pause_ms, .. } if pause_ms >= pause => {
                 (safety, Some(pause_ms - pause))
             }
@@ -180,9 +190,13 @@ impl Candidate {
 
     fn for_correctness(&self, needs: &Requirements) -> (bool, String) {
         let safety = match &self.safety {
+            Safety::Safe { .. } if !self.limits.fenced => {
+                "No violation found: the lock does not expire, so a paused holder keeps it."
+                    .to_owned()
+            }
             Safety::Safe { assumptions, model_check } => {
                 let mut assumptions = assumptions.clone();
-                if self.limits.fenced && self.limits.token == TokenKind::Transaction {
+                if self.limits.token == TokenKind::Transaction {
                     assumptions.retain(|assumption| !assumption.contains("storage fences"));
                     assumptions.insert(0, "the data is written in the locking transaction".into());
                 }
@@ -200,18 +214,17 @@ impl Candidate {
                 );
                 format!("Safe at any timing{provided}. {evidence}.")
             }
-            Safety::SafeUpTo { pause_ms, .. } => format!(
-                "Safe only {}while no pause exceeds {}, a margin of {} over your {}, with {}.",
-                self.assumed_job(needs).map_or(String::new(), |job| format!("{job}, and only ")),
-                duration(*pause_ms),
-                duration(self.margin_ms.unwrap_or_default()),
-                duration(millis(needs.pause)),
-                self.setup()
-            ),
+            Safety::SafeUpTo { pause_ms, .. } => {
+                let (limit, setup) = (duration(*pause_ms), self.setup());
+                let reason = format!(
+                    "No violation found for pauses of up to {limit}, with {setup}. A longer pause or \
+                     a delayed write can lose an update, because nothing rejects a former holder."
+                );
+                return (false, reason);
+            }
             _ => return (false, self.unsafety(needs).unwrap_or_default()),
         };
-        let delays = if self.limits.fenced { String::new() } else { format!(" {DELAYED_WRITES}") };
-        (true, format!("{safety}{delays} {}", self.takeover()))
+        (true, format!("{safety} {}", self.takeover()))
     }
 
     fn for_efficiency(&self, needs: &Requirements) -> (bool, String) {
@@ -235,7 +248,7 @@ impl Candidate {
         };
         let job = self.assumed_job(needs).map_or(String::new(), |job| format!("Fits only {job}. "));
         let (setup, takeover) = (self.setup(), self.takeover());
-        (true, format!("{job}With {setup}, {duplicates}. {DELAYED_WRITES} {takeover}"))
+        (true, format!("{job}With {setup}, {duplicates}. {takeover}"))
     }
 
     /// States the job length as a condition, if a short one was assumed for this lock alone.
@@ -255,7 +268,7 @@ impl Candidate {
         }
     }
 
-    fn takeover(&self) -> String {
+    pub(super) fn takeover(&self) -> String {
         let takeover = self.limits.takeover_ms.map_or_else(
             || "no other client takes over".to_owned(),
             |time| format!("another client takes over after about {}", duration(time)),
@@ -273,11 +286,14 @@ impl Candidate {
             let is_unfenced = needs.checks_tokens && !limits.fenced;
             let stays_leaderless =
                 needs.workload == Some(WorkloadKind::Leader) && takeover > SLOW_TAKEOVER;
-            let assumes_short_jobs = self.assumed_job(needs).is_some();
+            // A token that the user must extract from the library is easier to get wrong.
+            let needs_own_token =
+                limits.caveats.iter().any(|caveat| caveat.contains("fencing token"))
+                    && limits.token == TokenKind::Token;
             return (
-                [!needs_no_service, is_unfenced, stays_leaderless, assumes_short_jobs],
+                [!needs_no_service, is_unfenced, stays_leaderless, needs_own_token],
                 Reverse(tolerated),
-                0,
+                u64::from(measured::of(&limits.lock).is_none()),
                 takeover,
             );
         }
@@ -305,89 +321,4 @@ fn fitted_lease(entry: &RegisteredLock, needs: &Requirements) -> Option<Duration
         && lacks_default_lease(entry);
     let seconds = needs.job()?.saturating_add(needs.pause).as_secs().max(1);
     applies.then(|| Duration::from_secs(seconds.saturating_mul(2)))
-}
-
-fn describe(needs: &Requirements) -> String {
-    let time = |time: Duration| duration(millis(time));
-    let goal =
-        if needs.correctness { "No update may be lost" } else { "Duplicate work is harmless" };
-    let workload = needs.workload.map(|workload| match workload {
-        WorkloadKind::Short => "The lock guards short critical sections",
-        WorkloadKind::Long => "The lock guards a long job",
-        WorkloadKind::Scheduled => "The lock guards a scheduled job",
-        WorkloadKind::Leader => "The lock elects a leader",
-    });
-    let replicas = match needs.replicas {
-        Some(true) => "A replica takes over from a failed server",
-        Some(false) => "Single servers have no replica",
-        None => "Servers may have replicas",
-    };
-    let storage = match (needs.same_database, needs.checks_tokens) {
-        (true, true) => "The data is in the lock's database, which also checks tokens",
-        (true, false) => "The data is in the lock's database",
-        (false, true) => "The storage checks fencing tokens",
-        (false, false) => "The storage does not check fencing tokens",
-    };
-    let sentences = [
-        Some(goal.to_owned()),
-        workload.map(str::to_owned),
-        needs.job().map(|job| format!("It is held for up to {}", time(job))),
-        Some(format!("Pauses last up to {}", time(needs.pause))),
-        needs.system.lease.map(|lease| format!("The lease is {}", time(lease))),
-        needs.system.round_trip.map(|rtt| format!("A round trip takes {}", time(rtt))),
-        needs.system.clock_rate.map(|rate| {
-            let rate = locklab_protocols::text::percent::Percent::from_field(rate);
-            format!("Clocks drift by {rate} %")
-        }),
-        Some(replicas.to_owned()),
-        needs.correctness.then(|| storage.to_owned()),
-    ];
-    sentences.into_iter().flatten().collect::<Vec<_>>().join(". ") + "."
-}
-
-fn notes(needs: &Requirements, candidates: &[Candidate]) -> Vec<String> {
-    let rejected = || candidates.iter().filter(|candidate| !candidate.recommended);
-    let names = |matches: &dyn Fn(&LockLimits) -> bool| {
-        let locks = rejected().map(|candidate| &candidate.limits).filter(|limits| matches(limits));
-        Some(list(locks.map(|limits| &limits.lock))).filter(|names| !names.is_empty())
-    };
-    let fails_only_in_failover = |limits: &LockLimits| {
-        let alone = LockLimits { failover: FaultOutcome::NotApplicable, ..limits.clone() };
-        let is_safe = matches!(alone.safety(), Safety::Safe { .. } | Safety::SafeUpTo { .. });
-        let is_misfit =
-            limits.token == TokenKind::Transaction && needs.workload == Some(WorkloadKind::Leader);
-        is_safe && !is_misfit && limits.servers == 1 && limits.safety() != alone.safety()
-    };
-    let is_too_short =
-        |limits: &LockLimits| limits.lease_is_assumed && limits.fault_free != FaultOutcome::Safe;
-    let mut notes = Vec::new();
-    if needs.correctness && needs.replicas.is_none() {
-        notes.extend(names(&fails_only_in_failover).map(|names| {
-            format!("A failover rules out {names}. If you have no replica, pass `--replicas no`.")
-        }));
-    }
-    notes.extend(names(&is_too_short).map(|names| {
-        format!(
-            "The job outlasts the lease that was assumed for {names}. Pass yours with `--lease`."
-        )
-    }));
-    let is_fenced = candidates.iter().any(|one| one.recommended && one.limits.fenced);
-    let general = match (needs.correctness, is_fenced) {
-        (true, true) => Some(
-            "Fencing protects only the storage that enforces it. A side effect elsewhere, such as \
-             a charge, needs an idempotency key.",
-        ),
-        (true, false) => Some(
-            "No lease stops a paused holder from writing late. That takes a check where the data \
-             is: a fencing token (`--fence`), a row lock in the transaction that writes \
-             (`--same-database`), or an idempotency key.",
-        ),
-        (false, _) => None,
-    };
-    let schedule = (needs.workload == Some(WorkloadKind::Scheduled)).then_some(
-        "A lock only prevents overlap. An instance that starts late runs the job again, unless the \
-         lock has a minimum hold time or the job records its last run.",
-    );
-    notes.extend(general.into_iter().chain(schedule).map(str::to_owned));
-    notes
 }

@@ -15,9 +15,9 @@ pub enum Safety {
         /// The model check that supports it, if the algorithm has one.
         model_check: Option<ModelCheck>,
     },
-    /// Safe only while no pause exceeds a limit.
+    /// No violation was found while no pause exceeds a limit.
     SafeUpTo {
-        /// The longest pause that is tolerated at every timing.
+        /// The longest pause without a violation, at every timing that was tried.
         pause_ms: u64,
         /// A run just beyond the limit. If there is none, no longer pause was tried.
         beyond: Option<Counterexample>,
@@ -48,7 +48,7 @@ pub struct ModelCheck {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "verdict", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum FaultOutcome {
-    /// No size or timing caused a violation.
+    /// No violation was found. This holds at any timing only if the storage is fenced.
     Safe,
     /// Some size and timing did.
     Unsafe {
@@ -66,15 +66,15 @@ pub enum FaultOutcome {
     NotApplicable,
 }
 
-/// A replayable run with a violation.
+/// A violation: a replayable run, or one that follows from a product's design.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Counterexample {
     /// What happens, in a clause.
     pub description: String,
-    /// The name of its scenario, which `run` accepts.
+    /// The name of its scenario, which `run` accepts. Empty if it follows from the design.
     pub scenario: String,
-    /// The command that replays it.
+    /// The command that replays or explains it.
     pub replay: String,
 }
 
@@ -134,9 +134,9 @@ pub struct LockLimits {
     pub rollout: FaultOutcome,
     /// The overall answer for a fenced storage, if it was measured in addition.
     pub with_fencing: Option<Safety>,
-    /// True if the product's profile agreed with the real library and server.
+    /// True if these limits were measured on the real library, with this lease and job.
     pub validated: bool,
-    /// The validation status of the profile, as a phrase; null for a lock that is not a product.
+    /// The evidence, as a phrase that begins with "measured", "derived" or "unknown"; null for a lock that is not a product.
     pub validation: Option<String>,
     /// What the simulation of the product omits or assumes.
     pub caveats: Vec<String>,

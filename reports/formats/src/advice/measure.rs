@@ -2,13 +2,14 @@
 
 use super::lock_limits::{Counterexample, FaultOutcome, LockLimits, ModelCheck, Safety, TokenKind};
 use super::wording::{duration, millis};
+use super::{design, evidence};
 use crate::ReplayCommands;
 use locklab_protocols::contract::{Guarantee, Protocol};
 use locklab_protocols::model::ModelSize;
 use locklab_protocols::profiles::{self, Product};
 use locklab_scenarios::limits::{Baseline, Conditions, Hazard, LimitSearch, NotTested, Witness};
+use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
-use locklab_scenarios::{program, validation};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
@@ -48,6 +49,42 @@ enum Failover {
 /// Measures a lock. If that is impossible, all its outcomes are "not tested".
 pub(super) fn measure(entry: &'static RegisteredLock, scope: &Scope) -> LockLimits {
     let entry = with_replica(entry).filter(|_| scope.replicas == Some(true)).unwrap_or(entry);
+    let mut limits = simulate(entry, scope);
+    if let Some(row_lock) = equivalent_row_lock(entry) {
+        limits = in_its_transaction(limits, row_lock, scope);
+    }
+    if let Some(product) = entry.product() {
+        evidence::apply(product, &scope.conditions, &mut limits);
+    }
+    limits
+}
+
+/// Returns the row lock on the same servers, for an advisory lock that ends with its transaction.
+fn equivalent_row_lock(entry: &RegisteredLock) -> Option<&'static RegisteredLock> {
+    let product = entry.product()?;
+    product.settings().get("until_commit").filter(|setting| setting.value == true)?;
+    let on = product.deployment().map(|on| format!("-on-{}", on.name)).unwrap_or_default();
+    program::locks().entry(&format!("select-for-update{on}")).ok()
+}
+
+/// A write in the locking transaction is rolled back with the lock, whichever kind of lock that is.
+/// Only the row lock simulates this, so it supplies the results for data in the same database.
+fn in_its_transaction(
+    own: LockLimits,
+    row_lock: &'static RegisteredLock,
+    scope: &Scope,
+) -> LockLimits {
+    let row = simulate(row_lock, scope);
+    if !row.fenced {
+        return LockLimits { token: row.token, with_fencing: row.with_fencing, ..own };
+    }
+    let caveat = "Results assume that your code accesses data only in the locking transaction, at \
+                  `READ COMMITTED`, and after it has the lock.";
+    let LockLimits { lock, about, runs_on, .. } = own;
+    LockLimits { lock, about, runs_on, caveats: vec![caveat.to_owned()], ..row }
+}
+
+fn simulate(entry: &'static RegisteredLock, scope: &Scope) -> LockLimits {
     let mut subject = match Subject::new(entry, scope) {
         Ok(subject) => subject,
         Err(why) => return not_tested(entry, scope, &why),
@@ -74,8 +111,6 @@ pub(super) fn measure(entry: &'static RegisteredLock, scope: &Scope) -> LockLimi
 
 fn not_tested(entry: &RegisteredLock, scope: &Scope, NotTested(reason): &NotTested) -> LockLimits {
     let outcome = || FaultOutcome::NotTested { reason: reason.clone() };
-    let product = entry.product();
-    let status = product.map(|product| validation::status(product.name()));
     LockLimits {
         lock: entry.name().to_owned(),
         about: entry.about().to_owned(),
@@ -96,8 +131,8 @@ fn not_tested(entry: &RegisteredLock, scope: &Scope, NotTested(reason): &NotTest
         partition: outcome(),
         rollout: FaultOutcome::NotApplicable,
         with_fencing: None,
-        validated: status.is_some_and(validation::Status::is_validated),
-        validation: status.map(|status| status.to_string()),
+        validated: false,
+        validation: entry.product().map(|_| evidence::UNKNOWN.to_owned()),
         caveats: caveats(entry),
     }
 }
@@ -109,7 +144,8 @@ fn caveats(entry: &RegisteredLock) -> Vec<String> {
         true => format!("{caveat} That setting goes in the `[lock]` table of a scenario file."),
         false => caveat.to_owned(),
     };
-    caveats.into_iter().flatten().map(locate).collect()
+    let added = entry.product().and_then(|product| design::caveat(&product.profile().name));
+    caveats.into_iter().flatten().chain(added).map(locate).collect()
 }
 
 /// Returns false for a product that only places a long-lived worker.

@@ -2,7 +2,7 @@
 
 use super::lock_limits::{FaultOutcome, LockLimits, Safety, TokenKind};
 use super::measure::{Scope, measure};
-use super::wording::{DELAYED_WRITES, cells, duration, list};
+use super::wording::{cells, duration, list};
 use crate::terminal::TextStyle;
 use locklab_scenarios::limits::{Conditions, LimitSearch};
 use locklab_scenarios::program;
@@ -118,7 +118,7 @@ impl LimitTable {
             }
         }
         let headline = match safe.iter().any(|(per_operation, _)| *per_operation) {
-            true => "Without fencing, only a lock that never expires is safe at any timing.",
+            true => "Without fencing, only a lock that never expires showed no violation.",
             false => "Without fencing, every per-operation lock here can fail at some timing.",
         };
         let total = self.products.len();
@@ -126,9 +126,8 @@ impl LimitTable {
             (unsafe_locks > 0).then(|| {
                 format!("{unsafe_locks} of {total} can have two holders even without a long pause.")
             }),
-            labelled("Safe only up to a pause limit", limited),
+            labelled("No violation found up to a pause limit", limited),
             labelled("No pause limit", safe.into_iter().map(|(_, name)| name).collect()),
-            Some(DELAYED_WRITES.to_owned()),
         ];
         Takeaway { headline: headline.to_owned(), detail: paragraph(sentences) }
     }
@@ -151,8 +150,8 @@ impl LimitTable {
         let sentences = [
             labelled(condition, safe),
             labelled(
-                "For data in the lock's own database, use a row lock, but only if no asynchronous \
-                 replica takes over, because that failover loses updates",
+                "For data in the lock's own database, use a row lock; an asynchronous failover can \
+                 still lose commits",
                 row_locks,
             ),
             labelled("Tokens that can repeat", lossy),

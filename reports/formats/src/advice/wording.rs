@@ -12,15 +12,16 @@ pub(crate) const HEADINGS: [&str; 7] =
 pub(crate) const LEGEND: [(&str, &str); 4] = [
     (
         "Longest pause",
-        "The holder can pause this long, at any moment, and remain the only holder. A write that \
-         is delayed or retried in the network counts as a pause.",
+        "No violation was found with pauses up to this length. A write that is delayed in the \
+         network, as when the holder is cut off from the storage, counts as a pause.",
     ),
     ("Takeover", "The time from the failure of the holder's machine to the next grant."),
     (
         "Restart, failover, partition",
-        "Unsafe means that some timing gives two holders or a lost update; \"if long\" means that \
-         a brief fault did not. Single servers get a replica for the failover. The partition is \
-         between the holder and the lock servers.",
+        "Unsafe means two holders or a lost update at some timing; \"if long\" means that a brief \
+         fault was harmless. \"None found\" means no violation found, which is no proof. Single \
+         servers get a replica for the failover. The partition is between the holder and the lock \
+         servers.",
     ),
     (
         "Fencing",
@@ -64,6 +65,19 @@ pub(crate) fn list<T: AsRef<str>>(items: impl IntoIterator<Item = T>) -> String 
     }
 }
 
+/// The headings of the groups that [`evidence_group`] selects.
+pub(crate) const EVIDENCE_GROUPS: [&str; 3] =
+    ["Measured on the real library", "Derived from its design", "Unknown"];
+
+/// Returns the index of a lock's evidence in [`EVIDENCE_GROUPS`].
+pub(crate) fn evidence_group(limits: &LockLimits) -> usize {
+    match limits.validation.as_deref() {
+        Some(label) if label.starts_with("measured") => 0,
+        Some(super::evidence::UNKNOWN) => 2,
+        _ => 1,
+    }
+}
+
 /// Returns a lock's row of a table.
 pub(crate) fn cells(limits: &LockLimits) -> [(TextStyle, String); 7] {
     let timeout = ["lease", "keepalive"].iter().find_map(|key| limits.timeouts_ms.get(*key));
@@ -74,21 +88,18 @@ pub(crate) fn cells(limits: &LockLimits) -> [(TextStyle, String); 7] {
     let takeover = match limits.takeover_ms {
         Some(time) => (TextStyle::Plain, duration(time)),
         None if was_observed => (TextStyle::Notable, "never".to_owned()),
-        None => (TextStyle::Dim, "not tested".to_owned()),
+        None => (TextStyle::Dim, "unknown".to_owned()),
     };
     let pause = match limits.pause {
         Safety::Safe { .. } => (TextStyle::Good, "no limit".to_owned()),
         Safety::SafeUpTo { pause_ms, .. } => (TextStyle::Plain, duration(pause_ms)),
         Safety::Unsafe { .. } => (TextStyle::Bad, "none".to_owned()),
-        Safety::NotTested { .. } => (TextStyle::Dim, "not tested".to_owned()),
+        Safety::NotTested { .. } => (TextStyle::Dim, "unknown".to_owned()),
     };
     let timeout = timeout.map_or("none".to_owned(), |time| duration(*time) + &marks);
     let owned = |(style, text): (TextStyle, &str)| (style, text.to_owned());
-    let [restart, failover, mut partition] =
-        [&limits.restart, &limits.failover, &limits.partition].map(outcome).map(owned);
-    if needs_reachable_storage(limits) {
-        partition = (TextStyle::Plain, "safe\u{2021}".to_owned());
-    }
+    let [restart, failover, partition] = [&limits.restart, &limits.failover, &limits.partition]
+        .map(|result| owned(outcome(result, limits.fenced)));
     [
         (TextStyle::Plain, timeout),
         pause,
@@ -100,17 +111,14 @@ pub(crate) fn cells(limits: &LockLimits) -> [(TextStyle, String); 7] {
     ]
 }
 
-/// Returns true if a partition is safe only as long as it does not delay the holder's write.
-fn needs_reachable_storage(limits: &LockLimits) -> bool {
-    limits.partition == FaultOutcome::Safe && !limits.fenced
-}
-
-fn outcome(outcome: &FaultOutcome) -> (TextStyle, &'static str) {
+/// Only a fence is an argument that holds at any timing, so nothing else is called safe.
+fn outcome(outcome: &FaultOutcome, fenced: bool) -> (TextStyle, &'static str) {
     match outcome {
-        FaultOutcome::Safe => (TextStyle::Good, "safe"),
+        FaultOutcome::Safe if fenced => (TextStyle::Good, "safe"),
+        FaultOutcome::Safe => (TextStyle::Plain, "none found"),
         FaultOutcome::Unsafe { only_if_long: false, .. } => (TextStyle::Bad, "unsafe"),
         FaultOutcome::Unsafe { only_if_long: true, .. } => (TextStyle::Notable, "unsafe if long"),
-        FaultOutcome::NotTested { .. } => (TextStyle::Dim, "not tested"),
+        FaultOutcome::NotTested { .. } => (TextStyle::Dim, "unknown"),
         FaultOutcome::NotApplicable => (TextStyle::Dim, "n/a"),
     }
 }
@@ -122,7 +130,7 @@ fn fencing(limits: &LockLimits) -> (TextStyle, &'static str) {
         (TokenKind::Transaction, _) => (TextStyle::Plain, "same db"),
         (TokenKind::Token, Some(Safety::Unsafe { .. })) => (TextStyle::Bad, "unsafe"),
         (TokenKind::Token, Some(Safety::Safe { .. })) => (TextStyle::Good, "token"),
-        (TokenKind::Token, _) => (TextStyle::Dim, "untested"),
+        (TokenKind::Token, _) => (TextStyle::Dim, "unknown"),
     }
 }
 
@@ -143,22 +151,12 @@ pub(crate) fn conditions<'a>(locks: impl IntoIterator<Item = &'a LockLimits>) ->
         format!("\u{2020} The lease is not renewed; results hold for jobs of up to {job}.")
     }));
     notes.extend(others.map(|job| format!("{jobs} take up to {job}.")));
-    if locks.iter().any(|lock| needs_reachable_storage(lock)) {
+    if locks.iter().any(|lock| evidence_group(lock) == 0) {
         notes.push(
-            "\u{2021} Only while the holder can reach the storage; otherwise its write is delayed, \
-             and the pause limit applies."
+            "A measured cell shows the worst of the measurement, the simulation and the design. \
+             Failovers are derived unless the measurement had several servers."
                 .to_owned(),
         );
-    }
-    let validated = list(locks.iter().filter(|lock| lock.validated).map(|lock| &lock.lock));
-    if !validated.is_empty() {
-        notes.push(format!(
-            "Validated against the real product (except for failovers): {validated}."
-        ));
-    }
-    if locks.iter().any(|lock| lock.validation.is_some() && !lock.validated) {
-        let which = if validated.is_empty() { "These" } else { "The other" };
-        notes.push(format!("{which} profiles are not validated against the real product."));
     }
     for lock in locks {
         for (key, name) in [("lock_delay", "a lock delay"), ("idle_timeout", "an idle timeout")] {

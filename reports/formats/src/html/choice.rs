@@ -12,19 +12,20 @@ pub fn recommendation(choice: &Choice) -> String {
     let (recommended, rejected) = choice.candidates.split_at(choice.recommended.len());
     let locks: Vec<_> = choice.candidates.iter().map(|candidate| &candidate.limits).collect();
     page(html! {
+        p class=(if recommended.is_empty() { "banner bad" } else { "banner" }) { (prose(&choice.answer.headline)) }
+        @for (label, text) in &choice.answer.points { p { b { (label) ": " } (prose(text)) } }
         p class="dim" { (choice.requirements) }
-        @if recommended.is_empty() {
-            p class="banner bad" { "None of these locks meets your requirements." }
-        } @else {
+        @if !recommended.is_empty() {
             ol class="advised" { @for Candidate { limits, reason, .. } in recommended { li {
                 h2 { (limits.lock) }
                 p class="dim" { (prose(&limits.about)) }
                 p { (prose(reason)) }
-                @if let Some(status) = &limits.validation { p class="small dim" { "Its profile is " (status) "." } }
-                @for caveat in &limits.caveats { p class="small dim" { (prose(caveat)) } }
+                @if let Some(label) = &limits.validation { p class="small dim" { "Evidence: " (label) "." } }
             } } }
         }
-        @for note in &choice.notes { p class="banner" { (prose(note)) } }
+        @for note in &choice.notes {
+            @if choice.answer.points.iter().all(|(_, text)| text != note) { p { (prose(note)) } }
+        }
         @if !rejected.is_empty() {
             h2 { "Not recommended" }
             @for Candidate { limits, reason, .. } in rejected {

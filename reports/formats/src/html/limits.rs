@@ -3,7 +3,7 @@
 mod chart;
 
 use super::{command, prose};
-use crate::advice::wording::{ASSUMPTIONS, HEADINGS, LEGEND, cells, conditions};
+use crate::advice::wording::{ASSUMPTIONS, HEADINGS, LEGEND, cells, conditions, evidence_group};
 use crate::advice::{LimitTable, LockLimits};
 use crate::terminal::TextStyle;
 use maud::{Markup, html};
@@ -89,7 +89,7 @@ pub(super) fn evidence(locks: &[&LockLimits]) -> Markup {
                 h3 id=(anchor(limits)) { (limits.lock) }
                 p class="dim" {
                     (prose(&limits.about)) "."
-                    @if let Some(status) = &limits.validation { " Its profile is " (status) "." }
+                    @if let Some(status) = &limits.validation { " Evidence: " (status) "." }
                 }
                 @for caveat in &limits.caveats { p { (prose(caveat)) } }
                 @for (fault, run) in limits.counterexamples() {
@@ -101,13 +101,13 @@ pub(super) fn evidence(locks: &[&LockLimits]) -> Markup {
     }
 }
 
-/// Returns the servers that a lock runs on, unless its name implies them, and its validation.
+/// Returns the servers that a lock runs on, unless its name implies them, and its evidence.
 fn context(limits: &LockLimits) -> String {
     let servers = limits.runs_on.iter().filter(|server| !limits.lock.starts_with(*server));
     let servers = servers.map(String::as_str).collect::<Vec<_>>().join(", ");
     let parts = [
         (!servers.is_empty()).then(|| format!("on {servers}")),
-        limits.validated.then(|| "validated".to_owned()),
+        Some(["measured", "derived", "unknown"][evidence_group(limits)].to_owned()),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join(" \u{b7} ")
 }

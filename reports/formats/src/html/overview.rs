@@ -69,11 +69,6 @@ fn expectations(report: &Report) -> Markup {
     };
     html! {
         @if report.limits.is_some() { h2 { (QUESTION) } } @else { h1 { (QUESTION) } }
-        p class="dim" {
-            "Each lock promises certain guarantees under certain conditions. A result is unexpected \
-             if it violates such a promise, or differs from what the scenario expects. Other \
-             violations do not count as unexpected, even if updates are lost."
-        }
         p {
             (many(report.protocols.len(), "lock")) " tested in " (many(report.scenarios.len(), "scenario"))
             @if report.is_of_processes() {
@@ -86,9 +81,6 @@ fn expectations(report: &Report) -> Markup {
             @if !report.checks.is_empty() {
                 " See also the " a href="#models" { "model-checking results" } "."
             }
-        }
-        @for line in not_run(report) {
-            p class="dim" { (prose(&line)) }
         }
         @if let Some(partial) = report.partial {
             p class="banner bad" role="alert" { (progress(partial, report)) }
@@ -123,6 +115,14 @@ fn expectations(report: &Report) -> Markup {
                 }
             }
         }
+        p class="dim" {
+            "Each lock promises certain guarantees under certain conditions. A result is unexpected \
+             if it violates such a promise, or differs from what the scenario expects. Other \
+             violations do not count as unexpected, even if updates are lost."
+        }
+        @for line in not_run(report) {
+            p class="dim" { (prose(&line)) }
+        }
     }
 }
 
@@ -154,12 +154,6 @@ fn verdicts(report: &Report) -> Markup {
                         @let caveats = protocol.caveats();
                         @let about = caveats.as_ref().and_then(|it| protocol.about.strip_suffix(it));
                         p class="about" { (prose(about.unwrap_or(&protocol.about).trim_end())) }
-                        @if let Some(caveats) = &caveats {
-                            p class="about" { b { "Limits of the simulation: " } (prose(caveats)) }
-                        }
-                        @if let Some(note) = lease_note(report, protocol) {
-                            p class="about" { b { "Configured lease, TTL or timeout: " } (prose(&note)) }
-                        }
                         p class="headline" { (made.headline) }
                         ul {
                             @for point in &made.points {
@@ -170,6 +164,12 @@ fn verdicts(report: &Report) -> Markup {
                                     (examples(&protocol.name, &point.scenarios))
                                 }
                             }
+                        }
+                        @if let Some(caveats) = &caveats {
+                            p class="about" { b { "Limits of the simulation: " } (prose(caveats)) }
+                        }
+                        @if let Some(note) = lease_note(report, protocol) {
+                            p class="about" { b { "Configured lease, TTL or timeout: " } (prose(&note)) }
                         }
                     }
                 }

@@ -1,6 +1,9 @@
 //! Limits on a terminal: the summary of a comparison, and the answer of `choose`.
 
-use crate::advice::wording::{ASSUMPTIONS, HEADINGS, LEGEND, cells, conditions, list};
+use crate::advice::answer::{Answer, assumptions, capitalized};
+use crate::advice::wording::{
+    ASSUMPTIONS, EVIDENCE_GROUPS, HEADINGS, LEGEND, cells, conditions, evidence_group, list,
+};
 use crate::advice::{Candidate, Choice, LimitTable, LockLimits};
 use crate::sheet::{cell, sheet, text};
 use crate::terminal::{Terminal, TextStyle};
@@ -28,7 +31,7 @@ pub fn limits(table: &LimitTable, terminal: &Terminal) -> String {
     page += &paragraph("Limits at the worst timing, without fencing", TextStyle::Bold, terminal);
     page += &evidence(table.products.iter(), terminal);
     let choose = format!(
-        "For a recommendation, replay commands and each profile's caveats, run `{} choose`.",
+        "For a recommendation, run `{0} choose`. For replay commands, run `{0} about LOCK --details`.",
         program::call()
     );
     page += &paragraph(&choose, TextStyle::Dim, terminal);
@@ -44,6 +47,50 @@ pub fn limits(table: &LimitTable, terminal: &Terminal) -> String {
         page += &text(rows, 3);
     }
     page + "\n"
+}
+
+/// Formats the recommendation with its condition, its reason, the runner-up and one command.
+#[doc(hidden)]
+pub fn short_choice(choice: &Choice, terminal: &Terminal) -> String {
+    let Answer { headline, points, command } = &choice.answer;
+    let style = if choice.recommended.is_empty() { TextStyle::Bad } else { TextStyle::Bold };
+    let mut page = paragraph(headline, style, terminal) + "\n";
+    for (label, text) in points {
+        page += &(terminal.wrap(&format!("{label}: {text}"), 2) + "\n");
+    }
+    let footer = format!("{} Add `--details` for every candidate.", choice.requirements);
+    format!("{page}\n  {command}\n\n{}", paragraph(&footer, TextStyle::Dim, terminal))
+}
+
+/// Returns one product's limits as list items. With `replays`, they include each replay command.
+#[doc(hidden)]
+pub fn limit_items(limits: &LockLimits, replays: bool) -> Vec<String> {
+    let label = limits.validation.iter().map(|label| format!("Evidence: {label}."));
+    let [timeout, pause, takeover, restart, failover, partition, _] = cells(limits).map(|it| it.1);
+    let timeout = timeout.replace('*', " (assumed)").replace('\u{2020}', ", not renewed");
+    let job = crate::advice::wording::duration(limits.job_ms);
+    let mut items: Vec<String> = label.collect();
+    items.push(format!(
+        "Timeout: {timeout}. Jobs: up to {job}. Takeover from a dead machine: {takeover}."
+    ));
+    let pause = match limits.pause.counterexample() {
+        Some(_) if pause != "none" => format!("no violation found up to {pause}"),
+        _ => pause,
+    };
+    let runs = limits.counterexamples();
+    let faults =
+        [("pause", pause), ("restart", restart), ("failover", failover), ("partition", partition)];
+    for (fault, cell) in faults.into_iter().filter(|(_, cell)| cell != "n/a") {
+        let run = runs.iter().find(|(name, _)| *name == fault).map(|(_, run)| run);
+        let why = run.map(|run| format!(" {}.", capitalized(&run.description))).unwrap_or_default();
+        let replay = run.filter(|run| replays && !run.scenario.is_empty());
+        let replay = replay.map(|run| format!(" Replay: `{}`", run.replay)).unwrap_or_default();
+        let cell = cell.replace("none found", "no violation found");
+        items.push(format!("{}: {cell}.{why}{replay}", capitalized(fault)));
+    }
+    let assumed = assumptions(limits).join(" ");
+    items.extend((!assumed.is_empty()).then(|| format!("Condition: {assumed}")));
+    items
 }
 
 /// Formats the recommendations, the rejections, and the limits behind them.
@@ -96,7 +143,7 @@ fn recommendation(candidate: &Candidate, place: usize, terminal: &Terminal) -> S
     let indented = |text: &str| terminal.wrap(&format!("   {text}"), 3) + "\n";
     let title = terminal.wrap(&format!("{place}. {}: {}", limits.lock, limits.about), 3);
     let mut text = terminal.paint(TextStyle::Bold, &title) + "\n" + &indented(reason);
-    let profile = limits.validation.iter().map(|status| format!("Its profile is {status}."));
+    let profile = limits.validation.iter().map(|status| format!("Evidence: {status}."));
     let notes: Vec<String> = limits.caveats.iter().cloned().chain(profile).collect();
     if !notes.is_empty() {
         text += &indented(&notes.join(" "));
@@ -112,13 +159,20 @@ fn evidence<'a>(
     locks: impl Iterator<Item = &'a LockLimits> + Clone,
     terminal: &Terminal,
 ) -> String {
-    let headings = HEADINGS.map(|heading| heading.replace(' ', "\n"));
-    let mut table = sheet(terminal, [String::new()].into_iter().chain(headings));
-    for limits in locks.clone() {
-        let values = cells(limits).map(|(style, value)| cell(style, value));
-        table.add_row([cell(TextStyle::Bold, &limits.lock)].into_iter().chain(values));
+    let mut page = String::from("\n");
+    for (group, title) in EVIDENCE_GROUPS.into_iter().enumerate() {
+        let mut members = locks.clone().filter(|limits| evidence_group(limits) == group).peekable();
+        if members.peek().is_none() {
+            continue;
+        }
+        let headings = HEADINGS.map(|heading| heading.replace(' ', "\n"));
+        let mut table = sheet(terminal, [String::new()].into_iter().chain(headings));
+        for limits in members {
+            let values = cells(limits).map(|(style, value)| cell(style, value));
+            table.add_row([cell(TextStyle::Bold, &limits.lock)].into_iter().chain(values));
+        }
+        let _ = writeln!(page, "{title}:\n{}", text(table, u16::from(terminal.width >= 110)));
     }
-    let mut page = format!("\n{}\n", text(table, u16::from(terminal.width >= 110)));
     for (term, meaning) in LEGEND {
         page += &paragraph(&format!("{term}: {meaning}"), TextStyle::Dim, terminal);
     }

@@ -5,7 +5,7 @@
 //! `LOCKLAB_ADVICE_CASES=2000` runs more cases, and `LOCKLAB_ADVICE_CASES=7..8` only case 7.
 
 use locklab::advice::{Candidate, Choice, FaultOutcome, Requirements, Safety, WorkloadKind};
-use locklab::advice::{LockLimits, compared_locks};
+use locklab::advice::{Counterexample, LockLimits, TokenKind, compared_locks};
 use locklab::contract::Guarantee;
 use locklab::proptest::prelude::Rng;
 use locklab::proptest::test_runner::{RngAlgorithm, TestRng};
@@ -216,8 +216,12 @@ fn claims(candidate: &Candidate, needs: &Requirements) -> Vec<Fault> {
     };
     let outcomes =
         [(Fault::Restart, restart), (Fault::Partition, partition), (Fault::Failover, failover)];
-    let safe =
-        outcomes.into_iter().filter(|(_, outcome)| is_trusted || **outcome == FaultOutcome::Safe);
+    // The recommendation of a row lock states what a failover loses.
+    let is_excepted =
+        |fault| fault == Fault::Failover && candidate.limits.token == TokenKind::Transaction;
+    let safe = outcomes.into_iter().filter(|(fault, outcome)| {
+        is_trusted && !is_excepted(*fault) || **outcome == FaultOutcome::Safe
+    });
     let calm = candidate.recommended || *fault_free == FaultOutcome::Safe;
     let pause = limit.max(is_trusted.then_some(pause)).map(Fault::Pause);
     safe.map(|(fault, _)| fault).chain(pause).chain(calm.then_some(Fault::None)).collect()
@@ -256,7 +260,8 @@ fn run_case(case: u64) -> Result<(bool, usize), String> {
         };
         target.attack(fault, runs, random).map(context).map_or(Ok(()), Err)?;
     }
-    if let Some(run) = limits.pause.counterexample() {
+    let is_simulated = |run: &&Counterexample| run.replay.contains(" --protocol ");
+    if let Some(run) = limits.pause.counterexample().filter(is_simulated) {
         let scenario = Trial::find(&run.scenario).expect("it names a trial").scenario();
         let lock = program::locks().build(&limits.lock, &scenario).expect("a known lock");
         let verdicts = lock.run(&scenario, 1, Recording::Nothing).verdicts;

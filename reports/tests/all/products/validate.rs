@@ -67,8 +67,13 @@ fn bad_input_is_rejected() {
 #[test]
 fn about_shows_the_status() {
     let directory = recorded();
-    assert_prints(&directory, "about redsync", 0, "Status: validated against redsync 4.");
-    assert_prints(&directory, "about terraform", 0, "Status: modelled from documentation only");
+    assert_prints(&directory, "about redsync --details", 0, "Status: compared with redsync 4.");
+    assert_prints(
+        &directory,
+        "about terraform --details",
+        0,
+        "Status: modelled from documentation only",
+    );
 }
 
 #[test]

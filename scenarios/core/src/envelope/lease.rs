@@ -4,7 +4,9 @@
 //! holder crashes. This module measures both with a [`LimitSearch`].
 
 use super::FaultBorder;
-use crate::limits::{Baseline, Conditions, Hazard, Limit, LimitSearch, NotTested, Witness};
+use crate::limits::{
+    Baseline, Conditions, Hazard, LibrarySearch, Limit, LimitSearch, NotTested, Witness,
+};
 use crate::registry::RegisteredLock;
 use crate::scenario::OwnNumbers;
 use locklab_sim::runs_are_stopped;
@@ -79,12 +81,18 @@ impl MeasuredLease {
     ) -> Result<Self, NotTested> {
         let conditions =
             Conditions { lease: Some(lease), product_timeouts: true, ..overrides.into() };
-        let search = LimitSearch::new(entry, &conditions, seeds)?;
         let nothing = |witness| Limit { tolerated: Some(Duration::ZERO), witness };
-        let Limit { tolerated, witness } = match search.baseline()? {
-            Baseline::Completes => search.limit(Hazard::Pause)?,
-            Baseline::Aborts => nothing(None),
-            Baseline::Overlaps(witness) => nothing(Some(*witness)),
+        let (Limit { tolerated, witness }, takeover, job) = if LibrarySearch::applies_to(entry) {
+            let search = LibrarySearch::new(entry, &conditions, seeds)?;
+            (search.limit(Hazard::Pause)?, search.takeover(), search.job())
+        } else {
+            let search = LimitSearch::new(entry, &conditions, seeds)?;
+            let limit = match search.baseline()? {
+                Baseline::Completes => search.limit(Hazard::Pause)?,
+                Baseline::Aborts => nothing(None),
+                Baseline::Overlaps(witness) => nothing(Some(*witness)),
+            };
+            (limit, search.takeover(), search.job())
         };
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let tolerates = tolerated.map_or(u64::MAX, millis);
@@ -96,8 +104,8 @@ impl MeasuredLease {
             broken_runs: u64::from(witness.is_some()),
             ..FaultBorder::default()
         };
-        let wait = search.takeover().map_or(LeaseCost::InVain, LeaseCost::AtWorst);
-        Ok(Self { trade_off: LeaseTradeOff { lease, pause, wait }, job: search.job(), witness })
+        let wait = takeover.map_or(LeaseCost::InVain, LeaseCost::AtWorst);
+        Ok(Self { trade_off: LeaseTradeOff { lease, pause, wait }, job, witness })
     }
 }
 

@@ -375,8 +375,19 @@ impl Planner {
                 .map(|time| time.map(whole_millis));
         let (job, crowd) = (whole_millis(job), timing.crowd);
         let queued_job = timing.queued_job.map(whole_millis);
-        let timing =
-            Timing { job, offset, request, idle, stall, early, crowd, queued_job, late, successor };
+        let timing = Timing {
+            job,
+            offset,
+            request,
+            idle,
+            stall,
+            early,
+            crowd,
+            queued_job,
+            late,
+            successor,
+            ..timing
+        };
         let conditions = Conditions { job: None, ..self.conditions.clone() };
         Trial { injection, size: whole_millis(size), timing, conditions }
     }

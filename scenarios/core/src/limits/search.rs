@@ -24,7 +24,7 @@ const SECOND: Duration = Duration::from_secs(1);
 pub const SHORT_JOB: Duration = SECOND;
 
 /// The default job under any other lock.
-const LONG_JOB: Duration = Duration::from_secs(3600);
+pub(super) const LONG_JOB: Duration = Duration::from_secs(3600);
 
 /// The lease that is assumed of a lock that reveals none.
 const COMMON_LEASE: Duration = Duration::from_secs(10);
@@ -408,7 +408,7 @@ fn never_injected(trial: &Trial) -> NotTested {
     NotTested(format!("no run in which {}", trial.describe()))
 }
 
-fn witness(trial: &Trial, run: &RunOutcome) -> Option<Witness> {
+pub(super) fn witness(trial: &Trial, run: &RunOutcome) -> Option<Witness> {
     let exclusion = (!trial.conditions.fenced).then_some(Guarantee::MutualExclusion);
     let mut guarantees = [Guarantee::NoLostUpdate].into_iter().chain(exclusion);
     let guarantee = guarantees.find(|one| run.verdicts.get(one).is_some_and(Verdict::is_broken))?;

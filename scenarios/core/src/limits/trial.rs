@@ -35,6 +35,7 @@ const CROWD: usize = 8;
 /// How long votes are lost in a slow election. This is as long as a round with a split vote takes.
 const FAILED_ELECTION: Duration = Duration::from_secs(3);
 
+const RIVAL_THINK: Duration = Duration::from_millis(50);
 const WAITER_JOB: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -117,6 +118,10 @@ pub(super) struct Timing {
     pub(super) late: Option<Duration>,
     /// When a waiter arrives that keeps the lock until the late one arrives.
     pub(super) successor: Option<Duration>,
+    /// When a waiter arrives that runs the holder's job again and again.
+    pub(super) rival: Option<Duration>,
+    /// When the run ends, even if the holder's job has not.
+    pub(super) until: Option<Duration>,
 }
 
 /// A holder, its waiters, and one fault of a given size at a given timing.
@@ -152,6 +157,8 @@ impl Trial {
             queued_job: time("queued"),
             late: time("late"),
             successor: time("next"),
+            rival: time("rival"),
+            until: time("until"),
         };
         let drift = values.get("ppm").map(|ppm| (*ppm).min(Percent::ALL.ppm() - 1));
         let conditions = Conditions {
@@ -182,6 +189,8 @@ impl Trial {
             ("queued", self.timing.queued_job),
             ("next", successor),
             ("late", late),
+            ("rival", self.timing.rival),
+            ("until", self.timing.until),
             ("lease", lease),
         ];
         let numbers = times.into_iter().map(|(key, time)| (key, time.map(|time| time.as_millis())));
@@ -221,6 +230,9 @@ impl Trial {
                 format!("a job of {} {fault}", span(self.timing.job))
             }
             Some(stall) => format!("{fault} while the holder is paused for {}", span(stall)),
+            None if let Some(offset) = self.timing.rival.and(self.timing.request) => {
+                format!("{fault}, {} after the lock is requested", span(offset))
+            }
             None if self.timing.request.is_some() => format!("{fault} during an acquire"),
             None if self.timing.queued_job.is_some() => {
                 format!("{fault} while {CROWD} clients wait")
@@ -246,7 +258,11 @@ impl Trial {
         let waiters = (1..scenario.clients).map(|index| Target::Client(ClientId::at(index)));
         let waiters: Vec<Target> = waiters.collect();
         let stall = self.timing.stall.map(|stall| (self.at_check(), pause(Target::Subject, stall)));
-        let faults = self.faults(&waiters).into_iter().chain(stall).chain(self.drift(&waiters));
+        // A client thinks before every job, so only a pause can delay its first one alone.
+        let rival = self.timing.rival.zip(waiters.last());
+        let rival = rival.map(|(arrival, rival)| (at(Duration::ZERO), pause(*rival, arrival)));
+        let faults = self.faults(&waiters).into_iter().chain(stall).chain(rival);
+        let faults = faults.chain(self.drift(&waiters));
         faults.fold(scenario, |scenario, (when, kind)| scenario.fault(when, kind))
     }
 
@@ -266,7 +282,7 @@ impl Trial {
             delayed_job.or(offset).unwrap_or(job) + self.size + queue.unwrap_or_default();
         let busy = begin + fault_end.max(job + stall.unwrap_or_default());
         let arrivals = early.max(late).unwrap_or_default();
-        busy.max(arrivals) + SECOND + self.conditions.delays().1 * 50
+        self.timing.until.unwrap_or(busy.max(arrivals) + SECOND + self.conditions.delays().1 * 50)
     }
 
     fn add_clients(&self, scenario: &mut Scenario) {
@@ -290,7 +306,11 @@ impl Trial {
         let arrivals = early.chain(others.map(|arrival| (arrival, WAITER_JOB)));
         let waiters = arrivals.map(|(arrival, job)| client(arrival, job, 1, 1.0 + drift));
         let successor = tenure.map(|(start, job)| client(start, job, 1, 1.0 + drift));
-        let clients = [holder].into_iter().chain(waiters).chain(successor).enumerate();
+        let rival = self
+            .timing
+            .rival
+            .map(|_| ClientSettings { sections: None, ..client(RIVAL_THINK, job, 0, 1.0 + drift) });
+        let clients = [holder].into_iter().chain(waiters).chain(successor).chain(rival).enumerate();
         scenario.client = clients.map(|(index, client)| (ClientId::at(index), client)).collect();
         scenario.clients = scenario.client.len();
         // Polling ten times a second for hours would dominate the cost of the run.

@@ -111,7 +111,7 @@ fn a_small_sample_is_shown_with_its_size() {
     evidence.random.scenarios = 99;
     let status = Status::of(&evidence);
     assert!(!status.is_validated());
-    assert_eq!(status.label(), "partly validated: 99 random scenarios");
+    assert_eq!(status.label(), "agrees in only 99 random scenarios");
     assert!(status.to_string().ends_with("in only 99 random scenarios"), "{status}");
 }
 

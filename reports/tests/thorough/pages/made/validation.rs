@@ -1,9 +1,7 @@
 //! The validation page, from the recorded results.
 
 use super::{code, table};
-use locklab::scenarios::validation::{
-    Agreement, DifferenceKind, Evidence, Measured, results, status,
-};
+use locklab::scenarios::validation::{Agreement, DifferenceKind, Evidence, Measured, results};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the summary, the tables of results, and the differences.
@@ -13,7 +11,6 @@ pub(super) fn page() -> String {
         all.iter().map(part).fold(Agreement::default(), |sum, it| sum + it)
     };
     let (standard, random) = (total(|it| it.standard), total(|it| it.random));
-    let validated = all.iter().filter(|it| it.validates()).count();
     let optimistic = all.iter().filter(|it| it.is_optimistic()).map(|it| code(&it.product));
     let optimistic = match Vec::from_iter(optimistic).join(", ") {
         names if names.is_empty() => {
@@ -22,23 +19,16 @@ pub(super) fn page() -> String {
         names => format!("These profiles miss a violation that their library showed: {names}."),
     };
     let summary = format!(
-        "{} profiles were compared with their libraries, and {validated} of them are validated. \
-         In the {} random scenarios, {random} verdicts agree. In the standard scenarios, \
-         {standard} agree. {optimistic}",
+        "{} profiles were compared with their libraries. In the {} random scenarios, {random} \
+         verdicts agree. In the standard scenarios, {standard} agree. {optimistic}",
         all.len(),
         random.scenarios,
     );
-    let heads = [
-        "Profile",
-        "Status",
-        "Library",
-        "Server",
-        "Random scenarios",
-        "Library runs",
-        "Verdicts agree",
-    ];
+    let heads =
+        ["Profile", "Library", "Server", "Random scenarios", "Library runs", "Verdicts agree"];
     let agreement = table(heads, all.iter().map(agreement_row));
-    let heads = ["Profile", "Pause limit: library", "Profile", "Takeover time: library", "Profile"];
+    let heads =
+        ["Profile", "Paused process: library", "Profile", "Killed process: library", "Profile"];
     let limits = table(heads, all.iter().map(limits_row));
     let notes = grouped(
         all.iter()
@@ -51,10 +41,9 @@ pub(super) fn page() -> String {
     format!("{summary}\n\n{agreement}\n{limits}\n{notes}\n### Differences\n\n{}", differences(all))
 }
 
-fn agreement_row(evidence: &Evidence) -> [String; 7] {
+fn agreement_row(evidence: &Evidence) -> [String; 6] {
     [
         code(&evidence.product),
-        status(&evidence.product).label(),
         evidence.library.clone(),
         evidence.server.clone(),
         evidence.random.scenarios.to_string(),

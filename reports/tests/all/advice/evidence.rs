@@ -1,0 +1,120 @@
+//! No known violation of a real library contradicts a table or a recommendation.
+
+use super::{assert_prints, choice, output, recommended};
+use crate::program::{locklab, stdout};
+use locklab::advice::compared_locks;
+use locklab::scenarios::limits::{Trial, known, measured};
+use locklab::scenarios::scenario::Scenario;
+use locklab::scenarios::validation::Pair;
+use serde_json::Value;
+
+const COUNTEREXAMPLES: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/validation/counterexamples");
+
+fn limits(options: &str, product: &str) -> Value {
+    let candidates = choice(options, product)["candidates"].take();
+    let mut candidates = candidates.as_array().expect("a list").iter();
+    candidates.find(|one| one["lock"] == product).expect("it is a candidate").clone()
+}
+
+/// Returns the options of `choose` that describe the system of a scenario.
+fn system_of(scenario: &Scenario, has_lease: bool) -> String {
+    let holds = scenario.client.values().filter_map(|client| client.hold);
+    let job = holds.map(|hold| hold.longest).max().unwrap_or(scenario.workload.hold.longest);
+    let lease = format!(" --lease {}ms", scenario.lock.lease_or_default().as_millis());
+    let lease = if has_lease { &*lease } else { "" };
+    format!("--impact damage --pause 1s --hold {}ms{lease}", job.as_millis())
+}
+
+#[test]
+fn each_known_violation_changes_its_cell() {
+    for violation in known::VIOLATIONS {
+        let (product, run) = (violation.product, violation.violation());
+        let scenario = known::scenario(&run.scenario).expect("its file is valid");
+        let found = limits(&system_of(&scenario, violation.lease_ms.is_some()), product);
+        let cell = &found[format!("{:?}", violation.hazard).to_lowercase()];
+        match cell["pause_ms"].as_u64() {
+            Some(limit) => assert!(limit < run.size_ms, "{}: {cell}", run.scenario),
+            None => assert_eq!(cell["verdict"], "unsafe", "{}", run.scenario),
+        }
+        assert_eq!(found["recommended"], false, "{}", run.scenario);
+    }
+}
+
+#[test]
+fn a_mechanism_applies_to_other_products_leases_and_jobs() {
+    for (product, options, fault, verdict) in [
+        ("mysql", "--hold 20m", "partition", "unsafe"),
+        ("mysql", "--hold 1m", "partition", "safe"),
+        ("pottery", "--hold 1s --lease 45s", "partition", "unsafe"),
+        ("consul", "--hold 1s", "partition", "unsafe"),
+        ("redis-py", "--hold 26s --lease 30s", "partition", "unsafe"),
+        ("redis-py", "--hold 1s --lease 30s", "partition", "safe"),
+        ("redsync", "--hold 16s --lease 20s", "failover", "unsafe"),
+        ("kazoo", "--hold 1m --lease 20s", "restart", "unsafe"),
+    ] {
+        assert_eq!(limits(options, product)[fault]["verdict"], verdict, "{product} {options}");
+    }
+    assert!(limits("--lease 30s", "etcdctl")["pause"]["pause_ms"].as_u64() < Some(5_000));
+}
+
+#[test]
+fn a_transaction_lock_is_recommended_with_its_deadlocks_and_its_failover_loss() {
+    let file = format!("{COUNTEREXAMPLES}/advisory-locks-opposite-order.toml");
+    let run = stdout(&locklab(&["run", &file, "pg-advisory-xact-lock"]));
+    assert!(run.contains("deadlock-free violated"), "{run}");
+    let phrases = [
+        "Use pg-advisory-xact-lock",
+        "Take several locks in one order",
+        "Failover: A failover to an asynchronous replica loses",
+    ];
+    assert_prints("choose --same-database --have pg-advisory-xact-lock", 0, &phrases);
+    assert_eq!(recommended("--impact damage", "pg-advisory-xact-lock"), [""; 0]);
+}
+
+#[test]
+fn a_leader_on_etcd_is_told_not_to_use_campaign() {
+    let file = format!("{COUNTEREXAMPLES}/etcd-campaign-without-a-lease.toml");
+    let text = std::fs::read_to_string(&file).expect("it exists");
+    let system = system_of(&Scenario::from_toml(&file, &text).expect("it is valid"), true);
+    assert_eq!(limits(&system, "etcd-mutex")["partition"]["verdict"], "unsafe");
+    assert_eq!(recommended(&format!("{system} --workload leader"), "etcd"), [""; 0]);
+    assert_prints("choose --workload leader --fence --have etcd", 0, &["`Election.Campaign` can"]);
+}
+
+#[test]
+fn a_measurement_is_current_and_covers_only_its_own_lease() {
+    let pairs = Pair::built_in();
+    assert!(!measured::built_in().is_empty());
+    for one in measured::built_in() {
+        let pair = pairs.iter().find(|pair| pair.product == one.product).expect("it has a pair");
+        assert_eq!(one.arguments, measured::arguments(pair));
+        for run in one.faults.values().filter_map(|fault| fault.witness.as_ref()) {
+            assert!(Trial::find(&run.scenario).is_some(), "{}", run.scenario);
+        }
+    }
+    let label = |options| limits(options, "redis-py")["validation"].to_string();
+    assert!(label("--impact waste").contains("measured on the real library, redis-py"));
+    assert!(label("--lease 11s").contains("derived from its design"));
+}
+
+#[test]
+fn answers_are_short() {
+    for options in [
+        "--impact waste --workload short --have redis",
+        "--impact waste --workload scheduled --have postgres",
+        "--impact waste --workload leader --have etcd",
+        "--workload short --have postgres",
+        "--workload short --have postgres --same-database",
+        "--workload leader --have curator --fence",
+    ] {
+        let text = output(&format!("choose {options}"), 0);
+        assert!(text.split(' ').count() < 250 && text.contains("No lock is needed"), "{text}");
+    }
+    for lock in
+        compared_locks().filter(|it| it.product().is_some_and(|it| it.deployment().is_none()))
+    {
+        let text = stdout(&locklab(&["about", lock.name()]));
+        assert!(text.lines().count() <= 60 && text.contains("Evidence: "), "{text}");
+    }
+}

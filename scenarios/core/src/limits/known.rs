@@ -1,0 +1,124 @@
+//! Runs in which a real library violates a guarantee that its profile keeps.
+//!
+//! Each is a scenario in `validation/counterexamples/`, which `run` accepts by its name.
+
+use super::Hazard;
+use super::measured::Violation;
+use crate::scenario::Scenario;
+
+/// A known violation of a product's library.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct KnownViolation {
+    /// The product. Its pair names the library that shows the violation.
+    pub product: &'static str,
+    /// The kind of fault.
+    pub hazard: Hazard,
+    /// The lease in milliseconds, if the product has one.
+    pub lease_ms: Option<u64>,
+    /// The name and the text of the scenario.
+    file: (&'static str, &'static str),
+    seed: u64,
+    fault: &'static str,
+    size_ms: u64,
+    job_ms: u64,
+}
+
+macro_rules! embed {
+    ($name:literal) => {
+        ($name, include_str!(concat!("../../validation/counterexamples/", $name, ".toml")))
+    };
+}
+
+/// All known violations.
+pub const VIOLATIONS: [KnownViolation; 7] = [
+    KnownViolation {
+        product: "postgres",
+        hazard: Hazard::Partition,
+        lease_ms: None,
+        file: embed!("postgres-partition-at-grant"),
+        seed: 1,
+        fault: "a partition of 20 min swallows the acknowledgement of the grant",
+        size_ms: 1_200_000,
+        job_ms: 1_080_000,
+    },
+    KnownViolation {
+        product: "kazoo",
+        hazard: Hazard::Restart,
+        lease_ms: Some(10_000),
+        file: embed!("kazoo-outage"),
+        seed: 1,
+        fault: "the client sleeps through the end of a 35 s outage",
+        size_ms: 35_000,
+        job_ms: 80_000,
+    },
+    KnownViolation {
+        product: "etcd-mutex",
+        hazard: Hazard::Partition,
+        lease_ms: Some(60_000),
+        file: embed!("etcd-mutex-late-grant"),
+        seed: 2,
+        fault: "a partition of 65 s holds back the grant",
+        size_ms: 65_000,
+        job_ms: 1_000,
+    },
+    KnownViolation {
+        product: "etcd-mutex",
+        hazard: Hazard::Pause,
+        lease_ms: Some(60_000),
+        file: embed!("etcd-mutex-short-pause"),
+        seed: 1,
+        fault: "the holder pauses for 7 s before its first keep-alive",
+        size_ms: 7_000,
+        job_ms: 80_000,
+    },
+    KnownViolation {
+        product: "client-go",
+        hazard: Hazard::Partition,
+        lease_ms: Some(15_000),
+        file: embed!("client-go-late-election"),
+        seed: 2,
+        fault: "a partition of 22 s holds back the result of the election",
+        size_ms: 22_000,
+        job_ms: 10_000,
+    },
+    KnownViolation {
+        product: "redis-py",
+        hazard: Hazard::Partition,
+        lease_ms: Some(10_000),
+        file: embed!("redis-py-late-grant"),
+        seed: 2,
+        fault: "a partition of 4.8 s holds back the grant",
+        size_ms: 4_800,
+        job_ms: 6_000,
+    },
+    KnownViolation {
+        product: "redsync",
+        hazard: Hazard::Failover,
+        lease_ms: Some(8_000),
+        file: embed!("redsync-one-server-vanishes"),
+        seed: 1,
+        fault: "one server vanishes, and the acquire waits 5 s for it",
+        size_ms: 0,
+        job_ms: 4_000,
+    },
+];
+
+impl KnownViolation {
+    /// Returns the run that shows it.
+    pub fn violation(&self) -> Violation {
+        Violation {
+            scenario: self.file.0.to_owned(),
+            seed: self.seed,
+            description: format!("two clients hold the lock when {}", self.fault),
+            size_ms: self.size_ms,
+            job_ms: self.job_ms,
+        }
+    }
+}
+
+/// Returns the scenario of the known violation with this name.
+pub fn scenario(name: &str) -> Option<Scenario> {
+    let (name, text) = VIOLATIONS.iter().find(|known| known.file.0 == name)?.file;
+    Scenario::from_toml(name, text).ok()
+}

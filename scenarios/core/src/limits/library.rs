@@ -1,0 +1,367 @@
+//! The limit search for a real library, which reveals only its messages.
+//!
+//! A run without faults gives the [boundaries](super::boundaries) at which faults are injected. A
+//! rival then contends for the lock, so that a grant that arrives too late meets another holder.
+
+use super::answer::{Limit, NotTested, Witness};
+use super::boundaries::{BoundaryKind, Section};
+use super::plan::whole_millis;
+use super::search::{LONG_JOB, SHORT_JOB, witness};
+use super::trial::{HOLDER, Injection, MAX_TIME, Timing, Trial};
+use super::{Conditions, Hazard};
+use crate::registry::RegisteredLock;
+use crate::scenario::Scenario;
+use locklab_protocols::contract::{Event, Guarantee, LockEvent, Semantics};
+use locklab_protocols::id::NodeId;
+use locklab_protocols::spec::Verdict;
+use locklab_protocols::time::Time;
+use locklab_sim::outcome::{TraceEntry, TraceEvent};
+use locklab_sim::{Recording, RunOutcome, runs_are_stopped};
+use std::cell::Cell;
+use std::ops::{ControlFlow, Range};
+use std::time::Duration;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// The longest fault for a lock without a lease. Linux abandons a connection after 15.4 minutes
+/// without an acknowledgement.
+const LONGEST_WITHOUT_LEASE: Duration = Duration::from_secs(1020);
+
+/// A time by which Linux's keep-alive probes have ended an idle connection to a dead machine.
+const KEEPALIVE: Duration = Duration::from_secs(8100);
+
+/// The longest interval between two TCP retransmissions.
+const MAX_BACKOFF: Duration = Duration::from_secs(120);
+
+/// A place and time for a fault.
+#[derive(Clone, Copy, Debug)]
+struct Aim {
+    /// The holder's part of the trial.
+    timing: Timing,
+    /// When the fault begins, from the start of the run.
+    at: Duration,
+    kind: BoundaryKind,
+    is_in_release: bool,
+}
+
+/// The search for the limits of a real library on its servers.
+#[derive(Debug)]
+pub struct LibrarySearch<'a> {
+    entry: &'a RegisteredLock,
+    conditions: Conditions,
+    semantics: Semantics,
+    servers: usize,
+    has_leader: bool,
+    lease: Duration,
+    job: Duration,
+    seeds: Range<u64>,
+    aims: Vec<Aim>,
+    takeover: Option<Duration>,
+    /// The number of runs so far, and how many of them had no verdict.
+    runs: Cell<(u64, u64)>,
+}
+
+impl<'a> LibrarySearch<'a> {
+    /// Returns true for a real library, which is named `ADAPTER@SERVER`.
+    pub fn applies_to(entry: &RegisteredLock) -> bool {
+        entry.name().contains('@')
+    }
+
+    /// Observes the library without faults, and measures its takeover time.
+    ///
+    /// # Errors
+    ///
+    /// If the lock is not granted, or the runs are interrupted.
+    pub fn new(
+        entry: &'a RegisteredLock,
+        conditions: &Conditions,
+        seeds: Range<u64>,
+    ) -> Result<Self, NotTested> {
+        let lease = conditions.lease.map(whole_millis);
+        let conditions = Conditions { lease, product_timeouts: false, ..conditions.clone() };
+        let mut scenario = Scenario::default();
+        conditions.configure(&mut scenario);
+        let lock = entry.build(&scenario);
+        let semantics = lock.semantics();
+        let is_fixed = !semantics.renews && !semantics.keeps_until_released;
+        let job = conditions.job.unwrap_or(if is_fixed { SHORT_JOB } else { LONG_JOB });
+        let mut search = Self {
+            entry,
+            conditions,
+            semantics,
+            servers: lock.servers(),
+            has_leader: false,
+            lease: scenario.lock.lease_or_default(),
+            job: whole_millis(job.min(MAX_TIME)),
+            seeds,
+            aims: Vec::new(),
+            takeover: None,
+            runs: Cell::default(),
+        };
+        // A job that outlasts the observation shows no release, so a short one is observed too.
+        if !search.observe(search.job)? {
+            let first = search.aims.len();
+            search.observe(SHORT_JOB.min(search.lease / 2))?;
+            let short = search.aims.split_off(first);
+            search.aims.extend(short.into_iter().filter(|aim| aim.is_in_release));
+        }
+        search.takeover = search.measure_takeover()?;
+        Ok(search)
+    }
+
+    /// Adds the aims of a job of this length. Returns true if they include its release.
+    fn observe(&mut self, job: Duration) -> Result<bool, NotTested> {
+        // A short job runs twice, so that the second acquire finds its connections open.
+        let idle = (job <= self.lease).then_some(SECOND);
+        let until = self.lease.min(job) * if idle.is_some() { 2 } else { 1 };
+        let until = until + self.conditions.recovery();
+        let timing = Timing { job, idle, until: Some(until), ..Timing::default() };
+        let mut section = Section::default();
+        let trial = self.trial(Injection::Nothing, Duration::ZERO, timing);
+        self.trace(&trial, |entry| section.record(entry))?;
+        let granted = section.granted.ok_or(NotTested("the lock is never granted".to_owned()))?;
+        let timing = Timing { rival: Some(whole_millis(granted)), ..timing };
+        self.has_leader |= section.has_leader;
+        if let Some(released) = section.released {
+            // The holder's write takes one round trip, and its last check precedes that.
+            let at = released.saturating_sub(self.conditions.delays().1 * 2);
+            self.aims.push(Aim { timing, at, kind: BoundaryKind::Idle, is_in_release: false });
+        }
+        self.aims.extend(section.boundaries().into_iter().map(|boundary| Aim {
+            timing: Timing { request: Some(whole_millis(boundary.offset)), ..timing },
+            at: section.requested + boundary.offset,
+            kind: boundary.kind,
+            is_in_release: boundary.is_in_release,
+        }));
+        Ok(section.released.is_some())
+    }
+
+    /// Cuts the power of the holder's machine just after its grant, and times the next grant.
+    fn measure_takeover(&self) -> Result<Option<Duration>, NotTested> {
+        let timing = Timing { request: None, ..self.aims[0].timing };
+        let granted = timing.rival.unwrap_or_default();
+        let patience = match self.semantics.keeps_until_released {
+            true => KEEPALIVE,
+            false => self.lease * 7 / 2 + SECOND * 15,
+        };
+        let offset = Some((timing.job / 2).min(SECOND / 10));
+        let timing = Timing { offset, until: Some(granted + patience), ..timing };
+        let (mut failed, mut takeover) = (None, None);
+        self.trace(&self.trial(Injection::HolderLoss, patience, timing), |entry| {
+            let now = entry.at.since(Time::ZERO);
+            match entry.what {
+                TraceEvent::FaultBegins { fault: 0, .. } => failed = Some(now),
+                TraceEvent::Seen(seen) if seen.node != NodeId::Client(HOLDER) => {
+                    let is_grant = matches!(seen.event, Event::Lock(LockEvent::Granted { .. }));
+                    takeover = takeover.or(failed.filter(|_| is_grant).map(|failed| now - failed));
+                }
+                _ => {}
+            }
+        })?;
+        Ok(takeover)
+    }
+
+    /// Returns the longest job that the results cover.
+    pub fn job(&self) -> Duration {
+        self.job
+    }
+
+    /// Returns the time from the failure of the holder's machine to the next grant, if any.
+    pub fn takeover(&self) -> Option<Duration> {
+        self.takeover
+    }
+
+    /// Returns the number of runs so far.
+    pub fn runs(&self) -> u64 {
+        self.runs.get().0
+    }
+
+    /// Returns a time after which a silent holder has lost its lock.
+    fn horizon(&self) -> Duration {
+        match self.semantics.keeps_until_released {
+            true => LONGEST_WITHOUT_LEASE,
+            false => self.takeover.unwrap_or(self.lease * 3).max(self.lease) * 11 / 10 + SECOND,
+        }
+    }
+
+    /// Returns the time that a lease that is not renewed has left at the end of the job.
+    fn slack(&self) -> Option<Duration> {
+        let is_fixed = !self.semantics.renews && !self.semantics.keeps_until_released;
+        is_fixed.then(|| self.lease.saturating_sub(self.job))
+    }
+
+    /// Finds the shortest pause that causes a violation at any boundary. For another hazard, finds
+    /// the first boundary with a violation, and the smallest fault there. Without a witness, the
+    /// result is the largest size that was tried.
+    ///
+    /// # Errors
+    ///
+    /// If the hazard does not apply, over a quarter of the runs have no verdict, or the runs are
+    /// interrupted.
+    pub fn limit(&self, hazard: Hazard) -> Result<Limit, NotTested> {
+        let (runs, open) = self.runs.get();
+        let limit = match hazard {
+            Hazard::Pause => self.pause_limit()?,
+            _ => self.first_violation(hazard)?,
+        };
+        let (runs, open) = (self.runs.get().0 - runs, self.runs.get().1 - open);
+        if limit.witness.is_none() && open * 4 > runs {
+            return Err(NotTested(format!("{open} of {runs} runs had no verdict")));
+        }
+        Ok(limit)
+    }
+
+    fn pause_limit(&self) -> Result<Limit, NotTested> {
+        let mut limit = Limit { tolerated: Some(self.horizon()), witness: None };
+        // A client that waits for a reply does the same whichever message is on the wire.
+        let aims = self.aims.iter().filter(|aim| aim.kind != BoundaryKind::Reply);
+        let (idle, busy): (Vec<&Aim>, _) = aims.partition(|aim| aim.kind == BoundaryKind::Idle);
+        for aim in idle.into_iter().chain(busy) {
+            let held = limit.tolerated.unwrap_or_default();
+            let attempt = |size| self.attempt(Injection::Pause, size, aim, self.seeds.clone());
+            if held > Duration::ZERO
+                && let Some(witness) = attempt(held)?
+            {
+                limit = bisect(witness, 100, attempt)?;
+            }
+        }
+        if limit.witness.is_none() && !self.semantics.keeps_until_released {
+            return Err(NotTested("no trial made its lease expire".to_owned()));
+        }
+        limit.tolerated = limit.tolerated.map(|held| held.min(self.slack().unwrap_or(held)));
+        Ok(limit)
+    }
+
+    fn first_violation(&self, hazard: Hazard) -> Result<Limit, NotTested> {
+        let horizon = self.horizon();
+        let window = if self.semantics.keeps_until_released { SECOND * 30 } else { horizon };
+        let faults: Vec<(Injection, Duration)> = match hazard {
+            Hazard::Partition => {
+                // A library that rejects an expired grant still accepts one that is nearly expired.
+                let late = self.slack().map(|slack| slack + (self.job / 2).min(SECOND / 2));
+                [horizon].into_iter().chain(late).map(|size| (Injection::HolderCut, size)).collect()
+            }
+            Hazard::Restart => {
+                let brief = (self.job / 10).min(SECOND);
+                [brief, window, window * 3].map(|size| (Injection::FullRestart, size)).into()
+            }
+            Hazard::Failover if self.servers > 1 => {
+                let leader = self.has_leader.then_some(Injection::LeaderLoss);
+                leader.into_iter().chain([Injection::ServerLoss]).map(|it| (it, window)).collect()
+            }
+            _ => return Err(NotTested("the fault does not apply to this lock".to_owned())),
+        };
+        // A library's odd seeds leave TCP to its backoff, and its even seeds retransmit at once.
+        let extra = u64::from(hazard == Hazard::Partition);
+        let seeds = self.seeds.start..self.seeds.end.max(self.seeds.start + 1 + extra);
+        // Servers that fail end an exchange as a whole, so only its requests are aimed at.
+        let fits = |aim: &&Aim| {
+            hazard == Hazard::Partition || aim.kind != BoundaryKind::Reply && !aim.is_in_release
+        };
+        // Most violations begin near the grant, so those boundaries come first.
+        let mut aims: Vec<&Aim> = self.aims.iter().filter(fits).collect();
+        aims.sort_by_key(|aim| aim.at.abs_diff(aim.timing.rival.unwrap_or_default()));
+        for &(injection, size) in &faults {
+            for aim in &aims {
+                let Some(witness) = self.attempt(injection, size, aim, seeds.clone())? else {
+                    continue;
+                };
+                if hazard == Hazard::Failover || size <= SECOND {
+                    return Ok(Limit { tolerated: Some(Duration::ZERO), witness: Some(witness) });
+                }
+                let seed = witness.seed;
+                return bisect(witness, 8, |size| {
+                    self.attempt(injection, size, aim, seed..seed + 1)
+                });
+            }
+        }
+        Ok(Limit { tolerated: faults.iter().map(|(_, size)| *size).max(), witness: None })
+    }
+
+    fn attempt(
+        &self,
+        injection: Injection,
+        size: Duration,
+        aim: &Aim,
+        seeds: Range<u64>,
+    ) -> Result<Option<Witness>, NotTested> {
+        let (size, round_trip) = (whole_millis(size), self.conditions.delays().1 * 2);
+        let end = aim.at + size;
+        let window = if self.semantics.keeps_until_released { SECOND * 10 } else { self.horizon() };
+        let rest = aim.timing.job.min(window) + SECOND + round_trip * 10;
+        // The rival may be asleep, so another waiter arrives just when the lock can be free.
+        let (late, recovery) = match injection {
+            Injection::Pause => (end.saturating_sub(SECOND / 50), Duration::ZERO),
+            Injection::HolderCut => (end + SECOND / 5, size.min(MAX_BACKOFF)),
+            Injection::FullRestart => (end + SECOND / 5, self.conditions.recovery()),
+            _ => (aim.at + self.slack().unwrap_or(size), Duration::ZERO),
+        };
+        let late = late.max(aim.timing.rival.unwrap_or_default());
+        let (late, until) = (Some(whole_millis(late)), Some(whole_millis(end + recovery + rest)));
+        let trial = self.trial(injection, size, Timing { late, until, ..aim.timing });
+        for seed in seeds {
+            if let Some(witness) = witness(&trial, &self.run(&trial, seed, Recording::Nothing)?) {
+                return Ok(Some(witness));
+            }
+        }
+        Ok(None)
+    }
+
+    fn trial(&self, injection: Injection, size: Duration, timing: Timing) -> Trial {
+        let conditions = Conditions { job: None, ..self.conditions.clone() };
+        let timing = Timing {
+            offset: timing.offset.map(whole_millis),
+            until: timing.until.map(whole_millis),
+            ..timing
+        };
+        Trial { injection, size: whole_millis(size), timing, conditions }
+    }
+
+    fn trace(&self, trial: &Trial, mut listen: impl FnMut(TraceEntry)) -> Result<(), NotTested> {
+        let mut listen = |entry| {
+            listen(entry);
+            ControlFlow::Continue(())
+        };
+        let run = self.run(trial, self.seeds.start, Recording::Told(&mut listen))?;
+        match run.verdicts.get(&Guarantee::MutualExclusion) {
+            Some(Verdict::Unknown { reason }) => Err(NotTested(reason.to_string())),
+            _ => Ok(()),
+        }
+    }
+
+    fn run(
+        &self,
+        trial: &Trial,
+        seed: u64,
+        record: Recording<'_>,
+    ) -> Result<RunOutcome, NotTested> {
+        let scenario = trial.scenario();
+        let run = self.entry.build(&scenario).run(&scenario, seed, record);
+        if runs_are_stopped() {
+            return Err(NotTested("the search was interrupted".to_owned()));
+        }
+        let verdict = run.verdicts.get(&Guarantee::MutualExclusion);
+        let is_open = matches!(verdict, Some(Verdict::Unknown { .. }) | None)
+            || run.bites.first().is_some_and(|fault| fault.struck.is_none());
+        let (runs, open) = self.runs.get();
+        self.runs.set((runs + 1, open + u64::from(is_open)));
+        Ok(run)
+    }
+}
+
+/// Narrows a violation down to one part in `parts` of its size.
+fn bisect(
+    mut smallest: Witness,
+    parts: u32,
+    attempt: impl Fn(Duration) -> Result<Option<Witness>, NotTested>,
+) -> Result<Limit, NotTested> {
+    let mut held = Duration::ZERO;
+    while smallest.trial.size - held > (smallest.trial.size / parts).max(SECOND / 20) {
+        let size = whole_millis((held + smallest.trial.size) / 2);
+        match attempt(size)? {
+            Some(witness) => smallest = witness,
+            None => held = size,
+        }
+    }
+    Ok(Limit { tolerated: Some(held), witness: Some(smallest) })
+}
