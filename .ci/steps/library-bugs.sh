@@ -12,3 +12,20 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 python3 scenarios/library-bugs/run.py --locklab "$PWD/target/debug/locklab" --work "$scratch" --runs 60 --first \
     redis-py-setnx-expire redis-py-async-cancel redis-py-async-cancel-fixed
+
+# A finding names the faulty line, survives a harmless change to the library, and passes once it is fixed.
+expect() {
+    local code=0
+    "$PWD/target/debug/locklab" "${@:3}" > "$scratch/output" 2>&1 || code=$?
+    if [ "$code" != "$1" ] || ! grep -q "$2" "$scratch/output"; then
+        echo "locklab ${*:3}: expected exit code $1 and \"$2\", but got $code and:" >&2
+        cat "$scratch/output" >&2
+        exit 1
+    fi
+}
+export PYTHONPATH=$scratch/packages/redis_7.2.0 XDG_CACHE_HOME=$scratch/cache
+finding=$scratch/teamlock@redis-no-leak-crash
+expect 1 'SETNX lock:L1 .*\[teamlock.py:31 in _take' \
+    test scenarios/library-bugs/teamlock --option variant=two-step --first --jobs 1 --time 10m --out "$scratch"
+expect 1 'its fault at request 2 instead of 1' replay "$finding" --option variant=ping,two-step
+expect 0 'nearby cases pass too' replay "$finding" --option variant=ping

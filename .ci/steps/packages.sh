@@ -27,7 +27,7 @@ check_python() {
     (cd "$kits/python" && ruff check --no-cache && ruff format --no-cache --check)
     (cd "$kits/python" && mypy --cache-dir "$scratch/mypy")
     (cd scenarios/library-bugs && ruff check --no-cache && ruff format --no-cache --check)
-    mypy --strict --cache-dir "$scratch/mypy" scenarios/library-bugs/run.py scenarios/adapters/locklab_adapter.py
+    mypy --strict --cache-dir "$scratch/mypy" scenarios/library-bugs/run.py scenarios/adapters/locklab_{adapter,sources}.py
     reports/ci/package-kit.sh python
 
     # From here on: an empty directory, a fresh environment, and a path with only Redis on it.

@@ -257,6 +257,40 @@ fn a_test_finding_replays_until_the_library_is_fixed() {
 }
 
 #[test]
+fn one_bug_is_one_finding_that_can_be_filed_edited_and_accepted() {
+    let project = Project::new("exec $0 adapter --mistake frees-for-others");
+    let test = "test small --runs 90 --time 10m --jobs 1 --quiet --junit junit.xml";
+    assert_contains(&project.run(test, 1), &["Found 1 bug in"]);
+    let finding = "findings/small@one-owner-isolation";
+    let issue = project.read(&format!("{finding}/issue.md"));
+    assert_contains(&issue, &["**Expected:**", "-> s1  free L1", "[[session]]", finding]);
+
+    let scenario = project.read(&format!("{finding}/scenario.toml"));
+    let run = |text: &str, code| {
+        project.write("edited.toml", text);
+        project.run("run edited.toml --adapter small", code)
+    };
+    assert_contains(&run(&scenario, 1), &["owner-isolation is violated"]);
+    let (one_client, _) = scenario.rsplit_once("[[session]]").unwrap();
+    assert_contains(&run(one_client, 0), &["no bug"]);
+    let fault = "[[session.fault]]\nwhen = { during = \"release\", reply = 1 }\nreset = {}";
+    assert_contains(&run(&format!("{one_client}{fault}"), 0), &["(lost)"]);
+    let unreached = format!("{one_client}{}", fault.replace('1', "9"));
+    assert_contains(&run(&unreached, 3), &["only 0 of 1 faults were injected"]);
+    assert_contains(&run(&scenario.replace("hold", "hlod"), 2), &["session 1", "`hlod`"]);
+
+    project.write("small/accepted.toml", "owner-isolation = \"\"");
+    assert_contains(&project.run(test, 2), &["needs a reason"]);
+    project.write("small/accepted.toml", "no-leak = \"another bug\"");
+    assert_contains(&project.run(&format!("{test} --first"), 1), &["did not occur"]);
+    project.write("small/accepted.toml", "owner-isolation = \"fixed in version 2\"");
+    let output = project.run("test small --runs 40 --time 10m --first --junit junit.xml", 0);
+    assert_contains(&output, &["violated (accepted)", "apart from 1 accepted bug"]);
+    assert_contains(&project.read("junit.xml"), &["failures=\"0\"", "fixed in version 2"]);
+    assert_contains(&project.run(&format!("replay {finding}"), 0), &["accepted: fixed in"]);
+}
+
+#[test]
 fn the_shards_of_a_test_cover_the_suite_between_them() {
     let project = Project::plain();
     for shard in [1, 2] {

@@ -44,6 +44,8 @@ async function respond(adapter, request, call) {
   try {
     switch (request.op) {
       case 'init':
+        if (request.options?.locklab_sources) require('locklab-sources');
+        delete request.options?.locklab_sources;
         await adapter.init({ ...request, lease: request.lease_ms });
         return { result: 'ready', ...adapter.about };
       case 'acquire': {

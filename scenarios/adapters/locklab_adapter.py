@@ -189,6 +189,8 @@ def _invoke(adapter: Adapter, request: Message) -> object:
     _call.set(Call(request))
     op = request["op"]
     if op == "init":
+        if request["options"].pop("locklab_sources", False):
+            __import__("locklab_sources").start()
         return adapter.init(Settings(request))
     if op == "acquire":
         return adapter.acquire(request["lock"], request["wait_ms"] / 1000)

@@ -256,3 +256,11 @@ pub(super) fn in_words(numbers: &OwnNumbers) -> String {
     ];
     all.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
+
+#[cfg(unix)]
+impl OwnNumberOptions {
+    pub(super) fn is_given(&self) -> bool {
+        let SystemOptions { hold, rtt, clock_rate } = self.system;
+        self.lease.or(self.pause).or(hold).or(rtt).is_some() || clock_rate.is_some()
+    }
+}

@@ -143,6 +143,16 @@ impl Pair<'_> {
 
 impl Run {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        #[cfg(unix)]
+        if let Some(file) = crate::test::scenario::ScriptedFile::load(&self.scenario)? {
+            return match self.unscripted_option() {
+                Some(option) => Err(CliError::Asked(format!(
+                    "{option} does not apply to a file with `[[session]]`, which has its own seed \
+                     and runs with `--adapter PATH`"
+                ))),
+                None => file.run(&self.library, self.quiet, terminal),
+            };
+        }
         let mut calls = ReplayCommands::default();
         let named = self.lock.as_deref().or(self.protocol.as_deref());
         if let Some(lock) = &self.lock {
@@ -174,6 +184,23 @@ impl Run {
             output::print(&format!("{}\n", terminal.wrap(&note, 2)));
         }
         Ok(exit)
+    }
+
+    /// An argument that was given, and that a scripted scenario cannot honour.
+    #[cfg(unix)]
+    fn unscripted_option(&self) -> Option<&'static str> {
+        let given = [
+            (self.lock.is_some() || self.protocol.is_some(), "a built-in lock"),
+            (self.seed != 1 || self.seeds.is_some(), "`--seed` or `--seeds`"),
+            (self.trace.is_some() || self.json.is_some() || self.html.is_some(), "an output file"),
+            (
+                self.everything || self.from.or(self.to).is_some(),
+                "`--everything`, `--from` or `--to`",
+            ),
+            (self.numbers.is_given(), "a scenario override"),
+            (!self.require.for_test().is_ok_and(<[_]>::is_empty), "`--require`"),
+        ];
+        given.into_iter().find_map(|(is_given, name)| is_given.then_some(name))
     }
 
     /// The period that the story covers.

@@ -1,8 +1,10 @@
 //! `locklab test`: finds bugs in a lock library.
 
+mod accepted;
 pub(super) mod artifact;
 pub(super) mod merge;
 mod requirements;
+pub(super) mod scenario;
 
 use super::adapter_options::{AdapterOptions, lease};
 use super::error::CliError;
@@ -12,6 +14,7 @@ use super::note;
 use super::output::{self, Output};
 use super::require::Require;
 use super::stop::stop_runs_on_ctrl_c;
+use accepted::Accepted;
 use clap::{Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::exit::Exit;
@@ -62,6 +65,10 @@ pub(super) struct Test {
     pub(super) jobs: Jobs,
     #[command(flatten)]
     require: Require,
+    /// Do not fail on the findings that FILE lists as `NAME = "REASON"` [default: accepted.toml in
+    /// the adapter's directory, if it exists]
+    #[arg(long, value_name = "FILE")]
+    accept: Option<PathBuf>,
     /// Split the runs into N shards and run shard I, such as `3/8`;
     /// combine the JSON reports with `locklab merge`
     #[arg(long, value_name = "I/N")]
@@ -100,12 +107,14 @@ impl Test {
         let open = |path: &Option<PathBuf>| path.as_deref().map(Output::at).transpose();
         let files = [open(&self.json)?, open(&self.junit)?, open(&self.html)?];
         let required = self.require.for_test()?;
+        let accepted = Accepted::load(self.accept.as_deref(), &self.adapter)?;
         output::folder_at(&self.out)?;
         stop_runs_on_ctrl_c(&Arc::default())?;
-        let report = match self.find_bugs() {
+        let mut report = match self.find_bugs(&accepted) {
             Err(_) if locklab_scenarios::sim::runs_are_stopped() => return Ok(Exit::Stopped),
             report => report?,
         };
+        accepted.apply(&mut report);
         let unmet = Unmet::of(&report, required);
         let junit = unmet.as_ref().map_or_else(|| test_report::junit(&report), Unmet::junit);
         for (file, text) in files.iter().zip([json(&report), junit, html::test_report(&report)]) {
@@ -115,7 +124,7 @@ impl Test {
         Ok(unmet.map_or_else(|| test_report::exit(&report), |unmet| unmet.print(terminal)))
     }
 
-    fn find_bugs(&self) -> Result<TestReport, CliError> {
+    fn find_bugs(&self, accepted: &Accepted) -> Result<TestReport, CliError> {
         let (options, server) = (self.options.to_map(), self.server.as_deref());
         let unavailable = VirtualLibrary::check_platform().err();
         unavailable.iter().for_each(|why| output::tell(&format!("warning: {why}")));
@@ -123,11 +132,15 @@ impl Test {
             let library =
                 WallClockLibrary::open(new_site()?, find_library(&self.adapter, server, options)?);
             let (library, reporter) =
-                (library.map_err(CliError::asked)?, Reporter::new(self, None));
+                (library.map_err(CliError::asked)?, Reporter::new(self, accepted, None));
             library_test::test_in_wall_clock_time(&library, &self.test_options(), &reporter)
         } else {
             let library = open_library(&self.adapter, server, options)?;
-            library_test::test(&library, &self.test_options(), &Reporter::new(self, Some(&library)))
+            library_test::test(
+                &library,
+                &self.test_options(),
+                &Reporter::new(self, accepted, Some(&library)),
+            )
         };
         report.map_err(CliError::asked)
     }
@@ -149,6 +162,7 @@ impl Test {
 struct Reporter<'a> {
     /// `None` in wall-clock time, where nothing can be replayed.
     library: Option<&'a VirtualLibrary>,
+    accepted: &'a Accepted,
     out: &'a Path,
     quiet: bool,
     bar: ProgressBar,
@@ -156,7 +170,7 @@ struct Reporter<'a> {
 }
 
 impl<'a> Reporter<'a> {
-    fn new(command: &'a Test, library: Option<&'a VirtualLibrary>) -> Self {
+    fn new(command: &'a Test, accepted: &'a Accepted, library: Option<&'a VirtualLibrary>) -> Self {
         let bar = ProgressBar::with_draw_target(
             Some(command.time.as_secs()),
             ProgressDrawTarget::hidden(),
@@ -169,11 +183,19 @@ impl<'a> Reporter<'a> {
         }
         Self {
             library,
+            accepted,
             out: &command.out,
             quiet: command.quiet,
             bar,
             logged_intervals: AtomicU64::new(0),
         }
+    }
+
+    /// Returns the command that replays the finding.
+    fn save(&self, report: &TestReport, finding: &TestFinding, artifact: &TestArtifact) -> String {
+        let directory = self.out.join(format!("{}-{}", report.lock, finding.id()));
+        let save = |library| artifact::save(&directory, library, artifact, finding);
+        self.library.map(save).unwrap_or_default()
     }
 }
 
@@ -199,12 +221,18 @@ impl Progress for Reporter<'_> {
     }
 
     fn found(&self, report: &TestReport, finding: &TestFinding, artifact: &TestArtifact) -> String {
-        let directory = self.out.join(format!("{}-{}", report.lock, finding.id()));
-        let save = |library| artifact::save(&directory, library, artifact, finding);
-        let replay = self.library.map(save).unwrap_or_default();
+        let replay = self.save(report, finding, artifact);
         self.bar
             .suspend(|| note(self.quiet, &format!("found {}: {}", finding.id(), finding.summary)));
         replay
+    }
+
+    fn extended(&self, report: &TestReport, finding: &TestFinding, artifact: &TestArtifact) {
+        self.save(report, finding, artifact);
+    }
+
+    fn is_accepted(&self, finding: &TestFinding) -> bool {
+        self.accepted.reason_for(&finding.id()).is_some()
     }
 
     fn noted(

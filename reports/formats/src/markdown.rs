@@ -6,7 +6,7 @@ mod test_report;
 
 pub use gate::gate_markdown;
 #[doc(hidden)]
-pub use test_report::{test_gate_markdown, test_markdown};
+pub use test_report::{finding_markdown, test_gate_markdown, test_markdown};
 
 use crate::checks;
 use crate::escaped::{escaped, write_command};

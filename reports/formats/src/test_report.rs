@@ -10,13 +10,13 @@ use locklab_scenarios::test_report::{
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use std::time::Duration;
 
-/// The exit code for a report. Only a bug in the library gives [`Exit::Broken`].
+/// The exit code for a report. Only a bug that was not accepted gives [`Exit::Broken`].
 pub fn exit(report: &TestReport) -> Exit {
     if report.interrupted {
         Exit::Stopped
     } else if report.adapter_checks.iter().any(|check| check.is_fatal) {
         Exit::BadInput
-    } else if !report.findings.is_empty() {
+    } else if report.new_findings().next().is_some() {
         Exit::Broken
     } else if report.why_inconclusive().is_some() {
         Exit::Undecided
@@ -40,10 +40,15 @@ pub(crate) fn conclusion(report: &TestReport) -> String {
             "The test of {library} was interrupted, so the result is partial: {found} found so far."
         );
     }
-    match (report.findings.len(), report.why_inconclusive()) {
+    let new = report.new_findings().count();
+    let accepted = match report.findings.len() - new {
+        0 => String::new(),
+        count => format!(", apart from {}", many(count, "accepted bug")),
+    };
+    match (new, report.why_inconclusive()) {
         (0, Some(why)) => format!("The test of {library} is inconclusive: {why}."),
-        (0, None) => format!("No bugs were found in {library}."),
-        (count, _) => format!("Found {} in {library}.", many(count, "bug")),
+        (0, None) => format!("No bugs were found in {library}{accepted}."),
+        (count, _) => format!("Found {} in {library}{accepted}.", many(count, "bug")),
     }
 }
 
@@ -65,8 +70,10 @@ pub(crate) fn coverage(report: &TestReport) -> String {
 
 /// The verdict on one guarantee.
 pub(crate) fn verdict(report: &TestReport, row: &GuaranteeRow) -> (TextStyle, String) {
-    if report.findings.iter().any(|finding| finding.guarantee == row.guarantee) {
+    if report.new_findings().any(|finding| finding.violates(row.guarantee)) {
         (TextStyle::Bad, "VIOLATED".to_owned())
+    } else if report.findings.iter().any(|finding| finding.violates(row.guarantee)) {
+        (TextStyle::Dim, "violated (accepted)".to_owned())
     } else if row.exercised_runs == 0 {
         (TextStyle::Dim, "not exercised".to_owned())
     } else {
@@ -85,11 +92,17 @@ pub(crate) fn facts(library: &str, finding: &TestFinding) -> Vec<(&'static str, 
         ("Observed", finding.summary.clone()),
         ("Faults", faults),
     ];
+    facts.extend(finding.variants().map(|variant| ("Variant", variant.to_owned())));
     if !finding.reproducible {
         facts.push(("Warning", "a second run differed, so the replay may not show it".to_owned()));
     }
     facts
 }
+
+/// Explains the names and arrows of a story.
+pub(crate) const LEGEND: &str = "`c1`, `c2` and so on are client processes, and `s1` is a server. \
+    `->` is a request, `<-` a reply, and `!` an injected fault. Brackets name the source lines that \
+    sent a request, innermost first.";
 
 /// A story, one event per line.
 pub fn story(lines: &[StoryLine], terminal: &Terminal) -> String {
@@ -113,7 +126,7 @@ pub fn finding(library: &str, finding: &TestFinding, terminal: &Terminal) -> Str
     for (label, text) in facts(library, finding) {
         page += &format!("{}\n", terminal.wrap(&format!("  {label:<9} {text}"), 12));
     }
-    page += &format!("\n{}\n", story(&finding.story, terminal));
+    page += &format!("\n{}\n", story(finding.steps(), terminal));
     if !finding.replay.is_empty() {
         page += &format!("  Replay    {}\n", finding.replay);
     }
@@ -135,7 +148,7 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
     if report.adapter_checks.iter().any(|check| check.is_fatal) {
         return format!("{page}\n{}\n", conclusion(report));
     }
-    for found in &report.findings {
+    for found in report.new_findings() {
         page += &match stories {
             true => finding(&report.library, found, terminal),
             false => format!(
@@ -151,16 +164,21 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
         page +=
             &format!("  {:<24} {}\n", row.guarantee.to_string(), terminal.paint(style, &verdict));
     }
-    if !report.design_limits.is_empty() {
+    let limits = report.design_limits.iter().filter(|it| report.reason_for(&it.name()).is_none());
+    if limits.clone().next().is_some() {
         page += "\nLimits of the design, which are not bugs:\n";
     }
-    for limit in &report.design_limits {
-        let (name, runs) = (limit.guarantee, many(limit.runs, "run"));
-        page += &paragraph(&format!("  {name} assumes that {} ({runs})", limit.assumption), 4);
+    for limit in limits {
+        let (guarantee, runs) = (limit.guarantee, many(limit.runs, "run"));
+        let text = format!("  {guarantee} assumes that {} ({runs})", limit.assumption);
+        page += &paragraph(&format!("{text} [{}]", limit.name()), 4);
     }
     page.push('\n');
-    for warning in &report.warnings {
-        page += &format!("warning: {warning}\n");
+    for (name, reason) in report.accepted() {
+        page += &paragraph(&format!("accepted: {name}: {reason}"), 2);
+    }
+    for (name, warning) in report.named_warnings() {
+        page += &format!("warning: {warning} [{name}]\n");
     }
     page + &paragraph(&coverage(report), 0) + &paragraph(&conclusion(report), 0)
 }
@@ -185,7 +203,10 @@ pub fn junit(report: &TestReport) -> String {
         add("adapter", check.name.clone(), failed.unwrap_or_else(TestCaseStatus::success));
     }
     for found in &report.findings {
-        let mut failure = status(Some(NonSuccessKind::Failure), &found.summary);
+        let mut failure = match report.reason_for(&found.id()) {
+            Some(reason) => status(None, &format!("accepted: {reason}")),
+            None => status(Some(NonSuccessKind::Failure), &found.summary),
+        };
         failure.set_description(finding(&report.library, found, &Terminal::plain(100)));
         add("guarantee", found.id(), failure);
     }
@@ -202,8 +223,8 @@ pub fn junit(report: &TestReport) -> String {
         add("design", name, status(None, &format!("expected violation: {}", limit.example)));
     }
     let stopped = report.interrupted.then(|| "the test was interrupted".to_owned());
-    if let Some(why) = stopped.or(report.why_inconclusive().filter(|_| report.findings.is_empty()))
-    {
+    let has_passed = report.new_findings().next().is_none();
+    if let Some(why) = stopped.or(report.why_inconclusive().filter(|_| has_passed)) {
         add("test", "is complete".to_owned(), status(Some(NonSuccessKind::Error), &why));
     }
     let mut all = quick_junit::Report::new("locklab");

@@ -1,6 +1,8 @@
 //! The results of `locklab test`.
 
+mod accepted;
 mod cause;
+mod variants;
 
 pub use cause::Cause;
 
@@ -169,7 +171,10 @@ pub enum StoryLineKind {
     Call,
     /// A fault, or its end.
     Fault,
-    /// A message on the wire, or a line of standard error.
+    /// A message on the wire, a line of standard error, or a remark without a node.
+    ///
+    /// The parts of a message are separated by two spaces: `-> s1` or `<- s1`, its text, its fate in
+    /// parentheses if that is unusual, and the library's source lines in brackets if they are known.
     Detail,
 }
 
@@ -221,6 +226,7 @@ impl TestReport {
         match known.find(|it| it.explains(finding.guarantee, &finding.faults)) {
             Some(known) => {
                 known.occurrences += finding.occurrences;
+                known.absorb(&finding);
                 false
             }
             None => {

@@ -99,6 +99,11 @@ pub trait Environment {
     /// Replaces the traps. Only virtual time sees single messages; elsewhere no trap ever springs.
     fn set_traps(&mut self, _keep: &dyn Fn(&Trap) -> bool, _add: Vec<Trap>) {}
 
+    /// Takes the writes between clients and servers since the run started, if they are recorded.
+    fn take_traffic(&mut self) -> Vec<Transmission> {
+        Vec::new()
+    }
+
     /// A hash of the run so far, where runs are deterministic.
     fn trace_hash(&self) -> u64 {
         0
@@ -108,6 +113,22 @@ pub trait Environment {
     fn steps(&self) -> u64 {
         0
     }
+}
+
+/// One write between a client and a server.
+#[derive(Clone, Debug, Default)]
+pub struct Transmission {
+    pub connection: u64,
+    pub client: usize,
+    pub server: usize,
+    pub is_request: bool,
+    pub sent: Time,
+    /// `None` if it has not arrived.
+    pub arrived: Option<Time>,
+    /// The decoded message, with all its arguments.
+    pub text: String,
+    /// The lines of the library that sent it, if its adapter's kit was asked for them.
+    pub source: Option<String>,
 }
 
 /// An adapter's output since the last read.

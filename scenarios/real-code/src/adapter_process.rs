@@ -241,7 +241,7 @@ mod tests {
         // The child ends when nobody asks any more.
         let mut adapter = sh("exec 3<&0; cat <&3 & exit 7");
         assert_eq!(adapter.end(), "it exited with code 7");
-        assert!(adapter.hear().over);
+        assert!(adapter.hear::<Line>().over);
     }
 
     #[test]

@@ -25,6 +25,8 @@ static SITES: Mutex<u32> = Mutex::new(0);
 /// The modules that help to write adapters in some languages, by their file names.
 const KITS: &[(&str, &str)] = &[
     ("locklab_adapter.py", include_str!("../adapters/locklab_adapter.py")),
+    ("locklab-sources.js", include_str!("../adapters/locklab-sources.js")),
+    ("locklab_sources.py", include_str!("../adapters/locklab_sources.py")),
     ("locklab-adapter.js", include_str!("../adapters/locklab-adapter.js")),
 ];
 

@@ -19,7 +19,7 @@ mod output;
 mod programs;
 pub(super) mod scripted;
 mod sides;
-mod wire;
+pub(crate) mod wire;
 mod workers;
 
 pub use library::VirtualLibrary;

@@ -12,7 +12,8 @@ pub const GUEST_ROOT: &str = "/virtual";
 pub struct Config {
     /// Determines all randomness, process ids and thread scheduling.
     pub seed: u64,
-    /// Whether to emit [`Event::Delivered`](crate::Event::Delivered). Does not affect the run.
+    /// Whether to emit [`Event::Written`](crate::Event::Written) and
+    /// [`Event::Delivered`](crate::Event::Delivered). Does not affect the run.
     pub report_traffic: bool,
     /// Whether to keep every system call for [`World::calls`](crate::World::calls). Does not
     /// affect the run.

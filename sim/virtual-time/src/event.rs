@@ -71,6 +71,9 @@ pub enum Event {
     },
     /// Bytes from one guest reached another guest's socket.
     Delivered(Delivery),
+    /// A guest wrote these bytes to another guest. If they arrive, an equal
+    /// [`Delivered`](Self::Delivered) follows.
+    Written(Delivery),
 }
 
 /// Bytes that reached a socket. Each byte of a connection is reported once, in order.

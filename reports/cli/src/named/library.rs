@@ -210,6 +210,18 @@ impl LibraryOptions {
 
 #[cfg(unix)]
 impl LibraryOptions {
+    /// Starts the library of `--adapter`, with these options unless `--option` overrides them.
+    pub(crate) fn open(
+        &self,
+        mut options: OptionMap,
+    ) -> Result<locklab_scenarios::real::VirtualLibrary, CliError> {
+        options.extend(self.options());
+        match self.adapter.as_slice() {
+            [adapter] => open_library(adapter, self.server.as_deref(), options),
+            _ => Err(CliError::asked("select the library with exactly one `--adapter`")),
+        }
+    }
+
     /// Starts the library of `--adapter`, or else that of the artifact in this directory. Warns if
     /// its programs are not the recorded ones.
     pub(crate) fn open_recorded(

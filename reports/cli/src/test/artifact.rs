@@ -1,9 +1,11 @@
 //! Saves, replays and shrinks the findings of `locklab test`.
 
+use super::accepted::Accepted;
 use crate::error::CliError;
 use crate::named::library::{LibraryOptions, SHRINK_RUNS};
 use crate::output;
 use locklab_formats::exit::Exit;
+use locklab_formats::markdown::finding_markdown;
 use locklab_formats::terminal::Terminal;
 use locklab_formats::visible::visible;
 use locklab_formats::{ReplayCommands, test_report};
@@ -28,11 +30,30 @@ pub(super) fn save(
         &finding,
         &Terminal::plain(100),
     );
+    let versions = (&*library.programs().library, &*library.versions().1);
+    let issue = finding_markdown(&finding, versions, &artifact.scenario());
+    write(directory, library, artifact, &[("report.txt", &text), ("issue.md", &issue)]);
+    finding.replay
+}
+
+/// Writes the artifact, its scenario file, and these other files.
+fn write(
+    directory: &Path,
+    library: &VirtualLibrary,
+    artifact: &TestArtifact,
+    files: &[(&str, &str)],
+) {
+    let server = visible(library.name().rsplit('@').next().unwrap_or_default());
+    let scenario = format!(
+        "# Run this file with `locklab run FILE --adapter PATH --server {server}`.\n\
+         # `locklab replay` runs the recorded case.json instead.\n\n{}",
+        artifact.scenario()
+    );
     output::write_folder(directory, |directory| {
         artifact.save(directory, library)?;
-        std::fs::write(directory.join("report.txt"), &text)
+        std::fs::write(directory.join("scenario.toml"), &scenario)?;
+        files.iter().try_for_each(|(name, text)| std::fs::write(directory.join(name), text))
     });
-    finding.replay
 }
 
 /// Writes the artifact and the story of a violation that is not a bug, and returns the command that
@@ -49,10 +70,7 @@ pub(super) fn save_note(
     };
     let story = test_report::story(&finding.story, &Terminal::plain(100));
     let text = format!("{}\nThis is not a bug: {reason}.\n\n{story}", visible(&finding.summary));
-    output::write_folder(directory, |directory| {
-        artifact.save(directory, library)?;
-        std::fs::write(directory.join("report.txt"), &text)
-    });
+    write(directory, library, artifact, &[("report.txt", &text)]);
     format!(
         "{} replay {}",
         program::call(),
@@ -75,7 +93,15 @@ pub(crate) fn replay(
         output::print(&(test_report::story(&replay.story, &Terminal::of_stdout()) + "\n"));
     }
     let guarantee = artifact.guarantee;
+    let accepted = Accepted::load(None, &library.sources().0)?;
+    let name = directory.file_name().unwrap_or_default().to_string_lossy();
+    let name = name.strip_prefix(library.name()).and_then(|rest| rest.strip_prefix('-'));
+    let reason = name.and_then(|name| accepted.reason_for(name)).map(visible);
     let (verdict, exit) = match replay.finding {
+        Some(it) if it.guarantee == guarantee && reason.is_some() => {
+            let reason = reason.unwrap_or_default();
+            (format!("{guarantee} is still violated, which is accepted: {reason}"), Exit::Fine)
+        }
         Some(it) if it.guarantee == guarantee => {
             (format!("{guarantee} is still violated: {}", it.summary), Exit::Broken)
         }

@@ -98,14 +98,20 @@ fn violation(report: &TestReport, finding: &TestFinding, was: &str) -> BaselineC
 
 pub(crate) fn is_exercised(report: &TestReport, guarantee: Property) -> bool {
     report.guarantees.iter().any(|row| row.guarantee == guarantee && row.exercised_runs > 0)
-        || report.findings.iter().any(|finding| finding.guarantee == guarantee)
+        || report.findings.iter().any(|finding| finding.violates(guarantee))
 }
 
 fn unmet_requirements(report: &TestReport, required: &[GuaranteeName]) -> Vec<BaselineChange> {
     let is_required = |property| required.iter().any(|name| name.covers(property));
-    let findings = report.findings.iter().filter(|finding| is_required(finding.guarantee));
+    let guarantees =
+        || report.guarantees.iter().map(|row| row.guarantee).filter(|it| is_required(*it));
+    let findings = report.findings.iter();
+    let findings = findings.filter(|finding| {
+        is_required(finding.guarantee) || guarantees().any(|it| finding.violates(it))
+    });
     let mut unmet: Vec<_> = findings.map(|finding| violation(report, finding, REQUIRED)).collect();
-    for limit in report.design_limits.iter().filter(|limit| is_required(limit.guarantee)) {
+    let limits = report.design_limits.iter().filter(|it| report.reason_for(&it.name()).is_none());
+    for limit in limits.filter(|limit| is_required(limit.guarantee)) {
         let note = format!("the design assumes that {}: {}", limit.assumption, limit.example);
         let change = change(report, &limit.guarantee, ChangeReason::Breaks);
         unmet.push(change.between(REQUIRED, "violated").noted(note));
@@ -126,7 +132,7 @@ fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
             || old.cause() == new.cause() && old.explains(new.guarantee, &new.faults)
     };
     let mut all = Vec::new();
-    for new in &report.findings {
+    for new in report.new_findings() {
         if !baseline.findings.iter().any(|old| explains(old, new)) {
             all.push(violation(report, new, "not found"));
         }

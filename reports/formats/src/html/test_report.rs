@@ -1,11 +1,15 @@
 //! The page of `locklab test`.
 
+mod diagram;
+
+use super::{DIAGRAM, DOM, PLAYER, command, data, moment, prose};
 use crate::exit::Exit;
-use crate::terminal::Terminal;
-use crate::test_report::{conclusion, coverage, exit, facts, story, verdict};
+use crate::test_report::{LEGEND, conclusion, coverage, exit, facts, verdict};
 use crate::visible::visible_record;
-use locklab_scenarios::test_report::{TestFinding, TestReport};
+use locklab_scenarios::test_report::{StoryLineKind, TestFinding, TestReport};
 use maud::{Markup, html};
+
+const SCRIPT: &str = include_str!("test_report.js");
 
 /// The findings, verdicts and design limits of a library test.
 pub fn test_report(report: &TestReport) -> String {
@@ -26,8 +30,16 @@ pub fn test_report(report: &TestReport) -> String {
                     p class="banner notable" { (problem) " (in the adapter check “" (check.name) "”)" }
                 }
             }
-            @for warning in &report.warnings { p class="banner notable" { (warning) } }
-            @for found in &report.findings { (finding(&report.library, found)) }
+            @if !report.findings.is_empty() {
+                ol class="findings" { @for (number, found) in (1..).zip(&report.findings) { li {
+                    a href={ "#finding-" (number) } { (found.id()) }
+                    @if report.reason_for(&found.id()).is_some() { " (accepted)" }
+                    ": " (prose(&found.summary))
+                } } }
+            }
+            @for (name, reason) in report.accepted() { p { "Accepted: " code { (name) } ": " (reason) } }
+            @for (_, warning) in report.named_warnings() { p class="dim" { "Warning: " (prose(warning)) } }
+            @for (number, found) in (1..).zip(&report.findings) { (finding(&report.library, number, found)) }
             h2 { "Guarantees" }
             div class="scroll" tabindex="0" role="region" aria-label="Guarantees" {
                 table { tbody { @for row in &report.guarantees { tr {
@@ -46,14 +58,29 @@ pub fn test_report(report: &TestReport) -> String {
             }
         }
     };
-    super::page(&title, body, "null", "")
+    let runs: Vec<_> = report.findings.iter().map(|it| ("", diagram::run(it))).collect();
+    super::page(
+        &title,
+        body,
+        &data::runs(&runs).to_string(),
+        &[DOM, DIAGRAM, PLAYER, SCRIPT].concat(),
+    )
 }
 
-fn finding(library: &str, finding: &TestFinding) -> Markup {
+fn finding(library: &str, number: usize, finding: &TestFinding) -> Markup {
     html! {
-        h2 { "Bug: " (finding.id()) }
-        dl { @for (label, text) in facts(library, finding) { dt { (label) } dd { (text) } } }
-        pre class="scroll" tabindex="0" { (story(&finding.story, &Terminal::plain(160))) }
-        p { "Replay: " code { (finding.replay) } }
+        h2 id={ "finding-" (number) } { (number) ". " (finding.id()) }
+        dl class="facts" { @for (label, text) in facts(library, finding) { dt { (label) } dd { (prose(&text)) } } }
+        @if !finding.replay.is_empty() { (command(&finding.replay)) }
+        div class="timeline" {}
+        h3 { "Steps" }
+        p class="dim small" { (prose(LEGEND)) }
+        ol class="story" { @for line in finding.steps() {
+            li class=(diagram::mark(line)) {
+                time { (moment(line.at)) }
+                span class="node" { (line.node) }
+                span class=(if line.kind == StoryLineKind::Detail { "text mono" } else { "text" }) { (line.text) }
+            }
+        } }
     }
 }

@@ -26,7 +26,7 @@ pub fn test_gate_junit(gate: &TestGate) -> String {
     }
     for guarantee in report.guarantees.iter().map(|row| row.guarantee) {
         let name = guarantee.to_string();
-        let is_listed = report.findings.iter().any(|finding| finding.guarantee == guarantee)
+        let is_listed = report.findings.iter().any(|finding| finding.violates(guarantee))
             || gate.regressions().iter().any(|change| change.what.as_ref() == Some(&name));
         if !is_listed {
             add(name, (!is_exercised(report, guarantee)).then(|| "not exercised".to_owned()));

@@ -5,8 +5,9 @@ use super::{MAX_LISTED, WARNING};
 use crate::escaped::{escaped, write_command};
 use crate::exit::Exit;
 use crate::gate::TestGate;
-use crate::test_report::{conclusion, coverage, exit, verdict};
-use crate::visible::visible_record;
+use crate::terminal::Terminal;
+use crate::test_report::{LEGEND, conclusion, coverage, exit, facts, story, verdict};
+use crate::visible::{visible, visible_record};
 use locklab_scenarios::test_report::{TestFinding, TestReport};
 use std::fmt::Write;
 
@@ -21,7 +22,7 @@ pub fn test_markdown(report: &TestReport) -> String {
     };
     let (conclusion, coverage) = (escaped(&conclusion(report)), escaped(&coverage(report)));
     let mut page = format!("## {sign} Locklab: {conclusion}\n\n{coverage}\n\n");
-    findings(report.findings.iter(), "BUG", &mut page);
+    findings(report.new_findings(), "BUG", &mut page);
     table(report, &mut page);
     page
 }
@@ -40,6 +41,40 @@ pub fn test_gate_markdown(gate: &TestGate) -> String {
     list(gate.other_changes(), &mut page);
     table(gate.report(), &mut page);
     page
+}
+
+/// Renders a finding as the text of an issue. `scenario` is its case as a scenario file.
+#[doc(hidden)]
+pub fn finding_markdown(
+    finding: &TestFinding,
+    (library, server): (&str, &str),
+    scenario: &str,
+) -> String {
+    let mut page = format!("# {}\n\n", escaped(&format!("{library}: {}", finding.id())));
+    let mut facts = facts(library, finding);
+    let locklab = env!("CARGO_PKG_VERSION");
+    facts.insert(1, ("Tested with", format!("{server}, in the virtual time of Locklab {locklab}")));
+    for (label, text) in facts {
+        let _ = writeln!(page, "- **{label}:** {}", escaped(&text));
+    }
+    let steps = fenced("text", &story(finding.steps(), &Terminal::plain(100)));
+    let _ = write!(page, "\n## Steps\n\n{LEGEND}\n\n{steps}\n## Reproduce\n\n");
+    let scenario: String = scenario.lines().map(|line| format!("{}\n", visible(line))).collect();
+    let _ = write!(
+        page,
+        "{}\nWithout that directory, save this as `scenario.toml`, and run `locklab run \
+         scenario.toml --adapter PATH`:\n\n{}",
+        fenced("sh", &format!("{}\n", visible(&finding.replay))),
+        fenced("toml", &scenario),
+    );
+    page
+}
+
+/// A block of code that none of its lines can end.
+fn fenced(language: &str, lines: &str) -> String {
+    let longest = lines.split(|it| it != '`').map(str::len).max().unwrap_or(0);
+    let fence = "`".repeat(longest.max(2) + 1);
+    format!("{fence}{language}\n{lines}{fence}\n")
 }
 
 fn findings<'a>(all: impl Iterator<Item = &'a TestFinding>, label: &str, page: &mut String) {

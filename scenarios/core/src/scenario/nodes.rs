@@ -89,7 +89,8 @@ impl Scenario {
     }
 
     /// The nodes whose locks are set differently, with their settings.
-    pub(crate) fn locks_of_nodes(&self) -> impl Iterator<Item = (NodeId, &LockSettings)> {
+    #[doc(hidden)]
+    pub fn locks_of_nodes(&self) -> impl Iterator<Item = (NodeId, &LockSettings)> {
         let clients = self.client.iter().map(|(id, own)| (NodeId::Client(*id), &own.lock));
         let servers = self.server.iter().map(|(id, own)| (NodeId::Server(*id), &own.lock));
         clients.chain(servers).filter(|(_, lock)| !lock.is_empty())

@@ -1,12 +1,14 @@
 //! The file from which a finding is replayed.
 
 use super::adapter_checks;
-use super::case::Case;
+use super::case::{Action, Case, Trigger};
 use super::checker::Violation;
 use super::finding::finding;
 use super::follow_up::nearby;
 use super::runner::{Run, Runner, Subject};
+use super::scenario_file;
 use super::shrink::{CONFIRMATION_FACTOR, confirm, shrink};
+use super::sources::with_sources;
 use super::story::story;
 use crate::{Adapter, RealError, VirtualLibrary};
 use locklab_scenarios_core::input::read_input;
@@ -22,8 +24,10 @@ const FILE: &str = "case.json";
 /// From 100 ms to one day.
 const LEASE_RANGE_MS: std::ops::RangeInclusive<u64> = 100..=86_400_000;
 
-/// The number of nearby cases that must pass before a finding counts as fixed.
+/// The number of nearby cases that must pass before a finding counts as fixed, and the number for
+/// each of its variants.
 const NEARBY_RUNS: usize = 40;
+const NEARBY_RUNS_OF_VARIANT: usize = 12;
 
 /// The case of a finding.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -43,6 +47,9 @@ pub struct TestArtifact {
     #[serde(default)]
     hash: String,
     case: Case,
+    /// Other cases that seemed to have the same cause. The finding is fixed only if they pass too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    variants: Vec<Self>,
 }
 
 /// The result of replaying a finding.
@@ -76,7 +83,47 @@ impl TestArtifact {
             test_lease_ms: Some(test_lease_ms).filter(|it| *it != run.case.lease_ms),
             hash: hash(run),
             case: run.case.clone(),
+            variants: Vec::new(),
         }
+    }
+
+    pub(super) fn add_variant(&mut self, variant: Self) {
+        self.variants.push(variant);
+    }
+
+    /// The case as a scenario file.
+    #[doc(hidden)]
+    pub fn scenario(&self) -> String {
+        scenario_file::write(&self.case, &self.options)
+    }
+
+    /// Reads a scenario file. Returns `None` if it has no scripted sessions. Such a file is checked
+    /// for every guarantee, so that of the result is arbitrary.
+    #[doc(hidden)]
+    pub fn from_scenario(text: &str) -> Option<Result<Self, String>> {
+        let read = scenario_file::is_one(text).then(|| scenario_file::read(text))?;
+        Some(read.and_then(|(case, options)| {
+            let (guarantee, hash, variants) = (Property::NoLeak, String::new(), Vec::new());
+            let artifact = Self {
+                guarantee,
+                options,
+                assumption: None,
+                test_lease_ms: None,
+                hash,
+                case,
+                variants,
+            };
+            artifact
+                .has_valid_leases()
+                .then_some(artifact)
+                .ok_or("`lease` must be between 100 ms and one day".to_owned())
+        }))
+    }
+
+    fn has_valid_leases(&self) -> bool {
+        let mut leases = self.test_lease_ms.into_iter().chain([self.case.lease_ms]);
+        leases.all(|it| LEASE_RANGE_MS.contains(&it))
+            && self.variants.iter().all(Self::has_valid_leases)
     }
 
     /// The assumption that the case violates, if it shows a limit of the design and not a bug.
@@ -97,8 +144,7 @@ impl TestArtifact {
         let invalid = |why: &dyn std::fmt::Display| format!("`{}`: {why}", file.display());
         let bytes = read_input(&file).map_err(|error| invalid(&error))?;
         let artifact: Self = serde_json::from_slice(&bytes).map_err(|error| invalid(&error))?;
-        let mut leases = artifact.test_lease_ms.into_iter().chain([artifact.case.lease_ms]);
-        match leases.all(|it| LEASE_RANGE_MS.contains(&it)) {
+        match artifact.has_valid_leases() {
             true => Ok(Some(artifact)),
             false => Err(invalid(&"`lease_ms` must be between 100 ms and one day")),
         }
@@ -122,10 +168,12 @@ impl TestArtifact {
     fn run<'a>(&self, library: &'a VirtualLibrary) -> Result<(Runner<'a>, Run), RealError> {
         let subject = Subject::Virtual(library);
         let mut runner = Runner::new(subject, subject.profile(self.test_lease())?);
-        self.case.validate(&runner.profile).map_err(|why| RealError::Adapter {
-            name: library.adapter().about.name.clone(),
-            how: format!("it cannot run `{FILE}`: {why}"),
-        })?;
+        for artifact in self.variants.iter().chain([self]) {
+            artifact.case.validate(&runner.profile).map_err(|why| RealError::Adapter {
+                name: library.adapter().about.name.clone(),
+                how: format!("it cannot run this case: {why}"),
+            })?;
+        }
         // The checker needs to know the adapter's habits, as it did in the test.
         adapter_checks::run(&mut runner, self.test_lease())?;
         let run = runner.run(self.case.clone())?;
@@ -148,20 +196,17 @@ impl TestArtifact {
         &self,
         library: &VirtualLibrary,
     ) -> Result<(Replay, Vec<String>), RealError> {
-        let (mut runner, mut run) = self.run(library)?;
+        let (mut runner, run) = self.run(library)?;
         let (is_identical, mut notes) = (hash(&run) == self.hash, Vec::new());
         let mut is_exercised = run.verdict.exercised.contains(&self.guarantee);
         if !is_identical && !self.hash.is_empty() {
             notes.push("this run differs from the recorded one".to_owned());
-            if run.verdict.bug().is_none() && self.assumption.is_none() {
-                let (found, tried) = self.search_nearby(&mut runner, &mut is_exercised)?;
-                notes.push(match found {
-                    Some(_) => "the recorded case passes, but one with its faults at other messages or with another schedule fails".to_owned(),
-                    None => format!("{tried} nearby cases pass too, with the faults at other messages or with other schedules"),
-                });
-                run = found.unwrap_or(run);
-            }
         }
+        let mut found = None;
+        if run.verdict.bug().is_none() && self.assumption.is_none() && !self.hash.is_empty() {
+            found = self.search(&mut runner, is_identical, &mut is_exercised, &mut notes)?;
+        }
+        let run = with_sources(&runner, &found.unwrap_or(run));
         let mut violations = run.verdict.violations.iter();
         let limit = violations.find(|it| {
             it.property == self.guarantee
@@ -186,24 +231,98 @@ impl TestArtifact {
         ))
     }
 
-    /// Returns the first nearby run that violates the guarantee, and the number of runs.
-    fn search_nearby(
+    /// Looks for the bug in the variants and in nearby cases, after the recorded case has passed.
+    fn search(
         &self,
         runner: &mut Runner<'_>,
+        is_identical: bool,
         is_exercised: &mut bool,
-    ) -> Result<(Option<Run>, usize), RealError> {
-        let cases: Vec<Case> = nearby(&self.case).into_iter().take(NEARBY_RUNS).collect();
+        notes: &mut Vec<String>,
+    ) -> Result<Option<Run>, RealError> {
+        let near = |artifact: &'_ Self, count| {
+            let (cases, guarantee) = (nearby(&artifact.case).into_iter(), artifact.guarantee);
+            cases
+                .take(if is_identical { 0 } else { count })
+                .map(move |case| (case, guarantee, true))
+        };
+        let mut cases: Vec<_> =
+            self.variants.iter().map(|it| (it.case.clone(), it.guarantee, false)).collect();
+        cases.splice(0..0, near(self, NEARBY_RUNS));
+        cases.extend(self.variants.iter().flat_map(|it| near(it, NEARBY_RUNS_OF_VARIANT)));
         let count = cases.len();
-        for case in cases {
+        for (case, guarantee, is_nearby) in cases {
             let run = runner.run(case)?;
             *is_exercised |= run.verdict.exercised.contains(&self.guarantee);
-            if run.verdict.bug().is_some_and(|bug| bug.property == self.guarantee)
+            if run.verdict.bug().is_some_and(|bug| bug.property == guarantee)
                 && confirm(runner, &run, self.test_lease() * CONFIRMATION_FACTOR)?
             {
-                return Ok((Some(run), count));
+                notes.push(match is_nearby {
+                    true => format!(
+                        "the recorded case passes, but a nearby one fails, with {}",
+                        self.difference(&run.case)
+                    ),
+                    false => "the recorded case passes, but one of its variants fails".to_owned(),
+                });
+                return Ok(Some(run));
             }
         }
-        Ok((None, count))
+        let variants = if self.variants.is_empty() { "" } else { "the finding's variants, and " };
+        notes.extend((count > 0).then(|| {
+            format!("{count} nearby cases pass too: {variants}the faults at other messages or with other schedules")
+        }));
+        Ok(None)
+    }
+
+    /// How a nearby case differs from the recorded one.
+    fn difference(&self, case: &Case) -> String {
+        let mut faults = self.case.faults().zip(case.faults());
+        let moved =
+            faults.find(|(old, new)| old.action == new.action && old.trigger != new.trigger);
+        match moved.map(|(old, new)| (old.trigger, new.trigger)) {
+            Some((Trigger::Request(old), Trigger::Request(new))) => {
+                format!("its fault at request {new} instead of {old}")
+            }
+            Some((Trigger::Reply(old), Trigger::Reply(new))) => {
+                format!("its fault at reply {new} instead of {old}")
+            }
+            _ => "another schedule or another fault".to_owned(),
+        }
+    }
+
+    /// Runs a case that a user has written. Returns its first bug, its story, and a remark on each
+    /// fault that was not injected and each limit of the design that was reached.
+    #[doc(hidden)]
+    pub fn run_scenario(
+        &self,
+        library: &VirtualLibrary,
+    ) -> Result<(Replay, Vec<String>), RealError> {
+        let (mut runner, run) = self.run(library)?;
+        let run = with_sources(&runner, &run);
+        let mut notes = Vec::from_iter(run.verdict.violations.iter().filter_map(|it| {
+            let (summary, guarantee, assumption) =
+                (&it.summary, it.property, it.excuse?.describe());
+            Some(format!(
+                "{summary}. This is a limit of the design: {guarantee} assumes that {assumption}"
+            ))
+        }));
+        let planned = run.case.faults().filter(|it| it.action != Action::Release).count();
+        let injected = run.history.disturbances.len().saturating_sub(run.history.exits.len());
+        notes.extend((injected < planned).then(|| {
+            format!("only {injected} of {planned} faults were injected; a fault is skipped if its phase ends first")
+        }));
+        let mut bug = run.verdict.bug();
+        let is_confirmed =
+            bug.is_none() || confirm(&mut runner, &run, self.test_lease() * CONFIRMATION_FACTOR)?;
+        notes.extend(bug.take_if(|_| !is_confirmed).map(|it| {
+            format!(
+                "{}. This did not recur with a longer lease, so it is not counted as a bug",
+                it.summary
+            )
+        }));
+        let story = story(&run, bug.map_or(run.history.end, |it| it.evident_at));
+        let (finding, is_exercised) =
+            (bug.map(|it| finding(&run, it)), is_confirmed && injected >= planned);
+        Ok((Replay { finding, story, is_exercised, is_identical: false }, notes))
     }
 
     /// Shrinks the case with at most this many runs. Returns `None` if it no longer shows a bug.
@@ -220,11 +339,11 @@ impl TestArtifact {
         let mut runs = 0..max_runs;
         let run = shrink(&mut runner, (&run, self.test_lease()), &mut || runs.next().is_some())
             .unwrap_or(run);
+        let run = with_sources(&runner, &run);
         Ok(run.verdict.bug().map(|bug| {
-            (
-                Self::new(library.adapter(), self.test_lease().as_millis() as u64, &run, bug),
-                finding(&run, bug),
-            )
+            let smaller =
+                Self::new(library.adapter(), self.test_lease().as_millis() as u64, &run, bug);
+            (Self { variants: self.variants.clone(), ..smaller }, finding(&run, bug))
         }))
     }
 }

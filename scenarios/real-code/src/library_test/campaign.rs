@@ -3,12 +3,14 @@
 use super::artifact::TestArtifact;
 use super::case::{Case, Trigger};
 use super::checker::Violation;
-use super::finding::{Signature, finding};
+use super::finding::finding;
 use super::profile::Profile;
 use super::runner::{Run, Runner, Subject};
 use super::schedule::{Job, Schedule, Source};
 use super::search::{Search, Twist, behaviours};
 use super::shrink::{confirm, shrink};
+use super::signature::Signature;
+use super::sources::with_sources;
 use super::tally::Tally;
 use super::{adapter_checks, boundaries, follow_up, suite};
 use crate::supervision::clocks::Epoch;
@@ -69,6 +71,14 @@ pub trait Progress: Sync {
 
     /// A new bug has been found and shrunk. Returns the command that replays it.
     fn found(&self, report: &TestReport, finding: &TestFinding, artifact: &TestArtifact) -> String;
+
+    /// A finding has gained a variant: another case that seems to have the same cause.
+    fn extended(&self, _report: &TestReport, _finding: &TestFinding, _artifact: &TestArtifact) {}
+
+    /// Whether a finding is a known one, at which the test does not stop.
+    fn is_accepted(&self, _finding: &TestFinding) -> bool {
+        false
+    }
 
     /// A violation that is not a bug has been seen for the first time: a limit of the design, or the
     /// subject of a warning. Returns the command that replays it, if it was saved.
@@ -198,11 +208,16 @@ impl Campaign<'_> {
         self.schedule.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn has_found_enough(&self, tally: &Tally) -> bool {
+        let mut findings = tally.report.findings.iter();
+        self.options.stops_at_first && findings.any(|it| !self.progress.is_accepted(it))
+    }
+
     /// The next job, or `None` if the test is over.
     fn next_job(&self, profile: &Profile) -> Option<Job> {
         let (lease, is_done) = {
             let tally = self.tally();
-            (tally.lease(), self.options.stops_at_first && !tally.report.findings.is_empty())
+            (tally.lease(), self.has_found_enough(&tally))
         };
         let (mut schedule, elapsed) = (self.schedule(), self.started.elapsed());
         let runs_left = self.options.max_runs.unwrap_or(u64::MAX).saturating_sub(schedule.issued);
@@ -339,15 +354,19 @@ impl Campaign<'_> {
             found_after_seconds: found_after.0,
             found_after_runs: found_after.1,
             reproducible: is_deterministic && repeats(),
-            ..finding(run, bug)
+            ..finding(&with_sources(runner, run), bug)
         };
         let mut tally = self.tally();
-        if tally.add_bug(Signature::of(run, bug), finding.clone()) {
-            let report = &mut tally.report;
-            let artifact = TestArtifact::new(self.subject.adapter(), report.lease_ms, run, bug);
-            let replay = self.progress.found(report, &finding, &artifact);
-            report.findings.last_mut().into_iter().for_each(|it| it.replay.clone_from(&replay));
+        let artifact = TestArtifact::new(self.subject.adapter(), tally.report.lease_ms, run, bug);
+        let known = tally.report.findings.len();
+        let Some((at, artifact)) = tally.add_bug(Signature::of(run, bug), finding, artifact) else {
+            return;
+        };
+        let report = &mut tally.report;
+        if at < known {
+            return self.progress.extended(report, &report.findings[at], &artifact);
         }
+        report.findings[at].replay = self.progress.found(report, &report.findings[at], &artifact);
     }
 
     /// Warns of the kinds of case that the test did not reach.
@@ -358,7 +377,7 @@ impl Campaign<'_> {
             .as_ref()
             .map(|it| Vec::from_iter(it.unreached().map(Twist::describe)));
         let mut tally = self.tally();
-        if self.options.stops_at_first && !tally.report.findings.is_empty() {
+        if self.has_found_enough(&tally) {
             return;
         }
         let gap = match unreached {

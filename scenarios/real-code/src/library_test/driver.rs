@@ -103,7 +103,7 @@ pub(super) fn run(
     driver.run_epilogue()?;
     let Driver { environment, history, .. } = driver;
     let (end, hash, steps) = (environment.now(), environment.trace_hash(), environment.steps());
-    Ok(History { end, hash, steps, ..history })
+    Ok(History { end, hash, steps, traffic: environment.take_traffic(), ..history })
 }
 
 impl Driver<'_> {

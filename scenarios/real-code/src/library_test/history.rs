@@ -3,6 +3,7 @@
 use super::case::{Action, LEASE, Phase, RECOVERY, Ticks};
 use crate::line_protocol::ReleaseOutcome;
 use crate::line_protocol::v2::Mode;
+use locklab_host::environment::Transmission;
 use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::time::Time;
 use std::time::Duration;
@@ -16,6 +17,8 @@ pub(super) struct History {
     pub(super) records: Vec<Record>,
     pub(super) disturbances: Vec<Disturbance>,
     pub(super) log: Vec<(Time, Entry)>,
+    /// Every write between a client and a server, including those that never arrived.
+    pub(super) traffic: Vec<Transmission>,
     /// The adapters that exited by themselves.
     pub(super) exits: Vec<Failure>,
     /// The adapters that failed to answer `init` with `ready`.

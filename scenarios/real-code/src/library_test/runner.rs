@@ -84,6 +84,23 @@ impl<'a> Runner<'a> {
         Ok(Run { verdict: check(&history, &self.profile), case, history })
     }
 
+    /// Runs a case with one more option, if the adapter loads a file whose path contains one of
+    /// these words.
+    pub(super) fn run_with_option(
+        &self,
+        case: &Case,
+        words: &[&str],
+        option: &str,
+    ) -> Option<History> {
+        let Subject::Virtual(library) = self.subject else { return None };
+        library.programs().files.keys().find(|file| words.iter().any(|it| file.contains(it)))?;
+        let (mut adapter, profile) = (library.adapter().clone(), self.profile.clone());
+        adapter.about.options.insert(option.to_owned(), true.into());
+        let (clients, case) = (profile.clients(), case.clone());
+        let conditions = Conditions { clients, seed: case.seed, jitter: case.jitter };
+        library.run_fresh(conditions, move |it| run_fresh(it, &adapter, &profile, &case)).ok()
+    }
+
     fn simulate(&mut self, library: &VirtualLibrary, case: &Case) -> Result<History, RealError> {
         let (profile, clients) = (&self.profile, self.profile.clients());
         let conditions = Conditions { clients, seed: case.seed, jitter: case.jitter };

@@ -1,11 +1,12 @@
 //! What the runs of a test have shown so far.
 
+use super::artifact::TestArtifact;
 use super::checker::Violation;
-use super::finding::Signature;
 use super::profile::Profile;
 use super::runner::Run;
 use super::schedule::Source;
 use super::shrink::CONFIRMATION_FACTOR;
+use super::signature::Signature;
 use locklab_host::declaration::LockClass;
 use locklab_scenarios_core::search::shape;
 use locklab_scenarios_core::test_report::{
@@ -19,10 +20,23 @@ const MAX_UNCONFIRMED: u32 = 4;
 
 const MAX_WARNINGS: usize = 10;
 
+/// How many violations that a finding seems to explain are shrunk all the same, because they strike
+/// at another request. One that breaks another rule always is.
+const MAX_DOUBTS: u32 = 2;
+
+/// The shrunk cases of one finding.
+struct Group {
+    members: Vec<Signature>,
+    artifact: TestArtifact,
+    doubts: u32,
+}
+
 pub(super) struct Tally {
     pub(super) report: TestReport,
-    /// The signature of each shrunk bug, and the position of its finding.
-    bugs: Vec<(Signature, usize)>,
+    /// One for each finding, in the same order.
+    groups: Vec<Group>,
+    /// The violations that were shrunk although a finding seemed to explain them.
+    doubted: BTreeSet<Signature>,
     /// The kinds of excused violation that have been followed up.
     questioned: BTreeSet<(Signature, Vec<&'static str>)>,
     unconfirmed: u32,
@@ -53,7 +67,8 @@ impl Tally {
     pub(super) fn new(report: TestReport, profile: &Profile) -> Self {
         Self {
             report: TestReport { guarantees: guarantees(profile), ..report },
-            bugs: Vec::new(),
+            groups: Vec::new(),
+            doubted: BTreeSet::new(),
             questioned: BTreeSet::new(),
             unconfirmed: 0,
             warned: BTreeSet::new(),
@@ -119,22 +134,53 @@ impl Tally {
         kinds.fold(false, |is_new, kind| self.questioned.insert(kind) | is_new)
     }
 
-    /// Counts a violation as an occurrence of a known bug, if it is one.
+    /// Counts a violation as an occurrence of a known bug, unless it is worth shrinking.
     pub(super) fn recognises(&mut self, signature: &Signature) -> bool {
-        let known = self.bugs.iter().find(|(known, _)| known.explains(signature));
-        known.map(|(_, position)| self.report.findings[*position].occurrences += 1).is_some()
-    }
-
-    /// Adds a shrunk bug. Returns true if it is new, and therefore the last finding.
-    pub(super) fn add_bug(&mut self, signature: Signature, finding: TestFinding) -> bool {
-        if self.recognises(&signature) {
+        let explains = |group: &Group| group.members.iter().any(|it| it.explains(signature));
+        let Some(position) = self.groups.iter().position(explains) else { return false };
+        let group = &mut self.groups[position];
+        let has_rule = group.members.iter().any(|it| it.rule == signature.rule);
+        let is_covered = group.members.iter().any(|it| it.covers(signature));
+        if !is_covered
+            && (!has_rule || group.doubts < MAX_DOUBTS)
+            && self.doubted.insert(signature.clone())
+        {
+            group.doubts += u32::from(has_rule);
             return false;
         }
-        let twin = self.report.findings.iter().position(|it| {
-            it.cause() == finding.cause() && it.explains(finding.guarantee, &finding.faults)
-        });
-        self.bugs.push((signature, twin.unwrap_or(self.report.findings.len())));
-        self.report.add_finding(finding)
+        self.report.findings[position].occurrences += 1;
+        true
+    }
+
+    /// Adds a shrunk bug as a new finding, or as a variant of a known one. Returns the position and
+    /// the artifact of that finding, unless the bug adds nothing to it.
+    pub(super) fn add_bug(
+        &mut self,
+        signature: Signature,
+        mut finding: TestFinding,
+        artifact: TestArtifact,
+    ) -> Option<(usize, TestArtifact)> {
+        let is_related = |it: &Signature| it.explains(&signature) || signature.explains(it);
+        let findings = &mut self.report.findings;
+        // Only the first member counts, so that a chain of variants cannot join two bugs.
+        let Some(position) = self.groups.iter().position(|it| is_related(&it.members[0])) else {
+            while findings.iter().any(|it| it.id() == finding.id()) {
+                let kind = finding.faults.pop().map(|kind| kind + "-").unwrap_or_default();
+                finding.faults.push(kind + signature.qualifier());
+            }
+            findings.push(finding);
+            self.groups.push(Group { members: vec![signature], artifact, doubts: 0 });
+            return self.groups.last().map(|it| (findings.len() - 1, it.artifact.clone()));
+        };
+        let group = &mut self.groups[position];
+        findings[position].occurrences += 1;
+        if group.members.iter().any(|it| it.is_same(&signature)) {
+            return None;
+        }
+        findings[position].add_variant(&finding);
+        group.members.push(signature);
+        group.artifact.add_variant(artifact);
+        Some((position, group.artifact.clone()))
     }
 
     /// Records a violation that did not recur with the long lease. Returns true if it is the first

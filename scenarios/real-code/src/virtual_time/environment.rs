@@ -13,7 +13,7 @@ use crate::RealError;
 use crate::adapter_process::{HeardLines, LineDecoder, request_line};
 use crate::line_protocol::v2::{Features, Line, Request};
 use locklab_host::environment::{
-    AdapterFailure, AdapterOutput, ClockChange, Environment, Notice, Trap,
+    AdapterFailure, AdapterOutput, ClockChange, Environment, Notice, Transmission, Trap,
 };
 use locklab_protocols::id::ServerId;
 use locklab_protocols::time::Time;
@@ -76,6 +76,7 @@ impl VirtualEnvironment {
                     let sent = self.run_time(delivery.sent);
                     self.tracer.delivery(self.world.now(), &delivery, sent);
                 }
+                Some(Event::Written(write)) => self.tracer.write(&write),
                 Some(event) => break self.handle(event)?,
                 None => break false,
             }
@@ -314,6 +315,16 @@ impl Environment for VirtualEnvironment {
     fn set_traps(&mut self, keep: &dyn Fn(&Trap) -> bool, add: Vec<Trap>) {
         self.network.traps.retain(keep);
         self.network.traps.extend(add);
+    }
+
+    fn take_traffic(&mut self) -> Vec<Transmission> {
+        let traffic = std::mem::take(&mut self.tracer.traffic).into_iter();
+        let in_run_time = |it: Transmission| Transmission {
+            sent: self.run_time(it.sent),
+            arrived: it.arrived.map(|at| self.run_time(at)),
+            ..it
+        };
+        traffic.filter(|it| it.sent >= self.origin).map(in_run_time).collect()
     }
 
     fn trace_hash(&self) -> u64 {

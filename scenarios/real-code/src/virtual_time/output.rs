@@ -1,19 +1,27 @@
 //! Collects what programs print and send, for error messages and traces.
 
-use super::wire::{Sender, WireProtocol, single_line};
+use super::wire::{Decoder, Scripts, Sender, brief, single_line};
 use crate::adapter_process::last_lines;
+use locklab_host::environment::Transmission;
 use locklab_protocols::id::NodeId;
 use locklab_protocols::time::Time;
 use locklab_sim::outcome::TraceEvent;
 use locklab_sim::trace::{STDERR_PREFIX, wire_message};
 use locklab_virtual_time::{ConnectionId, Delivery};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
 
 /// The number of bytes that are kept from the end of a log.
 const TAIL_SIZE: usize = 2_000;
 
 /// Maximum number of log lines and wire messages in one trace.
 const MAX_TRACED: usize = 200_000;
+
+/// A kit writes this to standard error, followed by the lines of the library that are about to send.
+const SOURCE_PREFIX: &str = "locklab-source: ";
+
+/// Those lines account for the client's writes within this time, which is below any round trip.
+const SOURCE_WINDOW: Duration = Duration::from_micros(150);
 
 /// The end of a program's log.
 #[derive(Clone, Debug, Default)]
@@ -36,12 +44,37 @@ impl Log {
     }
 }
 
+/// What is known about the connections of a world. A fork needs it to go on decoding them.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Connections {
+    decoders: BTreeMap<ConnectionId, Decoder>,
+    scripts: Scripts,
+    /// The writes that have not arrived, by connection and by whether they go to the server.
+    in_flight: BTreeMap<(ConnectionId, bool), VecDeque<InFlight>>,
+}
+
+#[derive(Clone, Debug)]
+struct InFlight {
+    sent: Time,
+    text: String,
+    /// Its position in the recorded traffic.
+    position: Option<usize>,
+}
+
+fn sender(write: &Delivery) -> Sender {
+    if write.to_server { Sender::Client } else { Sender::Server }
+}
+
 /// Turns logs and traffic into trace events.
 #[derive(Debug)]
 pub(super) struct Tracer {
     /// The nodes, by slot. Traffic of the operator, which follows them, is not traced.
     nodes: Vec<NodeId>,
-    protocols: BTreeMap<ConnectionId, WireProtocol>,
+    pub(super) connections: Connections,
+    /// The writes between clients and servers, if `only_clients` is set, with the world's times.
+    pub(super) traffic: Vec<Transmission>,
+    /// The last source lines that each node announced, and when.
+    sources: BTreeMap<usize, (Time, String)>,
     is_enabled: bool,
     /// True if the logs of servers, and the traffic between them, are omitted.
     pub(super) only_clients: bool,
@@ -54,7 +87,9 @@ impl Tracer {
     pub(super) fn new(nodes: Vec<NodeId>, is_enabled: bool) -> Self {
         Self {
             nodes,
-            protocols: BTreeMap::new(),
+            connections: Connections::default(),
+            traffic: Vec::new(),
+            sources: BTreeMap::new(),
             is_enabled,
             only_clients: false,
             events: Vec::new(),
@@ -68,23 +103,70 @@ impl Tracer {
         }
         let text = String::from_utf8_lossy(lines);
         for line in text.lines().map(single_line).filter(|line| !line.is_empty()) {
+            if let Some(source) = line.strip_prefix(SOURCE_PREFIX) {
+                self.sources.insert(slot, (now, source.to_owned()));
+                continue;
+            }
             let timer = format!("{STDERR_PREFIX}{line}");
             self.push(now, TraceEvent::Fired { node: self.nodes[slot], timer });
         }
     }
 
+    /// The sender and the receiver, if their traffic is traced.
+    fn ends(&self, write: &Delivery) -> Option<(NodeId, NodeId)> {
+        let (from, to) = (*self.nodes.get(write.from.0)?, *self.nodes.get(write.to.0)?);
+        (from != to && !self.omits(&[from, to]) && self.traced <= MAX_TRACED).then_some((from, to))
+    }
+
+    /// Decodes a write. It is traced if it arrives.
+    pub(super) fn write(&mut self, write: &Delivery) {
+        let Some(ends) = self.ends(write) else { return };
+        let (Connections { decoders, scripts, in_flight }, sent) =
+            (&mut self.connections, write.sent);
+        let decoder = decoders.entry(write.connection).or_default();
+        let text = decoder.render(sender(write), &write.bytes, scripts);
+        let parties = match ends {
+            (NodeId::Client(client), NodeId::Server(server)) => Some((client, server, true)),
+            (NodeId::Server(server), NodeId::Client(client)) => Some((client, server, false)),
+            _ => None,
+        };
+        let parties = parties.filter(|_| self.only_clients);
+        let position = parties.map(|_| self.traffic.len());
+        let queue = in_flight.entry((write.connection, write.to_server)).or_default();
+        queue.push_back(InFlight { sent, text: brief(&text), position });
+        let source = self.sources.get(&write.from.0).filter(|it| sent <= it.0 + SOURCE_WINDOW);
+        self.traffic.extend(parties.map(|(client, server, is_request)| Transmission {
+            connection: write.connection.0,
+            client: client.index(),
+            server: server.index(),
+            is_request,
+            sent,
+            arrived: None,
+            text,
+            source: source.map(|(_, lines)| lines.clone()),
+        }));
+    }
+
     /// Traces a delivery. `sent` is when it was sent, in the time of the run.
     pub(super) fn delivery(&mut self, now: Time, delivery: &Delivery, sent: Time) {
-        let ends = (self.nodes.get(delivery.from.0), self.nodes.get(delivery.to.0));
-        let (Some(&from), Some(&to)) = ends else { return };
-        if from == to || self.omits(&[from, to]) {
-            return;
-        }
-        let detect = || WireProtocol::detect(&delivery.bytes);
-        let protocol = *self.protocols.entry(delivery.connection).or_insert_with(detect);
-        let sender = if delivery.to_server { Sender::Client } else { Sender::Server };
-        let message = wire_message(&protocol.render(sender, &delivery.bytes));
-        self.push(now, TraceEvent::Delivered { from, to, message, sent });
+        let Some((from, to)) = self.ends(delivery) else { return };
+        let Connections { scripts, in_flight, .. } = &mut self.connections;
+        let queue = in_flight.get_mut(&(delivery.connection, delivery.to_server));
+        let text = match queue.and_then(|queue| queue.pop_front_if(|it| it.sent == delivery.sent)) {
+            Some(InFlight { text, position, .. }) => {
+                let recorded = position.and_then(|it| self.traffic.get_mut(it));
+                recorded.into_iter().for_each(|it| it.arrived = Some(now));
+                text
+            }
+            // It was written before tracing began.
+            None => brief(&Decoder::default().render(sender(delivery), &delivery.bytes, scripts)),
+        };
+        self.push(now, TraceEvent::Delivered { from, to, message: wire_message(&text), sent });
+    }
+
+    pub(super) fn into_connections(mut self) -> Connections {
+        self.connections.in_flight.values_mut().flatten().for_each(|it| it.position = None);
+        self.connections
     }
 
     fn omits(&self, nodes: &[NodeId]) -> bool {

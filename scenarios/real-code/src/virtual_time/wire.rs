@@ -1,25 +1,44 @@
 //! Renders the bytes of a TCP connection as one line of text per write.
 //!
-//! The protocol is recognised from the first bytes that the client sends. Bytes that cannot be
-//! decoded, such as the second half of a split message, are shown with their printable parts.
+//! The protocol is recognised from the first bytes on the connection. A message that takes several
+//! writes is rendered with the last of them. Bytes that cannot be decoded are shown with their
+//! printable parts.
 
+mod etcd;
+mod http;
+mod http2;
+mod memcached;
+mod mongodb;
+mod mysql;
+mod nats;
 mod postgres;
+mod reader;
 mod redis;
+#[cfg(test)]
+mod tests;
+mod zookeeper;
 
-/// Maximum length of a rendered message, in characters.
-const MAX_LENGTH: usize = 160;
+pub(super) use redis::Scripts;
+
+use reader::Reader;
+
+/// The text of a write that has only bookkeeping, or only the first part of a message.
+pub(crate) const CONTROL: &str = "(protocol control)";
+
+/// The most characters of a message in a trace, and of a line of a log.
+const BRIEF_LENGTH: usize = 240;
+
+/// The most characters of a message in a story.
+const FULL_LENGTH: usize = 1500;
+
+/// The characters that an abbreviated script keeps.
+const SCRIPT_START: usize = 60;
+
+/// A message that claims to be longer than this is taken to be malformed.
+const MAX_MESSAGE: usize = 1 << 22;
 
 /// Shortest run of printable bytes that is shown from a binary message.
 const MIN_PRINTABLE_RUN: usize = 4;
-
-/// The application protocol of a connection.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum WireProtocol {
-    Redis,
-    Postgres,
-    Http,
-    Unknown,
-}
 
 /// The sender of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,123 +49,169 @@ pub(super) enum Sender {
     Server,
 }
 
-impl WireProtocol {
-    /// Recognises a protocol from the first bytes on a connection.
-    pub(super) fn detect(bytes: &[u8]) -> Self {
-        let is_http = |method: &&str| bytes.starts_with(method.as_bytes());
-        if matches!(bytes, [b'*', b'1'..=b'9', ..] | [b'P', b'I', b'N', b'G', b'\r', ..]) {
-            Self::Redis
-        } else if postgres::startup(bytes).is_some() {
-            Self::Postgres
-        } else if ["GET /", "POST /", "PUT /", "PATCH /", "DELETE /"].iter().any(is_http) {
-            Self::Http
-        } else {
-            Self::Unknown
+/// Why the next message cannot be decoded.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Stuck {
+    Incomplete,
+    Malformed,
+}
+
+/// The text of one message. It is empty for bookkeeping.
+type Decoded = Result<String, Stuck>;
+
+/// The application protocol of a connection, and what must be remembered to decode it.
+#[derive(Clone, Debug, Default)]
+enum Protocol {
+    #[default]
+    Unknown,
+    Redis,
+    Memcached,
+    MongoDb,
+    Nats,
+    Postgres(postgres::Session),
+    MySql(mysql::Session),
+    ZooKeeper(zookeeper::Session),
+    Http(http::Session),
+    Http2(http2::Session),
+}
+
+/// Decodes one connection. It must be given every write, in order.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Decoder {
+    protocol: Protocol,
+    /// The start of an incomplete message, by sender.
+    buffers: [Vec<u8>; 2],
+}
+
+impl Protocol {
+    fn detect(sender: Sender, bytes: &[u8]) -> Self {
+        match sender {
+            Sender::Server if bytes.starts_with(b"INFO {") => Self::Nats,
+            Sender::Server if mysql::is_greeting(bytes) => Self::MySql(Default::default()),
+            Sender::Server => Self::Unknown,
+            Sender::Client => match bytes {
+                [b'*', b'1'..=b'9', ..] | [b'P', b'I', b'N', b'G', b'\r', ..] => Self::Redis,
+                _ if bytes.starts_with(http2::PREFACE) => Self::Http2(Default::default()),
+                _ if http::is_request(bytes) => Self::Http(Default::default()),
+                _ if postgres::is_startup(bytes) => Self::Postgres(Default::default()),
+                _ if zookeeper::is_connect(bytes) => Self::ZooKeeper(Default::default()),
+                _ if mongodb::is_request(bytes) => Self::MongoDb,
+                _ if memcached::is_request(bytes) => Self::Memcached,
+                _ => Self::Unknown,
+            },
         }
     }
 
-    /// Renders one write as a single line.
-    pub(super) fn render(self, sender: Sender, bytes: &[u8]) -> String {
-        let decoded = match self {
-            Self::Redis => redis::render(sender, bytes),
-            Self::Postgres => postgres::render(sender, bytes),
-            Self::Http => http(bytes),
-            Self::Unknown => None,
-        };
-        single_line(&decoded.or_else(|| plain_text(bytes)).unwrap_or_else(|| binary(bytes)))
+    fn next(&mut self, sender: Sender, input: &mut Reader<'_>, scripts: &mut Scripts) -> Decoded {
+        match self {
+            Self::Unknown => Err(Stuck::Malformed),
+            Self::Redis => redis::next(sender, input, scripts),
+            Self::Memcached => memcached::next(input),
+            Self::MongoDb => mongodb::next(input),
+            Self::Nats => nats::next(input),
+            Self::Postgres(session) => session.next(sender, input),
+            Self::MySql(session) => session.next(sender, input),
+            Self::ZooKeeper(session) => session.next(sender, input),
+            Self::Http(session) => session.next(sender, input),
+            Self::Http2(session) => session.next(sender, input),
+        }
     }
 }
 
-/// Truncates text, and replaces each run of whitespace or control characters with one space.
-pub(super) fn single_line(text: &str) -> String {
+impl Decoder {
+    /// Renders one write as a single line.
+    pub(super) fn render(&mut self, sender: Sender, bytes: &[u8], scripts: &mut Scripts) -> String {
+        if matches!(self.protocol, Protocol::Unknown) {
+            self.protocol = Protocol::detect(sender, bytes);
+        }
+        let buffer = &mut self.buffers[sender as usize];
+        buffer.extend_from_slice(bytes);
+        let (mut unread, mut parts) = (&buffer[..], Vec::new());
+        while !unread.is_empty() {
+            let mut input = Reader(unread);
+            match self.protocol.next(sender, &mut input, scripts) {
+                Ok(text) => {
+                    parts.extend(Some(text).filter(|it| !it.is_empty()));
+                    unread = input.0;
+                }
+                Err(Stuck::Incomplete) if unread.len() <= MAX_MESSAGE => break,
+                Err(_) => parts.push(undecoded(std::mem::take(&mut unread))),
+            }
+        }
+        let decoded = buffer.len() - unread.len();
+        buffer.drain(..decoded);
+        if parts.is_empty() { CONTROL.to_owned() } else { fit(&parts.join("; "), FULL_LENGTH) }
+    }
+}
+
+/// Replaces each run of whitespace or control characters with one space, and omits the middle of a
+/// long text. The end of a request often has its expiry.
+fn fit(text: &str, length: usize) -> String {
     let words = text.split(|c: char| c.is_whitespace() || c.is_control());
     let line = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
-    match line.char_indices().nth(MAX_LENGTH) {
-        Some((end, _)) => format!("{}...", &line[..end]),
-        None => line,
+    let head = line.char_indices().nth(length * 2 / 3);
+    let tail = line.char_indices().nth_back(length / 3);
+    match (head, tail) {
+        (Some((head, _)), Some((tail, _))) if head < tail => {
+            format!("{} ... {}", &line[..head], &line[tail..])
+        }
+        _ => line,
     }
 }
 
-/// The start line and the body of an HTTP/1 message, without its headers.
-fn http(bytes: &[u8]) -> Option<String> {
-    let text = str::from_utf8(bytes).ok()?;
-    let start = text.lines().next()?;
-    let Some((_, body)) = text.split_once("\r\n\r\n").filter(|_| start.contains("HTTP/1.")) else {
-        return Some(text.to_owned());
-    };
-    let start = start.split(' ').filter(|word| !word.starts_with("HTTP/1."));
-    Some(start.chain([body]).collect::<Vec<_>>().join(" "))
+/// A text as one short line.
+pub(super) fn single_line(text: &str) -> String {
+    fit(text, BRIEF_LENGTH)
 }
 
-/// A message that consists of printable ASCII and is not blank.
-fn plain_text(bytes: &[u8]) -> Option<String> {
+/// A rendered message for a trace.
+pub(super) fn brief(text: &str) -> String {
+    single_line(&abbreviate_scripts(text, |_| true))
+}
+
+/// Shortens the scripts in a rendered message that `is_known` selects.
+pub(crate) fn abbreviate_scripts(text: &str, mut is_known: impl FnMut(&str) -> bool) -> String {
+    let mut parts = text.split(redis::OPEN_SCRIPT);
+    let start = parts.next().unwrap_or_default().to_owned();
+    parts.fold(start, |mut text, part| {
+        text.push(redis::OPEN_SCRIPT);
+        let (script, rest) = part.split_at(part.find(redis::CLOSE_SCRIPT).unwrap_or(0));
+        match script.char_indices().nth(SCRIPT_START).filter(|_| is_known(script)) {
+            Some((end, _)) => text + &script[..end] + "..." + rest,
+            None => text + part,
+        }
+    })
+}
+
+/// Printable ASCII as it is, and otherwise the size of a message and the text in it.
+fn undecoded(bytes: &[u8]) -> String {
     let is_text = bytes.iter().all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace());
-    (is_text && !bytes.trim_ascii().is_empty()).then(|| String::from_utf8_lossy(bytes).into_owned())
-}
-
-/// The size of a message and the text in it.
-fn binary(bytes: &[u8]) -> String {
+    if is_text && !bytes.trim_ascii().is_empty() {
+        return String::from_utf8_lossy(bytes).into_owned();
+    }
     let runs = bytes.split(|byte| !matches!(byte, b' '..=b'~'));
     let runs = runs.filter(|run| run.len() >= MIN_PRINTABLE_RUN).map(String::from_utf8_lossy);
     format!("({} bytes) {}", bytes.len(), runs.collect::<Vec<_>>().join(" "))
 }
 
-#[cfg(test)]
-mod tests {
-    use super::Sender::{Client, Server};
-    use super::*;
-
-    fn message(kind: u8, body: &[u8]) -> Vec<u8> {
-        let length = u32::try_from(body.len() + 4).unwrap().to_be_bytes();
-        [&[kind], &length[..], body].concat()
+/// A key or a value: as text if it is text, and otherwise with escapes.
+fn value(bytes: &[u8]) -> String {
+    match str::from_utf8(bytes) {
+        Ok(text) if !text.contains(|it: char| it.is_control() && !it.is_whitespace()) => {
+            text.to_owned()
+        }
+        _ => bytes.escape_ascii().to_string(),
     }
+}
 
-    #[test]
-    fn decodes_redis_commands_and_replies() {
-        let set = b"*4\r\n$3\r\nSET\r\n$2\r\nL1\r\n$1\r\nx\r\n$2\r\nNX\r\n*1\r\n$4\r\nPING\r\n";
-        let redis = WireProtocol::detect(set);
-        assert_eq!(redis.render(Client, set), "SET L1 x NX; PING");
-        assert_eq!(redis.render(Server, b"+OK\r\n$-1\r\n_\r\n:1\r\n"), "OK; (nil); (nil); 1");
-        assert_eq!(redis.render(Server, b"-NOSCRIPT none\r\n"), "(error) NOSCRIPT none");
-        assert_eq!(redis.render(Server, b"%1\r\n+a\r\n*2\r\n:1\r\n:2\r\n"), "[a [1 2]]");
-    }
-
-    #[test]
-    fn decodes_postgres_queries_and_results() {
-        let startup = b"\0\0\0\x11\0\x03\0\0user\0me\0\0";
-        let postgres = WireProtocol::detect(startup);
-        assert_eq!(postgres.render(Client, startup), "startup user me");
-        let query = [
-            message(b'P', b"\0SELECT pg_advisory_lock($1)\0\0\0"),
-            message(b'B', b"\0\0\0\x01\0\x01\0\x01\0\0\0\x04\0\0\x01\0\0\0"),
-            message(b'S', b""),
-        ];
-        assert_eq!(postgres.render(Client, &query.concat()), "SELECT pg_advisory_lock($1); (256)");
-        let result = [
-            message(b'D', b"\0\x02\0\0\0\x01t\xff\xff\xff\xff"),
-            message(b'C', b"SELECT 1\0"),
-            message(b'Z', b"I"),
-        ];
-        assert_eq!(postgres.render(Server, &result.concat()), "row (t, NULL); SELECT 1");
-        let error = message(b'E', b"SERROR\0C55P03\0Mlock timeout\0\0");
-        assert_eq!(postgres.render(Server, &error), "ERROR 55P03 lock timeout");
-    }
-
-    #[test]
-    fn omits_http_headers() {
-        let request = b"POST /v3/lock HTTP/1.1\r\nHost: x\r\n\r\n{\"a\":1}";
-        let http = WireProtocol::detect(request);
-        assert_eq!(http.render(Client, request), "POST /v3/lock {\"a\":1}");
-        assert_eq!(http.render(Server, b"HTTP/1.1 200 OK\r\n\r\n"), "200 OK");
-    }
-
-    #[test]
-    fn malformed_messages_fall_back_to_their_printable_parts() {
-        let redis = WireProtocol::Redis;
-        assert_eq!(redis.render(Client, b"*2\r\n$9\r\nEVAL"), "*2 $9 EVAL");
-        assert_eq!(redis.render(Server, b"$18446744073709551615\r\n"), "$18446744073709551615");
-        assert!(redis.render(Server, &b"*1\r\n".repeat(100_000)).starts_with("*1 *1 "));
-        assert_eq!(WireProtocol::Postgres.render(Server, b"D\0\0\0\x01"), "(5 bytes)");
-        assert_eq!(WireProtocol::Unknown.render(Client, b"\x1b\0/locks\n"), "(9 bytes) /locks");
+/// A time in microseconds since 1970.
+fn timestamp(micros: i64) -> String {
+    const YEAR_9999: u64 = 253_370_000_000_000_000;
+    match u64::try_from(micros) {
+        Ok(micros @ ..YEAR_9999) => {
+            let time = std::time::UNIX_EPOCH + std::time::Duration::from_micros(micros);
+            humantime::format_rfc3339_millis(time).to_string()
+        }
+        _ => micros.to_string(),
     }
 }

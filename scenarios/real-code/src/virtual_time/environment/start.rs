@@ -6,7 +6,7 @@ use crate::virtual_time::cluster::Cluster;
 use crate::virtual_time::engine_error;
 use crate::virtual_time::layout::Layout;
 use crate::virtual_time::network::ScenarioNetwork;
-use crate::virtual_time::output::Tracer;
+use crate::virtual_time::output::{Connections, Tracer};
 use locklab_host::environment::Environment;
 use locklab_host::host::node_ids;
 use locklab_protocols::time::Time;
@@ -30,6 +30,7 @@ pub(in super::super) struct Template {
     layout: Arc<Layout>,
     cluster: Cluster,
     adapters: Vec<AdapterGuest>,
+    connections: Connections,
 }
 
 impl Template {
@@ -60,7 +61,9 @@ impl Template {
         let unused: Vec<_> = unused.iter().map(node).collect();
         let world = self.snapshot.fork_without(config.clone(), &unused).map_err(engine_error)?;
         let cluster = self.cluster.clone();
-        let environment = VirtualEnvironment::new(world, cluster, &self.layout, (plan, &config));
+        let mut environment =
+            VirtualEnvironment::new(world, cluster, &self.layout, (plan, &config));
+        environment.tracer.connections = self.connections.clone();
         Ok(VirtualEnvironment { adapters: self.adapters[..plan.clients].to_vec(), ..environment })
     }
 }
@@ -101,10 +104,17 @@ impl VirtualEnvironment {
 
     /// Takes a snapshot of the programs as they are.
     pub(in super::super) fn freeze(self) -> Result<Result<Template, Error>, RealError> {
-        let Self { world, layout, cluster, adapters, .. } = self;
+        let Self { world, layout, cluster, adapters, tracer, .. } = self;
+        let connections = tracer.into_connections();
         match world.snapshot() {
             Err(Error::Interrupted) => Err(RealError::Stopped),
-            taken => Ok(taken.map(|snapshot| Template { snapshot, layout, cluster, adapters })),
+            taken => Ok(taken.map(|snapshot| Template {
+                snapshot,
+                layout,
+                cluster,
+                adapters,
+                connections,
+            })),
         }
     }
 

@@ -3,101 +3,181 @@
 //!
 //! Statements, parameters, rows and errors are shown. Bookkeeping messages are omitted.
 
-use super::Sender;
+use super::{Decoded, Reader, Sender, Stuck, timestamp, value};
+use std::collections::{BTreeMap, VecDeque};
 
-/// Renders the messages of one write. Returns `None` unless all of them are complete.
-pub(super) fn render(sender: Sender, bytes: &[u8]) -> Option<String> {
-    match (sender, bytes) {
-        (Sender::Client, [0, ..]) => return startup(bytes),
-        (Sender::Server, b"N") => return Some("no encryption".to_owned()),
-        _ => {}
-    }
-    let (mut input, mut parts) = (Reader(bytes), Vec::new());
-    while !input.0.is_empty() {
-        let kind = input.take(1)?[0];
-        let length = usize::try_from(input.int32()?).ok()?.checked_sub(4)?;
-        parts.push(message(sender, kind, Reader(input.take(length)?))?);
-    }
-    parts.retain(|part| !part.is_empty());
-    Some(if parts.is_empty() { "(protocol control)".to_owned() } else { parts.join("; ") })
+/// The microseconds from 1970 to 2000, from where timestamps count.
+const EPOCH: i64 = 946_684_800_000_000;
+
+#[derive(Clone, Debug, Default)]
+struct Statement {
+    text: String,
+    /// The type ids of its parameters and of its columns, as far as they are known.
+    parameters: Vec<i32>,
+    columns: Vec<i32>,
 }
 
-/// Renders the first message of a connection, which has no type byte.
-pub(super) fn startup(bytes: &[u8]) -> Option<String> {
+#[derive(Clone, Debug, Default)]
+pub(super) struct Session {
+    statements: BTreeMap<String, Statement>,
+    /// The statement that the client's previous message prepared, and whose text was just shown.
+    just_parsed: Option<String>,
+    /// The statements whose binding or description awaits its answer, with their result formats.
+    awaited: VecDeque<(String, Vec<i16>)>,
+    /// The one that the server is answering.
+    current: (String, Vec<i16>),
+    /// True if the server's next message is a single byte.
+    awaits_encryption: bool,
+}
+
+/// True for the first message of a connection, which has no type byte.
+pub(super) fn is_startup(bytes: &[u8]) -> bool {
     let mut input = Reader(bytes);
-    if usize::try_from(input.int32()?) != Ok(bytes.len()) {
-        return None;
+    input.int32().is_some_and(|length| usize::try_from(length) == Ok(bytes.len()))
+        && matches!(input.int16(), Some(3 | 1234))
+}
+
+impl Session {
+    pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>) -> Decoded {
+        if sender == Sender::Server && std::mem::take(&mut self.awaits_encryption) {
+            return Ok(if input.byte() == Some(b'N') { "no encryption" } else { "" }.to_owned());
+        }
+        let kind = if input.0.starts_with(b"\0") { None } else { input.byte() };
+        let length = input.int32().ok_or(Stuck::Incomplete)?;
+        Ok(input.frame(i64::from(length) - 4)?.render(|body| match (sender, kind) {
+            (_, None) => self.startup(body),
+            (Sender::Client, Some(kind)) => self.request(kind, body),
+            (Sender::Server, Some(kind)) => self.response(kind, body),
+        }))
     }
-    match (input.int16()?, input.int16()?) {
-        (3, _) => Some(format!("startup {}", String::from_utf8_lossy(input.0))),
-        (1234, 5678) => Some("cancel request".to_owned()),
-        (1234, 5679 | 5680) => Some("encryption request".to_owned()),
-        _ => None,
+
+    fn startup(&mut self, mut body: Reader<'_>) -> Option<String> {
+        Some(match (body.int16()?, body.int16()?) {
+            (3, _) => format!("startup {}", String::from_utf8_lossy(body.0)),
+            (_, 5678) => "cancel request".to_owned(),
+            _ => {
+                self.awaits_encryption = true;
+                "encryption request".to_owned()
+            }
+        })
+    }
+
+    fn request(&mut self, kind: u8, mut body: Reader<'_>) -> Option<String> {
+        let just_parsed = self.just_parsed.take();
+        Some(match kind {
+            b'Q' => body.string()?,
+            b'P' => {
+                let (name, text) = (body.string()?, body.string()?);
+                let parameters = list(&mut body, Reader::int32)?;
+                let statement = Statement { text: text.clone(), parameters, columns: Vec::new() };
+                self.statements.insert(name.clone(), statement);
+                self.just_parsed = Some(name);
+                text
+            }
+            b'B' => {
+                let (_portal, name) = (body.string()?, body.string()?);
+                let statement = self.statements.entry(name.clone()).or_default();
+                let formats = list(&mut body, Reader::int16)?;
+                let values = values(&mut body, &formats, &statement.parameters)?;
+                let text = if just_parsed.as_ref() == Some(&name) { "" } else { &statement.text };
+                self.awaited.push_back((name, list(&mut body, Reader::int16)?));
+                let separator = if text.is_empty() || values.is_empty() { "" } else { "; " };
+                format!("{text}{separator}{values}")
+            }
+            b'D' if body.byte()? == b'S' => {
+                self.awaited.push_back((body.string()?, Vec::new()));
+                String::new()
+            }
+            b'X' => "terminate".to_owned(),
+            _ => String::new(),
+        })
+    }
+
+    fn response(&mut self, kind: u8, mut body: Reader<'_>) -> Option<String> {
+        match kind {
+            b'2' | b't' => self.current = self.awaited.pop_front().unwrap_or_default(),
+            b'Z' => self.current = Default::default(),
+            // The server skips the messages that follow an error.
+            b'E' => self.awaited.clear(),
+            _ => {}
+        }
+        let statement = self.statements.entry(self.current.0.clone()).or_default();
+        Some(match kind {
+            b'C' => body.string()?,
+            b'R' => "authentication".to_owned(),
+            b'D' => format!("row {}", values(&mut body, &self.current.1, &statement.columns)?),
+            b'A' => {
+                let _process = body.int32()?;
+                format!("notification {} {}", body.string()?, body.string()?)
+            }
+            b'E' | b'N' => {
+                let fields = body.0.split(|byte| *byte == 0).filter_map(<[u8]>::split_first);
+                // Severity, SQLSTATE code and message.
+                let shown = fields.filter(|(field, _)| b"SCM".contains(field));
+                shown.map(|(_, text)| value(text)).collect::<Vec<_>>().join(" ")
+            }
+            b't' => {
+                statement.parameters = list(&mut body, Reader::int32)?;
+                String::new()
+            }
+            b'T' => {
+                statement.columns = list(&mut body, |column| {
+                    let (_name, _origin) = (column.string()?, column.take(6)?);
+                    Reader(column.take(12)?).int32()
+                })?;
+                String::new()
+            }
+            _ => String::new(),
+        })
     }
 }
 
-/// Renders one message, as an empty string if it is bookkeeping.
-fn message(sender: Sender, kind: u8, mut body: Reader<'_>) -> Option<String> {
-    Some(match (sender, kind) {
-        (Sender::Client, b'Q') | (Sender::Server, b'C') => body.string()?,
-        (Sender::Client, b'P') => {
-            let _statement_name = body.string()?;
-            body.string()?
+fn list<'a, T>(
+    body: &mut Reader<'a>,
+    mut item: impl FnMut(&mut Reader<'a>) -> Option<T>,
+) -> Option<Vec<T>> {
+    (0..body.int16()?).map(|_| item(body)).collect()
+}
+
+/// Reads a counted list of values. A single format code applies to all of them; 1 means binary.
+fn values(body: &mut Reader<'_>, formats: &[i16], types: &[i32]) -> Option<String> {
+    let mut index = 0;
+    let values = list(body, |body| {
+        let is_binary = formats.get(index).or(formats.first()) == Some(&1);
+        let kind = types.get(index).copied().unwrap_or(0);
+        index += 1;
+        Some(match usize::try_from(body.int32()?) {
+            Err(_) => "NULL".to_owned(),
+            Ok(length) if is_binary => Reader(body.take(length)?).render(|it| binary(kind, it)),
+            Ok(length) => value(body.take(length)?),
+        })
+    })?;
+    Some(if values.is_empty() { String::new() } else { format!("({})", values.join(", ")) })
+}
+
+/// Renders a binary value by the id of its type, which is 0 if it is unknown.
+fn binary(kind: i32, mut data: Reader<'_>) -> Option<String> {
+    Some(match (kind, data.0.len()) {
+        (16, _) => if data.byte()? == 0 { "f" } else { "t" }.to_owned(),
+        (0 | 21, 2) => data.int16()?.to_string(),
+        (0 | 23 | 26, 4) => data.int32()?.to_string(),
+        (0 | 20, 8) => data.int64()?.to_string(),
+        (700, _) => f32::from_be_bytes(data.array()?).to_string(),
+        (701, _) => f64::from_be_bytes(data.array()?).to_string(),
+        (1114 | 1184, _) => timestamp(data.int64()?.saturating_add(EPOCH)),
+        (1186, _) => {
+            let (micros, days, months) = (data.int64()?, data.int32()?, data.int32()?);
+            let days = f64::from(days) + f64::from(months) * 30.0;
+            format!("{} seconds", micros as f64 / 1e6 + days * 86_400.0)
         }
-        (Sender::Client, b'B') => {
-            let _portal_and_statement = (body.string()?, body.string()?);
-            let formats: Option<Vec<i16>> = (0..body.int16()?).map(|_| body.int16()).collect();
-            body.values(&formats?)?
+        (1700, _) => {
+            let (count, weight) = (data.int16()?, i32::from(data.int16()?));
+            let (sign, _scale) = (if data.int16()? == 0 { "" } else { "-" }, data.int16()?);
+            let digits = (0..count).map(|_| Some(format!("{:04}", data.int16()?)));
+            let (digits, exponent) = (digits.collect::<Option<String>>()?, 4 * (weight + 1));
+            format!("{sign}0.{digits}0e{exponent}").parse::<f64>().ok()?.to_string()
         }
-        (Sender::Client, b'X') => "terminate".to_owned(),
-        (Sender::Server, b'R') => "authentication".to_owned(),
-        (Sender::Server, b'D') => format!("row {}", body.values(&[])?),
-        (Sender::Server, b'E' | b'N') => {
-            let fields = body.0.split(|byte| *byte == 0).filter_map(<[u8]>::split_first);
-            // Severity, SQLSTATE code and message.
-            let shown = fields.filter(|(field, _)| b"SCM".contains(field));
-            shown.map(|(_, text)| String::from_utf8_lossy(text)).collect::<Vec<_>>().join(" ")
-        }
-        _ => String::new(),
+        (2950, _) => format!("{:032x}", u128::from_be_bytes(data.array()?)),
+        _ => value(data.0),
     })
-}
-
-/// The unread part of a message.
-struct Reader<'a>(&'a [u8]);
-
-impl<'a> Reader<'a> {
-    fn take(&mut self, length: usize) -> Option<&'a [u8]> {
-        self.0.split_off(..length)
-    }
-
-    fn int16(&mut self) -> Option<i16> {
-        Some(i16::from_be_bytes(self.take(2)?.try_into().ok()?))
-    }
-
-    fn int32(&mut self) -> Option<i32> {
-        Some(i32::from_be_bytes(self.take(4)?.try_into().ok()?))
-    }
-
-    fn string(&mut self) -> Option<String> {
-        let length = self.0.iter().position(|byte| *byte == 0)?;
-        Some(String::from_utf8_lossy(&self.take(length + 1)?[..length]).into_owned())
-    }
-
-    /// Reads a counted list of values. One format code applies to all of them; 1 means binary.
-    fn values(&mut self, formats: &[i16]) -> Option<String> {
-        let mut values = Vec::new();
-        for index in 0..usize::try_from(self.int16()?).ok()? {
-            let is_binary = formats.get(index).or(formats.first()) == Some(&1);
-            values.push(match usize::try_from(self.int32()?) {
-                Err(_) => "NULL".to_owned(),
-                Ok(2) if is_binary => self.int16()?.to_string(),
-                Ok(4) if is_binary => self.int32()?.to_string(),
-                Ok(8) if is_binary => {
-                    i64::from_be_bytes(self.take(8)?.try_into().ok()?).to_string()
-                }
-                Ok(length) => String::from_utf8_lossy(self.take(length)?).into_owned(),
-            });
-        }
-        Some(if values.is_empty() { String::new() } else { format!("({})", values.join(", ")) })
-    }
 }

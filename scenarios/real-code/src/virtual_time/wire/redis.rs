@@ -1,45 +1,56 @@
 //! Decodes RESP2 and RESP3 (<https://redis.io/docs/latest/develop/reference/protocol-spec/>).
 
-use super::Sender;
+use super::{Decoded, Reader, Sender, Stuck};
+use std::collections::BTreeMap;
+
+/// The quotation marks around a script. Lua uses all the ASCII ones.
+pub(super) const OPEN_SCRIPT: char = '\u{201c}';
+pub(super) const CLOSE_SCRIPT: char = '\u{201d}';
 
 /// Values nested deeper than this are not decoded.
 const MAX_DEPTH: usize = 8;
 
-/// Renders the commands or replies of one write. Returns `None` unless all of them are complete.
-pub(super) fn render(sender: Sender, mut bytes: &[u8]) -> Option<String> {
-    let mut messages = Vec::new();
-    while !bytes.is_empty() {
-        let message = value(&mut bytes, 0)?;
-        // A command is an array of words.
-        let command = message.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
-        let command = command.filter(|_| sender == Sender::Client).map(str::to_owned);
-        messages.push(command.unwrap_or(message));
+/// The scripts that clients have sent, by their hashes.
+#[derive(Clone, Debug, Default)]
+pub(in super::super) struct Scripts(BTreeMap<String, String>);
+
+pub(super) fn next(sender: Sender, input: &mut Reader<'_>, scripts: &mut Scripts) -> Decoded {
+    if sender == Sender::Server || !input.0.starts_with(b"*") {
+        return value(input, 0);
     }
-    Some(messages.join("; "))
+    let count: usize = input.line()?[1..].parse().map_err(|_| Stuck::Malformed)?;
+    let mut words = (0..count).map(|_| value(input, 1)).collect::<Result<Vec<_>, _>>()?;
+    let is = |place: usize, name| words.get(place).is_some_and(|it| it.eq_ignore_ascii_case(name));
+    if count > 2 && (is(0, "EVAL") || is(0, "SCRIPT") && is(1, "LOAD")) {
+        let place = if is(0, "EVAL") { 1 } else { 2 };
+        let script = &mut words[place];
+        let hash = sha1_smol::Sha1::from(&*script).digest().to_string();
+        *script = format!("{OPEN_SCRIPT}{}{CLOSE_SCRIPT}", script.trim());
+        scripts.0.insert(hash, script.clone());
+    } else if is(0, "EVALSHA") {
+        words.extend(words.get(1).and_then(|hash| scripts.0.get(hash)).cloned());
+    }
+    Ok(words.join(" "))
 }
 
 /// Consumes and renders one value.
-fn value(bytes: &mut &[u8], depth: usize) -> Option<String> {
-    let end = bytes.windows(2).position(|pair| pair == b"\r\n")?;
-    let (kind, line) = bytes[..end].split_first()?;
-    let line = String::from_utf8_lossy(line).into_owned();
-    *bytes = &bytes[end + 2..];
+fn value(input: &mut Reader<'_>, depth: usize) -> Decoded {
+    let kind = input.byte().ok_or(Stuck::Incomplete)?;
+    if !b"+:,(#-_$=!*~>%".contains(&kind) {
+        return Err(Stuck::Malformed);
+    }
+    let line = input.line()?;
     match kind {
-        b'+' | b':' | b',' | b'(' | b'#' => Some(line),
-        b'-' => Some(format!("(error) {line}")),
-        b'_' => Some("(nil)".to_owned()),
-        b'$' | b'*' if line == "-1" => Some("(nil)".to_owned()),
-        b'$' | b'=' | b'!' => {
-            let (text, rest) = bytes.split_at_checked(line.parse().ok()?)?;
-            *bytes = rest.strip_prefix(b"\r\n")?;
-            Some(String::from_utf8_lossy(text).into_owned())
+        b'-' => Ok(format!("(error) {line}")),
+        b'_' => Ok("(nil)".to_owned()),
+        b'$' | b'*' if line == "-1" => Ok("(nil)".to_owned()),
+        b'$' | b'=' | b'!' => input.block(&line).map(super::value),
+        b'*' | b'~' | b'>' | b'%' => {
+            let count = line.parse::<u32>().ok().filter(|_| depth < MAX_DEPTH);
+            let count = u64::from(count.ok_or(Stuck::Malformed)?) << u8::from(kind == b'%');
+            let items = (0..count).map(|_| value(input, depth + 1));
+            Ok(format!("[{}]", items.collect::<Result<Vec<_>, _>>()?.join(" ")))
         }
-        b'*' | b'~' | b'>' | b'%' if depth < MAX_DEPTH => {
-            let per_entry = if *kind == b'%' { 2 } else { 1 };
-            let count = line.parse::<usize>().ok()?.checked_mul(per_entry)?;
-            let items: Option<Vec<String>> = (0..count).map(|_| value(bytes, depth + 1)).collect();
-            Some(format!("[{}]", items?.join(" ")))
-        }
-        _ => None,
+        _ => Ok(line),
     }
 }

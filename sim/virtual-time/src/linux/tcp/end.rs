@@ -2,7 +2,7 @@
 
 use super::super::file::FileId;
 use super::{Body, Effect, EndId, Segment};
-use crate::{Event, NodeId, RequestId, Time};
+use crate::{Delivery, Event, NodeId, RequestId, Time};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddrV4;
 
@@ -199,6 +199,20 @@ impl End {
     pub(super) fn write(&mut self, bytes: &[u8], now: Time, effects: &mut VecDeque<Effect>) {
         bytes.chunks(MAX_CHUNK).for_each(|bytes| self.enqueue(bytes, now));
         self.transmit(effects);
+    }
+
+    pub(super) fn report_write(&self, bytes: &[u8], now: Time, effects: &mut VecDeque<Effect>) {
+        effects.extend(bytes.chunks(MAX_CHUNK).map(|bytes| {
+            Effect::Report(Event::Written(Delivery {
+                connection: self.id.connection,
+                from: self.node,
+                to: self.peer_node,
+                server_port: self.server_address.port(),
+                to_server: !self.id.is_server,
+                sent: now,
+                bytes: bytes.to_vec(),
+            }))
+        }));
     }
 
     pub(super) fn close_write(&mut self, now: Time, effects: &mut VecDeque<Effect>) {

@@ -197,6 +197,7 @@ impl Tcp {
 
     /// Returns how many of the bytes fit in the send buffer.
     pub(crate) fn write(&mut self, id: EndId, bytes: &[u8], now: Time) -> Result<usize, i32> {
+        let reports = self.reports_traffic;
         let written = self.update(id, |end, effects| {
             if let Some(errno) = end.error.take() {
                 return Err(errno);
@@ -206,6 +207,9 @@ impl Tcp {
                 return Err(EAGAIN);
             }
             let count = bytes.len().min(end.send_room());
+            if reports && end.is_between_guests {
+                end.report_write(&bytes[..count], now, effects);
+            }
             end.write(&bytes[..count], now, effects);
             Ok(count)
         });

@@ -1,0 +1,48 @@
+//! `locklab run` with the scenario file of a finding, whose calls and faults are scripted.
+
+use crate::error::CliError;
+use crate::named::library::LibraryOptions;
+use crate::stop::end_on_ctrl_c;
+use crate::{output, read_text};
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::Terminal;
+use locklab_formats::test_report;
+use locklab_formats::visible::visible;
+use locklab_scenarios::real::library_test::TestArtifact;
+use std::path::Path;
+
+pub(crate) struct ScriptedFile(TestArtifact);
+
+impl ScriptedFile {
+    /// Returns `None` if the argument names another kind of scenario.
+    pub(crate) fn load(argument: &str) -> Result<Option<Self>, CliError> {
+        let path = Path::new(argument);
+        // A pipe can be read only once.
+        let text = path.is_file().then(|| read_text(path).ok()).flatten();
+        let artifact = text.and_then(|text| TestArtifact::from_scenario(&text)).transpose();
+        Ok(artifact.map_err(|why| CliError::unfit("a scripted scenario", path, &why))?.map(Self))
+    }
+
+    pub(crate) fn run(
+        &self,
+        options: &LibraryOptions,
+        quiet: bool,
+        terminal: &Terminal,
+    ) -> Result<Exit, CliError> {
+        end_on_ctrl_c()?;
+        let library = options.open(self.0.options.clone())?;
+        let (run, notes) = self.0.run_scenario(&library).map_err(CliError::asked)?;
+        if !quiet {
+            output::print(&(test_report::story(&run.story, terminal) + "\n"));
+        }
+        let (verdict, exit) = match run.finding {
+            Some(it) => (format!("{} is violated: {}", it.guarantee, it.summary), Exit::Broken),
+            None if run.is_exercised => ("no bug".to_owned(), Exit::Fine),
+            None => ("the run is inconclusive".to_owned(), Exit::Undecided),
+        };
+        for line in [format!("{}: {verdict}", library.name())].iter().chain(&notes) {
+            output::print(&format!("{}\n", visible(line)));
+        }
+        Ok(exit)
+    }
+}

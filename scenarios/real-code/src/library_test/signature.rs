@@ -1,0 +1,193 @@
+//! Recognises the same bug in different runs.
+//!
+//! Two violations are taken to have one cause if they break the same rule and need a fault in the
+//! same phase, if they follow from a call that was interrupted after the same request, or if both
+//! follow from the late release of a former holder. That is a guess, so a case that differs in its
+//! rule or its request is kept as a variant of the finding.
+
+use super::case::{Action, BRIEF, Phase, Start};
+use super::checker::Violation;
+use super::history::{CallKind, Disturbance, History, Message, Outcome};
+use super::runner::Run;
+use crate::line_protocol::ReleaseOutcome;
+use crate::virtual_time::wire::CONTROL;
+use locklab_protocols::time::Time;
+use locklab_scenarios_core::test_report::{Cause, Property};
+use std::collections::BTreeSet;
+
+/// Something that a bug needs in order to show.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Condition {
+    /// What a former holder did to the lock of the next. How it lost its own does not matter.
+    ByRelease,
+    ByRenewal,
+    /// A fault in this phase. One flaw in a call is usually exposed by several kinds of fault.
+    FaultIn(Phase),
+    WrongClock,
+    SeveralNames,
+    ColdStart,
+    SharedObject,
+}
+
+/// The rule that a run violated, and the conditions under which it did.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Signature {
+    pub(super) rule: (Property, Option<Cause>),
+    conditions: BTreeSet<Condition>,
+    /// For each interrupted acquire or release, the shape of its last request that took effect.
+    sites: BTreeSet<(Phase, u64)>,
+}
+
+fn site(history: &History, fault: &Disturbance) -> Option<(Phase, u64)> {
+    let client = fault.client().filter(|_| fault.phase != Phase::Hold)?;
+    let requests = history.requests(client, (Time::ZERO, history.end));
+    let prompt = requests.filter(|(at, it)| at.since(it.sent) < history.ticks(BRIEF));
+    let (_, last) = prompt.filter(|(_, it)| it.sent <= fault.from).last()?;
+    Some((fault.phase, last.shape()))
+}
+
+/// The request with which one client's release reached the servers while another held the lock, if
+/// the violation is a harm that this could have done.
+pub(super) fn late_release<'a>(
+    history: &'a History,
+    violation: &Violation,
+) -> Option<(Time, &'a Message)> {
+    use Property::{HolderKeepsLock, MutualExclusion, OwnerIsolation};
+    matches!(violation.rule(), (HolderKeepsLock | MutualExclusion | OwnerIsolation, None))
+        .then_some(())?;
+    let pairs =
+        history.records.iter().flat_map(|it| history.records.iter().map(move |other| (it, other)));
+    let pairs =
+        pairs.filter(|(a, b)| a.client != b.client && a.lock == b.lock && a.conflicts_with(b));
+    let late = pairs.filter_map(|(former, holder)| {
+        let release = former.calls_of(CallKind::Release).next()?;
+        let sent = release.asked..=release.answered.unwrap_or(history.end);
+        // A holder that has released its lock since then was not harmed.
+        let has_ended = holder.calls_of(CallKind::Release).any(|it| {
+            it.asked < violation.at && it.outcome == Outcome::Released(ReleaseOutcome::Done)
+        });
+        let requests = history
+            .requests(former.client, (holder.granted().filter(|_| !has_ended)?, violation.at));
+        requests.filter(|(_, it)| sent.contains(&it.sent) && it.text != CONTROL).last()
+    });
+    late.max_by_key(|(at, _)| *at)
+}
+
+impl Signature {
+    pub(super) fn of(run: &Run, violation: &Violation) -> Self {
+        let is_release = late_release(&run.history, violation).is_some();
+        let is_foreign = is_release || violation.property == Property::OwnerIsolation;
+        let faults = run.history.disturbances.iter().filter(|it| it.from <= violation.evident_at);
+        let phases = faults.clone().filter_map(|fault| match fault.action {
+            Action::JumpClock(_) => Some(Condition::WrongClock),
+            _ => (!is_foreign).then_some(Condition::FaultIn(fault.phase)),
+        });
+        let others = [
+            (is_release, Condition::ByRelease),
+            (is_foreign && !is_release, Condition::ByRenewal),
+            (run.case.contended_locks().len() > 1, Condition::SeveralNames),
+            (run.case.start == Start::Cold, Condition::ColdStart),
+            (run.case.shared, Condition::SharedObject),
+        ];
+        let others = others.into_iter().filter_map(|(holds, condition)| holds.then_some(condition));
+        let sites = faults.filter(|_| !is_foreign).filter_map(|it| site(&run.history, it));
+        Self {
+            rule: violation.rule(),
+            conditions: phases.chain(others).collect(),
+            sites: sites.collect(),
+        }
+    }
+
+    fn is_stall(&self) -> bool {
+        matches!(self.rule.0, Property::NoLeak | Property::NoDeadlock | Property::NoLostWakeup)
+    }
+
+    /// True if the bug with this signature, that of a shrunk case, may account for the other.
+    pub(super) fn explains(&self, other: &Self) -> bool {
+        let are_plain = self.rule.1.is_none() && other.rule.1.is_none();
+        // Who happens to be waiting decides how the same leftover is described.
+        let is_same_stall =
+            are_plain && self.is_stall() && other.is_stall() && !self.conditions.is_empty();
+        let is_same_site = self.is_stall() == other.is_stall()
+            && !self.sites.is_empty()
+            && self.sites.is_subset(&other.sites);
+        let is_same_release = self.conditions.contains(&Condition::ByRelease);
+        (self.rule == other.rule || is_same_stall || is_same_site || is_same_release)
+            && self.conditions.is_subset(&other.conditions)
+    }
+
+    /// True if both break the same rule after the same requests.
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        (self.rule, &self.sites) == (other.rule, &other.sites)
+    }
+
+    /// True if shrinking the other would evidently give this case again.
+    pub(super) fn covers(&self, other: &Self) -> bool {
+        let has_site = !self.sites.is_empty() && self.sites.is_subset(&other.sites);
+        self.rule == other.rule && has_site || self.is_same(other)
+    }
+
+    /// Tells its finding from another one with the same rule and the same kinds of fault.
+    pub(super) fn qualifier(&self) -> &'static str {
+        match self.conditions.last() {
+            Some(Condition::ByRelease) => "by-release",
+            Some(Condition::ByRenewal) => "by-renewal",
+            Some(Condition::FaultIn(Phase::Acquire)) => "in-acquire",
+            Some(Condition::FaultIn(Phase::Release)) => "in-release",
+            Some(Condition::FaultIn(_)) => "in-hold",
+            Some(Condition::ColdStart) => "at-start",
+            Some(Condition::SharedObject) => "when-shared",
+            _ => "again",
+        }
+    }
+
+    /// The most specific rule. A condition that shrinking could not remove is a part of the cause.
+    pub(super) fn cause(&self) -> Option<Cause> {
+        let needs = |condition| self.conditions.contains(&condition);
+        match self.rule.1 {
+            _ if needs(Condition::WrongClock) => Some(Cause::ClockIndependent),
+            None if needs(Condition::SeveralNames) => Some(Cause::NamesIndependent),
+            cause => cause,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Condition::{ByRelease, ByRenewal, FaultIn, WrongClock};
+    use super::Phase::{Acquire, Release};
+    use super::Property::{MutualExclusion, NoDeadlock, NoLeak, OwnerIsolation};
+    use super::*;
+
+    fn signature(property: Property, conditions: &[Condition]) -> Signature {
+        let conditions = conditions.iter().copied().collect();
+        Signature { rule: (property, None), conditions, sites: BTreeSet::new() }
+    }
+
+    #[test]
+    fn one_flaw_in_a_call_is_one_bug() {
+        let leak = signature(NoLeak, &[FaultIn(Acquire)]);
+        assert!(leak.explains(&signature(NoDeadlock, &[FaultIn(Acquire), WrongClock])));
+        assert!(!leak.explains(&signature(NoLeak, &[FaultIn(Release)])));
+        assert!(!leak.explains(&signature(MutualExclusion, &[FaultIn(Acquire)])));
+        assert!(!signature(NoLeak, &[]).explains(&signature(NoDeadlock, &[])));
+    }
+
+    #[test]
+    fn another_rule_has_the_same_cause_only_after_the_same_request() {
+        let after = |request, cause| Signature {
+            rule: (NoLeak, cause),
+            sites: [(Acquire, request)].into(),
+            ..signature(NoLeak, &[FaultIn(Acquire)])
+        };
+        assert!(after(1, None).explains(&after(1, Some(Cause::StallBounded))));
+        assert!(!after(1, None).explains(&after(2, Some(Cause::StallBounded))));
+        assert!(!after(1, None).covers(&after(2, None)));
+    }
+
+    #[test]
+    fn a_foreign_release_does_not_explain_a_foreign_renewal() {
+        let release = signature(OwnerIsolation, &[ByRelease]);
+        assert!(!release.explains(&signature(OwnerIsolation, &[ByRenewal])));
+    }
+}

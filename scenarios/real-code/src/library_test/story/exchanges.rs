@@ -1,0 +1,229 @@
+//! Chooses the messages of a story, and says what became of them.
+
+use super::{Rank, Step, client_name, first_call};
+use crate::library_test::case::BRIEF;
+use crate::library_test::history::History;
+use crate::virtual_time::wire::CONTROL;
+use locklab_host::environment::Transmission;
+use locklab_protocols::stable_hash::StableHasher;
+use locklab_protocols::time::Time;
+use locklab_scenarios_core::test_report::StoryLineKind;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// Of the exchanges between two events of a client, at most so many of the first and of the last are
+/// shown.
+const MAX_AT_EACH_END: usize = 12;
+
+/// Writes that follow each other this closely are parts of one message.
+const AT_ONCE: Duration = Duration::from_micros(100);
+
+/// What is unusual about a message.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+enum Fate {
+    Ordinary,
+    Lost,
+    Delayed,
+    /// The server kept this request waiting.
+    Blocked,
+}
+
+/// A request and its replies, or a message that the server sent by itself.
+type Exchange = Vec<Transmission>;
+
+/// A hash of a message that owner ids, times and sequence numbers do not change.
+pub(in super::super) fn pattern(text: &str) -> u64 {
+    let is_kept = |(place, word): &(usize, &str)| {
+        let is_script_hash = *place == 1 && word.len() == 40;
+        word.len() == 1 || is_script_hash || !word.contains(|it: char| it.is_ascii_digit())
+    };
+    let words = text.split(|it: char| !it.is_alphanumeric()).enumerate().filter(is_kept);
+    let words = words.map(|(_, word)| word).filter(|word| !word.is_empty());
+    StableHasher::hash_of(&words.collect::<Vec<_>>())
+}
+
+struct Teller<'a> {
+    history: &'a History,
+    /// A delay or a wait of this length is worth a remark.
+    noticeable: Duration,
+    /// The source lines that have been shown.
+    cited: BTreeSet<String>,
+}
+
+/// The messages up to `until`. `events` are the calls and faults of the story.
+pub(super) fn steps(history: &History, events: &[Step], until: Time) -> Vec<Step> {
+    let mut teller = Teller { history, noticeable: history.ticks(BRIEF), cited: BTreeSet::new() };
+    let exchanges = teller.exchanges(until);
+    let shown = teller.choose(&exchanges, events);
+    let mut steps = Vec::new();
+    for (index, exchange) in exchanges.iter().enumerate() {
+        let first = &exchange[0];
+        match shown.contains(&index) {
+            true => teller.tell(exchange, &mut steps),
+            false => steps.extend(first.is_request.then(|| Step {
+                text: Err("request"),
+                ..step(first, (first.sent, Rank::Departure), "")
+            })),
+        }
+    }
+    steps.retain(|step| step.at <= until);
+    steps
+}
+
+fn step(message: &Transmission, (at, rank): (Time, Rank), remarks: &str) -> Step {
+    let arrow = if message.is_request { "->" } else { "<-" };
+    let text = format!("{arrow} s{}  {}{remarks}", message.server + 1, message.text);
+    Step { rank, ..Step::event(at, &client_name(message.client), StoryLineKind::Detail, &text) }
+}
+
+impl Teller<'_> {
+    /// What happened to a message on the network.
+    fn transit(&self, message: &Transmission) -> Fate {
+        match message.arrived {
+            None if self.history.end.since(message.sent) > self.noticeable => Fate::Lost,
+            Some(at) if at.since(message.sent) >= self.noticeable => Fate::Delayed,
+            _ => Fate::Ordinary,
+        }
+    }
+
+    fn fate(&self, exchange: &Exchange, place: usize) -> Fate {
+        let message = &exchange[place];
+        let waits = |(arrived, reply): (Time, &Transmission)| {
+            message.is_request && reply.sent.since(arrived) >= self.noticeable
+        };
+        match self.transit(message) {
+            Fate::Ordinary if message.arrived.zip(exchange.get(1)).is_some_and(waits) => {
+                Fate::Blocked
+            }
+            fate => fate,
+        }
+    }
+
+    /// True if a fault struck its client while the message was under way.
+    fn is_struck(&self, message: &Transmission) -> bool {
+        let end = message.arrived.unwrap_or(self.history.end).min(message.sent + self.noticeable);
+        let mut faults = self.history.disturbances.iter().filter(|it| it.affects(message.client));
+        faults.any(|it| it.hit_message && (message.sent..=end).contains(&it.from))
+    }
+
+    fn exchanges(&self, until: Time) -> Vec<Exchange> {
+        let (mut all, mut latest) = (Vec::<Exchange>::new(), BTreeMap::<u64, usize>::new());
+        let mut starts = BTreeMap::new();
+        for write in &self.history.traffic {
+            let start = starts
+                .entry(write.client)
+                .or_insert_with(|| first_call(self.history, write.client));
+            let is_unusual = self.transit(write) != Fate::Ordinary && self.is_struck(write);
+            if start.is_none_or(|it| write.sent < it) || write.text == CONTROL && !is_unusual {
+                continue;
+            }
+            let exchange = latest.get(&write.connection).map(|it| &mut all[*it]);
+            let Some(exchange) = exchange.and_then(|it| self.extend(it, write).then_some(it))
+            else {
+                latest.insert(write.connection, all.len());
+                all.push(vec![write.clone()]);
+                continue;
+            };
+            if let [.., last] = &mut exchange[..] {
+                last.source = last.source.take().or_else(|| write.source.clone());
+            }
+        }
+        all.retain(|exchange| exchange[0].sent <= until);
+        all
+    }
+
+    /// Adds a write to the latest exchange on its connection, if it belongs there.
+    fn extend(&self, exchange: &mut Exchange, write: &Transmission) -> bool {
+        let Some(last) = exchange.last_mut() else { return false };
+        let is_at_once = write.sent.since(last.sent) <= AT_ONCE;
+        if last.is_request == write.is_request
+            && is_at_once
+            && self.transit(last) == self.transit(write)
+        {
+            match (&*last.text, &*write.text) {
+                (_, CONTROL) => {}
+                (CONTROL, text) => last.text = text.to_owned(),
+                (_, text) => last.text += &format!("; {text}"),
+            }
+            last.arrived = write.arrived;
+            return true;
+        }
+        let is_reply = !write.is_request
+            && (last.is_request && last.arrived.is_some_and(|at| at <= write.sent) || is_at_once);
+        exchange.extend(is_reply.then(|| write.clone()));
+        is_reply
+    }
+
+    /// The positions of the exchanges that are shown: those that a fault struck, and the first and
+    /// the last of each kind between two events of their client.
+    fn choose(&self, exchanges: &[Exchange], events: &[Step]) -> BTreeSet<usize> {
+        let mut times: BTreeMap<&str, Vec<Time>> = BTreeMap::new();
+        for event in events.iter().filter(|it| it.text.is_ok()) {
+            times
+                .entry(event.node.split('.').next().unwrap_or_default())
+                .or_default()
+                .push(event.at);
+        }
+        let (mut shown, mut periods) = (BTreeSet::new(), BTreeMap::<_, BTreeMap<_, _>>::new());
+        for (index, exchange) in exchanges.iter().enumerate() {
+            let Transmission { client, server, sent, ref text, .. } = exchange[0];
+            let events = times.get(&*client_name(client));
+            let period = events.map_or(0, |it| it.partition_point(|at| *at <= sent));
+            let kind = |(place, it): (usize, &Transmission)| {
+                (pattern(&it.text), self.fate(exchange, place))
+            };
+            let kind: Vec<_> = exchange.iter().enumerate().map(kind).collect();
+            let ends = periods.entry((client, period)).or_default().entry((server, kind));
+            let (_, last) = ends.or_insert((index, index));
+            if !text.eq_ignore_ascii_case("ping") {
+                *last = index;
+            }
+            shown.extend(exchange.iter().any(|it| self.is_struck(it)).then_some(index));
+        }
+        for kinds in periods.into_values() {
+            let ends: BTreeSet<usize> = kinds.into_values().flat_map(<[usize; 2]>::from).collect();
+            shown.extend(
+                ends.iter().take(MAX_AT_EACH_END).chain(ends.iter().rev().take(MAX_AT_EACH_END)),
+            );
+        }
+        shown
+    }
+
+    fn tell(&mut self, exchange: &Exchange, steps: &mut Vec<Step>) {
+        for (place, message) in exchange.iter().enumerate() {
+            let (fate, sent) = (self.fate(exchange, place), message.sent);
+            let is_decisive =
+                fate != Fate::Ordinary || exchange.iter().any(|it| self.is_struck(it));
+            let source = message.source.as_ref();
+            let source = source.filter(|it| self.cited.insert((*it).clone()) || is_decisive);
+            let source = source.map(|lines| format!("  [{lines}]")).unwrap_or_default();
+            let arrived = message.arrived.unwrap_or(sent);
+            let (departure, arrival) = ((sent, Rank::Departure), (arrived, Rank::Arrival));
+            let is_unanswered = message.is_request
+                && exchange.len() == 1
+                && self.history.end.since(arrived) > self.noticeable
+                && !self.is_followed_at_once(message);
+            let (moment, remark) = match fate {
+                Fate::Lost => (departure, "  (lost)".to_owned()),
+                Fate::Delayed => {
+                    steps.push(step(message, arrival, &format!("  (sent at {sent}, arrives now)")));
+                    (departure, format!("  (delayed until {arrived})"))
+                }
+                Fate::Blocked => {
+                    (arrival, format!("  (blocked: no reply until {})", exchange[1].sent))
+                }
+                Fate::Ordinary if is_unanswered => (arrival, "  (no immediate reply)".to_owned()),
+                Fate::Ordinary => (arrival, String::new()),
+            };
+            steps.push(step(message, moment, &(remark + &source)));
+        }
+    }
+
+    /// True if the server sent anything on the request's connection soon after it arrived. Pipelined
+    /// requests share their replies.
+    fn is_followed_at_once(&self, request: &Transmission) -> bool {
+        let soon = request.sent..=request.arrived.unwrap_or(request.sent) + self.noticeable;
+        let mut replies = self.history.traffic.iter().filter(|it| !it.is_request);
+        replies.any(|it| it.connection == request.connection && soon.contains(&it.sent))
+    }
+}

@@ -1,0 +1,108 @@
+//! Decodes MongoDB's wire protocol
+//! (<https://www.mongodb.com/docs/manual/reference/mongodb-wire-protocol/>) and BSON
+//! (<https://bsonspec.org/spec.html>).
+
+use super::{Decoded, Reader, Stuck, timestamp, value};
+
+const REPLY: u64 = 1;
+const QUERY: u64 = 2004;
+const MESSAGE: u64 = 2013;
+
+/// Documents nested deeper than this are not decoded.
+const MAX_DEPTH: usize = 16;
+
+/// The top-level fields that say nothing about a lock.
+const BOOKKEEPING: [&str; 9] = [
+    "$clusterTime",
+    "$db",
+    "client",
+    "electionId",
+    "lsid",
+    "opTime",
+    "operationTime",
+    "topologyVersion",
+    "txnNumber",
+];
+
+pub(super) fn is_request(bytes: &[u8]) -> bool {
+    let mut input = Reader(bytes);
+    let (_length_and_id, answers) = (input.take(8), input.little(4));
+    answers == Some(0) && matches!(input.little(4), Some(QUERY | MESSAGE))
+}
+
+pub(super) fn next(input: &mut Reader<'_>) -> Decoded {
+    let length = input.little(4).ok_or(Stuck::Incomplete)?;
+    Ok(input.frame(length as i64 - 4)?.render(message))
+}
+
+fn message(mut body: Reader<'_>) -> Option<String> {
+    let (_ids, kind, flags) = (body.take(8)?, body.little(4)?, body.little(4)?);
+    match kind {
+        REPLY => _ = body.take(16)?,
+        QUERY => _ = (body.string()?, body.take(8)?),
+        MESSAGE => return sections(body, flags & 1 == 1),
+        _ => return None,
+    }
+    document(&mut body, 0, false)
+}
+
+fn sections(mut body: Reader<'_>, has_checksum: bool) -> Option<String> {
+    let mut parts = Vec::new();
+    while body.0.len() > if has_checksum { 4 } else { 0 } {
+        if body.byte()? == 0 {
+            parts.insert(0, document(&mut body, 0, false)?);
+            continue;
+        }
+        let mut sequence = sized(&mut body)?;
+        parts.push(sequence.string()? + ":");
+        while !sequence.0.is_empty() {
+            parts.push(document(&mut sequence, 1, false)?);
+        }
+    }
+    Some(parts.join(" "))
+}
+
+/// The rest of something whose length includes the length itself.
+fn sized<'a>(input: &mut Reader<'a>) -> Option<Reader<'a>> {
+    let length = input.little(4)?.checked_sub(4)?;
+    input.take(length as usize).map(Reader)
+}
+
+fn document(input: &mut Reader<'_>, depth: usize, is_array: bool) -> Option<String> {
+    let (mut body, mut fields) = (sized(input).filter(|_| depth < MAX_DEPTH)?, Vec::new());
+    while let kind @ 1.. = body.byte()? {
+        let (name, value) = (body.string()?, element(kind, &mut body, depth)?);
+        if is_array {
+            fields.push(value);
+        } else if depth > 0 || !BOOKKEEPING.contains(&&*name) {
+            fields.push(format!("{name}: {value}"));
+        }
+    }
+    let fields = fields.join(", ");
+    Some(if is_array { format!("[{fields}]") } else { format!("{{{fields}}}") })
+}
+
+fn element(kind: u8, body: &mut Reader<'_>, depth: usize) -> Option<String> {
+    let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
+    Some(match kind {
+        1 => f64::from_le_bytes(body.array()?).to_string(),
+        2 | 13 | 14 => {
+            let length = body.little(4)? as usize;
+            format!("\"{}\"", value(body.take(length)?.split_last()?.1))
+        }
+        3 | 4 => document(body, depth + 1, kind == 4)?,
+        5 => {
+            let (length, _subtype) = (body.little(4)? as usize, body.byte()?);
+            hex(body.take(length)?)
+        }
+        6 | 10 | 0x7f | 0xff => "null".to_owned(),
+        7 => hex(body.take(12)?),
+        8 => (body.byte()? == 1).to_string(),
+        9 => timestamp(i64::from_le_bytes(body.array()?).saturating_mul(1000)),
+        11 => format!("/{}/{}", body.string()?, body.string()?),
+        16 => i32::from_le_bytes(body.array()?).to_string(),
+        17 | 18 => i64::from_le_bytes(body.array()?).to_string(),
+        19 => hex(body.take(16)?),
+        _ => return None,
+    })
+}
