@@ -239,7 +239,8 @@ fn test_does_not_blame_the_library_for_a_faulty_adapter() {
 #[test]
 fn a_test_finding_replays_until_the_library_is_fixed() {
     let project = Project::new("exec $0 adapter --mistake frees-for-others");
-    let output = project.run("test small --first --time 10m --jobs 1 --html test.html", 1);
+    let output =
+        project.run("test small --first --runs 30 --time 10m --jobs 1 --html test.html", 1);
     let finding = "findings/small@one-owner-isolation";
     assert_contains(&output, &["-> s1 free L1 c2-1", &format!("replay {finding}")]);
     assert_contains(&project.read("test.html"), &["-&gt; s1"]);
@@ -259,8 +260,10 @@ fn a_test_finding_replays_until_the_library_is_fixed() {
 #[test]
 fn one_bug_is_one_finding_that_can_be_filed_edited_and_accepted() {
     let project = Project::new("exec $0 adapter --mistake frees-for-others");
-    let test = "test small --runs 90 --time 10m --jobs 1 --quiet --junit junit.xml";
-    assert_contains(&project.run(test, 1), &["Found 1 bug in"]);
+    let output = project.run("test small --runs 90 --time 10m --jobs 1 --out all", 1);
+    assert_contains(&output, &["Found 1 bug in", "Variant", "owner-isolation VIOLATED"]);
+    let test = "test small --runs 30 --time 10m --jobs 1 --quiet --first --junit junit.xml";
+    project.run(test, 1);
     let finding = "findings/small@one-owner-isolation";
     let issue = project.read(&format!("{finding}/issue.md"));
     assert_contains(&issue, &["**Expected:**", "-> s1  free L1", "[[session]]", finding]);
@@ -282,9 +285,9 @@ fn one_bug_is_one_finding_that_can_be_filed_edited_and_accepted() {
     project.write("small/accepted.toml", "owner-isolation = \"\"");
     assert_contains(&project.run(test, 2), &["needs a reason"]);
     project.write("small/accepted.toml", "no-leak = \"another bug\"");
-    assert_contains(&project.run(&format!("{test} --first"), 1), &["did not occur"]);
+    assert_contains(&project.run(test, 1), &["did not occur"]);
     project.write("small/accepted.toml", "owner-isolation = \"fixed in version 2\"");
-    let output = project.run("test small --runs 40 --time 10m --first --junit junit.xml", 0);
+    let output = project.run(test, 0);
     assert_contains(&output, &["violated (accepted)", "apart from 1 accepted bug"]);
     assert_contains(&project.read("junit.xml"), &["failures=\"0\"", "fixed in version 2"]);
     assert_contains(&project.run(&format!("replay {finding}"), 0), &["accepted: fixed in"]);

@@ -52,9 +52,12 @@ pub(super) fn late_release<'a>(
     history: &'a History,
     violation: &Violation,
 ) -> Option<(Time, &'a Message)> {
-    use Property::{HolderKeepsLock, MutualExclusion, OwnerIsolation};
-    matches!(violation.rule(), (HolderKeepsLock | MutualExclusion | OwnerIsolation, None))
-        .then_some(())?;
+    use Property::{HolderKeepsLock, MutualExclusion, OwnerIsolation, UsableGrant};
+    matches!(
+        violation.rule(),
+        (HolderKeepsLock | MutualExclusion | OwnerIsolation | UsableGrant, None)
+    )
+    .then_some(())?;
     let pairs =
         history.records.iter().flat_map(|it| history.records.iter().map(move |other| (it, other)));
     let pairs =

@@ -131,7 +131,7 @@ impl Decoder {
             let mut input = Reader(unread);
             match self.protocol.next(sender, &mut input, scripts) {
                 Ok(text) => {
-                    parts.extend(Some(text).filter(|it| !it.is_empty()));
+                    parts.push(text);
                     unread = input.0;
                 }
                 Err(Stuck::Incomplete) if unread.len() <= MAX_MESSAGE => break,
@@ -140,6 +140,7 @@ impl Decoder {
         }
         let decoded = buffer.len() - unread.len();
         buffer.drain(..decoded);
+        parts.retain(|part| !part.trim().is_empty());
         if parts.is_empty() { CONTROL.to_owned() } else { fit(&parts.join("; "), FULL_LENGTH) }
     }
 }
@@ -186,7 +187,7 @@ pub(crate) fn abbreviate_scripts(text: &str, mut is_known: impl FnMut(&str) -> b
 /// Printable ASCII as it is, and otherwise the size of a message and the text in it.
 fn undecoded(bytes: &[u8]) -> String {
     let is_text = bytes.iter().all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace());
-    if is_text && !bytes.trim_ascii().is_empty() {
+    if is_text {
         return String::from_utf8_lossy(bytes).into_owned();
     }
     let runs = bytes.split(|byte| !matches!(byte, b' '..=b'~'));
