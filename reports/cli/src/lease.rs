@@ -7,6 +7,7 @@ use super::output::{self, Output};
 use super::own_numbers::{SystemOptions, fits_envelopes, options};
 use super::stop::end_on_ctrl_c;
 use clap::{Args, value_parser};
+use locklab_formats::advice::LimitTable;
 use locklab_formats::envelope::{LeaseReport, LeaseRow, LeaseTime};
 use locklab_formats::exit::Exit;
 use locklab_formats::html;
@@ -88,7 +89,7 @@ impl Lease {
             .collect();
         let measure = |(entry, lease): &(&RegisteredLock, Duration)| {
             let measured = MeasuredLease::of(entry, *lease, &numbers, 1..self.seeds + 1);
-            measured.map(|found| LeaseRow::with_evidence(entry.name(), &found)).unwrap_or_else(
+            measured.map(|found| self.row(entry.name(), &found)).unwrap_or_else(
                 |why| {
                     let (protocol, name) = (entry.name().to_owned(), span(*lease));
                     super::note(self.quiet, &format!("{protocol}, lease {name}: {why}"));
@@ -109,6 +110,18 @@ impl Lease {
         output::print(&report.to_text(terminal));
         let is_open = |row: &LeaseRow| [row.tolerates, row.wait].contains(&LeaseTime::NotTested);
         Ok(if report.rows.iter().any(is_open) { Exit::Undecided } else { Exit::Fine })
+    }
+
+    /// Returns a row with the worst evidence for the lock.
+    fn row(&self, lock: &str, found: &MeasuredLease) -> LeaseRow {
+        let row = LeaseRow::with_evidence(lock, found);
+        let numbers = self.system.with_lease(Some(found.trade_off.lease));
+        match LimitTable::lowered_pause_limit(lock, &numbers) {
+            Some((limit, replay)) if row.tolerates.millis().is_some_and(|own| limit < own) => {
+                LeaseRow { tolerates: LeaseTime::Millis(limit), replay: Some(replay), ..row }
+            }
+            _ => row,
+        }
     }
 
     /// Rejects locks without a lease, and leases that are out of range.

@@ -111,7 +111,7 @@ enum Command {
     /// Measure how much of each fault a lock tolerates, compared with what it promises
     #[command(after_help = examples::ENVELOPE, hide = true)]
     Envelope(envelope::Envelope),
-    /// Choose a lease duration, from its longest safe pause and its takeover time
+    /// Choose a lease duration, from its pause limit and its takeover time
     #[command(after_help = examples::LEASE)]
     Lease(lease::Lease),
     /// Measure throughput and acquire latency, locally and across regions

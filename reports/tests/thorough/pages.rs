@@ -90,7 +90,7 @@ fn the_results_in_the_readme_match_the_full_table() {
         let cells: Vec<&str> = row.expect("a README row").split('|').map(str::trim).collect();
         let full = comparison.lines().find(|line| line.starts_with(&format!("{profile}  ")));
         let full = full.expect("a table row").split_whitespace().collect::<Vec<_>>().join(" ");
-        let figures = format!(" {} ", cells[3..6].join(" "));
+        let figures = format!(" {} ", cells[3..6].join(" ")).replace("no violation", "none");
         assert!(full.contains(&figures), "the README has `{figures}`, but the table has `{full}`");
     }
 }

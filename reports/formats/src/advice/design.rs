@@ -8,8 +8,8 @@ use super::lock_limits::LockLimits;
 use super::wording::duration;
 use locklab_scenarios::limits::Hazard;
 
-/// How long Linux retransmits before it abandons a connection, rounded down.
-const TCP_GIVES_UP_MS: u64 = 900_000;
+/// When Linux retransmits for the last time before it abandons a connection, rounded down.
+const TCP_GIVES_UP_MS: u64 = 800_000;
 
 const ETCD: [&str; 3] = ["etcd", "etcd-mutex", "etcdctl"];
 
@@ -66,6 +66,12 @@ pub(super) fn weaknesses(profile: &str, limits: &LockLimits) -> Vec<Weakness> {
         let first =
             "the holder pauses for over {} before its first keep-alive, which ends all renewals";
         add(is(&["etcd-mutex", "etcdctl"]), Pause, 4_400, first);
+        let lost = "an outage of a few seconds delays a session's first keep-alive, which ends all renewals";
+        add(is(&["etcd-mutex", "etcdctl"]), Restart, 4_400, lost);
+        // These share the watchdog of `RLock`, whose measured limit is this much below its closed form.
+        let shares_watchdog = is(&["rfencedlock", "rreadwritelock"]) && job >= lease / 3;
+        let renewal = "the holder pauses for over {} just before a renewal";
+        add(shares_watchdog, Pause, (lease * 2 / 3).saturating_sub(1_000), renewal);
     }
     if let Some(&delay) = limits.timeouts_ms.get("lock_delay").filter(|_| profile == "consul") {
         let check =

@@ -62,6 +62,22 @@ pub fn compared_locks() -> impl Iterator<Item = &'static RegisteredLock> {
 }
 
 impl LimitTable {
+    /// Returns a product's pause limit and the command that shows it, if evidence other than its
+    /// profile sets that limit.
+    #[doc(hidden)]
+    pub fn lowered_pause_limit(lock: &str, overrides: &OwnNumbers) -> Option<(u64, String)> {
+        let entry = program::locks().entry(lock).ok().filter(|it| it.product().is_some())?;
+        let conditions = Conditions { product_timeouts: true, ..Conditions::from(overrides) };
+        let (replicas, fencing) = (Some(false), Vec::new());
+        let scope = Scope { conditions, replicas, fencing, with_fencing: false, seeds: 1..2 };
+        match measure(entry, &scope).pause {
+            Safety::SafeUpTo { pause_ms, beyond: Some(run) } => {
+                (!run.replay.contains(" --protocol ")).then_some((pause_ms, run.replay))
+            }
+            _ => None,
+        }
+    }
+
     /// Measures the named locks. If there are none, measures the main products on their stock
     /// servers, and the algorithm families.
     pub fn measure(named: &[&'static RegisteredLock], overrides: &OwnNumbers) -> Self {
