@@ -89,14 +89,12 @@ impl Lease {
             .collect();
         let measure = |(entry, lease): &(&RegisteredLock, Duration)| {
             let measured = MeasuredLease::of(entry, *lease, &numbers, 1..self.seeds + 1);
-            measured.map(|found| self.row(entry.name(), &found)).unwrap_or_else(
-                |why| {
-                    let (protocol, name) = (entry.name().to_owned(), span(*lease));
-                    super::note(self.quiet, &format!("{protocol}, lease {name}: {why}"));
-                    let lease = u64::try_from(lease.as_millis()).unwrap_or(u64::MAX);
-                    LeaseRow { protocol, lease, ..LeaseRow::default() }
-                },
-            )
+            measured.map(|found| self.row(entry.name(), &found)).unwrap_or_else(|why| {
+                let (protocol, name) = (entry.name().to_owned(), span(*lease));
+                super::note(self.quiet, &format!("{protocol}, lease {name}: {why}"));
+                let lease = u64::try_from(lease.as_millis()).unwrap_or(u64::MAX);
+                LeaseRow { protocol, lease, ..LeaseRow::default() }
+            })
         };
         let rows = pairs.par_iter().map(measure).collect();
         let report =

@@ -77,7 +77,8 @@ pub(super) fn tighten(
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     let (tolerated, fails_at) = (millis(tolerated), millis(witness.trial.size()));
     let system = OwnNumbers { lease: overrides.lease.or(entry.default_lease()), ..*overrides };
-    let lowered = (hazard == Hazard::Pause).then(|| LimitTable::lowered_pause_limit(entry.name(), &system));
+    let lowered =
+        (hazard == Hazard::Pause).then(|| LimitTable::lowered_pause_limit(entry.name(), &system));
     let tolerated = lowered.flatten().map_or(tolerated, |(limit, _)| limit.min(tolerated));
     // Sampling brackets its threshold only coarsely, so the search's limit can lie between its ends.
     if row.breaks_at.is_none_or(|sampled| tolerated < sampled) {
