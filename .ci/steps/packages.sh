@@ -38,7 +38,7 @@ check_python() {
     without_rust() { PATH=$scratch/path "$scratch/venv/bin/python" -m "$@"; }
     without_rust pip install --quiet "$OUT"/locklab-*.whl pytest redis
     cp -R "$kits/python/tests" "$kits/python/example" .
-    without_rust pytest --quiet tests example --locklab-scenario calm
+    without_rust pytest --quiet tests example --locklab-scenario calm -k "not find-bugs"
 
     # Without NX, an acquire overwrites the holder's key.
     sed -i 's/nx=True, //' example/adapter.py

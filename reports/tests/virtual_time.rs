@@ -357,3 +357,29 @@ fn the_gate_compares_two_tests_and_a_requirement_overrides_the_design() {
     let output = project.run("gate --baseline old.json --report new.json", 1);
     assert_contains(&output, &["BREAKS owner-isolation"]);
 }
+
+#[test]
+fn an_adapter_failure_reaches_every_report_with_its_cause() {
+    let project = Project::new("exec $0 adapter --mistake prints");
+    project.run("test small --junit new/test.xml", 2);
+    project.run("real small --scenario calm --junit new/real.xml --markdown real.md", 2);
+    for file in ["new/test.xml", "new/real.xml", "real.md"] {
+        assert_contains(&project.read(file), &["invalid line"]);
+    }
+    let project = Project::new("exec $0 adapter --mistake no-token");
+    assert_contains(&project.run("test small", 2), &["disagree", "-> s1 take L1"]);
+    project.write("small/adapter.toml", "name\u{a0}= \"small\"");
+    assert_contains(&project.run("test small", 2), &["no-break space"]);
+}
+
+#[test]
+fn a_finding_replays_the_adapter_of_its_own_checkout() {
+    let first = Project::new("exec $0 adapter --mistake frees-for-others");
+    first.run("test small --first --time 10m --jobs 1", 1);
+    let mut findings = fs::read_dir(first.path("findings")).unwrap().map(|it| it.unwrap().path());
+    let finding = findings.find(|it| it.join("case.json").exists()).unwrap();
+    let (second, replay) = (Project::plain(), format!("replay {} --quiet", finding.display()));
+    second.run("test small --runs 1", 3);
+    let adapter = second.path("small/adapter.toml").display().to_string();
+    assert_contains(&second.run(&replay, 0), &[&adapter, "now holds"]);
+}

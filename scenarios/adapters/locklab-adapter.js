@@ -1,10 +1,10 @@
 // The Locklab adapter kit for lock libraries in JavaScript.
 //
-//   const { run, Refused } = require('locklab-adapter');
+//   const { run } = require('locklab-adapter');
 //   run({
 //     about: { name: 'mylock', version: '1.0', leases: true },
 //     async init(settings) { ... },                // settings.endpoints, settings.lease in milliseconds
-//     async acquire(lock, wait, call) { ... },     // returns nothing or { token, valid }, or throws Refused
+//     async acquire(lock, wait, call) { ... },     // false: not granted; { token, valid }: details
 //     async check(lock, call) { return true; },    // false: lost; undefined: unknown
 //     async release(lock, call) { return true; },  // false: it was not held; undefined: unknown
 //   });
@@ -40,20 +40,61 @@ function versionOf(name) {
   }
 }
 
+/** The time in which `within` lets a free lock be granted, even without a wait. */
+const MIN_WAIT = 100;
+
+/** Awaits an acquire that has no timeout, and refuses after `wait`. A later grant is undone. */
+function within(wait, acquire, undo) {
+  return new Promise((resolve, reject) => {
+    let isLate = false;
+    const timer = setTimeout(() => {
+      isLate = true;
+      reject(new Refused(false, 'still waiting at the deadline'));
+    }, Math.max(wait, MIN_WAIT));
+    (async () => acquire())()
+      .finally(() => clearTimeout(timer))
+      .then((result) => (isLate && result !== false ? undo(result) : resolve(result)), reject)
+      .catch((error) => console.error(`cannot release a late grant: ${error}`));
+  });
+}
+
+/** The line that threw an error, and whether it is in the adapter or the kit. */
+function originOf(error) {
+  const frames = String(error?.stack).matchAll(/^ +at (?:.*? \()?(?:file:\/\/)?(\/.*):(\d+):\d+\)?$/gm);
+  const [, file, line] = frames.next().value ?? [];
+  const isOwn = file === __filename || (file !== undefined && file === (require.main?.filename ?? process.argv[1]));
+  return { place: file ? `${path.basename(file)}:${line}` : 'an unknown line', isOwn };
+}
+
+/** The message of an error. One that indicates a bug in the adapter says so. */
+function reasonOf(error) {
+  const why = String((error && error.message) || error).slice(0, 300);
+  const { place, isOwn } = originOf(error);
+  const isBug = error instanceof TypeError || error instanceof ReferenceError;
+  return isOwn && isBug ? `adapter bug at ${place}: ${why}` : why;
+}
+
+/** The calls that the library lacks, from adapter.toml. */
+let lacks = [];
+
 async function respond(adapter, request, call) {
   try {
     switch (request.op) {
       case 'init':
         if (request.options?.locklab_sources) require('locklab-sources');
         delete request.options?.locklab_sources;
+        lacks = request.options?.lacks ?? [];
         await adapter.init({ ...request, lease: request.lease_ms });
         return { result: 'ready', ...adapter.about };
       case 'acquire': {
-        const { token, valid } = (await adapter.acquire(request.lock, request.wait_ms, call)) || {};
+        const grant = await adapter.acquire(request.lock, request.wait_ms, call);
+        if (grant !== undefined && !grant) return { result: 'refused', definite: true };
+        const { token, valid } = grant ?? {};
         return { result: 'granted', token, valid_ms: valid === undefined ? undefined : Math.max(0, Math.floor(valid)) };
       }
       case 'check':
       case 'extend': {
+        if (request.op === 'check' && !adapter.check && lacks.includes('check')) return { result: 'held' };
         const held = await adapter[request.op](request.lock, call);
         return { result: held === undefined ? 'unknown' : held ? 'held' : 'lost' };
       }
@@ -72,7 +113,7 @@ async function respond(adapter, request, call) {
     }
   } catch (error) {
     if (call.signal.aborted) return { result: 'cancelled' };
-    const why = String((error && error.message) || error).slice(0, 300);
+    const why = reasonOf(error);
     if (error instanceof Refused) return { result: 'refused', definite: error.definite, why };
     if (request.op === 'acquire') return { result: 'refused', definite: false, why };
     if (['check', 'extend', 'read', 'write'].includes(request.op)) return { result: 'unknown', why };
@@ -85,6 +126,13 @@ async function respond(adapter, request, call) {
 function run(adapter) {
   // Whatever the library prints must not be mixed with the protocol.
   console.log = console.info = console.error;
+  // The last line of standard error tells whose error ended the process.
+  process.on('uncaughtExceptionMonitor', (error) => {
+    if (process.listenerCount('uncaughtException') > 0) return;
+    const { place, isOwn } = originOf(error);
+    fs.writeSync(2, `${error?.stack ?? ''}\n${isOwn ? 'adapter bug' : 'library error'} at ${place}: ${error}\n`);
+    process.exit(1);
+  });
   const pending = new Map();
   const lines = readline.createInterface({ input: process.stdin });
   lines.on('line', async (line) => {
@@ -100,4 +148,4 @@ function run(adapter) {
   lines.on('close', () => process.exit(0));
 }
 
-module.exports = { run, lost, versionOf, Refused };
+module.exports = { run, lost, within, versionOf, Refused };

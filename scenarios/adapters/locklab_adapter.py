@@ -2,7 +2,7 @@
 
 Subclass `Adapter` and pass an instance to `run`:
 
-    from locklab_adapter import Adapter, Refused, run
+    from locklab_adapter import Adapter, run
     import mylock
 
     class MyLock(Adapter):
@@ -13,8 +13,7 @@ Subclass `Adapter` and pass an instance to `run`:
             self.lease = settings.lease
 
         def acquire(self, lock, wait):
-            if not self.client.lock(lock, lease=self.lease, timeout=wait):
-                raise Refused(definite=True)
+            return self.client.lock(lock, lease=self.lease, timeout=wait)
 
         def check(self, lock):
             return self.client.owns(lock)
@@ -32,13 +31,15 @@ from __future__ import annotations
 
 import contextvars
 import json
+import os
 import queue
 import sys
 import threading
-from collections.abc import Awaitable, Iterator
-from typing import Any
+from collections.abc import Awaitable, Callable, Iterator
+from typing import Any, NoReturn, TypeVar
 
 Message = dict[str, Any]
+T = TypeVar("T")
 
 
 class Refused(Exception):
@@ -87,6 +88,8 @@ class Call:
         self.mode: str = request.get("mode", "write")
         #: Whether to use the process's shared lock object.
         self.shared: bool = request.get("shared", False)
+        #: Answers the request, and leaves the call to its thread. See `within`.
+        self._abandon: Callable[[], None] | None = None
 
 
 _call: contextvars.ContextVar[Call] = contextvars.ContextVar("call")
@@ -133,13 +136,15 @@ class Adapter:
         """Connects to the servers."""
         return None
 
-    def acquire(self, lock: str, wait: float) -> Awaitable[Granted | None] | Granted | None:
-        """Acquires a lock within `wait`, or raises `Refused`."""
+    def acquire(self, lock: str, wait: float) -> Awaitable[Granted | bool | None] | Granted | bool | None:
+        """Acquires a lock within `wait`. Otherwise it returns False, or raises `Refused`."""
         raise NotImplementedError
 
     def check(self, lock: str) -> Awaitable[bool | None] | bool | None:
         """Returns whether the lock is still held, or None if that is unknown."""
-        raise NotImplementedError
+        if "check" in _lacks:
+            return True
+        raise NotImplementedError('implement `check`, or set `lacks = ["check"]` in adapter.toml')
 
     def extend(self, lock: str) -> Awaitable[bool | None] | bool | None:
         """Resets the lease to its full duration. Returns the same as `check`."""
@@ -164,7 +169,12 @@ class Adapter:
 _BASE_FIELDS = ("name", "version", "leases", "tokens", "renews", "reentrant", "resource")
 _FLAGS = ("notifies", "fair", "modes", "extends", "cancels", "concurrent", "shared_objects")
 _COROUTINE_FLAG = 0x80  # inspect.CO_COROUTINE; importing inspect would slow every start.
+#: Errors that indicate a bug where they are raised, and not a failed request.
+_BUGS = (AttributeError, LookupError, NameError, NotImplementedError, TypeError)
+#: The time in which `within` lets a free lock be granted, even without a wait.
+_MIN_WAIT = 0.1
 
+_lacks: list[str] = []
 _output = threading.Lock()
 _stdout = sys.__stdout__ or sys.stdout
 
@@ -185,12 +195,45 @@ def suspect(lock: str) -> None:
     _send(event="suspect", lock=lock)
 
 
-def _invoke(adapter: Adapter, request: Message) -> object:
+class _Abandoned(BaseException):
+    """Ends a call whose request has already been answered."""
+
+
+def within(wait: float, acquire: Callable[[], T], undo: Callable[[], object]) -> T:
+    """Calls an `acquire` that has no timeout, and refuses the request after `wait`.
+
+    If `acquire` succeeds later, `undo` runs on the same thread, and this function never returns.
+    It needs `lacks = ["timed-acquire"]`. In an `async def` method, use `asyncio.wait_for`.
+    """
+    abandon, first = current_call()._abandon, threading.Lock()
+    if abandon is None or "timed-acquire" not in _lacks:
+        raise TypeError('`within` needs `lacks = ["timed-acquire"]`, and methods that are not async')
+    timer = threading.Timer(max(wait, _MIN_WAIT), lambda: first.acquire(False) and abandon())
+    timer.daemon = True
+    timer.start()
+    result: Any = False
+    try:
+        result = acquire()
+    finally:
+        timer.cancel()
+        if not first.acquire(False):
+            if result is not False:
+                try:
+                    undo()
+                except Exception as error:
+                    print(f"cannot release a late grant: {error!r}", file=sys.stderr)
+            raise _Abandoned
+    return result  # type: ignore[no-any-return]
+
+
+def _invoke(adapter: Adapter, request: Message, abandon: Callable[[], None] | None = None) -> object:
     _call.set(Call(request))
+    current_call()._abandon = abandon
     op = request["op"]
     if op == "init":
         if request["options"].pop("locklab_sources", False):
             __import__("locklab_sources").start()
+        _lacks[:] = request["options"].get("lacks", [])
         return adapter.init(Settings(request))
     if op == "acquire":
         return adapter.acquire(request["lock"], request["wait_ms"] / 1000)
@@ -210,7 +253,11 @@ def _success(adapter: Adapter, op: str, value: Any) -> Message:  # noqa: ANN401
             fields["permits"] = permits
         return {"result": "ready", **fields}
     if op == "acquire":
-        grant = value or Granted()
+        if isinstance(value, int) and not value:
+            return {"result": "refused", "definite": True}
+        grant = value if value and not isinstance(value, int) else Granted()
+        if not hasattr(grant, "token"):
+            raise TypeError(f"`acquire` must return a boolean, None or Granted, not {value!r}")
         response: Message = {"result": "granted"}
         if grant.token is not None:
             response["token"] = grant.token
@@ -227,12 +274,27 @@ def _success(adapter: Adapter, op: str, value: Any) -> Message:  # noqa: ANN401
     return {"result": {True: "held", False: "lost", None: "unknown"}[value]}
 
 
-def _failure(op: str, error: Exception) -> Message:
+def _origin(adapter: Adapter, error: BaseException) -> tuple[str, bool]:
+    """Returns the line that raised an error, and whether it is in the adapter or the kit."""
+    own = getattr(getattr(adapter.acquire, "__code__", None), "co_filename", None)
+    place, is_own, trace = "the kit", True, error.__traceback__
+    while trace:
+        file = trace.tb_frame.f_code.co_filename
+        if file != __file__:
+            place, is_own = f"{os.path.basename(file)}:{trace.tb_lineno}", file == own
+        trace = trace.tb_next
+    return place, is_own
+
+
+def _failure(adapter: Adapter, op: str, error: Exception) -> Message:
     if isinstance(error, Cancelled):
         return {"result": "cancelled"}
     if isinstance(error, Refused):
         return {"result": "refused", "definite": error.definite, "why": error.why}
     why = f"{type(error).__name__}: {error}"[:300]
+    place, is_own = _origin(adapter, error)
+    if is_own and isinstance(error, _BUGS):
+        why = f"adapter bug at {place}: {why}"
     if op == "acquire":
         return {"result": "refused", "definite": False, "why": why}
     if op == "release":
@@ -241,11 +303,20 @@ def _failure(op: str, error: Exception) -> Message:
     return {"result": "unknown" if is_known else "failed", "why": why}
 
 
-def _respond(adapter: Adapter, request: Message) -> Message:
+def _respond(adapter: Adapter, request: Message, abandon: Callable[[], None] | None = None) -> Message:
     try:
-        return _success(adapter, request["op"], _invoke(adapter, request))
+        return _success(adapter, request["op"], _invoke(adapter, request, abandon))
     except Exception as error:
-        return _failure(request["op"], error)
+        return _failure(adapter, request["op"], error)
+    except SystemExit as error:
+        _exit(adapter, error)
+
+
+def _exit(adapter: Adapter, error: SystemExit) -> NoReturn:
+    """Ends the process, as `sys.exit` would on an application's main thread."""
+    place, is_own = _origin(adapter, error)
+    print(f"{'adapter bug' if is_own else 'library error'} at {place}: {error!r}", file=sys.stderr, flush=True)
+    os._exit(error.code if isinstance(error.code, int) else 1)
 
 
 def _serve_with_threads(adapter: Adapter, requests: Iterator[Message]) -> None:
@@ -253,11 +324,20 @@ def _serve_with_threads(adapter: Adapter, requests: Iterator[Message]) -> None:
     inboxes: dict[int, queue.SimpleQueue[Message]] = {}
     pending: dict[int, Message] = {}
 
-    def serve(inbox: queue.SimpleQueue[Message]) -> None:
-        for request in iter(inbox.get, None):
-            response = _respond(adapter, request)
-            del pending[request["id"]]
-            _send(id=request["id"], **response)
+    def answer(request: Message, response: Message) -> None:
+        del pending[request["id"]]
+        _send(id=request["id"], **response)
+
+    def serve(holder: int, inbox: queue.SimpleQueue[Message]) -> None:
+        def abandon() -> None:
+            del inboxes[holder]
+            answer(request, {"result": "refused", "definite": False, "why": "still waiting at the deadline"})
+
+        try:
+            for request in iter(inbox.get, None):
+                answer(request, _respond(adapter, request, abandon))
+        except _Abandoned:
+            return
 
     for request in requests:
         has_threads = any(getattr(adapter, it, False) is True for it in ("concurrent", "cancels"))
@@ -265,25 +345,32 @@ def _serve_with_threads(adapter: Adapter, requests: Iterator[Message]) -> None:
             if target := pending.get(request["id"]):
                 _call.set(Call(target))
                 adapter.cancel(target["lock"])
-        elif request["op"] == "init" or not has_threads:
+        elif request["op"] == "init" or not (has_threads or "timed-acquire" in _lacks):
             _send(id=request["id"], **_respond(adapter, request))
         else:
             holder = Call(request).holder
             if holder not in inboxes:
                 inboxes[holder] = queue.SimpleQueue()
-                threading.Thread(target=serve, args=(inboxes[holder],), daemon=True).start()
+                threading.Thread(target=serve, args=(holder, inboxes[holder]), daemon=True).start()
             pending[request["id"]] = request
             inboxes[holder].put(request)
 
 
 def _serve_with_asyncio(adapter: Adapter, requests: Iterator[Message]) -> None:
-    """Runs each call as a task on one event loop."""
+    """Runs all calls of a holder in one task, so that they share its context variables."""
     import asyncio
 
     loop = asyncio.new_event_loop()
-    tasks: dict[int, asyncio.Task[None]] = {}
+    inboxes: dict[int, asyncio.Queue[Message]] = {}
+    #: The task of each pending call, once the call has started.
+    pending: dict[int, asyncio.Task[None] | None] = {}
+    #: The loop keeps only weak references to its tasks.
+    tasks: list[asyncio.Task[None]] = []
+    initialized = contextvars.copy_context()
 
     async def serve(request: Message) -> None:
+        nonlocal initialized
+        task = pending[request["id"]] = asyncio.current_task()
         try:
             value = _invoke(adapter, request)
             value = await value if isinstance(value, Awaitable) else value
@@ -291,16 +378,37 @@ def _serve_with_asyncio(adapter: Adapter, requests: Iterator[Message]) -> None:
         except asyncio.CancelledError:
             response = {"result": "cancelled"}
         except Exception as error:
-            response = _failure(request["op"], error)
-        del tasks[request["id"]]
+            response = _failure(adapter, request["op"], error)
+        except SystemExit as error:
+            _exit(adapter, error)
+        # From Python 3.11, a task counts its cancellations.
+        while getattr(task, "uncancel", int)():
+            pass
+        if request["op"] == "init":
+            initialized = contextvars.copy_context()
+        del pending[request["id"]]
         _send(id=request["id"], **response)
 
+    async def serve_holder(inbox: asyncio.Queue[Message]) -> None:
+        while True:
+            try:
+                await serve(await inbox.get())
+            except asyncio.CancelledError:
+                print("the library cancelled its holder's task", file=sys.stderr)
+
     def dispatch(request: Message) -> None:
-        if request["op"] != "cancel":
-            tasks[request["id"]] = loop.create_task(serve(request))
-        elif task := tasks.get(request["id"]):
-            # Queued behind the task's first step, so that the library's call has started.
-            loop.call_soon(task.cancel)
+        if request["op"] == "cancel":
+            if task := pending.get(request["id"]):
+                task.cancel()
+            elif request["id"] in pending:
+                loop.call_soon(dispatch, request)
+            return
+        holder = 0 if request["op"] == "init" else Call(request).holder
+        if holder not in inboxes:
+            inboxes[holder] = asyncio.Queue()
+            tasks.append(initialized.run(loop.create_task, serve_holder(inboxes[holder])))
+        pending[request["id"]] = None
+        inboxes[holder].put_nowait(request)
 
     threading.Thread(target=loop.run_forever, daemon=True).start()
     for request in requests:

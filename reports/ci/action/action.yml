@@ -1,11 +1,14 @@
-# A GitHub Action that runs `locklab compare`, checks the result against a baseline, and publishes the gate's verdict.
+# A GitHub Action that runs `locklab test` on an adapter, or gates `locklab compare` on a baseline, and publishes the verdict.
 # Use `OWNER/locklab/reports/ci/action@COMMIT`, or `./reports/ci/action` in a clone of this repository.
 name: Locklab
 description: Injects faults into locks, and fails if the results are worse than a baseline.
 inputs:
+  test:
+    description: The arguments for `locklab test`, such as `./my-lock --time 5m`. Its findings are uploaded
+    default: ""
   baseline:
-    description: The baseline file in your repository, written by `locklab gate --update`
-    required: true
+    description: The baseline file in your repository, written by `locklab gate --update`. It is optional with `test`
+    default: ""
   compare:
     description: >-
       The arguments for `locklab compare` that the baseline was made with, such as `--protocol raft --scenario calm`
@@ -58,7 +61,8 @@ runs:
       env:
         LOCKLAB: ${{ inputs.locklab }}
         BASELINE: ${{ inputs.baseline }}
-        COMPARE: ${{ inputs.compare }}
+        ARGUMENTS: ${{ inputs.test || inputs.compare }}
+        RUN: ${{ inputs.test && 'test' || 'compare' }}
         NAME: ${{ inputs.name }}
       run: |
         # Artifact names must be unique within a workflow run, which may use this action several times.
@@ -66,7 +70,7 @@ runs:
         echo "folder=$out" >> "$GITHUB_OUTPUT"
         echo "artifact=${NAME:-$(basename "$out")}" >> "$GITHUB_OUTPUT"
         export LOCKLAB="${LOCKLAB:-$HOME/.cache/locklab/bin/locklab}"
-        read -ra arguments <<< "$COMPARE"
+        read -ra arguments <<< "$ARGUMENTS"
         "$GITHUB_ACTION_PATH/gate.sh" "$BASELINE" "$out" "${arguments[@]}"
     - if: always() && steps.gate.outputs.folder != ''
       shell: bash

@@ -2,16 +2,17 @@
 
 mod requirements;
 
-use super::adapter_options::{AdapterOptions, lease};
+use super::adapter_options::{AdapterOptions, arguments, lease};
 use super::error::CliError;
 use super::output;
 use super::stop::end_on_ctrl_c;
 use clap::{Args, Subcommand, ValueEnum};
+use locklab_formats::ReplayCommands;
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::{Terminal, TextStyle, many};
 use locklab_scenarios::program;
 use locklab_scenarios::real::conformance::{AdapterCheck, CheckResult, check};
-use locklab_scenarios::real::{self as host, Adapter, Site, line_protocol};
+use locklab_scenarios::real::{self as host, Adapter, Recipe, Site, line_protocol};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -27,7 +28,7 @@ enum AdapterAction {
     /// Check that an adapter implements the adapter protocol (JSON lines on stdin and stdout),
     /// using real servers
     Check(CheckAdapter),
-    /// Copy a shipped adapter into a new directory as a starting point
+    /// Create a project with an adapter and a test, from a shipped adapter
     New(NewAdapter),
     /// Print the commands that install servers and client libraries on this system
     Requirements(requirements::Requirements),
@@ -66,10 +67,13 @@ struct NewAdapter {
     /// Directory to create
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// Adapter to copy
-    #[arg(long, value_name = "ADAPTER", default_value = "redis-py")]
-    from: String,
-    /// Start from the Redis lock adapter for this language
+    /// Adapter to copy [default: redis-py, or one that fits --language and --server]
+    #[arg(long, value_name = "ADAPTER")]
+    from: Option<String>,
+    /// Server configuration: a built-in name (see `locklab real --list`) or a path
+    #[arg(long, value_name = "CONFIG")]
+    server: Option<String>,
+    /// Language of the adapter
     #[arg(long, value_enum, conflicts_with = "from")]
     language: Option<Language>,
 }
@@ -94,6 +98,14 @@ impl Language {
             Self::Rust => "rslock",
         }
     }
+
+    /// The shipped adapter in this language that fits a server best.
+    fn template_for(self, server: &Recipe) -> Option<Adapter> {
+        let usual = host::adapter(self.template()).ok()?;
+        let program = usual.about.command[0].clone();
+        let mut all = [usual].into_iter().chain(host::adapters());
+        all.find(|it| it.about.command[0] == program && it.server_warning(server).is_none())
+    }
 }
 
 impl AdapterCommand {
@@ -116,6 +128,17 @@ impl AdapterCommand {
 }
 
 impl CheckAdapter {
+    /// How to test the same adapter.
+    fn next_step(&self) -> String {
+        let Some(adapter) = &self.adapter else {
+            return "put its command in an adapter.toml".to_owned();
+        };
+        let server =
+            self.server.iter().map(|it| format!(" --server {}", ReplayCommands::quote(it)));
+        let rest: String = server.chain([arguments(&self.options.to_map())]).collect();
+        format!("run `{} test {}{rest}`", program::call(), ReplayCommands::quote(adapter))
+    }
+
     fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         end_on_ctrl_c()?;
         let server = self.server.as_deref().unwrap_or("redis");
@@ -152,10 +175,9 @@ impl CheckAdapter {
         let failed = checks.iter().filter(|check| check.is_failed()).count();
         let said = match failed {
             0 => format!(
-                "{0}: the adapter conforms to the protocol. To test the lock itself, run `{1} \
-                 test {0}`\n",
+                "{}: the adapter conforms to the protocol. To test the lock itself, {}\n",
                 adapter.about.name,
-                program::call()
+                self.next_step()
             ),
             _ => format!("{}: {} failed\n", adapter.about.name, many(failed, "check")),
         };
@@ -180,12 +202,26 @@ fn line(check: &AdapterCheck, terminal: &Terminal) -> String {
 
 impl NewAdapter {
     fn run(&self) -> Result<Exit, CliError> {
-        let from = self.language.map_or(&*self.from, |language| language.template());
-        host::copy_adapter(from, &self.folder).map_err(CliError::asked)?;
-        let (folder, call) = (self.folder.display(), program::call());
+        let language = self.language.unwrap_or(Language::Python);
+        let server =
+            self.server.as_deref().map(host::recipe).transpose().map_err(CliError::asked)?;
+        let fitting = server.as_ref().and_then(|server| language.template_for(server));
+        let from = self.from.clone().or(fitting.map(|adapter| adapter.about.name));
+        let from = from.as_deref().unwrap_or(language.template());
+        let test = host::new_project(from, self.server.as_deref(), &self.folder);
+        let test = test.map_err(CliError::asked)?;
+        let original = host::adapter(from).map_err(CliError::asked)?;
+        if let Some(server) = server.filter(|server| original.server_warning(server).is_some()) {
+            output::tell(&format!(
+                "warning: the copied code is for {}; it cannot run until you rewrite it for {}",
+                original.about.servers[0], server.name
+            ));
+        }
+        let folder = ReplayCommands::quote(&self.folder.display().to_string());
         output::print(&format!(
-            "Copied `{from}` to {folder}. Replace the lock with your own, describe it in \
-             adapter.toml, then run\n  {call} adapter check {folder}\n  {call} test {folder}\n"
+            "Copied `{from}` to {folder}. Replace the lock and its version with your own, then \
+             run\n  {} test {folder}\nIn that directory, `{test}` also replays the saved findings.\n",
+            program::call()
         ));
         Ok(Exit::Fine)
     }

@@ -269,7 +269,7 @@ fn find_scenario(
         return budgeted(found, registry);
     }
     #[cfg(unix)]
-    if let Some(found) = library::scenario(name, registry) {
+    if let Some(found) = library::scenario(name) {
         return budgeted(found, registry);
     }
     let path = Path::new(name);

@@ -51,16 +51,23 @@ impl OpenOutputFiles {
 
     /// Writes them.
     pub(super) fn write(&self, report: &Report) {
-        self.render(report, [html::report, junit::junit, markdown::markdown]);
+        self.write_with_errors(report, &[]);
+    }
+
+    /// Writes them, with the errors of the runs that failed.
+    pub(super) fn write_with_errors(&self, report: &Report, errors: &[String]) {
+        let junit = |report: &Report| junit::junit_with_errors(report, errors);
+        let markdown = |report: &Report| markdown::markdown_with_errors(report, errors);
+        self.render(report, [&html::report, &junit, &markdown]);
     }
 
     /// Writes them for a report of `locklab test`.
     pub(super) fn write_test(&self, report: &TestReport) {
-        self.render(report, [html::test_report, test_report::junit, markdown::test_markdown]);
+        self.render(report, [&html::test_report, &test_report::junit, &markdown::test_markdown]);
     }
 
     /// The renderers make HTML, JUnit XML and Markdown.
-    fn render<T>(&self, report: &T, renderers: [fn(&T) -> String; 3]) {
+    fn render<T>(&self, report: &T, renderers: [&dyn Fn(&T) -> String; 3]) {
         for (file, render) in [&self.html, &self.junit, &self.markdown].into_iter().zip(renderers) {
             if let Some(file) = file {
                 let text = render(report);

@@ -69,7 +69,7 @@ impl Replay {
         page += &format!("{told}\n");
         let known = visible(&finding.hash);
         let hash = format!("{:016x}", outcome.hash);
-        if hash != known {
+        if !known.is_empty() && hash != known {
             page += &format!(
                 "this run differs from the recorded one: its hash is {hash}, not {known}\n"
             );

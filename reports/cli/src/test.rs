@@ -2,6 +2,7 @@
 
 mod accepted;
 pub(super) mod artifact;
+mod failure;
 pub(super) mod merge;
 mod requirements;
 pub(super) mod scenario;
@@ -110,9 +111,10 @@ impl Test {
         let accepted = Accepted::load(self.accept.as_deref(), &self.adapter)?;
         output::folder_at(&self.out)?;
         stop_runs_on_ctrl_c(&Arc::default())?;
-        let mut report = match self.find_bugs(&accepted) {
+        let (mut report, error) = match self.find_bugs(&accepted) {
             Err(_) if locklab_scenarios::sim::runs_are_stopped() => return Ok(Exit::Stopped),
-            report => report?,
+            Err(error) => (failure::report(&self.adapter, &error), Some(error)),
+            Ok(report) => (report, None),
         };
         accepted.apply(&mut report);
         let unmet = Unmet::of(&report, required);
@@ -120,6 +122,7 @@ impl Test {
         for (file, text) in files.iter().zip([json(&report), junit, html::test_report(&report)]) {
             file.iter().for_each(|file| file.write(|out| out.write_all(text.as_bytes())));
         }
+        error.map_or(Ok(()), Err)?;
         output::print(&test_report::text(&report, !self.quiet, terminal));
         Ok(unmet.map_or_else(|| test_report::exit(&report), |unmet| unmet.print(terminal)))
     }

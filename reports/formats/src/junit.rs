@@ -12,6 +12,7 @@ pub use gate::gate_junit;
 #[doc(hidden)]
 pub use test_gate::test_gate_junit;
 
+use crate::adapter_errors;
 use crate::checks::{CheckedConfiguration, CheckedGuarantee};
 use crate::report::{CellAssessment, CellSource, Report, ReportCell, ReportVerdict};
 use crate::tables::progress;
@@ -20,9 +21,21 @@ use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 
 /// The report as JUnit's XML.
 pub fn junit(report: &Report) -> String {
+    junit_with_errors(report, &[])
+}
+
+/// Like [`junit`], with an error for each run that failed.
+#[doc(hidden)]
+pub fn junit_with_errors(report: &Report, errors: &[String]) -> String {
     let report = &*visible_record(report);
     let mut all = quick_junit::Report::new("locklab");
-    if let Some(partial) = report.partial {
+    if !errors.is_empty() {
+        let mut suite = TestSuite::new("adapter");
+        suite.add_test_cases((1..).zip(errors).map(|(number, error): (u32, _)| {
+            TestCase::new(format!("failed run {number}"), adapter_errors::junit_status(error))
+        }));
+        all.add_test_suite(suite);
+    } else if let Some(partial) = report.partial {
         // A partial report must not look like a complete one.
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
         status.set_type("partial").set_message(progress(partial, report));

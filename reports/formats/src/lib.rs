@@ -2,6 +2,7 @@
 //!
 //! Use these modules through the `locklab` crate, which re-exports the stable ones.
 
+mod adapter_errors;
 pub mod advice;
 pub mod borders;
 #[cfg(test)]

@@ -8,6 +8,7 @@ pub use gate::gate_markdown;
 #[doc(hidden)]
 pub use test_report::{finding_markdown, test_gate_markdown, test_markdown};
 
+use crate::adapter_errors;
 use crate::checks;
 use crate::escaped::{escaped, write_command};
 use crate::exit::Exit;
@@ -32,19 +33,29 @@ fn product_caveats(report: &Report) -> impl Iterator<Item = String> {
 
 /// Renders the report as Markdown.
 pub fn markdown(report: &Report) -> String {
+    markdown_with_errors(report, &[])
+}
+
+/// Like [`markdown`], with the error of each run that failed.
+#[doc(hidden)]
+pub fn markdown_with_errors(report: &Report, errors: &[String]) -> String {
     let report = &*visible_record(report);
     let mut page = String::new();
     let runs = report.runs();
     let wrong: Vec<&ReportCell> = report.cells.iter().filter(|cell| cell.is_complaint()).collect();
     let expected = report.expected_violations();
-    let _ = writeln!(page, "## {}\n", headline(report, wrong.len(), &expected));
-    let _ = writeln!(
-        page,
-        "{} locks, {} scenarios, {}: {runs} runs.\n",
-        report.protocols.len(),
-        report.scenarios.len(),
-        report.seeds
-    );
+    let headline = match errors.len() {
+        0 => headline(report, wrong.len(), &expected),
+        count => format!("\u{274c} Locklab: {} failed", many(count, "run")),
+    };
+    let _ = writeln!(page, "## {headline}\n");
+    page.extend(errors.iter().take(MAX_LISTED).map(|error| adapter_errors::markdown(error)));
+    if runs == 0 && !errors.is_empty() {
+        return page;
+    }
+    let locks = many(report.protocols.len(), "lock");
+    let scenarios = many(report.scenarios.len(), "scenario");
+    let _ = writeln!(page, "{locks}, {scenarios}, {}: {}.\n", report.seeds, many(runs, "run"));
     if let Some(partial) = report.partial {
         let _ = writeln!(page, "**{}**\n", escaped(&progress(partial, report)));
     }

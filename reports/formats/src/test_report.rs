@@ -1,8 +1,9 @@
 //! The results of `locklab test` as text and JUnit XML, and its exit code.
 
+use crate::adapter_errors;
 use crate::exit::Exit;
 use crate::terminal::{Terminal, TextStyle, many};
-use crate::visible::visible_record;
+use crate::visible::{visible, visible_record};
 use locklab_protocols::time::Time;
 use locklab_scenarios::test_report::{
     GuaranteeRow, StoryLine, StoryLineKind, TestFinding, TestReport,
@@ -135,15 +136,18 @@ pub fn finding(library: &str, finding: &TestFinding, terminal: &Terminal) -> Str
 
 /// The whole report. Without `stories`, a finding takes one line.
 pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
-    let report = &*visible_record(report);
+    let (checks, report) = (&report.adapter_checks, &*visible_record(report));
     let paragraph = |text: &str, indent| format!("{}\n", terminal.wrap(text, indent));
     let title = terminal.paint(TextStyle::Bold, &report.library);
     let mut page = format!("{title} ({}): {}\n\n", report.lock, report.declares.join(", "));
-    for check in &report.adapter_checks {
-        let Some(problem) = &check.problem else { continue };
+    for check in checks {
+        let Some((problem, details)) = check.problem.as_deref().map(adapter_errors::parts) else {
+            continue;
+        };
         let label = if check.is_fatal { "error" } else { "warning" };
         page += &paragraph(&format!("{label}: {problem}"), 2);
-        page += &paragraph(&format!("  in the adapter check \"{}\"", check.name), 4);
+        page += &paragraph(&format!("  in the adapter check \"{}\"", visible(&check.name)), 4);
+        page += &details;
     }
     if report.adapter_checks.iter().any(|check| check.is_fatal) {
         return format!("{page}\n{}\n", conclusion(report));
@@ -185,7 +189,7 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
 
 /// The report as JUnit XML: one case for each adapter check, guarantee and design limit.
 pub fn junit(report: &TestReport) -> String {
-    let report = &*visible_record(report);
+    let (checks, report) = (&report.adapter_checks, &*visible_record(report));
     let status = |kind: Option<NonSuccessKind>, message: &str| {
         let mut status = kind.map_or_else(TestCaseStatus::skipped, TestCaseStatus::non_success);
         status.set_message(message);
@@ -197,10 +201,16 @@ pub fn junit(report: &TestReport) -> String {
         case.set_classname(format!("{}.{class}", report.lock));
         suite.add_test_case(case);
     };
-    for check in &report.adapter_checks {
-        let kind = check.is_fatal.then_some(NonSuccessKind::Error);
-        let failed = check.problem.as_ref().map(|problem| status(kind, problem));
-        add("adapter", check.name.clone(), failed.unwrap_or_else(TestCaseStatus::success));
+    for check in checks {
+        let failed = check.problem.as_ref().map(|problem| match check.is_fatal {
+            true => adapter_errors::junit_status(problem),
+            false => status(None, &visible(problem)),
+        });
+        add(
+            "adapter",
+            visible(&check.name).into_owned(),
+            failed.unwrap_or_else(TestCaseStatus::success),
+        );
     }
     for found in &report.findings {
         let mut failure = match report.reason_for(&found.id()) {

@@ -161,7 +161,7 @@ fn every_list_is_there_as_text_and_as_json() {
 #[test]
 fn bad_input_gets_one_clear_message() {
     let folder = tempfile::tempdir().expect("a folder");
-    let nowhere = path(&folder, "none/report.json");
+    let nowhere = path(&folder, "broken.toml/report.json");
     let directory = folder.path().display().to_string();
     let broken = path(&folder, "broken.toml");
     std::fs::write(&broken, "name = \"x\"\nclintes = 3\n").expect("written");
@@ -189,9 +189,7 @@ fn bad_input_gets_one_clear_message() {
         (&["run", &broken, "--protocol", "ttl"], format!("error: {broken}:2: unknown key")),
         (
             &["compare", "--json", &nowhere],
-            format!(
-                "error: cannot write `{nowhere}`: the directory `{directory}/none` does not exist\n"
-            ),
+            format!("error: cannot write `{nowhere}`: not a directory\n"),
         ),
         (
             &["compare", "--json", &directory],

@@ -110,7 +110,7 @@ fn missing_files_and_files_of_the_wrong_kind() {
         ("load ttl --baseline part.json", "is not a load report: it is a comparison report"),
         ("gate --baseline none.json", "help: add `--update` to create it"),
         ("report none.json", "No such file or directory\n"),
-        ("run calm ttl --html none/a.html", "the directory `none` does not exist"),
+        ("run calm ttl --html empty/a.html", "cannot write `empty/a.html`"),
         ("merge part.json -o all.json", "shard 2/2 is missing"),
         ("merge part.json part.json -o all.json", "`part.json` was given twice"),
     ];

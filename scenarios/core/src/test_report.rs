@@ -249,7 +249,9 @@ impl TestReport {
     pub fn why_inconclusive(&self) -> Option<String> {
         let Coverage { done, planned } = self.suite;
         if done < planned {
-            Some(format!("only {done} of {planned} standard cases were run; increase `--time`"))
+            Some(format!(
+                "only {done} of {planned} standard cases were run within `--runs` and `--time`"
+            ))
         } else if self.inconclusive_runs * 10 > self.runs() {
             Some(format!("{} of {} runs ended early", self.inconclusive_runs, self.runs()))
         } else {

@@ -27,6 +27,7 @@ use super::RealError;
 use super::environment::{Environment, Notice};
 use super::line_protocol::AdapterDescription;
 use super::lock::RealLock;
+use super::observable::explain_unobservable;
 use super::possible_holds::{PossibleHolds, ReleaseRule};
 use crate::declaration::Declaration;
 use crate::seeded::mark_inconclusive;
@@ -397,6 +398,7 @@ impl<'a> Host<'a> {
         let outcomes = self.views.into_iter().map(|view| {
             let (fence, mut outcome) = view.finish(seed, steps, end, bites.clone());
             self.deadlocks.amend(&mut outcome);
+            explain_unobservable(&mut outcome);
             // Reports omit notes, and a hanging adapter must not be mistaken for a bug in the lock.
             if let Some(Verdict::Broken { reason, .. }) =
                 outcome.verdicts.get_mut(&Guarantee::Progress)

@@ -1,6 +1,8 @@
 //! What the host can observe and aim at.
 
-use locklab_protocols::contract::Trigger;
+use locklab_protocols::contract::{Guarantee, Trigger};
+use locklab_protocols::spec::Verdict;
+use locklab_sim::RunOutcome;
 use locklab_sim::fault::Target;
 
 /// The events that the host observes. The others happen inside servers.
@@ -28,4 +30,13 @@ pub fn may_be_client(target: &Target) -> bool {
             | Target::ClientMinority
             | Target::ClientMajority
     )
+}
+
+/// Gives the true reason why the guarantees about the servers' state were not exercised.
+pub(crate) fn explain_unobservable(outcome: &mut RunOutcome) {
+    for guarantee in [Guarantee::GrantExclusion, Guarantee::LeaseKept, Guarantee::Agreement] {
+        if let Some(Verdict::NotExercised { reason }) = outcome.verdicts.get_mut(&guarantee) {
+            "Locklab cannot see inside real servers".clone_into(reason);
+        }
+    }
 }

@@ -4,6 +4,7 @@
 package adapter
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -22,6 +23,7 @@ type Adapter interface {
 	// Acquire takes the lock, waiting up to wait for another holder.
 	Acquire(lock string, wait time.Duration) (Grant, error)
 	// Check reports whether the lock is still held, as a careful user would check before a write.
+	// If adapter.toml has lacks = ["check"], it returns true.
 	Check(lock string) (held bool, err error)
 	// Release frees the lock and reports whether it was held until now.
 	Release(lock string) (wasHeld bool, err error)
@@ -47,6 +49,21 @@ type Extender interface {
 type ReadWrite interface {
 	// Readers returns the adapter for read mode. Its Init is not called.
 	Readers() Adapter
+}
+
+// Canceler is implemented by adapters whose library takes a context. These methods are called
+// instead of Acquire and Release. An error after ctx is done reports the cancellation.
+type Canceler interface {
+	AcquireContext(ctx context.Context, lock string, wait time.Duration) (Grant, error)
+	// ReleaseContext is called again after it was cancelled.
+	ReleaseContext(ctx context.Context, lock string) (wasHeld bool, err error)
+}
+
+// Concurrent is implemented by adapters whose library's client can be shared by goroutines.
+type Concurrent interface {
+	// Holder returns the adapter for one goroutine, which competes for locks as a client does. It
+	// is called once for each number, from 1. The result's Init is not called.
+	Holder(number int) Adapter
 }
 
 var (
@@ -119,6 +136,41 @@ func Run(adapter Adapter) {
 // Lost reports that the library noticed the loss of a lock. Any goroutine may call it.
 func Lost(lock string) { host.notify("lost", lock) }
 
+// LostBy is like [Lost], for one holder of a [Concurrent] adapter.
+func LostBy(holder int, lock string) {
+	// A write fails only when Locklab is gone.
+	_ = host.send(message{"event": "lost", "lock": lock, "holder": holder})
+}
+
 // Suspect reports that the library cannot tell whether a lock is still held. Any goroutine may
 // call it.
 func Suspect(lock string) { host.notify("suspect", lock) }
+
+// minWait is the time in which [Within] lets a free lock be granted, even without a wait.
+const minWait = 100 * time.Millisecond
+
+// Within calls an acquire that has no timeout, and returns an error after wait. If acquire succeeds
+// later, undo is called. Set lacks = ["timed-acquire"] in adapter.toml.
+func Within(wait time.Duration, acquire, undo func() error) error {
+	result, abandoned := make(chan error), make(chan struct{})
+	go func() {
+		err := acquire()
+		select {
+		case result <- err:
+		case <-abandoned:
+			if err != nil {
+				return
+			}
+			if err := undo(); err != nil {
+				fmt.Fprintln(os.Stderr, "cannot release a late grant:", err)
+			}
+		}
+	}()
+	select {
+	case err := <-result:
+		return err
+	case <-time.After(max(wait, minWait)):
+		close(abandoned)
+		return errors.New("still waiting at the deadline")
+	}
+}

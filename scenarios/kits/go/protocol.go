@@ -1,10 +1,16 @@
 package adapter
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strings"
 	"sync"
 	"time"
 )
@@ -17,6 +23,7 @@ type request struct {
 	Op        string         `json:"op"`
 	Lock      string         `json:"lock"`
 	Mode      string         `json:"mode"`
+	Holder    int            `json:"holder"`
 	WaitMs    int64          `json:"wait_ms"`
 	BasedOn   uint64         `json:"based_on"`
 	Client    int            `json:"client"`
@@ -52,7 +59,7 @@ func (o *output) notify(event, lock string) {
 }
 
 func serve(adapter Adapter, in io.Reader, out *output) error {
-	s := session{adapter: adapter}
+	s := session{adapter: adapter, holders: map[int]Adapter{}}
 	decoder := json.NewDecoder(in)
 	for {
 		var r request
@@ -61,9 +68,7 @@ func serve(adapter Adapter, in io.Reader, out *output) error {
 		} else if err != nil {
 			return fmt.Errorf("reading a request: %w", err)
 		}
-		response := s.handle(r)
-		response["id"] = r.ID
-		if err := out.send(response); err != nil {
+		if err := s.dispatch(r, out); err != nil {
 			return fmt.Errorf("writing a response: %w", err)
 		}
 	}
@@ -72,20 +77,87 @@ func serve(adapter Adapter, in io.Reader, out *output) error {
 type session struct {
 	adapter Adapter
 	tokens  bool
+	holders map[int]Adapter
+	// cancels has a context.CancelFunc for each pending call, by request id.
+	cancels sync.Map
 }
 
-func (s *session) handle(r request) message {
-	resource, hasResource := s.adapter.(Resource)
+// dispatch runs a call, on a new goroutine if other requests can arrive before it returns.
+func (s *session) dispatch(r request, out *output) error {
+	if r.Op == "cancel" {
+		if cancel, isPending := s.cancels.Load(r.ID); isPending {
+			cancel.(context.CancelFunc)()
+		}
+		return nil
+	}
 	target := s.adapter
+	concurrent, isConcurrent := target.(Concurrent)
+	_, cancels := target.(Canceler)
+	if number := max(r.Holder, 1); isConcurrent && r.Op != "init" {
+		if s.holders[number] == nil {
+			s.holders[number] = concurrent.Holder(number)
+		}
+		target = s.holders[number]
+	}
+	// The context outlives a call that is not cancelled: a library may tie its renewal to it.
+	ctx, cancel := context.WithCancel(context.Background())
+	s.cancels.Store(r.ID, cancel)
+	respond := func() error {
+		defer reportPanic()
+		response := s.handle(ctx, target, r)
+		s.cancels.Delete(r.ID)
+		if _, hasFailed := response["why"]; hasFailed && ctx.Err() != nil {
+			response = message{"result": "cancelled"}
+		}
+		response["id"] = r.ID
+		return out.send(response)
+	}
+	if r.Op == "init" || !(isConcurrent || cancels) {
+		return respond()
+	}
+	// A write fails only when Locklab is gone, and then serve ends the process.
+	go func() { _ = respond() }()
+	return nil
+}
+
+// reportPanic ends the process after a panic, and tells whether the adapter or the library raised it.
+func reportPanic() {
+	value := recover()
+	if value == nil {
+		return
+	}
+	debug.PrintStack()
+	callers := make([]uintptr, 16)
+	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers)])
+	frame, more := frames.Next()
+	for more && (strings.HasPrefix(frame.Function, "runtime.") || strings.HasPrefix(frame.Function, "internal/")) {
+		frame, more = frames.Next()
+	}
+	origin := "library error"
+	if strings.HasPrefix(frame.Function, "main.") {
+		origin = "adapter bug"
+	}
+	fmt.Fprintf(os.Stderr, "%s at %s:%d: panic: %v\n", origin, filepath.Base(frame.File), frame.Line, value)
+	os.Exit(2)
+}
+
+func (s *session) handle(ctx context.Context, target Adapter, r request) message {
+	resource, hasResource := s.adapter.(Resource)
 	if readWrite, ok := target.(ReadWrite); ok && r.Mode == "read" {
 		target = readWrite.Readers()
 	}
 	extender, extends := target.(Extender)
+	canceler, cancels := target.(Canceler)
+	wait := time.Duration(r.WaitMs) * time.Millisecond
 	switch {
 	case r.Op == "init":
 		return s.init(r, hasResource)
+	case r.Op == "acquire" && cancels:
+		return s.acquired(canceler.AcquireContext(ctx, r.Lock, wait))
+	case r.Op == "release" && cancels:
+		return released(canceler.ReleaseContext(ctx, r.Lock))
 	case r.Op == "acquire":
-		return s.acquired(target.Acquire(r.Lock, time.Duration(r.WaitMs)*time.Millisecond))
+		return s.acquired(target.Acquire(r.Lock, wait))
 	case r.Op == "check":
 		return checked(target.Check(r.Lock))
 	case r.Op == "release":
@@ -116,7 +188,7 @@ func (s *session) init(r request, hasResource bool) message {
 	s.tokens = about.Tokens
 	_, extends := s.adapter.(Extender)
 	_, modes := s.adapter.(ReadWrite)
-	return message{
+	ready := message{
 		"result":    "ready",
 		"name":      about.Name,
 		"version":   about.Version,
@@ -130,6 +202,13 @@ func (s *session) init(r request, hasResource bool) message {
 		"extends":   extends,
 		"modes":     modes,
 	}
+	if _, cancels := s.adapter.(Canceler); cancels {
+		ready["cancels"] = true
+	}
+	if _, isConcurrent := s.adapter.(Concurrent); isConcurrent {
+		ready["concurrent"] = true
+	}
+	return ready
 }
 
 func (s *session) acquired(grant Grant, err error) message {

@@ -1,23 +1,34 @@
 #!/bin/sh
 # Builds the Java adapter in the current directory, and writes the JVM's options to ./java.args.
 #
-# Maven only resolves the dependencies in pom.xml. The results are kept in the user's cache under
-# checksums of their inputs, because a built-in adapter is unpacked anew for every invocation.
+#     build.sh [MAVEN_PROJECT...]
+#
+# Each argument is the directory of a local library, which is installed first. Maven then resolves
+# the dependencies in pom.xml. The results are kept in the user's cache under checksums of their
+# contents. Locklab sets LOCKLAB_SHIPPED for its own adapters, whose dependencies never change.
 set -eu
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/locklab/java
 checksum() { cksum | tr ' ' -; }
-libraries=$cache/$({ java -fullversion 2>&1; cat pom.xml; } | checksum)
-adapter=$libraries/adapter-$(find . -name '*.java' | sort | xargs cat | checksum).jar
+maven() { MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn --batch-mode --quiet "$@" >&2; }
+sources() { find -L . \( -path ./src/test -o -path ./target \) -prune -o -name '*.java' -exec "$@" {} +; }
 mkdir -p "$cache"
 work=$(mktemp -d "$cache/build.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 
-if [ ! -d "$libraries" ]; then
-    MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn --batch-mode --quiet \
-        org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
-        -DincludeScope=runtime -DoutputDirectory="$work/libraries/lib" >&2
+for project in "$@"; do
+    maven --file "$project" install -Dmaven.test.skip=true
+done
+resolved=$cache/resolved-$({ java -fullversion 2>&1; cat pom.xml; } | checksum)
+if [ -n "${LOCKLAB_SHIPPED:-}" ] && [ -d "$resolved" ]; then
+    libraries=$(readlink "$resolved")
+else
+    maven org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+        -DincludeScope=runtime -DoutputDirectory="$work/libraries/lib"
+    libraries=$cache/$({ java -fullversion 2>&1; cat "$work"/libraries/lib/*; } | checksum)
     [ -d "$libraries" ] || mv "$work/libraries" "$libraries"
+    ln -sfn "$libraries" "$resolved"
 fi
+adapter=$libraries/adapter-$(sources cksum | sort | checksum).jar
 classpath=$(find "$libraries/lib" -name '*.jar' | sort | paste -s -d : -)
 
 # Loading classes is most of the cost of a run, and a class data sharing archive avoids much of it.
@@ -34,8 +45,8 @@ if [ ! -e "$libraries/classes.jsa" ] && command -v unzip > /dev/null; then
 fi
 
 if [ ! -e "$adapter" ]; then
-    find . -name '*.java' -exec javac -J-XX:TieredStopAtLevel=1 -Xlint:all,-classfile,-path -proc:none \
-        -XDstringConcat=inline -cp "$classpath" -d "$work/classes" {} +
+    sources javac -J-XX:TieredStopAtLevel=1 -Xlint:all,-classfile,-path -proc:none \
+        -XDstringConcat=inline -cp "$classpath" -d "$work/classes"
     jar --create --file "$work/adapter.jar" -C "$work/classes" .
     mv "$work/adapter.jar" "$adapter"
 fi

@@ -69,10 +69,10 @@ export interface Grant {
 export interface Adapter {
   about: About;
   init(settings: Settings): Awaitable<void>;
-  /** Acquires the lock within `wait`, or throws `Refused`. */
-  acquire(lock: string, wait: number, call: Call): Awaitable<Grant | undefined> | Awaitable<void>;
-  /** Whether the lock is still held; `undefined` if unknown. */
-  check(lock: string, call: Call): Awaitable<boolean | undefined>;
+  /** Acquires the lock within `wait`. Otherwise it returns `false`, or throws `Refused`. */
+  acquire(lock: string, wait: number, call: Call): Awaitable<Grant | boolean | undefined> | Awaitable<void>;
+  /** Whether the lock is still held; `undefined` if unknown. Omit it with `lacks = ["check"]`. */
+  check?(lock: string, call: Call): Awaitable<boolean | undefined>;
   /** Resets the lease to its full duration. Returns the same as `check`. */
   extend?(lock: string, call: Call): Awaitable<boolean | undefined>;
   /** Whether the lock was held until this release; `undefined` if unknown. */
@@ -94,6 +94,9 @@ export function run(adapter: Adapter): void;
 
 /** Reports that the library noticed the loss of a lock, for the holder of `call` or for all. */
 export function lost(lock: string, call?: Call): void;
+
+/** Awaits an `acquire` that has no timeout, and throws `Refused` after `wait`. A later grant is undone. */
+export function within<T>(wait: number, acquire: () => Awaitable<T>, undo: (result: T) => unknown): Promise<T>;
 
 /** Returns the version of an installed package. */
 export function versionOf(name: string): string;

@@ -13,6 +13,7 @@
 //! that directory.
 
 mod interface;
+mod tools;
 
 use super::RealError;
 use super::promises::WrittenPromise;
@@ -196,7 +197,12 @@ impl Adapter {
             options: Map::new(),
             promises: Vec::new(),
         };
-        Self { about, files: AdapterFiles::Folder(folder), path: None, interface: Interface::default() }
+        Self {
+            about,
+            files: AdapterFiles::Folder(folder),
+            path: None,
+            interface: Interface::default(),
+        }
     }
 
     /// A shipped adapter.

@@ -23,6 +23,19 @@ pub(super) fn search_path(path: &[String]) -> OsString {
     std::env::join_paths(folders).unwrap_or(usual)
 }
 
+/// The value of a variable that lists paths. Programs run in other directories, so a relative entry
+/// that exists here is preceded by its absolute form.
+pub(super) fn inherited_paths(name: &str) -> Option<OsString> {
+    let value = std::env::var_os(name)?;
+    let entries = std::env::split_paths(&value).flat_map(|entry| {
+        let is_here = entry.exists() || entry.ends_with("*");
+        let absolute = std::path::absolute(&entry).ok().filter(|_| entry.is_relative() && is_here);
+        absolute.into_iter().chain([entry])
+    });
+    let resolved = std::env::join_paths(entries).ok();
+    resolved.or(Some(value))
+}
+
 /// The last folder whose name is like this, where `*` stands for any one name.
 fn last_like(path: &str) -> Option<PathBuf> {
     let Some((before, after)) = path.split_once("/*") else { return Some(path.into()) };

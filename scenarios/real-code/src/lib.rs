@@ -31,6 +31,8 @@ pub mod conformance;
 mod deployment;
 pub mod library_test;
 mod placeholder;
+#[doc(hidden)]
+pub mod project;
 mod promises;
 mod proxy;
 mod recipe;
@@ -53,6 +55,8 @@ pub use recipe::{ClientTarget, Durability, FailoverCommand, ProcessRecipe, Recip
 pub use results::RealResults;
 pub use scaled::scaled;
 pub use shipped::{recipe, recipe_text, recipes, scenario, scenarios};
+#[doc(hidden)]
+pub use shipped_adapters::new_project;
 pub use shipped_adapters::{adapter, adapters, copy_adapter};
 pub use site::Site;
 pub use unsupported::unsupported_fault;

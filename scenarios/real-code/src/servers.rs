@@ -49,7 +49,7 @@ impl RunFolders {
     /// The variables that adapters need to find the modules for them.
     pub(super) fn variables(&self) -> Vec<(&'static str, PathBuf)> {
         let with_kits = |name| {
-            let before = std::env::var_os(name).unwrap_or_default();
+            let before = crate::commands::inherited_paths(name).unwrap_or_default();
             let all = [self.kits.clone()].into_iter().chain(std::env::split_paths(&before));
             let all = std::env::join_paths(all.filter(|path| !path.as_os_str().is_empty()));
             (name, all.map_or_else(|_| self.kits.clone(), PathBuf::from))

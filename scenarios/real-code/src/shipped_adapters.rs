@@ -1,5 +1,9 @@
 //! The adapters that come with Locklab, to try and to copy.
 
+mod project;
+
+pub use project::{copy_adapter, new_project};
+
 use super::adapter::{ADAPTER_FILE, Adapter};
 use locklab_sim::names::unknown;
 use std::path::Path;
@@ -15,8 +19,8 @@ macro_rules! files {
     };
     ($name:literal: $($file:literal)*; java) => {
         files!($name: $($file)* "pom.xml"; "java/" "build.sh"; "java/src/main/java/locklab/adapter/":
-            "About.java" "Adapter.java" "Grant.java" "Locklab.java" "Request.java" "Resource.java"
-            "Settings.java")
+            "About.java" "Adapter.java" "Grant.java" "Holder.java" "Locklab.java" "Request.java"
+            "Resource.java" "Settings.java")
     };
     ($name:literal: $($file:literal)*; $($kit:literal $script:literal; $sources:literal: $($source:literal)*)?) => {
         &[
@@ -80,51 +84,6 @@ pub fn adapter(name: &str) -> Result<Adapter, String> {
         return Adapter::load(path, &["redis"]).map_err(|error| error.to_string());
     }
     Err(unknown("adapter", name, ADAPTERS.iter().map(|(name, _)| *name)))
-}
-
-/// Copies an adapter that comes with Locklab into a new folder, with a name of its own.
-///
-/// # Errors
-///
-/// If there is no such adapter, the folder exists, or it cannot be written.
-pub fn copy_adapter(name: &str, folder: &Path) -> Result<(), String> {
-    let known = ADAPTERS.iter().find(|(known, _)| *known == name);
-    let names = || ADAPTERS.iter().map(|(name, _)| *name);
-    let (_, files) = known.ok_or_else(|| unknown("adapter", name, names()))?;
-    let refused = |error: std::io::Error| format!("cannot write `{}`: {error}", folder.display());
-    if folder.exists() {
-        return Err(format!("`{}` already exists; choose a new directory", folder.display()));
-    }
-    let own = folder.file_name().unwrap_or_default().to_string_lossy();
-    for (file, text) in *files {
-        let path = folder.join(file);
-        std::fs::create_dir_all(path.parent().unwrap_or(folder)).map_err(refused)?;
-        let text = match *file {
-            ADAPTER_FILE => description_of_copy(text, name, &own),
-            _ => (*text).to_owned(),
-        };
-        std::fs::write(path, text).map_err(refused)?;
-    }
-    Ok(())
-}
-
-/// Returns the `adapter.toml` of a copy: renamed, without the original's source and profile, and
-/// with its promises commented out.
-fn description_of_copy(text: &str, name: &str, own: &str) -> String {
-    let (kept, promises) = text.split_at(text.find("[[promise]]").unwrap_or(text.len()));
-    let is_own = |line: &&str| !line.starts_with("source =") && !line.starts_with("simulated_as =");
-    let lines = kept.trim_end().lines().filter(is_own).map(|line| match line.split_once(" = ") {
-        Some(("name", _)) => format!("name = {own:?}"),
-        Some(("about", _)) => format!("about = \"copied from {name}\""),
-        _ => line.to_owned(),
-    });
-    let about = "
-# What the library's documentation promises. Promises are optional: each replaces the default promise for its
-# guarantee. A violation of a promise, in a scenario that satisfies its assumptions, fails the command.
-#";
-    let promises = promises.lines().map(|line| format!("# {line}").trim_end().to_owned());
-    let lines = lines.chain([about.to_owned()]).chain(promises).collect::<Vec<_>>();
-    lines.join("\n") + "\n"
 }
 
 #[cfg(test)]

@@ -4,19 +4,13 @@ use super::RealError;
 use super::adapter::{Adapter, AdapterFiles};
 use super::clock::ClockLibrary;
 use super::servers::RunFolders;
-use crate::supervision::clocks::Epoch;
-use crate::supervision::control::{ProcessControl, end_orphans};
+use crate::supervision::control::end_orphans;
 use crate::supervision::folder::Folder;
 use locklab_scenarios_core::scenario::Scenario;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
-use std::time::Duration;
-
-/// The time that it may take to find out whether a library is installed.
-const PROBED_WITHIN: Duration = Duration::from_secs(30);
 
 /// The number of sites of this program. What is left alone becomes its child, whichever site it is from, so it is ended
 /// when the last of them goes.
@@ -156,60 +150,15 @@ impl Site {
                 folder
             }
         };
-        if let Some((program, arguments)) = adapter.about.build.split_first() {
-            let built = Command::new(program).args(arguments).current_dir(&folder).output();
-            let why = match built {
-                Ok(built) if built.status.success() => None,
-                Ok(built) => Some(String::from_utf8_lossy(&built.stderr).into_owned()),
-                Err(error) => Some(error.to_string()),
-            };
-            if let Some(why) = why {
-                let name = adapter.about.name.clone();
-                return Err(RealError::Adapter { name, how: format!("cannot be built: {why}") });
-            }
-        }
+        adapter.build(&folder)?;
         *known = Some(folder.clone());
         Ok(folder)
     }
 
     /// The reason why an adapter cannot run here; `None` if it can, as far as it can be told.
     pub fn why_not(&self, adapter: &Adapter) -> Option<String> {
-        if let Some(why) = adapter.unknown_entry_point() {
-            return Some(why);
-        }
-        let probe = &adapter.about.probe;
-        let (program, arguments) = probe.split_first()?;
-        let mut command = Command::new(program);
-        command.args(arguments).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        match command.spawn().map(|probe| ends_well(probe, PROBED_WITHIN)) {
-            Ok(Some(true)) => None,
-            Ok(None) => Some(format!(
-                "its probe `{}` did not end within {} s",
-                probe.join(" "),
-                PROBED_WITHIN.as_secs()
-            )),
-            Ok(Some(false)) | Err(_) if adapter.about.install.is_empty() => {
-                Some(format!("its probe `{}` fails", probe.join(" ")))
-            }
-            Ok(Some(false)) | Err(_) => Some(format!("not installed: `{}`", adapter.about.install)),
-        }
+        adapter.unknown_entry_point().or_else(|| adapter.probe())
     }
-}
-
-/// Waits for the end of a process, and returns whether that was a success; `None` if it had to be killed after this time.
-fn ends_well(mut process: Child, within: Duration) -> Option<bool> {
-    let begun = Epoch::now();
-    while begun.elapsed() < within {
-        match process.try_wait() {
-            Ok(Some(status)) => return Some(status.success()),
-            Ok(None) => std::thread::sleep(Duration::from_millis(5)),
-            Err(_) => return Some(false),
-        }
-    }
-    if let Ok(mut control) = ProcessControl::of_all(process.id()) {
-        control.kill();
-    }
-    None
 }
 
 impl Drop for Site {

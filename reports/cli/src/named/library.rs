@@ -93,8 +93,8 @@ pub(crate) fn save_artifact(
 
 /// A scenario that is shipped for libraries, such as `connection-reset`.
 #[cfg(unix)]
-pub(super) fn scenario(name: &str, registry: &Registry) -> Option<Scenario> {
-    any_in(registry).then(|| locklab_scenarios::real::scenario(name).ok())?
+pub(super) fn scenario(name: &str) -> Option<Scenario> {
+    locklab_scenarios::real::scenario(name).ok()
 }
 
 impl LibraryOptions {
@@ -197,7 +197,7 @@ impl LibraryOptions {
         };
         let options = self.options_for_artifact(directory)?;
         let registry = match self.adapter.as_slice() {
-            [] => open::recorded(registry, &recorded, &options)?,
+            [] => open::recorded(registry, (&recorded, directory), &options)?,
             _ => self.add_with(registry, &[], &options)?,
         };
         let libraries = registry.entries().iter().filter(|entry| is_library(entry.name()));
@@ -232,10 +232,13 @@ impl LibraryOptions {
         options.extend(self.options());
         let recorded = Programs::load(directory).map_err(CliError::asked)?;
         let library = match (self.adapter.as_slice(), &recorded) {
-            ([adapter], _) => open_library(adapter, self.server.as_deref(), options)?,
+            ([adapter], _) => {
+                let listed = recorded.as_ref().and_then(|it| open::listed_server(adapter, it));
+                open_library(adapter, self.server.as_deref().or(listed.as_deref()), options)?
+            }
             ([], Some(recorded)) => {
-                open::check_trusted(recorded)?;
-                open_library(&recorded.adapter, Some(&recorded.server), options)?
+                let (adapter, server) = open::locate(recorded, directory)?;
+                open_library(&adapter, Some(&server), options)?
             }
             _ => return Err(CliError::asked("select the library with exactly one `--adapter`")),
         };
@@ -284,7 +287,7 @@ mod open {
 
     pub(super) fn recorded(
         registry: Registry,
-        programs: &Programs,
+        (programs, _): (&Programs, &std::path::Path),
         options: &OptionMap,
     ) -> Result<Registry, CliError> {
         by_arguments(registry, &programs.adapter, None, options)

@@ -55,6 +55,9 @@ impl Output {
             return Err(CliError::Asked(text.to_owned()));
         }
         let unwritable = |error| CliError::unwritable(path, &error);
+        if !anew && !folder_of(path).exists() {
+            fs::create_dir_all(folder_of(path)).map_err(unwritable)?;
+        }
         let place = match Place::of(path).map_err(unwritable)? {
             Place::File(real) => {
                 claims::writes(path, &real, anew)?;

@@ -34,7 +34,7 @@ pub(super) struct Results {
     /// The versions of each lock and its servers, by its name.
     versions: BTreeMap<String, String>,
     notes: BTreeSet<String>,
-    failed: Vec<String>,
+    pub(super) failed: Vec<String>,
     /// True if an adapter has promises, and ran on other servers than they are for.
     is_elsewhere: bool,
 }

@@ -2,6 +2,7 @@
 
 use super::gate::list;
 use super::{MAX_LISTED, WARNING};
+use crate::adapter_errors;
 use crate::escaped::{escaped, write_command};
 use crate::exit::Exit;
 use crate::gate::TestGate;
@@ -14,7 +15,12 @@ use std::fmt::Write;
 /// Renders a report of `locklab test` as Markdown.
 #[doc(hidden)]
 pub fn test_markdown(report: &TestReport) -> String {
+    let fatal = report.adapter_checks.iter().find(|check| check.is_fatal);
     let report = &*visible_record(report);
+    if let Some(problem) = fatal.and_then(|check| check.problem.as_deref()) {
+        let (conclusion, error) = (escaped(&conclusion(report)), adapter_errors::markdown(problem));
+        return format!("## \u{274c} Locklab: {conclusion}\n\n{error}");
+    }
     let sign = match exit(report) {
         Exit::Fine => "\u{2705}",
         Exit::Broken => "\u{274c}",

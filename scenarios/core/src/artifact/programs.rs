@@ -11,9 +11,9 @@ pub(super) const FILE: &str = "programs.json";
 /// The programs that a run executed. A replay is exact only with the same ones.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Programs {
-    /// The name of a shipped adapter, or an absolute path.
+    /// The name of a shipped adapter, or a path, relative to the project if it is inside it.
     pub adapter: String,
-    /// The name of a shipped server recipe, or an absolute path.
+    /// The name of a shipped server recipe, or a path, relative to the project if it is inside it.
     pub server: String,
     /// The library and its version, as the adapter reports them.
     pub library: String,

@@ -120,13 +120,42 @@ impl ScenarioError {
     #[doc(hidden)]
     pub fn of_toml(file: &str, text: &str, error: &toml::de::Error) -> Self {
         let span = error.span().unwrap_or(0..0);
-        let message = beyond_bounds(text, &span)
+        let message = unusual_character(text, &span)
+            .or_else(|| beyond_bounds(text, &span))
             .or_else(|| time_in_wrong_key(text, &span, error.message()))
             .or_else(|| not_a_name(text, &span, error.message()))
             .or_else(|| without_unit(text, &span, error.message()))
             .unwrap_or_else(|| plain(error.message()));
         Self::placed(file, text, span, message, None)
     }
+}
+
+/// Returns the message for a syntax error on a line with a character that looks like a space or a
+/// quote, outside its strings and its comment.
+fn unusual_character(text: &str, span: &Range<usize>) -> Option<String> {
+    text.parse::<toml::Table>().err()?;
+    let line = text.get(text.get(..span.start)?.rfind('\n').map_or(0, |end| end + 1)..)?;
+    let mut quote = None;
+    for sign in line.lines().next()?.chars() {
+        let (what, fix) = match (quote, sign) {
+            (None, '#') => break,
+            (None, '\u{a0}') => ("a no-break space", "a plain space"),
+            (None, '\u{2000}'..='\u{200d}' | '\u{202f}' | '\u{2060}' | '\u{3000}') => {
+                ("a typographic space", "a plain space")
+            }
+            (None, '\u{2018}'..='\u{201f}') => ("a typographic quote", "a plain quote"),
+            _ => {
+                let opens = matches!(sign, '"' | '\'').then_some(sign);
+                quote = quote.map_or(opens, |open| (open != sign).then_some(open));
+                continue;
+            }
+        };
+        return Some(format!(
+            "this line has {what} (U+{:04X}); replace it with {fix}",
+            u32::from(sign)
+        ));
+    }
+    None
 }
 
 /// Returns the text up to the `=` that precedes a value, and the key with which that text ends.

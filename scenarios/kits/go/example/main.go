@@ -2,6 +2,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand"
@@ -15,18 +16,22 @@ const release = `if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call
 return 0`
 
 type redisLock struct {
-	pool   redis.Pool
+	pool   *redis.Pool
 	lease  time.Duration
 	values map[string]string
 }
 
 func (l *redisLock) Init(settings adapter.Settings) (adapter.About, error) {
-	l.lease, l.values = settings.Lease, map[string]string{}
-	l.pool.MaxIdle = 1
+	l.lease, l.pool = settings.Lease, &redis.Pool{MaxIdle: 1}
 	l.pool.Dial = func() (redis.Conn, error) {
 		return redis.Dial("tcp", settings.Endpoints[0], redis.DialReadTimeout(l.lease))
 	}
 	return adapter.About{Name: "go-example", Version: "1", Leases: true}, nil
+}
+
+// Holder gives each goroutine its own locks, on the shared pool.
+func (l *redisLock) Holder(int) adapter.Adapter {
+	return &redisLock{l.pool, l.lease, map[string]string{}}
 }
 
 func (l *redisLock) do(command string, args ...any) (any, error) {
@@ -36,8 +41,12 @@ func (l *redisLock) do(command string, args ...any) (any, error) {
 }
 
 func (l *redisLock) Acquire(lock string, wait time.Duration) (adapter.Grant, error) {
+	return l.AcquireContext(context.Background(), lock, wait)
+}
+
+func (l *redisLock) AcquireContext(ctx context.Context, lock string, wait time.Duration) (adapter.Grant, error) {
 	value, deadline := fmt.Sprint(rand.Uint64()), time.Now().Add(wait)
-	for {
+	for ctx.Err() == nil {
 		reply, err := l.do("SET", lock, value, "NX", "PX", l.lease.Milliseconds())
 		switch {
 		case err != nil:
@@ -50,6 +59,7 @@ func (l *redisLock) Acquire(lock string, wait time.Duration) (adapter.Grant, err
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
+	return adapter.Grant{}, ctx.Err()
 }
 
 func (l *redisLock) Check(lock string) (bool, error) {
@@ -62,6 +72,11 @@ func (l *redisLock) Check(lock string) (bool, error) {
 
 func (l *redisLock) Release(lock string) (bool, error) {
 	return redis.Bool(l.do("EVAL", release, 1, lock, l.values[lock]))
+}
+
+// ReleaseContext ignores a cancellation, which would leave the lock held.
+func (l *redisLock) ReleaseContext(_ context.Context, lock string) (bool, error) {
+	return l.Release(lock)
 }
 
 func main() {

@@ -1,6 +1,8 @@
 'use strict';
 const assert = require('node:assert');
 const { spawnSync } = require('node:child_process');
+const { existsSync, readdirSync } = require('node:fs');
+const { join } = require('node:path');
 const { test } = require('node:test');
 
 /** @param {string[]} args */
@@ -10,8 +12,11 @@ function locklab(...args) {
   assert.ok(result.status === 0, result.stdout + result.stderr);
 }
 
-test('the adapter follows the protocol', () => locklab('adapter', 'check', '.'));
-
-for (const scenario of ['calm', 'holder-crash']) {
-  test(`promises hold in ${scenario}`, () => locklab('real', '.', '--scenario', scenario));
+const findings = join(__dirname, 'findings');
+for (const name of existsSync(findings) ? readdirSync(findings) : []) {
+  if (existsSync(join(findings, name, 'case.json'))) {
+    test(`${name} is fixed`, () => locklab('replay', join(findings, name), '--adapter', '.'));
+  }
 }
+
+test('the lock has no bugs', () => locklab('test', '.'));

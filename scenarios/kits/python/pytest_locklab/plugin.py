@@ -1,4 +1,4 @@
-"""Collects each `adapter.toml` as one conformance test and one test per scenario."""
+"""Collects each `adapter.toml` as tests: conformance, saved findings, new bugs and scenarios."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from .runner import Result, Status, check_adapter, run_scenario
+from .runner import Result, Status, check_adapter, find_bugs, replay, run_scenario
 
 DEFAULT_SCENARIOS = [
     "calm",
@@ -36,6 +36,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         metavar="ARGS",
         help="Extra arguments for `locklab real`, instead of locklab_args.",
     )
+    group.addoption(
+        "--locklab-test-args",
+        metavar="ARGS",
+        help="Extra arguments for `locklab test`, instead of locklab_test_args.",
+    )
+    parser.addini("locklab_test_args", "Extra arguments for `locklab test`.", type="args")
     parser.addini(
         "locklab_scenarios",
         "Scenarios to run against each adapter: names, or files relative to the rootdir.",
@@ -69,13 +75,22 @@ def _scenarios(config: pytest.Config) -> Iterator[tuple[str, str]]:
         yield scenario, str(base / scenario) if scenario.endswith(".toml") else scenario
 
 
+def _arguments(config: pytest.Config, name: str) -> list[str]:
+    given = config.getoption(name)
+    return list(config.getini(name)) if given is None else shlex.split(given)
+
+
 class AdapterFile(pytest.File):
     """The tests of one adapter."""
 
     def collect(self) -> Iterator[AdapterTest]:
-        args = self.config.getoption("locklab_args")
-        args = self.config.getini("locklab_args") if args is None else shlex.split(args)
+        args = _arguments(self.config, "locklab_args")
         yield AdapterTest.from_parent(self, name="check", run=partial(check_adapter, self.path))
+        for case in sorted(self.path.parent.glob("findings/*/case.json")):
+            run = partial(replay, self.path, case.parent)
+            yield AdapterTest.from_parent(self, name=f"replay[{case.parent.name}]", run=run)
+        run = partial(find_bugs, self.path, _arguments(self.config, "locklab_test_args"))
+        yield AdapterTest.from_parent(self, name="find-bugs", run=run)
         for name, scenario in _scenarios(self.config):
             run = partial(run_scenario, self.path, scenario, args)
             yield AdapterTest.from_parent(self, name=name, run=run)

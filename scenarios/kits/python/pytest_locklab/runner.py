@@ -40,7 +40,22 @@ class Result:
 
 def check_adapter(adapter: Path) -> Result:
     """Runs `locklab adapter check`."""
-    process = _locklab(["adapter", "check", str(adapter)])
+    return _succeeds(["adapter", "check", str(adapter)])
+
+
+def find_bugs(adapter: Path, extra_args: Sequence[str] = ()) -> Result:
+    """Runs `locklab test`, which saves its findings next to the adapter."""
+    out = [] if "--out" in extra_args else ["--out", str(adapter.with_name("findings"))]
+    return _succeeds(["test", str(adapter), *out, *extra_args])
+
+
+def replay(adapter: Path, finding: Path) -> Result:
+    """Runs `locklab replay`, which succeeds once the finding is fixed."""
+    return _succeeds(["replay", str(finding), "--adapter", str(adapter)])
+
+
+def _succeeds(args: Sequence[str]) -> Result:
+    process = _locklab(args)
     if process.returncode == 0:
         return Result(Status.PASSED)
     return Result(Status.FAILED, process.stdout)

@@ -67,8 +67,8 @@ def collected(pytester: pytest.Pytester, *args: str) -> list[str]:
 def test_collects_the_configured_scenarios(pytester: pytest.Pytester, encoding: str) -> None:
     (pytester.path / "adapter.toml").write_text(ADAPTER, encoding=encoding)
     pytester.makeini("[pytest]\nlocklab_scenarios = calm own.toml")
-    assert collected(pytester) == ["check", "calm", "own.toml"]
-    assert collected(pytester, "--locklab-scenario=half-open") == ["check", "half-open"]
+    assert collected(pytester) == ["check", "find-bugs", "calm", "own.toml"]
+    assert collected(pytester, "--locklab-scenario=half-open")[2:] == ["half-open"]
 
 
 def test_ignores_files_of_other_tools(pytester: pytest.Pytester) -> None:
@@ -79,5 +79,5 @@ def test_ignores_files_of_other_tools(pytester: pytest.Pytester) -> None:
 def test_unknown_scenario_fails_with_the_cause(pytester: pytest.Pytester) -> None:
     (pytester.path / "adapter.toml").write_text(ADAPTER)
     result = pytester.runpytest("--locklab-scenario=clam", "-k", "clam")
-    result.assert_outcomes(failed=1, deselected=1)
+    result.assert_outcomes(failed=1, deselected=2)
     result.stdout.fnmatch_lines(["*`calm`*"])

@@ -10,6 +10,7 @@ use super::history::{CallKind, History, Outcome, Record, Role, error_shape};
 use super::profile::Profile;
 use super::runner::{Run, Runner};
 use super::shrink::CONFIRMATION_FACTOR;
+use super::story::story;
 use super::suite;
 use crate::RealError;
 use crate::line_protocol::ReleaseOutcome;
@@ -25,6 +26,8 @@ struct Check {
     /// Returns the problem.
     evaluate: fn(&Run, &Profile) -> Option<String>,
 }
+
+const MAX_STORY_LINES: usize = 40;
 
 const GRANTS: &str = "a free lock is granted and released";
 const WAITS: &str = "acquire waits as long as it is told";
@@ -105,12 +108,23 @@ pub(super) fn run(
         }
         learn(&mut runner.profile, name, &run.history, problem.is_none());
         let is_fatal = is_fatal && problem.is_some();
+        let problem = problem.map(|it| if is_fatal { with_story(it, &run) } else { it });
         rows.push(AdapterCheckRow { name: name.to_owned(), problem, is_fatal });
         if is_fatal {
             break;
         }
     }
     Ok(rows)
+}
+
+/// Appends the calls, messages and standard error of a run to a problem, one on each line.
+fn with_story(problem: String, run: &Run) -> String {
+    let story = story(run, run.history.end);
+    let omitted = (story.len() > MAX_STORY_LINES).then_some("\n       ...");
+    let lines = story.iter().take(MAX_STORY_LINES);
+    let lines =
+        lines.map(|it| format!("\n{:>10}  {:<4}  {}", Time(it.at).to_string(), it.node, it.text));
+    problem + &lines.collect::<String>() + omitted.unwrap_or_default()
 }
 
 /// Records what a check has shown about the adapter.

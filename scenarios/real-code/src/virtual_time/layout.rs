@@ -5,7 +5,7 @@
 
 use super::group::Group;
 use crate::adapter::AdapterFiles;
-use crate::commands::search_path;
+use crate::commands::{inherited_paths, search_path};
 use crate::deployment::Deployment;
 use crate::placeholder::{Placeholder, fill};
 use crate::servers::RunFolders;
@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::unix::fs::{lchown, symlink};
 use std::path::{Path, PathBuf};
-use std::{env, fs, io};
+use std::{fs, io};
 
 /// The address that is forwarded to each client's leader. The assigned ports follow its port.
 pub(super) const LEADER_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 20_000);
@@ -239,7 +239,8 @@ fn guest_path(name: &str) -> PathBuf {
 }
 
 fn command(words: &[String], directory: PathBuf) -> Command {
-    let inherit = |name: &&str| Some(((*name).to_owned(), env::var(name).ok()?));
+    let inherit =
+        |name: &&str| Some(((*name).to_owned(), inherited_paths(name)?.into_string().ok()?));
     let env: BTreeMap<String, String> = INHERITED.iter().filter_map(inherit).collect();
     let program = words.first().map_or("", String::as_str);
     Command { env, directory: Some(directory), ..Command::new(program, words.iter().skip(1)) }

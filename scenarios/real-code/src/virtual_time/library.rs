@@ -206,6 +206,7 @@ impl VirtualLibrary {
                 files.push(self.layout.folders.adapter.join(&self.layout.adapter.about.command[0]));
             }
             let library = self.abilities.label();
+            let [adapter, server] = [adapter, server].map(|it| crate::project::relative(&it));
             Programs { adapter, server, library, files: hash_files(&files) }
         })
     }

@@ -13,6 +13,7 @@ use locklab_scenarios::artifact::Programs;
 use locklab_scenarios::program;
 use locklab_scenarios::real::{self, Site, VirtualLibrary};
 use locklab_scenarios::registry::Registry;
+use std::path::Path;
 
 /// Adds the library that `--adapter` and `--server` select.
 pub(super) fn by_arguments(
@@ -112,14 +113,40 @@ pub(super) fn by_name(
 /// Adds the library of an artifact.
 pub(super) fn recorded(
     registry: Registry,
-    programs: &Programs,
+    (programs, directory): (&Programs, &Path),
     options: &OptionMap,
 ) -> Result<Registry, CliError> {
-    check_trusted(programs)?;
-    by_arguments(registry, &programs.adapter, Some(&programs.server), options)
+    let (adapter, server) = locate(programs, directory)?;
+    by_arguments(registry, &adapter, Some(&server), options)
 }
 
-pub(super) fn check_trusted(Programs { adapter, server, .. }: &Programs) -> Result<(), CliError> {
+/// Returns the adapter and the server of the artifact in this directory, if they are trusted.
+pub(super) fn locate(programs: &Programs, directory: &Path) -> Result<(String, String), CliError> {
+    let find = |recorded: &str| {
+        real::project::locate(recorded, directory).ok_or_else(|| {
+            CliError::asked(format!(
+                "the artifact names `{}`, which is not in this project\n  help: run this in the \
+                 project's directory, or add `--adapter PATH`",
+                visible(recorded)
+            ))
+        })
+    };
+    let (adapter, server) = (find(&programs.adapter)?, find(&programs.server)?);
+    check_trusted(&adapter, &server)?;
+    if !is_shipped(&adapter, &server) {
+        output::tell(&format!("running the adapter `{}`", visible(&adapter)));
+    }
+    Ok((adapter, server))
+}
+
+/// The server of an artifact, if this adapter lists it.
+pub(super) fn listed_server(adapter: &str, programs: &Programs) -> Option<String> {
+    let recorded = programs.server.trim_start_matches("./");
+    let servers = real::adapter(adapter).ok()?.about.servers;
+    servers.into_iter().find(|listed| Path::new(listed).ends_with(recorded))
+}
+
+fn check_trusted(adapter: &str, server: &str) -> Result<(), CliError> {
     if is_shipped(adapter, server) || used::contains(adapter, server) {
         return Ok(());
     }

@@ -31,7 +31,7 @@ final class RedisLock implements Adapter {
   public About init(Settings settings) {
     redis = new JedisPooled(HostAndPort.from(settings.endpoints().get(0)));
     ifFree = SetParams.setParams().nx().px(settings.lease().toMillis());
-    return About.of("java-example", "1", About.Feature.LEASES);
+    return About.of("java-example", "1", About.Feature.LEASES, About.Feature.CANCELS);
   }
 
   @Override
@@ -55,6 +55,6 @@ final class RedisLock implements Adapter {
 
   @Override
   public boolean release(String lock) {
-    return redis.eval(RELEASE, 1, lock, values.remove(lock)) != null;
+    return redis.eval(RELEASE, 1, lock, values.get(lock)) != null;
   }
 }

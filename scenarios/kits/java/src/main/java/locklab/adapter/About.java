@@ -26,7 +26,9 @@ public record About(String name, String version, Set<Feature> features) {
     /** The lock is a read-write lock, and the adapter implements {@link Adapter#readers}. */
     MODES,
     /** Several threads may use the adapter at once, and compete for locks as clients do. */
-    CONCURRENT
+    CONCURRENT,
+    /** {@code acquire} and {@code release} throw an exception when their thread is interrupted. */
+    CANCELS
   }
 
   /** Describes a library that has exactly the given features. */

@@ -21,8 +21,16 @@ public interface Adapter {
    */
   Optional<Grant> acquire(String lock, Duration wait) throws Exception;
 
-  /** Returns whether the lock is still held, as a careful user would check before a write. */
-  boolean check(String lock) throws Exception;
+  /**
+   * Returns whether the lock is still held, as a careful user would check before a write. Omit it if
+   * {@code adapter.toml} has {@code lacks = ["check"]}.
+   */
+  default boolean check(String lock) throws Exception {
+    if (Locklab.lacks("check")) {
+      return true;
+    }
+    throw new UnsupportedOperationException("implement check, or set lacks = [\"check\"]");
+  }
 
   /** Releases the lock and returns whether it was held until now. */
   boolean release(String lock) throws Exception;

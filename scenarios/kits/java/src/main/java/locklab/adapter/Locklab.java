@@ -10,10 +10,11 @@ import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.InputStreamReader;
 import java.io.PrintWriter;
-import java.util.HashMap;
+import java.time.Duration;
+import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
 /** The connection between an {@link Adapter} and Locklab. */
@@ -22,6 +23,7 @@ public final class Locklab {
       new GsonBuilder().setObjectToNumberStrategy(ToNumberPolicy.LONG_OR_DOUBLE).create();
 
   private static PrintWriter output;
+  private static volatile List<?> lacks = List.of();
 
   private Locklab() {}
 
@@ -39,7 +41,7 @@ public final class Locklab {
           new PrintWriter(new FileOutputStream(FileDescriptor.out), false, UTF_8));
       status = 0;
     } catch (RuntimeException | Error error) {
-      error.printStackTrace();
+      report(error, adapter);
     }
     // The library's non-daemon threads would otherwise keep the process alive.
     System.exit(status);
@@ -55,39 +57,58 @@ public final class Locklab {
     send(Map.of("event", "suspect", "lock", lock));
   }
 
+  /**
+   * Calls an acquire that has no timeout, and refuses the request after {@code wait}. If the acquire
+   * succeeds later, {@code undo} runs on the same thread, and this method never returns. It needs
+   * {@code lacks = ["timed-acquire"]} in {@code adapter.toml}.
+   */
+  public static <T> T within(Duration wait, Callable<T> acquire, AutoCloseable undo)
+      throws Exception {
+    if (lacks("timed-acquire") && Thread.currentThread() instanceof Holder holder) {
+      return holder.within(wait, acquire, undo);
+    }
+    throw new IllegalStateException("within needs lacks = [\"timed-acquire\"] in adapter.toml");
+  }
+
+  static boolean lacks(String call) {
+    return lacks.contains(call);
+  }
+
+  /** Prints an error that ends the process. The last line tells whose it is. */
+  static void report(Throwable error, Adapter adapter) {
+    error.printStackTrace();
+    System.err.println(Request.origin(error, adapter));
+  }
+
   static void serve(Adapter adapter, Stream<String> requests, PrintWriter responses) {
     synchronized (Locklab.class) {
       output = responses;
     }
-    Map<Integer, ExecutorService> holders = new HashMap<>();
-    requests.forEach(
-        line -> {
-          Request request = GSON.fromJson(line, Request.class);
-          Runnable call = () -> send(request.applyTo(adapter));
-          if (request.holder() == 0) {
-            call.run();
-          } else {
-            holders.computeIfAbsent(request.holder(), Locklab::newHolder).execute(call);
-          }
-        });
-    holders.values().forEach(ExecutorService::shutdown);
+    Map<Integer, Holder> holders = new ConcurrentHashMap<>();
+    boolean hasThreads = false;
+    for (String line : (Iterable<String>) requests::iterator) {
+      Request request = GSON.fromJson(line, Request.class);
+      if (request.op().equals("cancel")) {
+        holders.values().forEach(holder -> holder.cancel(request.id()));
+      } else if (request.op().equals("init")) {
+        lacks = request.options().get("lacks") instanceof List<?> calls ? calls : List.of();
+        Map<String, Object> ready = request.applyTo(adapter);
+        hasThreads = ready.containsKey("cancels") || lacks("timed-acquire");
+        send(ready);
+      } else if (request.holder() == 0 && !hasThreads) {
+        send(request.applyTo(adapter));
+      } else {
+        holders
+            .computeIfAbsent(
+                Math.max(request.holder(), 1),
+                number -> Holder.started(number, adapter, () -> holders.remove(number)))
+            .submit(request);
+      }
+    }
+    holders.values().forEach(Holder::finish);
   }
 
-  private static ExecutorService newHolder(int number) {
-    return Executors.newSingleThreadExecutor(
-        task -> {
-          Thread thread = new Thread(task, "holder-" + number);
-          // As on the main thread, an Error ends the process instead of leaving a call unanswered.
-          thread.setUncaughtExceptionHandler(
-              (failed, error) -> {
-                error.printStackTrace();
-                System.exit(1);
-              });
-          return thread;
-        });
-  }
-
-  private static synchronized void send(Map<String, Object> message) {
+  static synchronized void send(Map<String, Object> message) {
     output.print(GSON.toJson(message) + "\n");
     output.flush();
   }

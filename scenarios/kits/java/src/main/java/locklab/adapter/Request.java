@@ -6,7 +6,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.stream.Stream;
 
 /** A request of the line protocol. Fields that its {@code op} does not use are null or zero. */
 record Request(
@@ -27,17 +29,44 @@ record Request(
   /** Keeps a response well below Locklab's limit on line length. */
   private static final int MAX_REASON = 300;
 
+  /** Errors that indicate a bug where they are thrown, and not a failed request. */
+  private static final List<Class<?>> BUGS =
+      List.of(
+          NullPointerException.class,
+          ClassCastException.class,
+          IndexOutOfBoundsException.class,
+          Error.class);
+
   /** Calls the adapter and returns the response. */
   Map<String, Object> applyTo(Adapter adapter) {
     Map<String, Object> response = new HashMap<>(Map.of("id", id));
     try {
       response.putAll(call("read".equals(mode) ? adapter.readers() : adapter));
     } catch (Exception error) {
-      String why = error.toString();
+      String why = isAdapterBug(error, adapter) ? origin(error, adapter) : error.toString();
       response.putAll(unknownOutcome());
       response.put("why", why.substring(0, Math.min(why.length(), MAX_REASON)));
     }
     return response;
+  }
+
+  /** Describes an error with the line that threw it, and tells whose line that is. */
+  static String origin(Throwable error, Adapter adapter) {
+    String whose = isAdapterBug(error, adapter) ? "adapter bug" : "library error";
+    return frame(error)
+        .map(it -> whose + " at " + it.getFileName() + ":" + it.getLineNumber() + ": " + error)
+        .orElse(error.toString());
+  }
+
+  private static boolean isAdapterBug(Throwable error, Adapter adapter) {
+    String own = adapter.getClass().getNestHost().getName();
+    return BUGS.stream().anyMatch(kind -> kind.isInstance(error))
+        && frame(error).filter(it -> it.getClassName().split("\\$")[0].equals(own)).isPresent();
+  }
+
+  /** The innermost frame outside the JDK's modules. */
+  private static Optional<StackTraceElement> frame(Throwable error) {
+    return Stream.of(error.getStackTrace()).filter(it -> it.getModuleName() == null).findFirst();
   }
 
   private Map<String, Object> call(Adapter adapter) throws Exception {
@@ -78,6 +107,7 @@ record Request(
       ready.put(feature.name().toLowerCase(Locale.ROOT), about.features().contains(feature));
     }
     ready.remove("concurrent", false);
+    ready.remove("cancels", false);
     return ready;
   }
 

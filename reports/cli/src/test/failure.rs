@@ -1,0 +1,22 @@
+//! The report of a test whose adapter or servers do not work.
+
+use crate::error::CliError;
+use locklab_scenarios::real;
+use locklab_scenarios::test_report::{AdapterCheckRow, SCHEMA, TestReport};
+
+/// Returns a report with the error as a failed adapter check, so that CI shows its cause.
+pub(super) fn report(adapter: &str, error: &CliError) -> TestReport {
+    let name = real::adapter(adapter).map_or_else(|_| adapter.to_owned(), |it| it.about.name);
+    let check = AdapterCheckRow {
+        name: "the adapter and its servers start and respond".to_owned(),
+        problem: Some(error.to_string().trim_start_matches("error: ").to_owned()),
+        is_fatal: true,
+    };
+    TestReport {
+        schema: SCHEMA.to_owned(),
+        lock: name.clone(),
+        library: name,
+        adapter_checks: vec![check],
+        ..TestReport::default()
+    }
+}
