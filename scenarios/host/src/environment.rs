@@ -75,6 +75,9 @@ pub trait Environment {
     /// Runs the `flush` command of a server. If it succeeds, a [`Notice::Hits`] follows.
     fn flush_server(&mut self, slot: usize, fault: usize);
 
+    /// Runs the `maintenance` command on a server. Only virtual time does.
+    fn maintain_server(&mut self, _slot: usize) {}
+
     /// The servers that last reported being the leader.
     fn leaders(&self) -> Vec<ServerId>;
 

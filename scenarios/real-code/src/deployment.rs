@@ -9,7 +9,7 @@
 //! A [`Recipe`] cannot gain fields, so these keys are read from the text that it came from.
 
 use super::placeholder::first_invalid;
-use super::recipe::{ClientTarget, FailoverCommand, ProcessRecipe, Recipe};
+use super::recipe::{ClientTarget, FailoverCommand, ProcessRecipe, Recipe, ServerCheck};
 use super::shipped::recipe_text;
 use locklab_host::RealError;
 use locklab_sim::names::unknown;
@@ -39,6 +39,7 @@ pub(crate) struct RecipeFile {
     setup: Vec<Vec<String>>,
     #[serde(default)]
     keeps_locks: KeepsLocks,
+    maintenance: Option<ServerCheck>,
 }
 
 /// What a server configuration specifies in addition to its [`Recipe`].
@@ -50,6 +51,8 @@ pub(crate) struct Deployment {
     /// directory and user.
     pub(crate) setup: Vec<Vec<String>>,
     pub(crate) keeps_locks: KeepsLocks,
+    /// What an operator may do to a running server without ending any lock.
+    pub(crate) maintenance: Option<ServerCheck>,
 }
 
 /// The faults across which the servers promise to keep every lock, and the order of tokens.
@@ -65,7 +68,7 @@ pub(crate) struct KeepsLocks {
 impl RecipeFile {
     pub(crate) fn split(self) -> (Recipe, Deployment) {
         let Self { name, about, clients_reach, fail_over, simulated_as, simulated_with, .. } = self;
-        let Self { process: processes, ports, setup, keeps_locks, .. } = self;
+        let Self { process: processes, ports, setup, keeps_locks, maintenance, .. } = self;
         let recipe = Recipe {
             name,
             called: String::new(),
@@ -76,7 +79,7 @@ impl RecipeFile {
             simulated_with,
             processes,
         };
-        (recipe, Deployment { ports, setup, keeps_locks })
+        (recipe, Deployment { ports, setup, keeps_locks, maintenance })
     }
 
     /// Resolves what is relative to the file's directory: `{here}`, and each `path` that exists
@@ -85,6 +88,7 @@ impl RecipeFile {
         let here = directory.display().to_string();
         let mut texts: Vec<&mut String> = self.setup.iter_mut().flatten().collect();
         texts.extend(self.fail_over.iter_mut().flat_map(|failover| &mut failover.run));
+        texts.extend(self.maintenance.iter_mut().flat_map(|check| &mut check.run));
         for process in &mut self.process {
             for path in &mut process.path {
                 let fixed_part = path.split("/*").next().unwrap_or_default();

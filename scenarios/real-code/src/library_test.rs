@@ -26,6 +26,7 @@ mod campaign;
 mod case;
 mod checker;
 mod driver;
+mod failover;
 mod finding;
 mod follow_up;
 mod history;

@@ -23,6 +23,7 @@ pub enum Cause {
     ReentryReportsLoss,
     NoticesIsolation,
     ClockIndependent,
+    ServersKeepLocks,
     Invariant,
 }
 
@@ -40,6 +41,7 @@ impl Cause {
         Self::ReentryReportsLoss,
         Self::NoticesIsolation,
         Self::ClockIndependent,
+        Self::ServersKeepLocks,
         Self::Invariant,
     ];
 
@@ -57,6 +59,7 @@ impl Cause {
             Self::ReentryReportsLoss => "reentry does not conceal that the lock was lost",
             Self::NoticesIsolation => "a holder that cannot reach the servers gives up its lease",
             Self::ClockIndependent => "safety does not depend on a client's wall clock",
+            Self::ServersKeepLocks => "servers that promise it keep locks across a restart or failover",
             Self::Invariant => "the application's invariant holds",
         }
     }

@@ -8,15 +8,15 @@ use super::profile::Profile;
 use super::runner::{Run, Runner, Subject};
 use super::schedule::{Job, Schedule, Source};
 use super::search::{Search, Twist, behaviours};
-use super::shrink::{confirm, shrink};
+use super::shrink::{confirm, recurrence, shrink};
 use super::signature::Signature;
 use super::sources::with_sources;
 use super::tally::Tally;
-use super::{adapter_checks, boundaries, follow_up, suite};
+use super::{adapter_checks, boundaries, failover, follow_up, suite};
 use crate::supervision::clocks::Epoch;
 use crate::wall_clock::WallClockLibrary;
 use crate::{RealError, VirtualLibrary};
-use locklab_scenarios_core::test_report::{SCHEMA, TestFinding, TestReport};
+use locklab_scenarios_core::test_report::{Property, SCHEMA, TestFinding, TestReport};
 use locklab_sim::runs_are_stopped;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -26,6 +26,9 @@ use std::time::Duration;
 const MIN_DEFAULT_LEASE: Duration = Duration::from_secs(2);
 
 const MAX_SHRINK_RUNS: u32 = 50;
+
+/// Runs with a failover are expensive.
+const MAX_LIMIT_SHRINK_RUNS: u32 = 6;
 
 /// The work that is charged for a run that ended early, so that its kind is not repeated often.
 const FAILED_RUN_STEPS: u64 = 100_000;
@@ -137,8 +140,11 @@ fn run(
     let lease = options.lease.unwrap_or(subject.adapter().about.lease.max(MIN_DEFAULT_LEASE));
     let mut runner = Runner::new(subject, subject.profile(lease)?);
     let adapter_checks = adapter_checks::run(&mut runner, lease)?;
-    let profile = runner.profile.clone();
     let is_testable = adapter_checks.iter().all(|check| !check.is_fatal);
+    if is_testable && runner.profile.elects && runner.is_deterministic() {
+        runner.profile.failover = failover::measure(&mut runner, lease)?;
+    }
+    let profile = runner.profile.clone();
     let report = TestReport {
         schema: SCHEMA.to_owned(),
         lock: subject.name(),
@@ -181,7 +187,11 @@ fn schedule(
     let search = match subject {
         Subject::Virtual(_) => {
             let twists = Twist::all(profile, options.lease.is_none());
-            Some(Search::new((options.seed, options.shard.0), standard.clone(), twists))
+            let search = Search::new((options.seed, options.shard.0), standard.clone(), twists);
+            // They follow the cheapest cases, so that even a short test has a failover.
+            let place = standard.len().min(3);
+            standard.splice(place..place, failover::cases(profile, tally.lease()));
+            Some(search)
         }
         Subject::WallClock(_) => {
             standard
@@ -262,7 +272,7 @@ impl Campaign<'_> {
         let run = run?;
         let firsts = self.tally().record(&run);
         for violation in firsts {
-            self.note_limit(&run, violation);
+            self.note_limit(runner, &run, violation);
         }
         if source == Source::NameSweep {
             self.schedule().add_follow_ups(source, follow_up::name_collisions(&run));
@@ -321,14 +331,26 @@ impl Campaign<'_> {
         replay.map(|command| format!("; see `{command}`")).unwrap_or_default()
     }
 
-    fn note_limit(&self, run: &Run, violation: &Violation) {
+    /// Saves the first run that shows a limit. One that other servers would not have is shrunk.
+    fn note_limit(&self, runner: &mut Runner<'_>, run: &Run, violation: &Violation) {
+        let shrinks = runner.is_deterministic()
+            && violation.property == Property::MutualExclusion
+            && violation.excuse.is_some_and(|it| it.concerns_deployment())
+            && (run.case.faults().count() > 1 || run.case.sessions.len() > 2);
+        let mut budget = 0..if shrinks { MAX_LIMIT_SHRINK_RUNS } else { 0 };
+        let lease = self.tally().lease();
+        let smaller = shrink(runner, (run, violation, lease), &mut || {
+            budget.next().is_some() && !runs_are_stopped()
+        });
+        let smaller = smaller.as_ref().and_then(|it| Some((it, recurrence(it, violation)?)));
+        let (run, violation) = smaller.unwrap_or((run, violation));
         let report = &mut self.tally().report;
         let replay = self.note(report, run, violation);
         let assumption = violation.excuse.map(|it| it.describe());
         let mut limits = report.design_limits.iter_mut();
         let limit = limits
             .find(|it| it.guarantee == violation.property && Some(&*it.assumption) == assumption);
-        limit.into_iter().for_each(|limit| limit.example += &replay);
+        limit.into_iter().for_each(|limit| limit.example = violation.summary.clone() + &replay);
     }
 
     /// Shrinks a confirmed bug, checks that it replays, and adds it to the report.
@@ -339,8 +361,9 @@ impl Campaign<'_> {
         };
         let is_deterministic = runner.is_deterministic();
         let mut budget = 0..if is_deterministic { MAX_SHRINK_RUNS } else { 0 };
+        let Some(bug) = run.verdict.bug() else { return };
         let smaller =
-            shrink(runner, (run, lease), &mut || budget.next().is_some() && !runs_are_stopped());
+            shrink(runner, (run, bug, lease), &mut || budget.next().is_some() && !runs_are_stopped());
         // Shrinking must not turn the bug into an effect of the short lease.
         let smaller = smaller.filter(|it| confirm(runner, it, long_lease).unwrap_or(false));
         let run = smaller.as_ref().unwrap_or(run);

@@ -1,5 +1,9 @@
 //! A test case: scripted sessions, and faults that are tied to their calls and messages.
 
+mod fault;
+
+pub(super) use fault::{Action, Fault, Links, Phase, Server, Trigger};
+
 use super::profile::Profile;
 use crate::line_protocol::v2::Mode;
 use serde::{Deserialize, Serialize};
@@ -38,6 +42,10 @@ pub(super) struct Case {
     /// Whether latencies vary and threads are preempted often.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) jitter: bool,
+    /// Whether TCP resumes at its next retransmission after a partition, as Linux does, instead of
+    /// at once.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) backoff: bool,
     /// Whether the holders in a process share one lock object.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) shared: bool,
@@ -111,117 +119,6 @@ pub(super) enum Nested {
     Late,
 }
 
-/// A fault. It is not injected if its phase ends before the trigger.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Fault {
-    pub(super) phase: Phase,
-    pub(super) trigger: Trigger,
-    pub(super) action: Action,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(super) enum Phase {
-    Acquire,
-    Hold,
-    Release,
-}
-
-/// A point in a phase. Messages are those of the session's client, counted from 1.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(super) enum Trigger {
-    After(Ticks),
-    /// While this request is in flight.
-    Request(u32),
-    /// While this reply is in flight.
-    Reply(u32),
-}
-
-/// What happens to the session's client, or to a server.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(super) enum Action {
-    Crash,
-    /// The message is lost, and the client's connections are reset.
-    Reset,
-    /// The pending call is cancelled.
-    Cancel,
-    /// The hold ends early, so that its release races with a renewal. This disturbs nothing.
-    Release,
-    Pause(Ticks),
-    /// The message is delayed, and with it the rest of its connection. Others are unaffected.
-    Delay(Ticks),
-    /// Every message of the client takes [`SLOW_LATENCY`] longer.
-    Slow(Ticks),
-    /// The client is partitioned from all servers.
-    Cut(Ticks),
-    /// The client's packets reach the servers, but theirs do not reach it.
-    CutReplies(Ticks),
-    /// The client's wall clock jumps by this much, and stays wrong.
-    JumpClock(i32),
-    RestartServer(Server, Ticks),
-    PauseServer(Server, Ticks),
-    /// The server and the session's client are partitioned from all other nodes.
-    IsolateServer(Server, Ticks),
-}
-
-/// The target of a server fault.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(super) enum Server {
-    /// The one that leads when the fault is injected.
-    Leader,
-    /// A server by its position, from 0.
-    #[serde(untagged)]
-    At(usize),
-}
-
-impl Action {
-    pub(super) fn duration(mut self) -> Ticks {
-        self.duration_mut().map_or(0, |ticks| *ticks)
-    }
-
-    pub(super) fn duration_mut(&mut self) -> Option<&mut Ticks> {
-        match self {
-            Self::Crash | Self::Reset | Self::Cancel | Self::Release | Self::JumpClock(_) => None,
-            Self::Pause(ticks)
-            | Self::Delay(ticks)
-            | Self::Slow(ticks)
-            | Self::Cut(ticks)
-            | Self::CutReplies(ticks)
-            | Self::RestartServer(_, ticks)
-            | Self::PauseServer(_, ticks)
-            | Self::IsolateServer(_, ticks) => Some(ticks),
-        }
-    }
-
-    pub(super) fn server(self) -> Option<Server> {
-        match self {
-            Self::RestartServer(server, _)
-            | Self::PauseServer(server, _)
-            | Self::IsolateServer(server, _) => Some(server),
-            _ => None,
-        }
-    }
-
-    /// Faults of one kind tend to expose the same bugs.
-    pub(super) fn kind(self) -> &'static str {
-        match self {
-            Self::Crash => "crash",
-            Self::Reset => "reset",
-            Self::Cancel => "cancel",
-            Self::Release => "release",
-            Self::Pause(_) => "pause",
-            Self::Delay(_) | Self::Slow(_) => "delay",
-            Self::Cut(_) | Self::CutReplies(_) => "partition",
-            Self::JumpClock(_) => "clock",
-            Self::RestartServer(..) | Self::PauseServer(..) | Self::IsolateServer(..) => "server",
-        }
-    }
-}
-
 impl Session {
     /// A session that waits patiently.
     pub(super) fn new(client: usize, start: Ticks, hold: Ticks) -> Self {
@@ -248,6 +145,7 @@ impl Case {
             lease_ms: lease.as_millis() as u64,
             seed: 1,
             jitter: false,
+            backoff: false,
             shared: false,
             patience: 1,
             start: Start::Snapshot,
@@ -299,14 +197,18 @@ impl Case {
         };
         let is_too_frequent =
             |it: &Session| it.check_every.iter().chain(&it.extend_every).any(|it| *it < BRIEF);
-        let servers = self.faults().filter_map(|fault| fault.action.server());
+        let lacks_server = |fault: &Fault| match fault.action.server() {
+            Some(Server::At(index)) => index >= profile.servers,
+            Some(Server::Follower) => profile.servers == 1,
+            Some(Server::Leader) | None => false,
+        };
         let has_own_names = self.locks().len() > LOCKS.len();
         let problems = [
             (self.sessions.len() > MAX_SESSIONS, "it has too many sessions"),
             (!(1..=10).contains(&self.patience), "`patience` must be from 1 to 10"),
             (any(&is_too_long) || any(&is_too_frequent), "a duration is out of range"),
             (any(&|it| it.client >= profile.contenders()), "it has too many clients"),
-            (servers.max() >= Some(Server::At(profile.servers)), "it needs more servers"),
+            (self.faults().any(lacks_server), "it needs more servers"),
             (any(&|it| it.holder >= MAX_HOLDERS), "it has too many holders"),
             (has_own_names && self.start == Start::Snapshot, "`lock` needs `\"start\": \"warm\"`"),
             (any(&|it| it.holder > 0) && !features.concurrent, "it needs `concurrent`"),

@@ -5,6 +5,7 @@ mod holds;
 mod liveness;
 mod ownership;
 mod safety;
+mod servers;
 mod stalls;
 #[cfg(test)]
 mod tests;
@@ -25,7 +26,11 @@ pub(super) enum Assumption {
     WorkEndsWithinLease,
     ShortInterruptions,
     ConnectionStaysUp,
-    ServersStayUp,
+    ServersKeepData,
+    LeaderStaysUp,
+    LeaderStaysReachable,
+    ServerClocks,
+    NoOperator,
     NoErrors,
     TimeToNotice,
     ReleaseSucceeds,
@@ -33,6 +38,11 @@ pub(super) enum Assumption {
 }
 
 impl Assumption {
+    /// True if the choice of servers decides whether it is needed, and not that of the library.
+    pub(super) fn concerns_deployment(self) -> bool {
+        (Self::ServersKeepData..=Self::ServerClocks).contains(&self)
+    }
+
     pub(super) fn describe(self) -> &'static str {
         match self {
             Self::WorkEndsWithinLease => {
@@ -42,7 +52,15 @@ impl Assumption {
                 "a holder has at most one pause, delay or error, of up to 15% of the lease"
             }
             Self::ConnectionStaysUp => "the holder's connection is not reset",
-            Self::ServersStayUp => "no server loses its data or fails over",
+            Self::ServersKeepData => "no server restarts, because this deployment then loses locks",
+            Self::LeaderStaysUp => {
+                "the leader does not crash, because a failover of this deployment loses locks"
+            }
+            Self::LeaderStaysReachable => {
+                "the leader is not partitioned or stalled, because this deployment then has two"
+            }
+            Self::ServerClocks => "no server's wall clock jumps",
+            Self::NoOperator => "no operator removes a lock",
             Self::NoErrors => "no errors occur (the library reports a loss when in doubt)",
             Self::TimeToNotice => "a client has had time to learn that it lost the lock",
             Self::ReleaseSucceeds => "the application retries a release that reports an error",

@@ -3,6 +3,7 @@
 mod calls;
 mod epilogue;
 mod faults;
+mod server_faults;
 mod start;
 
 pub(super) use epilogue::RECOVERY_PAUSES;
@@ -18,7 +19,7 @@ use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::time::Time;
 use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use locklab_sim::trace::STDERR_PREFIX;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 /// How long patient sessions and auditors wait at least. Both exceed the checker's bounds.
@@ -39,6 +40,8 @@ struct Driver<'a> {
     lives: Vec<u32>,
     timers: Vec<(Time, Timer)>,
     leader: Option<ServerId>,
+    /// The faults that an election has triggered.
+    elected: BTreeSet<(usize, usize)>,
     history: History,
     last_id: u64,
 }
@@ -92,7 +95,14 @@ pub(super) fn run(
         clients: vec![client; profile.clients()],
         lives: vec![life; profile.clients()],
         timers: Vec::new(),
-        history: History { lease: case.lease(), patience: case.patience, ..History::default() },
+        elected: BTreeSet::new(),
+        history: History {
+            lease: case.lease(),
+            patience: case.patience,
+            backoff: case.backoff,
+            failover: profile.failover.unwrap_or_default(),
+            ..History::default()
+        },
         // Lower ids were used for warming up.
         last_id: 100,
     };
@@ -210,14 +220,6 @@ impl Driver<'_> {
 
     fn error(&self, client: usize, what: &str) -> RealError {
         self.setup.error(self.environment, client, what)
-    }
-
-    fn watch_leader(&mut self) {
-        let Some(&leader) = self.environment.leaders().first() else { return };
-        if self.leader.replace(leader).is_some_and(|former| former != leader) {
-            self.history.leader_changes += 1;
-            self.log(Entry::Fault(leader.to_string(), "is now the leader".to_owned()));
-        }
     }
 
     fn observe(&mut self, TraceEntry { at, what }: TraceEntry) {

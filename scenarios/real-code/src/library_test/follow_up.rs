@@ -1,6 +1,6 @@
 //! Cases that a run suggests: to settle a doubt about its verdict, or to find its bug again.
 
-use super::case::{Action, Case, LEASE, LOCKS, Session, Trigger};
+use super::case::{Action, BRIEF, Case, LEASE, LOCKS, Session, Trigger};
 use super::checker::{TRANSIENT, USABLE_LEASE};
 use super::history::History;
 use super::runner::Run;
@@ -30,10 +30,8 @@ pub(super) fn within_tolerances(case: &Case) -> Vec<Case> {
     }
     let mut tolerated = case.clone();
     for fault in tolerated.sessions.iter_mut().flat_map(|session| &mut session.faults) {
-        if let Action::RestartServer(server, ticks) | Action::IsolateServer(server, ticks) =
-            fault.action
-        {
-            fault.action = Action::PauseServer(server, ticks);
+        if let Some(server) = fault.action.server() {
+            fault.action = Action::PauseServer(server, fault.action.duration().max(BRIEF));
         }
         fault.action.duration_mut().into_iter().for_each(|it| *it = TRANSIENT.min(*it));
     }
@@ -50,7 +48,7 @@ pub(super) fn within_tolerances(case: &Case) -> Vec<Case> {
 pub(super) fn nearby(case: &Case) -> Vec<Case> {
     let number = |trigger| match trigger {
         Trigger::Request(nth) | Trigger::Reply(nth) => Some(nth),
-        Trigger::After(_) => None,
+        Trigger::After(_) | Trigger::Election => None,
     };
     let positions = case.sessions.iter().enumerate().flat_map(|(index, session)| {
         let faults = session.faults.iter().enumerate();

@@ -8,6 +8,8 @@ use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::time::Time;
 use std::time::Duration;
 
+const MIN_RETRANSMISSION_TIMEOUT: Duration = Duration::from_millis(250);
+
 /// What happened in a run. Times count from its start.
 #[derive(Clone, Debug, Default)]
 pub(super) struct History {
@@ -23,8 +25,12 @@ pub(super) struct History {
     pub(super) exits: Vec<Failure>,
     /// The adapters that failed to answer `init` with `ready`.
     pub(super) failed_starts: Vec<Failure>,
-    /// How many times another server became the leader.
-    pub(super) leader_changes: u64,
+    /// When another server became the leader.
+    pub(super) elections: Vec<Time>,
+    /// How long the servers are known to need for that.
+    pub(super) failover: Duration,
+    /// Whether TCP kept its backoff after a partition.
+    pub(super) backoff: bool,
     pub(super) end: Time,
     pub(super) hash: u64,
     /// A deterministic measure of the work that the run cost.
@@ -196,7 +202,16 @@ impl History {
     pub(super) fn recovered(&self, fault: &Disturbance) -> Time {
         let outage = fault.to.since(fault.from);
         let backoff = if outage > self.lease * 3 { outage } else { Duration::ZERO };
-        fault.to + self.recovery() + backoff
+        let election = if fault.client().is_none() { self.failover * 2 } else { Duration::ZERO };
+        self.healed(fault) + self.recovery() + backoff + election
+    }
+
+    /// When packets flow again after a fault. TCP doubles its timeout with every loss.
+    pub(super) fn healed(&self, fault: &Disturbance) -> Time {
+        match self.backoff && fault.action.is_partition() {
+            true => fault.to + fault.to.since(fault.from) + MIN_RETRANSMISSION_TIMEOUT,
+            false => fault.to,
+        }
     }
 
     pub(super) fn messages(&self) -> impl Iterator<Item = (Time, &Message)> {

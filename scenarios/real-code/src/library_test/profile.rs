@@ -1,5 +1,6 @@
 //! What is known about the library under test.
 
+use crate::deployment::KeepsLocks;
 use crate::line_protocol::AdapterDescription;
 use crate::line_protocol::v2::Features;
 use locklab_host::declaration::{Declaration, LockClass};
@@ -17,6 +18,14 @@ pub(super) struct Profile {
     pub(super) servers: usize,
     /// True if the servers have a leader that can change.
     pub(super) elects: bool,
+    /// How long they took to replace a crashed leader, if they did.
+    pub(super) failover: Option<Duration>,
+    /// What the servers promise.
+    pub(super) keeps_locks: KeepsLocks,
+    /// True if their configuration has a `flush` command.
+    pub(super) can_flush: bool,
+    /// True if it has a `maintenance` command.
+    pub(super) can_maintain: bool,
     /// The number of requests in an ordinary release.
     pub(super) release_requests: usize,
     /// True if a wait ends by itself while another client holds the lock.

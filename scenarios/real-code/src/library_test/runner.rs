@@ -5,6 +5,7 @@ use super::checker::{Verdict, check};
 use super::driver::{self, Setup, warm_up};
 use super::history::History;
 use super::profile::Profile;
+use crate::deployment::Deployment;
 use crate::virtual_time::scripted::{Conditions, PreparedSnapshot};
 use crate::wall_clock::WallClockLibrary;
 use crate::{Adapter, RealError, VirtualLibrary};
@@ -60,7 +61,17 @@ impl<'a> Subject<'a> {
             })?,
         };
         let (servers, elects) = (recipe.each().count(), recipe.each().any(|it| it.leads.is_some()));
-        Ok(Profile { description, features, servers, elects, ..Profile::default() })
+        let deployment = Deployment::of(recipe)?;
+        Ok(Profile {
+            description,
+            features,
+            servers,
+            elects,
+            keeps_locks: deployment.keeps_locks,
+            can_flush: recipe.each().any(|it| it.flush.is_some()),
+            can_maintain: deployment.maintenance.is_some(),
+            ..Profile::default()
+        })
     }
 }
 
@@ -97,7 +108,8 @@ impl<'a> Runner<'a> {
         let (mut adapter, profile) = (library.adapter().clone(), self.profile.clone());
         adapter.about.options.insert(option.to_owned(), true.into());
         let (clients, case) = (profile.clients(), case.clone());
-        let conditions = Conditions { clients, seed: case.seed, jitter: case.jitter };
+        let Case { seed, jitter, backoff, .. } = *case;
+        let conditions = Conditions { clients, seed, jitter, backoff };
         library.run_fresh(conditions, move |it| run_fresh(it, &adapter, &profile, &case)).ok()
     }
 

@@ -5,6 +5,7 @@
 //! expensive kind cannot crowd out the others.
 
 mod random;
+mod servers;
 mod twists;
 
 pub(super) use twists::Twist;
@@ -97,7 +98,8 @@ impl Search {
         }
         case.sessions.sort_by_key(|session| session.start);
         let (seed, jitter) = (self.rng.below(1 << 32), self.rng.percent(50));
-        (main, Case { seed, jitter, ..case })
+        let backoff = case.faults().any(|it| it.action.is_partition()) && self.rng.percent(40);
+        (main, Case { seed, jitter, backoff, ..case })
     }
 }
 

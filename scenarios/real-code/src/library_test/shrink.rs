@@ -18,8 +18,17 @@ const NEARBY_CONFIRMATIONS: usize = 6;
 /// With more sessions than this, groups of them are removed first.
 const FEW_SESSIONS: usize = 6;
 
-fn shows(run: &Run, bug: &Violation) -> bool {
-    run.verdict.bug().is_some_and(|it| it.rule() == bug.rule())
+/// The violation of the same kind as `like` in a run. A bug counts only if it is the run's first.
+pub(super) fn recurrence<'a>(run: &'a Run, like: &Violation) -> Option<&'a Violation> {
+    let is_alike = |it: &&Violation| (it.rule(), it.excuse) == (like.rule(), like.excuse);
+    match like.excuse {
+        None => run.verdict.bug().filter(is_alike),
+        Some(_) => run.verdict.violations.iter().find(is_alike),
+    }
+}
+
+fn shows(run: &Run, violation: &Violation) -> bool {
+    recurrence(run, violation).is_some()
 }
 
 /// Returns true if the run's bug cannot be blamed on a short lease. `long_lease` is long enough for
@@ -54,10 +63,9 @@ pub(super) fn confirm(
 /// the one that has a snapshot.
 pub(super) fn shrink(
     runner: &mut Runner<'_>,
-    (run, lease): (&Run, Duration),
+    (run, bug, lease): (&Run, &Violation, Duration),
     may_continue: &mut dyn FnMut() -> bool,
 ) -> Option<Run> {
-    let bug = run.verdict.bug()?;
     let (mut best, mut position): (Option<Run>, _) = (None, 0);
     loop {
         let case = &best.as_ref().unwrap_or(run).case;
@@ -107,6 +115,7 @@ fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {
     }
     (0..count).rev().for_each(|index| add(&|it| _ = it.sessions.remove(index)));
     add(&|it| (it.seed, it.jitter) = (1, false));
+    add(&|it| it.backoff = false);
     add(&|it| it.shared = false);
     add(&|it| it.quiet = 0);
     add(&|it| it.start = if it.start == Start::Cold { Start::Warm } else { it.start });

@@ -111,7 +111,7 @@ impl Tally {
         for row in &mut self.report.guarantees {
             row.exercised_runs += u64::from(run.verdict.exercised.contains(&row.guarantee));
         }
-        self.leader_changes += run.history.leader_changes;
+        self.leader_changes += run.history.elections.len() as u64;
         let (mut seen, mut firsts) = (BTreeSet::new(), Vec::new());
         for violation in &run.verdict.violations {
             let guarantee = violation.property;

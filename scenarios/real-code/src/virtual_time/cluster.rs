@@ -220,6 +220,11 @@ impl Cluster {
         self.checks.start((world, &self.layout), check, flush)
     }
 
+    pub(super) fn maintain(&mut self, world: &mut World, slot: usize) -> Result<(), RealError> {
+        let Some(command) = &self.layout.deployment.maintenance else { return Ok(()) };
+        self.checks.start((world, &self.layout), Check::new(slot, Purpose::Flush(0)), command)
+    }
+
     /// The slot and the log of the server that a process belongs to.
     pub(super) fn log_of(&mut self, process: ProcessId) -> Option<(usize, &mut Log)> {
         match self.slot_of(process) {

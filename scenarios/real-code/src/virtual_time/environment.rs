@@ -258,6 +258,12 @@ impl Environment for VirtualEnvironment {
         }
     }
 
+    fn maintain_server(&mut self, slot: usize) {
+        if let Err(error) = self.cluster.maintain(&mut self.world, slot) {
+            self.deferred_error = Some(error);
+        }
+    }
+
     fn leaders(&self) -> Vec<ServerId> {
         self.cluster.leaders()
     }

@@ -26,6 +26,8 @@ pub(crate) struct Conditions {
     pub(crate) seed: u64,
     /// Whether latencies vary and threads are preempted often.
     pub(crate) jitter: bool,
+    /// Whether TCP keeps its backoff after a partition.
+    pub(crate) backoff: bool,
 }
 
 impl Conditions {
@@ -56,7 +58,8 @@ impl PreparedSnapshot {
         unused: &[usize],
         run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError>,
     ) -> Result<T, RealError> {
-        run(&mut scripted(self.0.fork_without(&conditions.plan(), conditions.config(), unused)?))
+        let environment = self.0.fork_without(&conditions.plan(), conditions.config(), unused)?;
+        run(&mut scripted(environment, conditions))
     }
 }
 
@@ -82,11 +85,12 @@ impl VirtualLibrary {
         run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError> + Send + 'static,
     ) -> Result<T, RealError> {
         let simulation = (Arc::new(conditions.plan()), conditions.config());
-        self.workers.run(simulation, |environment| run(&mut scripted(environment?)))
+        self.workers.run(simulation, move |environment| run(&mut scripted(environment?, conditions)))
     }
 }
 
-fn scripted(mut environment: VirtualEnvironment) -> VirtualEnvironment {
+fn scripted(mut environment: VirtualEnvironment, conditions: Conditions) -> VirtualEnvironment {
+    environment.has_backoff = conditions.backoff;
     environment.network.spares_resets = true;
     environment.tracer.only_clients = true;
     environment

@@ -53,7 +53,7 @@ impl Checker<'_> {
             }
             // A call that is retried after a fault may start its wait again.
             let resumed = history.recovered(fault);
-            deadline = deadline.max(resumed).max(fault.to.max(call.asked) + allowed);
+            deadline = deadline.max(resumed).max(history.healed(fault).max(call.asked) + allowed);
         }
         let how =
             if call.answered.is_some() { "returned only after" } else { "had not returned after" };

@@ -2,7 +2,7 @@
 
 use super::{Assumption, Checker};
 use crate::library_test::case::{Action, LEASE, Ticks};
-use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record, Victim};
+use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record};
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
 use std::time::Duration;
@@ -19,9 +19,6 @@ const PROVEN_RENEWAL: Ticks = 3 * LEASE;
 
 /// The tolerance for the validity that a library reports with a grant.
 const VALIDITY_MARGIN: Ticks = 50;
-
-/// No cluster replaces a server that has been silent for this short a time.
-const HARMLESS_SERVER_PAUSE: Duration = Duration::from_millis(400);
 
 /// A session that was granted the lock.
 #[derive(Clone, Copy)]
@@ -73,50 +70,18 @@ impl<'a> Checker<'a> {
     /// a lease to show their effects, and a broken connection may stay unnoticed in a pool.
     pub(super) fn interruptions(&self, hold: &Hold<'_>, at: Time) -> Vec<&'a Disturbance> {
         let is_relevant = |it: &&Disturbance| {
-            let is_recent = it.to + self.history.lease >= hold.granted;
+            let is_recent = self.history.healed(it) + self.history.lease >= hold.granted;
             let matters = match it.action {
                 Action::Crash => false,
-                Action::Reset | Action::RestartServer(..) | Action::JumpClock(_) => true,
+                Action::Reset | Action::JumpClock(_) | Action::Maintain(_) | Action::Flush(_) => true,
+                _ if it.action.stops_server() => true,
                 Action::Slow(_) if self.copes_with_latency(hold, it, at) => false,
-                Action::PauseServer(..) if self.is_bystander(it) => false,
+                _ if self.is_bystander(it) => false,
                 _ => is_recent,
             };
             it.affects(hold.record.client) && it.from <= at && matters
         };
         self.history.disturbances.iter().filter(is_relevant).collect()
-    }
-
-    fn serves_clients(&self, server: usize) -> bool {
-        self.history.messages().any(|(_, message)| message.server == server)
-    }
-
-    /// True for a fault of a server that neither leads nor serves a client. Pausing it can block a
-    /// renewal that waits for replication, but cannot shorten a fixed lease.
-    fn is_bystander(&self, fault: &Disturbance) -> bool {
-        let Victim::Server { index, was_leader } = fault.victim else { return false };
-        self.profile.class() == LockClass::FixedLease && !was_leader && !self.serves_clients(index)
-    }
-
-    /// True if a fault may make the servers forget a grant. A pause loses no data, unless another
-    /// server takes over.
-    pub(super) fn may_lose_data(&self, fault: &Disturbance) -> bool {
-        match fault.action {
-            Action::RestartServer(..) | Action::IsolateServer(..) => true,
-            Action::PauseServer(..) => {
-                let has_standby = || !(0..self.profile.servers).all(|it| self.serves_clients(it));
-                self.profile.servers > 1
-                    && fault.to.since(fault.from) > HARMLESS_SERVER_PAUSE
-                    && !self.is_bystander(fault)
-                    && (self.history.leader_changes > 0 || has_standby())
-            }
-            _ => false,
-        }
-    }
-
-    /// True if the servers may have forgotten something that they did between these times.
-    pub(super) fn servers_disturbed(&self, from: Time, to: Time) -> bool {
-        let mut all = self.history.disturbances.iter();
-        all.any(|it| it.from <= to && self.history.recovered(it) >= from && self.may_lose_data(it))
     }
 
     /// True if a slow network is this holder's only fault, and it has renewed its lease through it.
@@ -130,22 +95,27 @@ impl<'a> Checker<'a> {
     }
 
     pub(super) fn is_undisturbed(&self, hold: &Hold<'_>, at: Time) -> bool {
-        self.interruptions(hold, at).is_empty() && !self.servers_disturbed(hold.asked, at)
+        self.interruptions(hold, at).is_empty() && self.server_excuse(hold.asked, at).is_none()
     }
 
     /// The reason why even a correct lock could have been lost by `at`, if there is one.
     pub(super) fn excuse(&self, hold: &Hold<'_>, at: Time) -> Option<Assumption> {
-        if self.servers_disturbed(hold.asked, at) {
-            return Some(Assumption::ServersStayUp);
+        if let Some(excuse) = self.server_excuse(hold.asked, at) {
+            return Some(excuse);
         }
-        let interruptions = self.interruptions(hold, at);
+        let mut interruptions = self.interruptions(hold, at);
+        interruptions.retain(|it| !self.was_served_through(hold, it, at));
         let is_transient = match interruptions[..] {
             [] => true,
-            [one] => one.to.since(one.from) <= self.history.ticks(TRANSIENT),
+            [one] => {
+                self.history.healed(one).since(one.from) <= self.history.ticks(TRANSIENT)
+                    && !self.may_cause_election(one)
+            }
             _ => false,
         };
         let breaks_connection = |it: &&Disturbance| {
-            matches!(it.action, Action::Reset | Action::Cancel | Action::RestartServer(..))
+            matches!(it.action, Action::Reset | Action::Cancel | Action::Flush(_))
+                || it.action.stops_server()
         };
         match self.profile.class() {
             LockClass::FixedLease => (at >= self.usable_until(hold, &interruptions, at))
@@ -224,6 +194,6 @@ impl<'a> Checker<'a> {
             .disturbances
             .iter()
             .filter(|it| it.from <= crashed && it.affects(record.client));
-        delays.map(|it| it.to).chain([crashed]).max()
+        delays.map(|it| self.history.healed(it)).chain([crashed]).max()
     }
 }

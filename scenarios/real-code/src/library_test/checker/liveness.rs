@@ -160,7 +160,7 @@ impl<'a> Checker<'a> {
         match fault.action {
             Action::Cancel | Action::Pause(..=BRIEF) | Action::Delay(..=BRIEF) => vec![(from, to)],
             // A lock that trusts a wrong clock is reported for its safety instead.
-            Action::JumpClock(_) => vec![(from, self.history.end)],
+            Action::JumpClock(_) | Action::JumpServerClock(..) => vec![(from, self.history.end)],
             _ if fault.affects(waiter.client) => vec![(from, recovered)],
             // Nothing was in flight, so only the client itself is affected.
             Action::Reset if is_fixed && is_idle => vec![(from, to)],

@@ -172,7 +172,7 @@ impl Checker<'_> {
     fn prevents_noticing(&self, fault: &Disturbance) -> bool {
         self.profile.class() == LockClass::Connection
             || matches!(fault.action, Action::Pause(_))
-            || self.may_lose_data(fault)
+            || self.loss_of_data(fault).is_some()
     }
 
     /// The time from which a client must know that it lost the lock at `since`, if it cannot find
@@ -187,7 +187,7 @@ impl Checker<'_> {
         let faults = self.history.disturbances.iter();
         let faults =
             faults.filter(|it| it.from <= now && it.affects(hold.record.client) && delays(it));
-        let healed = faults.map(|it| it.to).max().unwrap_or(Time::ZERO).max(since);
+        let healed = faults.map(|it| self.history.healed(it)).max().unwrap_or(Time::ZERO).max(since);
         match self.profile.class() {
             // The library may only consult its clock.
             LockClass::FixedLease => {

@@ -1,7 +1,7 @@
 //! Mutual exclusion and the order of fencing tokens.
 
 use super::holds::Hold;
-use super::{Assumption, Checker, Verdict, Violation};
+use super::{Checker, Verdict, Violation};
 use crate::library_test::case::{LEASE, Ticks};
 use locklab_host::declaration::LockClass;
 use locklab_scenarios_core::test_report::Property;
@@ -44,7 +44,12 @@ impl Checker<'_> {
         let age = at.since(victim.granted);
         let is_undisturbed = self.is_undisturbed(victim, at);
         let is_renewed = self.profile.class() == LockClass::RenewedLease;
-        let property = if let Some((former, call)) = self.foreign_call(victim, at) {
+        // A renewal that ended at an error is the client's doing.
+        let was_served = self.interruptions(victim, at).iter().all(|it| self.was_served_through(victim, it, at));
+        let cause = self.blames_servers((victim.asked, at)).filter(|_| was_served || !is_renewed);
+        let property = if cause.is_some() {
+            Property::MutualExclusion
+        } else if let Some((former, call)) = self.foreign_call(victim, at) {
             summary +=
                 &format!(", after a {} by the former holder {}", call.kind.name(), former.name);
             Property::OwnerIsolation
@@ -58,7 +63,7 @@ impl Checker<'_> {
         let is_certain = is_undisturbed
             && (property == Property::OwnerIsolation || self.is_undisturbed(hold, at))
             && age < self.history.ticks(IMMEDIATE);
-        Some(Violation { depends_on_timing: !is_certain, ..Violation::new(property, at, summary) })
+        Some(Violation { cause, depends_on_timing: !is_certain, ..Violation::new(property, at, summary) })
     }
 
     /// Checks that a token exceeds those of all grants that certainly came before.
@@ -74,8 +79,9 @@ impl Checker<'_> {
             "{} was granted token {token} at {at}, after {} had been granted token {}",
             hold.record.name, earlier.record.name, earlier.token?,
         );
-        let excuse = self.servers_disturbed(earlier.asked, at).then_some(Assumption::ServersStayUp);
+        let excuse = self.server_excuse(earlier.asked, at);
         let violation = Violation::new(Property::TokenOrder, at, summary).excused_by(excuse);
-        Some(Violation { depends_on_timing: false, ..violation })
+        let cause = self.blames_servers((earlier.asked, at));
+        Some(Violation { cause, depends_on_timing: false, ..violation })
     }
 }

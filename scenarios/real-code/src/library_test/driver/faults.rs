@@ -3,7 +3,7 @@
 use super::start::with_stderr;
 use super::{Client, Driver, seconds};
 use crate::RealError;
-use crate::library_test::case::{Action, Fault, Phase, SLOW_LATENCY, Server, Ticks, Trigger};
+use crate::library_test::case::{Action, Fault, Links, Phase, SLOW_LATENCY, Ticks, Trigger};
 use crate::library_test::history::{Disturbance, Entry, Failure, Victim};
 use crate::line_protocol::v2::{Operation, Request};
 use locklab_host::environment::{ClockChange, Trap};
@@ -14,9 +14,6 @@ use locklab_sim::links::LinkRule;
 use locklab_sim::network::Delay;
 use locklab_sim::text::SignedDuration;
 use std::time::Duration;
-
-/// The time that a restarted server may take to become ready.
-const SERVER_START_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A caught message is held for this long, so that its fault is injected while it is in flight. The
 /// limit is well below TCP's retransmission timeout.
@@ -51,6 +48,7 @@ impl Driver<'_> {
                     self.timers.push((self.after(ticks), Timer::Inject(id)));
                     continue;
                 }
+                Trigger::Election => continue,
                 Trigger::Request(nth) => (true, nth),
                 Trigger::Reply(nth) => (false, nth),
             };
@@ -71,11 +69,7 @@ impl Driver<'_> {
             match self.timers.remove(due).1 {
                 Timer::Inject(fault) => self.inject(fault),
                 Timer::Heal(index) => self.heal(index)?,
-                Timer::ServerOverdue(index) => {
-                    let name = node_name(self.history.disturbances[index].victim);
-                    let how = "did not become ready after a restart".to_owned();
-                    return Err(RealError::Server { name, how });
-                }
+                Timer::ServerOverdue(index) => self.server_overdue(index)?,
             }
         }
         for client in 0..self.clients.len() {
@@ -91,7 +85,7 @@ impl Driver<'_> {
         let (client, pending) = (actor.session.client, actor.pending);
         let Fault { phase, trigger, mut action } = actor.session.faults[number];
         let message = match trigger {
-            Trigger::After(_) => None,
+            Trigger::After(_) | Trigger::Election => None,
             Trigger::Request(_) => Some("request"),
             Trigger::Reply(_) => Some("reply"),
         };
@@ -105,42 +99,35 @@ impl Driver<'_> {
         if let (Action::Delay(ticks), None) = (action, message) {
             action = Action::Cut(ticks);
         }
+        let victim = action.server().map_or(Victim::Client(client), |it| self.resolve(it));
         let is_applicable = match action {
             Action::Cancel => pending.is_some() && actor.phase != Some(Phase::Hold),
             Action::Pause(_) => self.clients[client] == Client::Running,
-            // Faults of servers do not overlap.
-            _ => action.server().is_none() || self.active().all(|it| it.client().is_some()),
+            _ => action.server().is_none() || self.can_disturb(victim, action),
         };
         if !is_applicable {
             return;
         }
-        let victim = action.server().map_or(Victim::Client(client), |it| self.resolve(it));
         self.record((client, victim), (action, phase), message.is_some());
         let text = self.describe(action, client, message);
         self.log(Entry::Fault(node_name(victim), text));
         self.apply(action, (client, victim), pending.map_or(0, |(id, _)| id));
     }
 
-    fn resolve(&self, server: Server) -> Victim {
-        let leader = self.leader.map_or(0, |it| it.index());
-        let index = if let Server::At(index) = server { index } else { leader };
-        Victim::Server { index, was_leader: index == leader }
-    }
-
-    fn victim_slot(&self, victim: Victim) -> usize {
+    pub(super) fn victim_slot(&self, victim: Victim) -> usize {
         match victim {
             Victim::Client(client) => self.slot(client),
             Victim::Server { index, .. } => index,
         }
     }
 
-    fn nodes(&self, is_member: impl Fn(usize) -> bool) -> NodeSet {
+    pub(super) fn nodes(&self, is_member: impl Fn(usize) -> bool) -> NodeSet {
         NodeSet::new((0..=self.slot(self.clients.len())).map(is_member))
     }
 
     /// Carries out the disturbance that was recorded last.
     fn apply(&mut self, action: Action, (client, victim): (usize, Victim), pending: u64) {
-        let (slot, client_slot) = (self.victim_slot(victim), self.slot(client));
+        let slot = self.victim_slot(victim);
         let (own, servers) =
             (self.nodes(|it| it == slot), self.nodes(|it| it < self.profile.servers));
         match action {
@@ -160,22 +147,16 @@ impl Driver<'_> {
             }
             Action::Cut(_) => self.put_rules(&[(&own, &servers), (&servers, &own)], LinkFault::Cut),
             Action::CutReplies(_) => self.put_rules(&[(&servers, &own)], LinkFault::Cut),
-            Action::JumpClock(by) => {
+            Action::JumpClock(by) | Action::JumpServerClock(_, by) => {
                 let by = SignedDuration { back: by < 0, by: self.history.ticks(by.unsigned_abs()) };
                 // Only virtual time runs such cases, and there every clock can be set.
                 let _always_succeeds = self.environment.change_clock(slot, ClockChange::Jump(by));
             }
-            Action::RestartServer(..) => self.environment.kill(slot),
-            Action::PauseServer(..) => self.environment.pause(slot),
-            Action::IsolateServer(..) => {
-                let is_inside = |it| it == slot || it == client_slot;
-                let (inside, outside) = (self.nodes(is_inside), self.nodes(|it| !is_inside(it)));
-                self.put_rules(&[(&inside, &outside), (&outside, &inside)], LinkFault::Cut);
-            }
+            _ => self.disturb_server(action, slot, client),
         }
     }
 
-    fn put_rules(&mut self, links: &[(&NodeSet, &NodeSet)], policy: LinkFault) {
+    pub(super) fn put_rules(&mut self, links: &[(&NodeSet, &NodeSet)], policy: LinkFault) {
         let strike = self.history.disturbances.len() as u64 - 1;
         for &(from, to) in links {
             let (from, to, chance) =
@@ -191,7 +172,7 @@ impl Driver<'_> {
         hit_message: bool,
     ) {
         let (from, to) = (self.now(), self.after(action.duration()));
-        if to > from || action.server().is_some() {
+        if to > from || action.stops_server() {
             self.timers.push((to, Timer::Heal(self.history.disturbances.len())));
         }
         let during_call =
@@ -202,7 +183,7 @@ impl Driver<'_> {
     }
 
     /// Gives pending calls the full recovery time after a fault.
-    fn extend_deadlines(&mut self, fault: Disturbance) {
+    pub(super) fn extend_deadlines(&mut self, fault: Disturbance) {
         let overdue = self.history.recovered(&fault) + self.history.lease;
         for (_, deadline) in self.actors.iter_mut().filter_map(|actor| actor.pending.as_mut()) {
             *deadline = overdue.max(*deadline);
@@ -210,7 +191,7 @@ impl Driver<'_> {
     }
 
     /// The disturbances that have not ended.
-    fn active(&self) -> impl Iterator<Item = &Disturbance> {
+    pub(super) fn active(&self) -> impl Iterator<Item = &Disturbance> {
         self.timers.iter().filter_map(|(_, timer)| match timer {
             Timer::Heal(index) | Timer::ServerOverdue(index) => {
                 self.history.disturbances.get(*index)
@@ -230,7 +211,7 @@ impl Driver<'_> {
                 self.environment.resume(slot);
                 "resumes"
             }
-            (Action::Cut(_) | Action::CutReplies(_) | Action::IsolateServer(..), _) => {
+            _ if action.is_partition() => {
                 self.environment.lift_rules(index as u64);
                 "is no longer partitioned"
             }
@@ -238,32 +219,11 @@ impl Driver<'_> {
                 self.environment.lift_rules(index as u64);
                 "has a fast network again"
             }
-            (Action::RestartServer(..), _) => {
-                self.environment.restart_server(slot)?;
-                self.timers.push((self.now() + SERVER_START_TIMEOUT, Timer::ServerOverdue(index)));
-                "restarts"
-            }
-            (Action::PauseServer(..), _) => {
-                self.environment.resume(slot);
-                "resumes"
-            }
+            (_, Victim::Server { .. }) => self.heal_server(index)?,
             _ => return Ok(()),
         };
         self.log(Entry::Fault(node_name(victim), text.to_owned()));
         Ok(())
-    }
-
-    pub(super) fn server_ready(&mut self, server: usize) {
-        let overdue = self.timers.iter().enumerate().find_map(|(place, (_, timer))| match timer {
-            Timer::ServerOverdue(index) => Some((place, *index)),
-            _ => None,
-        });
-        if let Some((place, index)) = overdue {
-            self.timers.remove(place);
-            self.history.disturbances[index].to = self.now();
-            self.extend_deadlines(self.history.disturbances[index]);
-        }
-        self.log(Entry::Fault(format!("s{}", server + 1), "is ready".to_owned()));
     }
 
     /// Records that an adapter exited by itself, and then treats it as crashed.
@@ -314,12 +274,26 @@ impl Driver<'_> {
                 let percent = f64::from(SLOW_LATENCY) / 10.0;
                 format!("has a latency of {percent}% of the lease for {duration}")
             }
-            (Action::JumpClock(by), _) => {
+            (Action::JumpClock(by) | Action::JumpServerClock(_, by), _) => {
                 let direction = if by < 0 { "back" } else { "forward" };
                 let by = seconds(self.history.ticks(by.unsigned_abs()));
                 format!("has its wall clock set {direction} by {by}")
             }
             (Action::RestartServer(..), _) => format!("crashes for {duration}"),
+            (Action::PowerOffServer(..), _) => format!("loses power for {duration}"),
+            (Action::StallDisk(..), _) => format!("has a stalled disk for {duration}"),
+            (Action::Flush(_), _) => "has its locks removed by an operator".to_owned(),
+            (Action::Maintain(_), _) => "runs its maintenance command".to_owned(),
+            (Action::PartitionServer(_, links, _), _) => {
+                let what = match links {
+                    Links::All => "is partitioned from all other nodes",
+                    Links::Peers => "is partitioned from the other servers",
+                    Links::ToPeers => "cannot send to the other servers",
+                    Links::FromPeers => "receives nothing from the other servers",
+                    Links::Bridge => "is partitioned from one other server",
+                };
+                format!("{what} for {duration}")
+            }
             (Action::IsolateServer(..), _) => {
                 format!("and c{} are partitioned from all others for {duration}", client + 1)
             }
@@ -328,7 +302,7 @@ impl Driver<'_> {
     }
 }
 
-fn node_name(victim: Victim) -> String {
+pub(super) fn node_name(victim: Victim) -> String {
     match victim {
         Victim::Client(client) => format!("c{}", client + 1),
         Victim::Server { index, .. } => format!("s{}", index + 1),

@@ -24,6 +24,9 @@ pub(in super::super) enum Twist {
     LongHold,
     Outage,
     ServerFault,
+    Failover,
+    Rolling,
+    Operator,
     Clock,
     Reentry,
     ShortWait,
@@ -45,6 +48,9 @@ impl Twist {
             (Reentry, profile.description.reentrant),
             (Threads, profile.features.concurrent),
             (LongLease, varies_lease),
+            (Failover, profile.failover.is_some()),
+            (Rolling, profile.servers > 1),
+            (Operator, profile.can_flush || profile.can_maintain),
         ];
         let optional = optional.into_iter().filter_map(|(twist, applies)| applies.then_some(twist));
         let always =
@@ -55,9 +61,10 @@ impl Twist {
     /// Its share of the work, which reflects how many different cases it has.
     pub(super) fn weight(self) -> u64 {
         match self {
+            Self::Failover => 24,
             Self::Faults => 8,
-            Self::Outage | Self::ServerFault | Self::LongLease => 3,
-            Self::LongHold | Self::Threads | Self::Clock => 2,
+            Self::Outage | Self::ServerFault | Self::Rolling | Self::LongLease => 3,
+            Self::LongHold | Self::Operator | Self::Threads | Self::Clock => 2,
             _ => 1,
         }
     }
@@ -68,6 +75,9 @@ impl Twist {
             Self::LongHold => "long holds",
             Self::Outage => "long outages",
             Self::ServerFault => "server faults",
+            Self::Failover => "failovers",
+            Self::Rolling => "faults of several servers",
+            Self::Operator => "server maintenance",
             Self::Clock => "clock jumps",
             Self::Reentry => "late reentry",
             Self::ShortWait => "zero waits",
@@ -92,6 +102,9 @@ impl Generator<'_> {
             Twist::LongHold => self.lengthen_hold(&mut case, focus),
             Twist::Outage => self.add_outage(&mut case, focus),
             Twist::ServerFault => self.add_server_fault(&mut case, any),
+            Twist::Failover => return self.fail_over(case),
+            Twist::Rolling => self.roll_through_servers(&mut case),
+            Twist::Operator => self.add_operator(&mut case, focus),
             Twist::Clock => self.add_clock_jump(&mut case, focus),
             Twist::Reentry => self.reenter_late(&mut case, focus),
             Twist::ShortWait => {
@@ -120,7 +133,7 @@ impl Generator<'_> {
     }
 
     /// Adds a client that wants the same lock as a session, from `delay` after its start.
-    fn add_rival(&mut self, case: &mut Case, index: usize, delay: Ticks, wait: Option<Ticks>) {
+    pub(super) fn add_rival(&mut self, case: &mut Case, index: usize, delay: Ticks, wait: Option<Ticks>) {
         let Session { client, start, ref lock, .. } = case.sessions[index];
         let client = (client + 1) % self.profile.contenders();
         let rival = Session::new(client, start + delay, self.pick(&[10, 700]));
@@ -160,7 +173,7 @@ impl Generator<'_> {
     }
 
     /// Adds a fault through which the session keeps working, while another client waits.
-    fn add_long_fault(&mut self, case: &mut Case, index: usize, action: Action) {
+    pub(super) fn add_long_fault(&mut self, case: &mut Case, index: usize, action: Action) {
         let session = &mut case.sessions[index];
         let mut fault = self.place(action, session);
         if self.rng.percent(50) {
@@ -172,26 +185,6 @@ impl Generator<'_> {
         }
         session.faults = vec![fault];
         self.add_rival(case, index, 50, None);
-    }
-
-    fn add_server_fault(&mut self, case: &mut Case, index: usize) {
-        let (server, short) = (self.any_server(), self.ticks(BRIEF, 150));
-        let (medium, long) = (self.size(150, 3 * LEASE), self.size(2 * LEASE, 10 * LEASE));
-        let is_cluster = self.profile.servers > 1;
-        let action = match self.rng.below(if is_cluster { 8 } else { 5 }) {
-            0 | 1 => Action::PauseServer(server, short),
-            2 => Action::PauseServer(server, medium),
-            3 => Action::RestartServer(server, medium),
-            4 => Action::RestartServer(Server::Leader, short),
-            5 => Action::RestartServer(Server::Leader, long),
-            6 => Action::PauseServer(Server::Leader, long),
-            _ => Action::IsolateServer(Server::Leader, long),
-        };
-        if action.duration() == long {
-            return self.add_long_fault(case, index, action);
-        }
-        let fault = self.place(action, &case.sessions[index]);
-        case.sessions[index].faults.push(fault);
     }
 
     /// A clock matters most while a client has nothing else to go by, so the jump often accompanies

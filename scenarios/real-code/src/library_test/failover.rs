@@ -1,0 +1,70 @@
+//! Cases in which a cluster changes its leader. Their faults are sized by how long that takes.
+
+use super::case::{Action, Case, LEASE, Links, MAX_TICKS, Phase, Server, Session, Ticks, Trigger};
+use super::profile::Profile;
+use super::runner::Runner;
+use super::suite::{self, Workload};
+use crate::RealError;
+use locklab_host::declaration::LockClass;
+use locklab_protocols::time::Time;
+use std::time::Duration;
+
+/// The outages, in seconds, in which a cluster gets the chance to replace its leader.
+const PROBES: [u64; 3] = [4, 16, 64];
+
+/// The most that a failover takes of the lease of a failover case.
+pub(super) const FAILOVER: Ticks = LEASE / 5;
+
+/// Crashes the leader, for longer each time, and returns how long its replacement took.
+pub(super) fn measure(runner: &mut Runner<'_>, lease: Duration) -> Result<Option<Duration>, RealError> {
+    for seconds in PROBES {
+        let ticks = (u128::from(seconds * 1000 * u64::from(LEASE)) / lease.as_millis().max(1)).min(MAX_TICKS.into());
+        let crash = Action::RestartServer(Server::Leader, ticks as Ticks);
+        let session = Session::new(0, 0, 10).with(Phase::Acquire, Trigger::After(0), crash);
+        let history = match runner.run(Case::new(lease, vec![session])) {
+            Err(RealError::Stopped) => return Err(RealError::Stopped),
+            // The report then says that failover was not tested.
+            Err(_) => return Ok(None),
+            Ok(run) => run.history,
+        };
+        if let Some(elected) = history.elections.first() {
+            return Ok(Some(elected.since(Time::ZERO)));
+        }
+    }
+    Ok(None)
+}
+
+/// Gives a case a lease that outlasts a failover. With a shorter one, every lock would expire
+/// before a new leader could forget it.
+pub(super) fn with_long_lease(case: Case, profile: &Profile) -> Case {
+    let needed = profile.failover.unwrap_or_default() * (LEASE / FAILOVER);
+    let needed = Duration::from_secs(needed.as_secs() + 1);
+    if needed > case.lease() { case.with_lease(needed) } else { case }
+}
+
+/// A holder that keeps its lock for as long as its class allows, at most `hold`, and a waiter.
+pub(super) fn holder_and_waiter(profile: &Profile, hold: Ticks) -> (Session, Session) {
+    let is_fixed = profile.class() == LockClass::FixedLease;
+    let hold = if is_fixed { suite::long_hold(profile) } else { hold };
+    // The waiter starts late, so that it asks the new leader.
+    (Session::new(0, 0, hold), Session::new(1, hold.min(LEASE) * 3 / 4, 50))
+}
+
+/// The standard cases: the leader fails before it has replicated a grant, and the leader is cut off
+/// together with a holder.
+pub(super) fn cases(profile: &Profile, lease: Duration) -> Vec<Case> {
+    if profile.failover.is_none() {
+        return Vec::new();
+    }
+    let (holder, waiter) = holder_and_waiter(profile, LEASE);
+    let lag = Action::PartitionServer(Server::Leader, Links::ToPeers, 10);
+    let unreplicated = holder.clone().with(Phase::Acquire, Trigger::After(0), lag).with(
+        Phase::Hold,
+        Trigger::After(2),
+        Action::PowerOffServer(Server::Leader, LEASE),
+    );
+    let isolation = Action::IsolateServer(Server::Leader, LEASE);
+    let isolated = holder.with(Phase::Acquire, Trigger::After(0), isolation);
+    let workloads: [Workload; 2] = [vec![unreplicated, waiter.clone()], vec![isolated, waiter]];
+    workloads.map(|it| with_long_lease(suite::case(profile, lease, it), profile)).into()
+}
