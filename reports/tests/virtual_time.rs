@@ -119,11 +119,29 @@ fn a_seed_gives_the_same_trace_from_any_directory() {
 
 #[test]
 fn a_failure_that_does_not_repeat_is_reported_with_the_first_different_call() {
-    // After `init`, the adapter depends on a file that outlives the run.
+    // After `init`, the adapter depends on a file, which outlives the run only on request.
     let project =
         Project::new(r#"read -r it; echo x >> runs; cat runs >&2; (echo "$it"; cat) | $0 adapter"#);
     let output = project.run("run pause.toml --adapter small --quiet", 1);
+    assert!(!output.contains("not reproducible") && !project.path("small/runs").exists());
+
+    project.write(
+        "servers.toml",
+        &format!("real_paths = ['small']\n{}", project.read("servers.toml")),
+    );
+    let output = project.run("run pause.toml --adapter small --quiet", 1);
     assert_contains(&output, &["the run is not deterministic: ", "(not reproducible"]);
+}
+
+#[test]
+fn a_server_that_fails_to_start_shows_its_first_error_and_its_log() {
+    let project = Project::plain();
+    let start = "start = ['sh', '-c', 'echo ERROR: no licence; seq 100; exec cat /sys/absent']\n#";
+    project.write("servers.toml", &project.read("servers.toml").replace("start =", start));
+    let log = "cache/locklab/logs/small-1.log";
+    let parts = ["first error: ERROR: no licence", "in virtual time: /sys/absent", log];
+    assert_contains(&project.run("run pause.toml --adapter small", 2), &parts);
+    assert_contains(&project.read(log), &["licence\n1\n2\n", "\n100\n"]);
 }
 
 #[test]
@@ -156,10 +174,10 @@ fn an_adapter_that_exits_or_floods_is_named() {
 #[test]
 fn both_modes_reject_an_unsupported_fault_by_name() {
     let project = Project::plain();
-    let fault = "[[fault]]\nwhen = \"1s\"\ndisk-stall = { target = \"servers\", for = \"1s\" }";
+    let fault = "[[fault]]\nwhen = \"1s\"\ndisk-lie = { target = \"servers\", for = \"1s\" }";
     project.write("stall.toml", &format!("name = \"stall\"\n{fault}"));
     for arguments in ["run stall.toml --adapter small", "real small --scenario stall.toml"] {
-        assert_contains(&project.run(arguments, 2), &["`disk-stall` cannot be injected"]);
+        assert_contains(&project.run(arguments, 2), &["`disk-lie` cannot be injected"]);
     }
 }
 

@@ -66,6 +66,10 @@ pub trait Environment {
         self.kill(slot);
     }
 
+    /// Makes a node's syncs wait because of a fault, or with `None` lets them continue. Each sync
+    /// that waits is a [`Notice::Hits`]. Only virtual time has disks.
+    fn stall_disk(&mut self, _slot: usize, _fault: Option<usize>) {}
+
     /// Starts a killed server. A [`Notice::ServerReady`] follows.
     fn restart_server(&mut self, slot: usize) -> Result<(), RealError>;
 

@@ -4,6 +4,7 @@
 //! ports = { redis = 6379 }
 //! setup = [["redis-cli", "-p", "{port}", "SET", "counter", "0"]]
 //! keeps_locks = { restart = true, failover = false }
+//! real_paths = ["/mnt/shared"]
 //! ```
 //!
 //! A [`Recipe`] cannot gain fields, so these keys are read from the text that it came from.
@@ -17,7 +18,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::num::NonZeroU16;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// All keys of a server configuration. [`Recipe`] and [`Deployment`] document them.
 #[derive(Deserialize)]
@@ -40,6 +41,8 @@ pub(crate) struct RecipeFile {
     #[serde(default)]
     keeps_locks: KeepsLocks,
     maintenance: Option<ServerCheck>,
+    #[serde(default)]
+    real_paths: Vec<PathBuf>,
 }
 
 /// What a server configuration specifies in addition to its [`Recipe`].
@@ -53,6 +56,8 @@ pub(crate) struct Deployment {
     pub(crate) keeps_locks: KeepsLocks,
     /// What an operator may do to a running server without ending any lock.
     pub(crate) maintenance: Option<ServerCheck>,
+    /// The real files and directories that all nodes share and may change in virtual time.
+    pub(crate) real_paths: Vec<PathBuf>,
 }
 
 /// The faults across which the servers promise to keep every lock, and the order of tokens.
@@ -69,6 +74,7 @@ impl RecipeFile {
     pub(crate) fn split(self) -> (Recipe, Deployment) {
         let Self { name, about, clients_reach, fail_over, simulated_as, simulated_with, .. } = self;
         let Self { process: processes, ports, setup, keeps_locks, maintenance, .. } = self;
+        let real_paths = self.real_paths;
         let recipe = Recipe {
             name,
             called: String::new(),
@@ -79,13 +85,14 @@ impl RecipeFile {
             simulated_with,
             processes,
         };
-        (recipe, Deployment { ports, setup, keeps_locks, maintenance })
+        (recipe, Deployment { ports, setup, keeps_locks, maintenance, real_paths })
     }
 
-    /// Resolves what is relative to the file's directory: `{here}`, and each `path` that exists
-    /// there.
+    /// Resolves what is relative to the file's directory: `{here}`, `real_paths`, and each
+    /// `path` that exists there.
     pub(crate) fn resolve_paths(&mut self, directory: &Path) {
         let here = directory.display().to_string();
+        self.real_paths.iter_mut().for_each(|path| *path = directory.join(&*path));
         let mut texts: Vec<&mut String> = self.setup.iter_mut().flatten().collect();
         texts.extend(self.fail_over.iter_mut().flat_map(|failover| &mut failover.run));
         texts.extend(self.maintenance.iter_mut().flat_map(|check| &mut check.run));
@@ -144,6 +151,10 @@ impl Deployment {
         let names = || recipe.processes.iter().map(|process| process.name.as_str());
         if let Some(name) = self.ports.keys().find(|name| names().all(|it| it != *name)) {
             return Err((name.clone(), unknown("process", name, names())));
+        }
+        if let Some(path) = self.real_paths.iter().find(|path| !path.exists()) {
+            let why = format!("{} in `real_paths` does not exist; create it", path.display());
+            return Err(("real_paths".to_owned(), why));
         }
         if self.setup.iter().any(Vec::is_empty) {
             return Err(("setup".to_owned(), "a command in `setup` is empty".to_owned()));

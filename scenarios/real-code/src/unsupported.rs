@@ -5,13 +5,22 @@
 
 use super::recipe::Recipe;
 use locklab_host::observable::{OBSERVABLE, may_be_client};
-use locklab_sim::fault::{Crash, Fault, FaultAction, FaultSpec, LinkFault, NodeFault};
+use locklab_sim::fault::{Crash, Fault, FaultAction, FaultSpec, LinkFault, NodeFault, Target};
 
 /// Returns why a fault cannot be injected into a library on these servers, if it cannot.
 pub fn unsupported_fault(fault: &Fault, recipe: &Recipe) -> Option<String> {
+    why_unsupported(fault, recipe, false)
+}
+
+/// Like [`unsupported_fault`], for virtual time, where nodes have disks.
+pub(crate) fn unsupported_in_virtual_time(fault: &Fault, recipe: &Recipe) -> Option<String> {
+    why_unsupported(fault, recipe, true)
+}
+
+fn why_unsupported(fault: &Fault, recipe: &Recipe, has_disks: bool) -> Option<String> {
     let reason = match fault.when.event().filter(|(event, _)| !OBSERVABLE.contains(event)) {
         Some((event, _)) => format!("the event `{}` happens inside a server", event.name()),
-        None => unsupported_action(&fault.kind, recipe)?.to_owned(),
+        None => unsupported_action(&fault.kind, recipe, has_disks)?.to_owned(),
     };
     Some(format!(
         "the fault `{}` cannot be injected into a real library: {reason}",
@@ -19,7 +28,7 @@ pub fn unsupported_fault(fault: &Fault, recipe: &Recipe) -> Option<String> {
     ))
 }
 
-fn unsupported_action(kind: &FaultSpec, recipe: &Recipe) -> Option<&'static str> {
+fn unsupported_action(kind: &FaultSpec, recipe: &Recipe, has_disks: bool) -> Option<&'static str> {
     if matches!(kind, FaultSpec::Crash(Crash { flush: true, .. })) && !recipe.can_be_flushed() {
         return Some("the server configuration has no `flush` command");
     }
@@ -27,7 +36,11 @@ fn unsupported_action(kind: &FaultSpec, recipe: &Recipe) -> Option<&'static str>
         FaultAction::ToNodes(targets, action) => match action {
             NodeFault::Slow(_) => (!targets.0.iter().all(may_be_client))
                 .then_some("only a client's application can be slowed; use `pause` or `delay`"),
-            NodeFault::DiskStalled | NodeFault::DiskLies => Some("disks are not intercepted"),
+            NodeFault::DiskStalled if has_disks => {
+                targets.0.contains(&Target::Storage).then_some("the storage has no disk")
+            }
+            NodeFault::DiskStalled => Some("disks stall only in virtual time"),
+            NodeFault::DiskLies => Some("a sync cannot be made to lie"),
             NodeFault::Cancels(_) => Some("only the calls of an async Rust lock can be dropped"),
             NodeFault::Operated(_) => {
                 Some("server configurations have no such command; use `crash` with `flush = true`")

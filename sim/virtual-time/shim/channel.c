@@ -43,6 +43,7 @@ static void attach_inputs(const struct call *call) {
         break;
     case SYS_nanosleep: attach(args[0], sizeof(struct timespec)); break;
     case SYS_clock_nanosleep: attach(args[2], sizeof(struct timespec)); break;
+    case SYS_readlink:
     case SYS_open: attach_string(args[0]); break;
     case SYS_openat: attach_string(args[1]); break;
     case SYS_rt_sigaction: attach(args[1], 4 * sizeof(u64)); break;

@@ -6,16 +6,19 @@
 
 bool budget_is_spent(void) { return shared[NATIVE_CALLS] + shared[CLOCK_READS] >= BUDGET; }
 
-/* Time stands still while a thread runs, so one that keeps reading a clock has to yield. This must
- * not be called from the SIGSYS handler with the budget spent. */
+/* While a thread runs, its node's clocks only gain a nanosecond with each read, so one that keeps
+ * reading has to yield. This must not be called from the SIGSYS handler with the budget spent. */
 u64 read_clock(long clock) {
     if (budget_is_spent()) {
         long number = REQUEST_YIELD;
         __asm__ volatile("syscall" : "+a"(number) : : "rcx", "r11", "memory");
     }
-    shared[CLOCK_READS]++;
+    u64 reads = shared[CLOCK_READS]++;
+    /* The clocks of particular processes and threads have negative ids. */
+    if (clock == CLOCK_PROCESS_CPUTIME_ID || clock == CLOCK_THREAD_CPUTIME_ID || clock < 0)
+        return (shared[PROCESS_READS] + reads) * CPU_PER_READ;
     bool is_wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE || clock == CLOCK_TAI;
-    return shared[is_wall ? WALL : MONOTONIC];
+    return shared[is_wall ? WALL : MONOTONIC] + reads;
 }
 
 long virtual_clock_gettime(int clock, struct timespec *time) {

@@ -57,6 +57,8 @@ extern long wake_offset;
 
 /* native.c: calls that the kernel executes. */
 long execute(struct call call);
+long write_file(const struct call *call, ucontext_t *context);
+bool is_special_path(const struct call *call, u64 route);
 long log_call(long number, long result);
 
 /* shortcut.c: calls whose answers the host has given in advance. */

@@ -95,7 +95,9 @@ static bool is_native(const struct call *call) {
     if (call->number == SYS_mmap) return !(call->args[3] & MAP_SHARED);
     u64 route = shared[ROUTES + call->number];
     unsigned fd = call->args[0];
-    return route & ROUTE_NATIVE || (route & ROUTE_BY_FD && (fd >= MAX_FDS || !emulated_fds[fd]));
+    bool is_real_fd = fd >= MAX_FDS || !emulated_fds[fd];
+    return (route & ROUTE_NATIVE || (route & ROUTE_BY_FD && is_real_fd)) &&
+           !is_special_path(call, route);
 }
 
 static long handle(const struct call *call, ucontext_t *context) {
@@ -126,7 +128,9 @@ static long handle(const struct call *call, ucontext_t *context) {
         registers[REG_RIP] = (greg_t)gate_syscall_and_resume;
         return call->number;
     }
-    if (is_native(call)) return log_call(call->number, execute(*call));
+    if (is_native(call))
+        return shared[ROUTES + call->number] & ROUTE_WRITE ? write_file(call, context)
+                                                           : log_call(call->number, execute(*call));
     long result;
     return try_shortcut(call, &result) ? log_call(call->number, result) : ask_host(call, context);
 }

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// The path under which guests see the world's private directory, wherever it really is.
+/// The path under which guests see the world's private directory, wherever it really is. All
+/// nodes share it, except for `tmp` in it.
 pub const GUEST_ROOT: &str = "/virtual";
 
 /// The settings of a world.

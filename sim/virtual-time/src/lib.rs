@@ -46,5 +46,5 @@ pub use event::{ConnectionId, Delivery, Event, ExitStatus, NodeId, ProcessId, Re
 pub use locklab_core::time::Time;
 pub use locklab_sim::clock::Clocks;
 pub use network::{Network, Packet, PacketKind};
-pub use platform::{Snapshot, World, probe};
+pub use platform::{Snapshot, World, addresses_are_random, probe};
 pub use trace::{Call, Difference, first_difference};

@@ -27,6 +27,10 @@ pub fn probe() -> Result<(), Error> {
     Err(unavailable())
 }
 
+pub fn addresses_are_random() -> bool {
+    false
+}
+
 macro_rules! unreachable_methods {
     ($(fn $name:ident($this:ty $(, $argument:ty)*) $(-> $result:ty)?;)*) => {
         $(pub fn $name(self: $this $(, _: $argument)*) $(-> $result)? {
@@ -46,6 +50,14 @@ impl World {
     unreachable_methods! {
         fn now(&Self) -> Time;
         fn host_path(&Self, impl AsRef<Path>) -> PathBuf;
+        fn node_path(&Self, NodeId, impl AsRef<Path>) -> PathBuf;
+        fn allow_writes(&mut Self, &Path) -> Result<(), Error>;
+        fn sync_disk(&mut Self, NodeId);
+        fn stall_disk(&mut Self, NodeId, bool);
+        fn stalled_calls(&Self, NodeId) -> u64;
+        fn wipe_disk(&mut Self, NodeId) -> Result<(), Error>;
+        fn missing_features(&Self, ProcessId) -> &[String];
+        fn spawn_with_files(&mut Self, NodeId, NodeId, &Command) -> Result<ProcessId, Error>;
         fn add_node(&mut Self, &str) -> NodeId;
         fn spawn(&mut Self, NodeId, &Command) -> Result<ProcessId, Error>;
         fn write_stdin(&mut Self, ProcessId, &[u8]);
@@ -93,6 +105,7 @@ mod tests {
         let engine = concat!(
             include_str!("linux/world.rs"),
             include_str!("linux/connections.rs"),
+            include_str!("linux/storage.rs"),
             include_str!("linux/snapshot.rs")
         );
         let functions = engine.split("pub fn ").skip(1).filter_map(|rest| rest.split_once('('));

@@ -77,6 +77,10 @@ impl Host<'_> {
                 }
                 self.environment.lose_data(slot, loss)?;
             }
+            NodeFault::DiskStalled => {
+                server.faults.add(fault, what);
+                self.environment.stall_disk(slot, Some(fault));
+            }
             _ => self.begin_clock_fault(slot, fault, what),
         }
         Ok(())
@@ -102,6 +106,9 @@ impl Host<'_> {
             NodeFault::Crashed(_) if !was_up && server.faults.down.is_empty() => {
                 server.incarnation.0 += 1;
                 self.environment.restart_server(slot)?;
+            }
+            NodeFault::DiskStalled => {
+                self.environment.stall_disk(slot, server.faults.stalled.last().copied());
             }
             _ => self.end_clock_fault(slot, fault, what),
         }
@@ -137,6 +144,10 @@ impl Host<'_> {
                 }
             }
             NodeFault::Slow(_) => one.faults.add(fault, what),
+            NodeFault::DiskStalled => {
+                one.faults.add(fault, what);
+                self.environment.stall_disk(slot, Some(fault));
+            }
             NodeFault::Cancels(how) => self.environment.set_cancellation(client, fault, Some(how)),
             _ => self.begin_clock_fault(slot, fault, what),
         }
@@ -166,6 +177,9 @@ impl Host<'_> {
             }
             NodeFault::Crashed(_) if !one.is_up && one.faults.down.is_empty() => {
                 self.start_adapter(client)?;
+            }
+            NodeFault::DiskStalled => {
+                self.environment.stall_disk(slot, one.faults.stalled.last().copied());
             }
             NodeFault::Cancels(_) => self.environment.set_cancellation(client, fault, None),
             _ => self.end_clock_fault(slot, fault, what),

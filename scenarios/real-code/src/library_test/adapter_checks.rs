@@ -32,8 +32,12 @@ const MAX_STORY_LINES: usize = 40;
 const GRANTS: &str = "a free lock is granted and released";
 const WAITS: &str = "acquire waits as long as it is told";
 const RECONNECTS: &str = "a client reconnects after a reset";
+const EXPIRES: &str = "the lease expires as declared";
 const TWO_LOCKS: &str = "a client can hold two locks";
 const QUIET_RELEASE: &str = "a release is not reported as a loss";
+
+/// The number of clients that take part in a check.
+const CLIENTS: usize = 3;
 
 fn checks(profile: &Profile) -> Vec<Check> {
     let session = Session::new;
@@ -79,7 +83,7 @@ fn checks(profile: &Profile) -> Vec<Check> {
                 session(1, 950, 10).waiting(3000),
                 session(2, 3500, 10).waiting(300),
             ];
-            check("the lease expires as declared", true, sessions, expires)
+            check(EXPIRES, true, sessions, expires)
         }
         _ => check(
             "a crash ends the lock as declared",
@@ -105,6 +109,15 @@ pub(super) fn run(
         if problem.is_some() {
             let longer = runner.run(run.case.clone().with_lease(lease * CONFIRMATION_FACTOR))?;
             problem = problem.filter(|_| evaluate(&longer, &runner.profile).is_some());
+        }
+        // A wrong declaration affects all clients alike. A library may depend on their machines.
+        for shift in (1..CLIENTS).filter(|_| name == EXPIRES) {
+            if problem.is_some() && runner.is_deterministic() {
+                let mut case = run.case.clone();
+                case.sessions.iter_mut().for_each(|it| it.client = (it.client + shift) % CLIENTS);
+                let shifted = runner.run(case)?;
+                problem = problem.filter(|_| evaluate(&shifted, &runner.profile).is_some());
+            }
         }
         learn(&mut runner.profile, name, &run.history, problem.is_none());
         let is_fatal = is_fatal && problem.is_some();

@@ -32,8 +32,8 @@ pub(super) struct Run {
 pub(super) struct Runner<'a> {
     subject: Subject<'a>,
     pub(super) profile: Profile,
-    /// By lease. `None` if the programs cannot be forked, and must be started for every run.
-    snapshots: BTreeMap<Duration, Option<PreparedSnapshot>>,
+    /// By lease and start. `None` if the programs cannot be forked, and must be started for every run.
+    snapshots: BTreeMap<(Duration, u64), Option<PreparedSnapshot>>,
 }
 
 impl<'a> Subject<'a> {
@@ -118,9 +118,9 @@ impl<'a> Runner<'a> {
         let conditions = Conditions { clients, seed: case.seed, jitter: case.jitter };
         if case.start == Start::Snapshot {
             let setup = setup(library.adapter(), case.lease(), case.locks());
-            let snapshot = match self.snapshots.entry(case.lease()) {
+            let snapshot = match self.snapshots.entry((case.lease(), conditions.start())) {
                 Entry::Occupied(known) => known.into_mut(),
-                Entry::Vacant(new) => new.insert(library.snapshot(clients, |environment| {
+                Entry::Vacant(new) => new.insert(library.snapshot(conditions, |environment| {
                     (0..clients).try_for_each(|it| warm_up(environment, &setup, it).map(drop))
                 })?),
             };

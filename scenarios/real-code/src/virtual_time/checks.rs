@@ -1,7 +1,7 @@
 //! Runs a recipe's `ready`, `leads` and `flush` checks and its failover command inside a world.
 //!
 //! They run on the operator's node, which no fault affects, so they show what a server itself
-//! claims. Every check has a timeout.
+//! claims. A command sees its server's files. Every check has a timeout.
 
 use super::engine_error;
 use super::layout::Layout;
@@ -106,7 +106,8 @@ impl Checks {
         words: &[String],
     ) -> Result<(), RealError> {
         let command = layout.server_command(check.slot, words)?;
-        let process = world.spawn(self.operator, &command).map_err(engine_error)?;
+        let process = world.spawn_with_files(self.operator, NodeId(check.slot), &command);
+        let process = process.map_err(engine_error)?;
         world.close_stdin(process);
         let deadline = world.now() + check.timeout.unwrap_or(COMMAND_TIMEOUT);
         self.commands.insert(process, (check, deadline));

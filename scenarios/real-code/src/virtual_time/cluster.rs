@@ -127,14 +127,17 @@ impl Cluster {
         }
     }
 
-    /// An error that names a server, with the end of its output.
+    /// An error that names a server, with its first error and the end of its output.
     pub(super) fn error(&self, slot: usize, what: &str) -> RealError {
         self.error_with(slot, what, &self.servers[slot].log)
     }
 
     fn error_with(&self, slot: usize, what: &str, log: &Log) -> RealError {
         let tail: String = log.tail().iter().map(|line| format!("\n  {line}")).collect();
-        self.layout.server_error(slot, format!("{what}{tail}"))
+        let is_starting = !self.servers[slot].was_ever_ready;
+        let saved = is_starting.then(|| log.save(&self.layout.server_name(slot))).flatten();
+        let saved = saved.map(|path| format!("\n  its log is in {}", path.display()));
+        self.layout.server_error(slot, format!("{what}{tail}{}", saved.unwrap_or_default()))
     }
 
     /// Starts a server that is down, preparing its directory first if necessary.
@@ -152,11 +155,15 @@ impl Cluster {
         if prepare.is_none() {
             self.layout.save_template(world, slot)?;
         }
+        // What prepared a wiped disk again counts as durable, as it does before the run.
+        if self.servers[slot].was_ever_ready && !self.servers[slot].is_prepared {
+            world.sync_disk(NodeId(slot));
+        }
         let command = self.layout.server_command(slot, prepare.unwrap_or(&recipe.start))?;
         let process = world.spawn(NodeId(slot), &command).map_err(engine_error)?;
         world.close_stdin(process);
         let server = &mut self.servers[slot];
-        server.is_prepared = prepare.is_none();
+        (server.is_prepared, server.log) = (prepare.is_none(), Log::default());
         (server.phase, server.retry_at) = match prepare {
             Some(_) => (Phase::Preparing { step, process }, None),
             None => {

@@ -22,6 +22,7 @@ use locklab_sim::fault::{DiskLoss, ResetEnds};
 use locklab_sim::links::LinkRule;
 use locklab_sim::outcome::TraceEntry;
 use locklab_virtual_time::{Event, ExitStatus, NodeId, ProcessId, World};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,6 +46,8 @@ pub(super) struct VirtualEnvironment {
     waits: u64,
     /// Whether TCP resumes at its next retransmission after a link fault, instead of at once.
     pub(super) has_backoff: bool,
+    /// By slot: the fault that stalls its disk, and the stalled calls that were already reported.
+    stalls: BTreeMap<usize, (usize, u64)>,
     /// An error of a method that cannot return one. The next wait does.
     deferred_error: Option<RealError>,
 }
@@ -95,6 +98,11 @@ impl VirtualEnvironment {
         };
         let now = self.world.now();
         let client = self.adapters.iter().position(|it| it.process == Some(process));
+        let log = match client {
+            Some(client) => Some(&mut self.adapters[client].stderr),
+            None => self.cluster.log_of(process).map(|(_, log)| log),
+        };
+        log.into_iter().for_each(|log| log.note_missing(self.world.missing_features(process)));
         match (client, event) {
             (Some(client), Event::Stdout { bytes, .. }) => {
                 let adapter = &mut self.adapters[client];
@@ -147,6 +155,9 @@ impl Environment for VirtualEnvironment {
     fn start_run(&mut self) {
         self.origin = self.world.now();
         self.network.is_active = true;
+        for slot in 0..self.layout.servers.len() + self.adapters.len() {
+            self.world.sync_disk(NodeId(slot));
+        }
     }
 
     fn wait(&mut self, deadline: Time, notices: &mut Vec<Notice>) -> Result<(), RealError> {
@@ -167,6 +178,12 @@ impl Environment for VirtualEnvironment {
         notices.extend(
             traced.map(|(at, what)| Notice::Trace(TraceEntry { at: self.run_time(at), what })),
         );
+        for (&slot, (fault, reported)) in &mut self.stalls {
+            let stalled = self.world.stalled_calls(NodeId(slot));
+            if stalled > *reported {
+                self.network.record_hits(*fault, stalled - std::mem::replace(reported, stalled));
+            }
+        }
         notices.extend(self.network.take_hits().chain(of_cluster));
         waited
     }
@@ -241,6 +258,12 @@ impl Environment for VirtualEnvironment {
         self.kill(slot);
     }
 
+    fn stall_disk(&mut self, slot: usize, fault: Option<usize>) {
+        self.world.stall_disk(NodeId(slot), fault.is_some());
+        self.stalls.remove(&slot);
+        self.stalls.extend(fault.map(|it| (slot, (it, self.world.stalled_calls(NodeId(slot))))));
+    }
+
     fn restart_server(&mut self, slot: usize) -> Result<(), RealError> {
         self.cluster.start(&mut self.world, slot)
     }
@@ -248,6 +271,7 @@ impl Environment for VirtualEnvironment {
     fn lose_data(&mut self, slot: usize, loss: DiskLoss) -> Result<(), RealError> {
         if self.layout.servers[slot].loses_data(loss) {
             self.cluster.wipe(slot);
+            self.world.wipe_disk(NodeId(slot)).map_err(engine_error)?;
         }
         Ok(())
     }

@@ -97,19 +97,22 @@ impl VirtualLibrary {
         let folders = site.folders(site.folder_of(&adapter)?, false)?;
         let layout = Arc::new(Layout::new(adapter, recipe, folders)?);
         let plan = Arc::new(Plan { clients: 1, ..Plan::default() });
-        let (workers, shared) = (Workers::new(Arc::clone(&layout)), Arc::clone(&layout));
-        let (lock, abilities, features, files) =
+        let describe = |workers: &Workers| {
+            let (layout, plan) = (Arc::clone(&layout), Arc::clone(&plan));
             workers.run((Arc::clone(&plan), Config::default()), move |environment| {
                 let mut environment = environment?;
-                let spec = shared.adapter.run_spec(&shared.recipe, plan, DEFAULT_LEASE, 0);
-                let (lock, abilities) = host::describe(&spec, &mut environment)?;
-                Ok::<_, RealError>((
-                    lock,
-                    abilities,
-                    environment.features(0),
-                    environment.world.files_read(),
-                ))
-            })?;
+                let spec = layout.adapter.run_spec(&layout.recipe, plan, DEFAULT_LEASE, 0);
+                let described = host::describe(&spec, &mut environment)?;
+                let (features, world) = (environment.features(0), &environment.world);
+                Ok::<_, RealError>((described, features, world.files_read(), world.trace_hash()))
+            })
+        };
+        let workers = Workers::new(Arc::clone(&layout));
+        let ((lock, abilities), features, files, hash) = describe(&workers)?;
+        if locklab_virtual_time::addresses_are_random() {
+            let (.., again) = describe(&Workers::new(Arc::clone(&layout)))?;
+            warn(&random_addresses_warning(name, hash == again));
+        }
         if let Some(error) = workers.fork_error.get() {
             warn(&format!("{name} is slow, because every run starts its programs again: {error}"));
         }
@@ -217,6 +220,17 @@ impl VirtualLibrary {
             (self.warn)(&format!("{} {context}: {problem}", self.lock.name));
         }
     }
+}
+
+fn random_addresses_warning(name: &str, starts_agree: bool) -> String {
+    let check = match starts_agree {
+        true => "made the same system calls, but a seed may still not repeat in another invocation",
+        false => "differed, so a seed will not repeat in another invocation",
+    };
+    format!(
+        "address randomization cannot be turned off. Two starts of {name} {check}. In Docker, use \
+         a seccomp profile that allows `personality`"
+    )
 }
 
 impl fmt::Debug for VirtualLibrary {

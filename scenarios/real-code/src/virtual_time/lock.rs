@@ -4,7 +4,7 @@ use super::environment::VirtualEnvironment;
 use super::leader::LEADS_TIMEOUT;
 use super::library::VirtualLibrary;
 use crate::RealError;
-use crate::unsupported::unsupported_fault;
+use crate::unsupported::unsupported_in_virtual_time;
 use locklab_host::host::{self, RunSpec};
 use locklab_host::seeded::{empty_outcome, mark_inconclusive, schedule_of, seed_of};
 use locklab_protocols::application::Arrivals;
@@ -243,7 +243,7 @@ impl AnyLock for LibraryLock {
     }
 
     fn unsupported_fault(&self, fault: &Fault) -> Option<String> {
-        unsupported_fault(fault, &self.library.layout.recipe)
+        unsupported_in_virtual_time(fault, &self.library.layout.recipe)
     }
 
     fn unsupported_setting(&self, scenario: &Scenario) -> Option<String> {

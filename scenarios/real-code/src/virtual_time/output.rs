@@ -9,7 +9,9 @@ use locklab_sim::outcome::TraceEvent;
 use locklab_sim::trace::{STDERR_PREFIX, wire_message};
 use locklab_virtual_time::{ConnectionId, Delivery};
 use std::collections::{BTreeMap, VecDeque};
+use std::path::PathBuf;
 use std::time::Duration;
+use std::{env, fs};
 
 /// The number of bytes that are kept from the end of a log.
 const TAIL_SIZE: usize = 2_000;
@@ -23,24 +25,64 @@ const SOURCE_PREFIX: &str = "locklab-source: ";
 /// Those lines account for the client's writes within this time, which is below any round trip.
 const SOURCE_WINDOW: Duration = Duration::from_micros(150);
 
-/// The end of a program's log.
+/// The number of bytes that are kept from its start.
+const HEAD_SIZE: usize = 64 * 1024;
+
+/// What marks a line as an error, in lower case. The last two are MongoDB's.
+const ERROR_MARKS: [&str; 7] =
+    ["error", "fatal", "panic", "exception", "failed", r#""s":"e""#, r#""s":"f""#];
+
+/// The start and the end of a program's log.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Log(Vec<u8>);
+pub(super) struct Log {
+    head: Vec<u8>,
+    end: Vec<u8>,
+    length: usize,
+    /// What the program has asked for, and virtual time does not have.
+    missing: Vec<String>,
+}
 
 impl Log {
     /// Appends output, and returns the lines that it completes.
     pub(super) fn append(&mut self, bytes: &[u8]) -> Vec<u8> {
         let line_start =
             |log: &[u8]| log.iter().rposition(|it| *it == b'\n').map_or(0, |at| at + 1);
-        let start = line_start(&self.0);
-        self.0.extend_from_slice(bytes);
-        let completed = self.0[start..line_start(&self.0)].to_vec();
-        self.0.drain(..self.0.len().saturating_sub(TAIL_SIZE));
+        self.head.extend_from_slice(&bytes[..bytes.len().min(HEAD_SIZE - self.head.len())]);
+        self.length += bytes.len();
+        let start = line_start(&self.end);
+        self.end.extend_from_slice(bytes);
+        let completed = self.end[start..line_start(&self.end)].to_vec();
+        self.end.drain(..self.end.len().saturating_sub(TAIL_SIZE));
         completed
     }
 
+    pub(super) fn note_missing(&mut self, missing: &[String]) {
+        if self.missing != missing {
+            self.missing = missing.to_vec();
+        }
+    }
+
+    /// The last lines, after the first error if that is earlier, and then what was missing.
     pub(super) fn tail(&self) -> Vec<String> {
-        last_lines(&self.0)
+        let (head, last) = (String::from_utf8_lossy(&self.head), last_lines(&self.end));
+        let is_error = |line: &&str| ERROR_MARKS.iter().any(|it| line.to_lowercase().contains(it));
+        let first = head.lines().find(is_error).filter(|line| last.iter().all(|it| it != line));
+        let first = first.map(|line| format!("first error: {}", line.trim()));
+        let missing = Some(self.missing.join(", ")).filter(|list| !list.is_empty());
+        let missing = missing.map(|list| format!("not available in virtual time: {list}"));
+        first.into_iter().chain(last).chain(missing).collect()
+    }
+
+    /// Writes the log to the user's cache directory, unless it is empty or that fails.
+    pub(super) fn save(&self, name: &str) -> Option<PathBuf> {
+        let variable = |name| env::var_os(name).map(PathBuf::from).filter(|it| it.is_absolute());
+        let cache = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")?.join(".cache")));
+        let directory = cache.filter(|_| self.length > 0)?.join("locklab/logs");
+        let path = directory.join(format!("{}.log", name.replace('/', "-")));
+        let rest = self.length - self.head.len();
+        let gap: &[u8] = if rest > self.end.len() { b"\n[...]\n" } else { b"" };
+        let text = [&self.head, gap, &self.end[self.end.len().saturating_sub(rest)..]].concat();
+        fs::create_dir_all(directory).and_then(|()| fs::write(&path, text)).ok().map(|()| path)
     }
 }
 
@@ -200,6 +242,6 @@ mod tests {
         assert_eq!(log.append(b"\nthree"), b"two\n");
         assert_eq!(log.tail(), ["one", "two", "three"]);
         log.append(&[b'x'; 3 * TAIL_SIZE]);
-        assert_eq!(log.0.len(), TAIL_SIZE);
+        assert_eq!(log.end.len(), TAIL_SIZE);
     }
 }

@@ -2,6 +2,7 @@
 
 use super::VirtualLibrary;
 use super::environment::{Template, VirtualEnvironment};
+use super::workers::{RECURRING_STARTS, start_seed};
 use crate::RealError;
 use locklab_host::environment::Environment;
 use locklab_sim::Plan;
@@ -31,6 +32,11 @@ pub(crate) struct Conditions {
 }
 
 impl Conditions {
+    /// The seed of the snapshot from which the run starts.
+    pub(crate) fn start(self) -> u64 {
+        start_seed(self.seed) % RECURRING_STARTS
+    }
+
     fn plan(self) -> Plan {
         let delay = match self.jitter {
             true => Delay::Uniform(LATENCY, MAX_JITTERED_LATENCY),
@@ -64,14 +70,14 @@ impl PreparedSnapshot {
 }
 
 impl VirtualLibrary {
-    /// Starts the servers, calls `prepare`, and takes a snapshot. Returns `None` if the programs
-    /// cannot be forked.
+    /// Starts the servers, calls `prepare`, and takes a snapshot for runs with the same
+    /// [start](Conditions::start). Returns `None` if the programs cannot be forked.
     pub(crate) fn snapshot(
         &self,
-        clients: usize,
+        run: Conditions,
         prepare: impl FnOnce(&mut dyn Environment) -> Result<(), RealError>,
     ) -> Result<Option<PreparedSnapshot>, RealError> {
-        let conditions = Conditions { clients, ..Conditions::default() };
+        let conditions = Conditions { seed: run.start(), jitter: false, ..run };
         let mut environment =
             VirtualEnvironment::start(&self.layout, &conditions.plan(), conditions.config())?;
         prepare(&mut environment)?;

@@ -13,9 +13,22 @@ use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread::{self, JoinHandle};
 
-/// The number of idle workers that are kept for each job. Most runs of a search need one of two
-/// templates.
-const WORKERS_PER_JOB: usize = 2;
+/// The number of idle workers that are kept for each job. Most runs need one of three templates.
+const WORKERS_PER_JOB: usize = 3;
+
+/// The number of starts among which runs with arbitrary seeds alternate.
+pub(super) const RECURRING_STARTS: u64 = 3;
+
+/// The seeds below this are taken to be counted, not drawn.
+const COUNTED_SEEDS: u64 = 1 << 20;
+
+/// The seed with which the programs of a run start. It decides what a fork cannot change: the first
+/// leader, process ids, uptimes, and the state of random generators.
+///
+/// A start is expensive, so counted seeds get a new one each time that they double: at 2, 4, 8.
+pub(super) fn start_seed(seed: u64) -> u64 {
+    if seed < COUNTED_SEEDS { seed.max(1).ilog2().into() } else { seed % RECURRING_STARTS }
+}
 
 type Job = Box<dyn FnOnce(&mut Launcher) + Send>;
 
@@ -28,8 +41,8 @@ pub(super) struct Workers {
 }
 
 struct Worker {
-    /// The size of its template.
-    clients: usize,
+    /// The size and the seed of its template.
+    key: (usize, u64),
     /// `None` only while it is dropped.
     thread: Option<(Sender<Job>, JoinHandle<()>)>,
 }
@@ -54,12 +67,12 @@ impl Workers {
         run: impl FnOnce(Result<VirtualEnvironment, RealError>) -> T + Send + 'static,
     ) -> T {
         let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        let clients = Template::size_for(plan.clients);
+        let key = (Template::size_for(plan.clients), start_seed(config.seed));
         let reused = {
             let mut idle = idle();
-            idle.iter().rposition(|it| it.clients == clients).and_then(|at| idle.remove(at))
+            idle.iter().rposition(|it| it.key == key).and_then(|at| idle.remove(at))
         };
-        let worker = reused.unwrap_or_else(|| Worker::spawn(self, clients));
+        let worker = reused.unwrap_or_else(|| Worker::spawn(self, key));
         let (sender, result) = channel();
         let job =
             move |launcher: &mut Launcher| _ = sender.send(run(launcher.launch(&plan, config)));
@@ -78,14 +91,14 @@ impl Workers {
 }
 
 impl Worker {
-    fn spawn(workers: &Workers, clients: usize) -> Self {
+    fn spawn(workers: &Workers, key: (usize, u64)) -> Self {
         let (sender, jobs) = channel::<Job>();
         let (layout, fork_error) = (Arc::clone(&workers.layout), Arc::clone(&workers.fork_error));
         let thread = thread::spawn(move || {
             let mut launcher = Launcher { layout, template: None, fork_error };
             jobs.into_iter().for_each(|job| job(&mut launcher));
         });
-        Self { clients, thread: Some((sender, thread)) }
+        Self { key, thread: Some((sender, thread)) }
     }
 }
 
@@ -101,9 +114,9 @@ impl Drop for Worker {
 impl Launcher {
     fn launch(&mut self, plan: &Plan, config: Config) -> Result<VirtualEnvironment, RealError> {
         if self.template.is_none() && self.fork_error.get().is_none() {
-            // Every worker starts from seed 0, so a run does not depend on its worker.
+            let start = Config { seed: start_seed(config.seed), ..Config::default() };
             let padded = Plan { clients: Template::size_for(plan.clients), ..Plan::default() };
-            let started = VirtualEnvironment::start(&self.layout, &padded, Config::default())?;
+            let started = VirtualEnvironment::start(&self.layout, &padded, start)?;
             match started.into_template()? {
                 Ok(template) => self.template = Some(template),
                 Err(error) => _ = self.fork_error.set(error.to_string()),

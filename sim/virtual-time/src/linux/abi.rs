@@ -32,6 +32,15 @@ abi! {
     LENT_CAPACITY = 4096;
     /// The wall clock at the start of a world, in seconds: 15 January 2027.
     EPOCH_SECONDS = 1_800_000_000;
+    /// A virtual modification time is stored so many seconds earlier, before 1970, unlike any real one.
+    STAMP_SHIFT = EPOCH_SECONDS + 2_000_000_000;
+    /// `O_ASYNC`, which has no effect on a regular file, stands in for `O_SYNC` and `O_DSYNC`.
+    SYNC_MARK = 0o20000;
+    /// The nanoseconds of CPU time that a process is charged for reading a clock.
+    CPU_PER_READ = 1_000;
+    /// The size of `SPECIAL_NAMES`, and the multiplier of the hash that indexes it.
+    SPECIAL_NAME_BITS = 8192;
+    NAME_HASH_FACTOR = 131;
 
     // The shared memory is an array of 64-bit words. These are indices into it.
 
@@ -81,6 +90,12 @@ abi! {
     LENT_WRITTEN = 26;
     /// How many words of `AWAITED_FUTEXES` are in use, or all ones if the list is not valid.
     AWAITED_COUNT = 27;
+    /// How often the running process has read a clock.
+    PROCESS_READS = 28;
+    /// Whether the host must be told before a regular file is written.
+    WATCHES_WRITES = 29;
+    /// Whether guests may write to some real files, whose times must stay real.
+    WRITES_REAL_FILES = 30;
     /// The calls that did not reach the host: the number, and the errno in the upper half.
     NATIVE_LOG = 32;
     /// One futex for each thread, and as many for the threads of a forked world.
@@ -95,12 +110,15 @@ abi! {
     ROUTES = LENT_OUTPUT + LENT_CAPACITY / 8;
     /// The number of routes.
     ROUTE_COUNT = 512;
-    /// Pairs of C strings, a path prefix and its replacement, ended by an empty string.
-    PATH_RULES = ROUTES + ROUTE_COUNT;
+    /// A Bloom filter of file names. Only the host can resolve a path that has one of them.
+    SPECIAL_NAMES = ROUTES + ROUTE_COUNT;
+    /// Pairs of C strings, a path prefix and its replacement, ended by an empty string. An empty
+    /// replacement leaves the path to the host.
+    PATH_RULES = SPECIAL_NAMES + SPECIAL_NAME_BITS / 64;
     /// Buffers for the calls that the host orders.
     SCRATCH = PATH_RULES + 4096;
     /// Copies of guest memory, each an address, a length and the bytes, padded to whole words.
-    DATA = SCRATCH + 1024;
+    DATA = SCRATCH + 2048;
     /// The capacity of `DATA`.
     DATA_WORDS = 2 * MAX_TRANSFER / 8;
     /// The size of the shared memory.
@@ -108,12 +126,14 @@ abi! {
 
     // A route is a set of flags. A call with neither of the first two goes to the host.
 
-    /// The kernel executes the call.
+    /// The kernel executes the call, unless it has a special path.
     ROUTE_NATIVE = 1;
     /// The kernel executes the call unless its first argument is an emulated descriptor.
     ROUTE_BY_FD = 2;
     /// Shifted left by `n`: argument `n` is a path.
     ROUTE_PATH = 4;
+    /// The call changes the content of the file in its first argument.
+    ROUTE_WRITE = ROUTE_PATH << 4;
 
     /// Return argument 0 from the system call.
     ORDER_RETURN = 1;
@@ -150,6 +170,9 @@ abi! {
     REQUEST_YIELD = 1003;
     /// A pending signal is not blocked.
     REQUEST_SIGNAL = 1004;
+    /// A regular file is about to change: descriptor, device, inode, offset, length, and whether
+    /// the write is synchronous.
+    REQUEST_WRITE = 1005;
 
     /// As an errno: repeat the call after the signal handler has run.
     ERRNO_RESTART = 512;

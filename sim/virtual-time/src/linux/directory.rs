@@ -1,7 +1,11 @@
 //! A world's private directory, and the paths that guests see instead of real ones.
 
+use super::abi::{EPOCH_SECONDS, STAMP_SHIFT};
+use super::timer::SECOND;
 use crate::GUEST_ROOT;
+use nix::sys::time::TimeSpec;
 use nix::unistd::geteuid;
+use std::ffi::OsStr;
 use std::fs::{self, File, Permissions};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
@@ -12,14 +16,67 @@ use std::sync::Once;
 const PREFIX: &str = "locklab-world-";
 
 /// Files that replace the machine's own. Name lookup knows `localhost` and the nodes.
-const REPLACED_FILES: [(&str, &str); 5] = [
+const REPLACED_FILES: [(&str, &str); 4] = [
     ("/etc/hosts", "127.0.0.1 localhost\n"),
     ("/etc/host.conf", "multi on\n"),
     ("/etc/resolv.conf", ""),
     ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\nservices: files\n"),
-    // Node's `process.memoryUsage()` throws without this. It shows 64 MiB.
-    ("/proc/self/stat", "1 (guest) R 0 0 0 0 0 0 0 0 0 0 0 0 0 0 20 0 1 0 0 67108864 16384 0\n"),
 ];
+
+/// The paths that the host makes up or hides. A final `*` stands for the rest of a name. The JVM
+/// would look for other JVMs in `/tmp`.
+const GENERATED: [&str; 6] =
+    ["/proc", "/sys", "/etc/hostname", "/etc/machine-id", "/tmp/hsperfdata_*", "/tmp/.java_pid*"];
+
+/// Where the nodes' own files are stored, in a directory for each node.
+pub(super) const NODES: &str = "/virtual/.nodes";
+
+/// Where `/dev/shm` is stored.
+const SHARED_MEMORY: &str = "/virtual/.shm";
+
+/// Whether a directory holds files that guests know by other paths, and so is not listed.
+pub(super) fn is_internal(path: &Path) -> bool {
+    [NODES, SHARED_MEMORY].iter().any(|it| path.as_os_str() == *it)
+}
+
+pub(super) fn is_generated(seen: &Path) -> bool {
+    GENERATED.iter().any(|pattern| match pattern.strip_suffix('*') {
+        Some(start) => seen.as_os_str().as_bytes().starts_with(start.as_bytes()),
+        None => seen.starts_with(pattern),
+    })
+}
+
+/// Where a file is stored until a node changes it.
+pub(super) fn stored_default(seen: &Path) -> PathBuf {
+    if let Some((original, _)) = REPLACED_FILES.iter().find(|it| seen.as_os_str() == it.0) {
+        return Path::new(GUEST_ROOT).join(".replaced").join(original.replace('/', "_"));
+    }
+    seen.strip_prefix("/dev/shm")
+        .map_or_else(|_| seen.into(), |rest| below(SHARED_MEMORY, rest.iter()))
+}
+
+/// What guests call a stored file.
+pub(super) fn seen_path(stored: &Path) -> PathBuf {
+    match (stored.strip_prefix(NODES), stored.strip_prefix(SHARED_MEMORY)) {
+        (Ok(rest), _) => below("/", rest.iter().skip(1)),
+        (_, Ok(rest)) => below("/dev/shm", rest.iter()),
+        _ => stored.into(),
+    }
+}
+
+fn below<'a>(start: &'a str, rest: impl Iterator<Item = &'a OsStr>) -> PathBuf {
+    std::iter::once(OsStr::new(start)).chain(rest).collect()
+}
+
+/// How a modification time on a node's wall clock is stored. The shim reads it back. A time that
+/// file systems cannot hold when shifted is long before the world, and needs no shift.
+pub(super) fn stamp(nanos: u64) -> TimeSpec {
+    const EARLIEST: u64 = STAMP_SHIFT - i32::MAX as u64;
+    const _: () = assert!(EARLIEST < EPOCH_SECONDS);
+    let seconds = (nanos / SECOND).min(STAMP_SHIFT - 1);
+    let shift = if seconds < EARLIEST { 0 } else { STAMP_SHIFT };
+    TimeSpec::new(seconds as i64 - shift as i64, (nanos % SECOND / 1_000 * 1_000) as i64)
+}
 
 /// A directory that is removed on drop or, if the host is killed, by the next host.
 #[derive(Debug)]
@@ -34,7 +91,9 @@ impl Directory {
     /// Creates a directory with the files that every world has.
     pub(super) fn new() -> io::Result<Self> {
         let directory = Self::empty()?;
-        for (name, mode) in [("tmp", 0o1777), (".shm", 0o1777), (".replaced", 0o755)] {
+        for (name, mode) in
+            [("tmp", 0o1777), (".shm", 0o1777), (".replaced", 0o755), (".nodes", 0o755)]
+        {
             fs::create_dir(directory.root.join(name))?;
             fs::set_permissions(directory.root.join(name), Permissions::from_mode(mode))?;
         }
@@ -79,7 +138,9 @@ impl Directory {
     }
 
     pub(super) fn host_path(&self, guest: &Path) -> PathBuf {
-        guest.strip_prefix(GUEST_ROOT).map_or_else(|_| guest.into(), |rest| self.root.join(rest))
+        guest
+            .strip_prefix(GUEST_ROOT)
+            .map_or_else(|_| guest.into(), |rest| self.root.iter().chain(rest).collect())
     }
 
     pub(super) fn guest_path(&self, host: &Path) -> PathBuf {
@@ -96,7 +157,7 @@ impl Directory {
     }
 
     fn replacement(&self, original: &str) -> PathBuf {
-        self.root.join(".replaced").join(original.replace('/', "_"))
+        self.host_path(&stored_default(Path::new(original)))
     }
 
     /// The rules by which the shim translates paths, encoded for `PATH_RULES`.
@@ -112,16 +173,9 @@ impl Directory {
         for (original, _) in REPLACED_FILES {
             add(original, &self.replacement(original));
         }
-        // glibc finds the main thread's stack in `maps`.
-        for visible in ["/proc/self/maps", "/proc/self/fd"] {
-            add(visible, Path::new(visible));
+        for generated in GENERATED {
+            add(generated, Path::new(""));
         }
-        // The JVM names its files in /tmp by process id, which would collide between worlds.
-        for hidden in ["/proc", "/sys", "/tmp/hsperfdata_*", "/tmp/.java_pid*"] {
-            add(hidden, &self.root.join(".missing/"));
-        }
-        // Programs that ignore `TMPDIR`, such as the JVM, would create equal names in each world.
-        add("/tmp?", &self.root.join("tmp"));
         rules.push(0);
         rules
     }

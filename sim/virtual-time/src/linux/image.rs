@@ -2,20 +2,23 @@
 //!
 //! A database has thousands of files and a run changes a few. So a fork takes over the files that
 //! the previous fork has left unchanged, and copies only the others. Every copy is stamped with a
-//! unique modification time in the future, which any write replaces.
+//! unique modification time, which any write replaces: one in the future, or the file's virtual
+//! time with nanoseconds that guests neither see nor set.
 //!
 //! A directory that contains a change is created again, never repaired: on some file systems the
 //! order of its entries depends on its history, and a run must not depend on earlier runs.
 
 use super::directory::Directory;
 use super::os::SharedMemory;
+use super::overlay::keep_owner;
 use nix::errno::Errno;
+use nix::sys::stat::{Mode, SFlag, mknod};
 use nix::unistd::{Whence, geteuid, lseek};
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::ops::Range;
-use std::os::unix::fs::{FileExt, MetadataExt, fchown, symlink};
+use std::os::unix::fs::{FileExt, FileTypeExt, MetadataExt, fchown, symlink};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, SystemTime};
@@ -50,6 +53,7 @@ enum Content {
     /// The entries, sorted by name.
     Directory(Vec<Entry>),
     Link(PathBuf),
+    Socket,
 }
 
 impl Image {
@@ -93,13 +97,23 @@ fn index(directory: &Path, stamp: &mut SystemTime) -> io::Result<Vec<Entry>> {
             Content::Link(fs::read_link(&path)?)
         } else if status.is_dir() {
             Content::Directory(index(&path, stamp)?)
+        } else if status.file_type().is_socket() {
+            Content::Socket
         } else {
             Content::File(nonzero_ranges(&File::open(&path)?, status.len())?)
         };
         *stamp += Duration::from_secs(1);
-        entries.push(Entry { name: entry.file_name(), status, stamp: *stamp, content });
+        let stamp = unique_virtual_time(&status, *stamp)?.unwrap_or(*stamp);
+        entries.push(Entry { name: entry.file_name(), status, stamp, content });
     }
     Ok(entries)
+}
+
+/// A file's virtual time, if it has one, with nanoseconds that depend on its serial `stamp`.
+fn unique_virtual_time(status: &Metadata, stamp: SystemTime) -> io::Result<Option<SystemTime>> {
+    let serial = stamp.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+    let time = status.modified()? + Duration::from_nanos(1 + serial % 999);
+    Ok((status.mtime() < 0).then_some(time))
 }
 
 fn nonzero_ranges(file: &File, length: u64) -> io::Result<Vec<Range<u64>>> {
@@ -150,6 +164,11 @@ impl Roots<'_> {
                 let inside = link.strip_prefix(self.image).map(|rest| self.copy.join(rest));
                 return symlink(inside.as_ref().unwrap_or(link), target);
             }
+            Content::Socket => {
+                mknod(&target, SFlag::S_IFSOCK, Mode::empty(), 0)?;
+                fs::set_permissions(&target, status.permissions())?;
+                return keep_owner(&target, status);
+            }
             Content::Directory(entries) => {
                 fs::create_dir(&target)?;
                 self.fill(path, entries)?;
@@ -188,7 +207,7 @@ impl Entry {
                 Content::Directory(entries) => {
                     entries.iter().all(|entry| entry.matches(&path.join(&entry.name)))
                 }
-                Content::File(_) | Content::Link(_) => true,
+                Content::File(_) | Content::Link(_) | Content::Socket => true,
             }
     }
 }

@@ -1,6 +1,9 @@
 //! The state of the emulated kernel. It is plain data, so a snapshot is a clone.
 
+use super::disk::Disk;
 use super::file::{File, FileId, Pipe, PipeId};
+use super::machine::Machine;
+use super::overlay::Overlay;
 use super::process::{Pid, Process, Spawned, Thread, ThreadState, Tid, Wait};
 use super::recorder::Recorder;
 use super::tcp::{Effect, EndId, Segment, Tcp};
@@ -24,6 +27,8 @@ const LOOPBACK_DELAY: Duration = Duration::from_micros(20);
 #[derive(Clone, Debug)]
 pub(super) struct Node {
     pub(super) name: String,
+    pub(super) machine: Machine,
+    pub(super) disk: Disk,
     pub(super) clocks: Clocks,
     pub(super) clock_reads: u64,
     pub(super) paused: bool,
@@ -65,19 +70,18 @@ pub(super) struct Kernel {
     /// Events that the caller has not received yet.
     pub(super) events: VecDeque<Event>,
     pub(super) recorder: Recorder,
+    pub(super) overlay: Overlay,
     pub(super) files_read: BTreeSet<PathBuf>,
     /// Real processes whose virtual counterparts have ended, for the scheduler to kill.
     pub(super) doomed: Vec<nix::unistd::Pid>,
     pub(super) steps: u64,
     tasks: Queue<(ArrivalOrder, Task)>,
-    last_pid: Pid,
     last_serial: u64,
 }
 
 impl Kernel {
     pub(super) fn new(config: Config) -> Self {
         let mut kernel = Self {
-            last_pid: Chance::new(config.seed, &"process ids").between(1_000, 20_000) as Pid,
             config: config.clone(),
             now: Time::ZERO,
             nodes: Vec::new(),
@@ -91,6 +95,7 @@ impl Kernel {
             new_hosts: String::new(),
             events: VecDeque::new(),
             recorder: Recorder::default(),
+            overlay: Overlay::default(),
             files_read: BTreeSet::new(),
             doomed: Vec::new(),
             steps: 0,
@@ -115,6 +120,8 @@ impl Kernel {
         let (entropy, scheduling) = streams(self.config.seed, name);
         self.nodes.push(Node {
             name: name.to_owned(),
+            machine: Machine::new(self.config.seed, name),
+            disk: Disk::default(),
             clocks: Clocks::default(),
             clock_reads: 0,
             paused: false,
@@ -125,10 +132,8 @@ impl Kernel {
         NodeId(self.nodes.len() - 1)
     }
 
-    /// A new process or thread id. Ids are never reused.
-    pub(super) fn next_pid(&mut self) -> Pid {
-        self.last_pid += 1;
-        self.last_pid
+    pub(super) fn next_pid(&mut self, node: NodeId) -> Pid {
+        self.nodes[node.0].machine.next_pid(node)
     }
 
     /// A number greater than all earlier ones.

@@ -89,13 +89,16 @@ pub(super) fn working_directory(command: &Command) -> &Path {
 }
 
 /// Finds a command's program, and returns the path by which the guest reaches it.
-pub(super) fn find_program(command: &Command, directory: &Directory) -> Result<PathBuf, String> {
+pub(super) fn find_program(
+    command: &Command,
+    host_path: impl Fn(&Path) -> PathBuf,
+) -> Result<PathBuf, String> {
     let start = working_directory(command);
-    if !directory.host_path(start).is_dir() {
+    if !host_path(start).is_dir() {
         return Err(format!("its working directory {} does not exist", start.display()));
     }
     let is_executable = |path: &PathBuf| {
-        let status = directory.host_path(&start.join(path)).metadata();
+        let status = host_path(&start.join(path)).metadata();
         status.is_ok_and(|status| status.is_file() && status.permissions().mode() & 0o111 != 0)
     };
     if command.program.components().count() > 1 {

@@ -2,9 +2,10 @@
 //!
 //! The modules form three layers:
 //!
-//! - The real machine: `os`, `channel`, `children`, `cpu`, `directory` and `image`.
+//! - The real machine: `os`, `channel`, `children`, `cpu`, `directory`, `image`, `overlay` and
+//!   `disk`.
 //! - An emulated kernel, which is plain data and can be cloned: `kernel`, `process`, `signal`,
-//!   `timer`, `file`, `address`, `tcp` and `udp`.
+//!   `timer`, `machine`, `procfs`, `file`, `address`, `tcp` and `udp`.
 //! - What connects them: `scheduler` runs one thread at a time, `syscall` answers its requests,
 //!   `shortcut` answers some in advance, and `world` and `snapshot` are the public interface.
 
@@ -17,13 +18,17 @@ mod children;
 mod connections;
 mod cpu;
 mod directory;
+mod disk;
 mod file;
 mod image;
 mod kernel;
 mod launch;
+mod machine;
 mod os;
+mod overlay;
 mod probe;
 mod process;
+mod procfs;
 mod recorder;
 mod routes;
 mod scheduler;
@@ -31,12 +36,13 @@ mod shortcut;
 mod signal;
 mod snapshot;
 mod socket_options;
+mod storage;
 mod syscall;
 mod tcp;
 mod timer;
 mod udp;
 mod world;
 
-pub use probe::probe;
+pub use probe::{addresses_are_random, probe};
 pub use snapshot::Snapshot;
 pub use world::World;

@@ -87,7 +87,8 @@ fn reset_process(descriptors: [(RawFd, RawFd); 3]) -> io::Result<()> {
     // SAFETY: these calls change only the state of the new process, and read only locals.
     unsafe {
         check(libc::setsid())?;
-        check(libc::personality(libc::ADDR_NO_RANDOMIZE as _))?;
+        // A container may forbid this. The probe finds that out.
+        libc::personality(libc::ADDR_NO_RANDOMIZE as _);
         libc::umask(0o022);
         for (resource, soft, hard) in limits {
             let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };

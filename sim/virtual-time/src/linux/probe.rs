@@ -1,13 +1,16 @@
-//! Finds out whether this machine can run guests, by starting the shim once.
+//! Finds out whether this machine can run guests, by starting the shim.
 
-use super::abi::{EXIT_NO_DISPATCH, EXIT_NO_SHARED_MEMORY, EXIT_NO_TSC_TRAP};
+use super::abi::{ARGUMENTS, EXIT_NO_DISPATCH, EXIT_NO_SHARED_MEMORY, EXIT_NO_TSC_TRAP};
 use super::channel::{Guest, Lost};
 use super::children::Children;
 use super::launch::Launcher;
 use crate::{Command, Config, Error, ExitStatus};
 use std::io;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::OnceLock;
+
+/// Whether two guests got different addresses. It is set when the probe has passed.
+static HAS_RANDOM_ADDRESSES: OnceLock<bool> = OnceLock::new();
 
 /// Checks that this machine can run guests.
 ///
@@ -15,10 +18,21 @@ use std::sync::atomic::{AtomicBool, Ordering};
 ///
 /// [`Error::Unavailable`] explains what is missing.
 pub fn probe() -> Result<(), Error> {
-    static HAS_PASSED: AtomicBool = AtomicBool::new(false);
-    if HAS_PASSED.load(Ordering::Relaxed) {
-        return Ok(());
+    if HAS_RANDOM_ADDRESSES.get().is_none() {
+        let differ = start_shim()? != start_shim()?;
+        HAS_RANDOM_ADDRESSES.get_or_init(|| differ);
     }
+    Ok(())
+}
+
+/// Whether address randomization cannot be turned off, as under Docker's default seccomp profile.
+/// Guests run, but one whose behavior depends on its addresses differs between worlds.
+pub fn addresses_are_random() -> bool {
+    probe().is_ok() && HAS_RANDOM_ADDRESSES.get() == Some(&true)
+}
+
+/// Returns the address of one of the shim's variables.
+fn start_shim() -> Result<u64, Error> {
     let unavailable = |reason| Error::Unavailable { reason };
     let launcher = Launcher::new()
         .map_err(|error| unavailable(format!("cannot create shared memory: {error}")))?;
@@ -40,16 +54,11 @@ pub fn probe() -> Result<(), Error> {
         Lost::Died(status) => unavailable(explain_exit(status)),
         _ => unavailable("a test process did not respond".to_owned()),
     })?;
-    HAS_PASSED.store(true, Ordering::Relaxed);
-    Ok(())
+    Ok(launcher.channel.get(ARGUMENTS))
 }
 
 fn explain_launch(error: &io::Error) -> String {
     let cause = match error.raw_os_error() {
-        Some(libc::EPERM | libc::ENOSYS) => {
-            "address randomization cannot be turned off; Docker's default seccomp profile forbids \
-             that, so start the container with `--security-opt seccomp=unconfined`"
-        }
         Some(libc::EACCES) => {
             "programs in memory cannot be executed; check the sysctl `vm.memfd_noexec` and any \
              SELinux or AppArmor policy"

@@ -10,10 +10,10 @@ use crate::{Event, ExitStatus, NodeId, ProcessId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-/// A process id as guests see it.
+/// A process id that is unique in the world. Guests see its [number](super::machine::pid_number).
 pub(super) type Pid = u32;
 
-/// A thread id as guests see it. A process's first thread has the id of the process.
+/// A thread id. A process's first thread has the id of the process.
 pub(super) type Tid = u32;
 
 /// The parent of spawned commands and of orphans. It is not a process.
@@ -26,13 +26,20 @@ pub(super) struct Spawned {
     /// The pipe to its stdin, until the caller closes it.
     pub(super) stdin: Option<PipeId>,
     pub(super) output_bytes: u64,
+    /// The system calls and system files that it has asked for in vain, the latest last.
+    pub(super) missing: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Process {
     pub(super) real_pid: nix::unistd::Pid,
     pub(super) node: NodeId,
+    /// The node whose files it sees.
+    pub(super) file_node: NodeId,
     pub(super) command: ProcessId,
+    /// Its node's monotonic clock when it was created.
+    pub(super) started: u64,
+    pub(super) clock_reads: u64,
     pub(super) parent: Pid,
     pub(super) group: Pid,
     pub(super) session: Pid,
@@ -62,7 +69,10 @@ impl Process {
         Self {
             real_pid,
             node,
+            file_node: node,
             command,
+            started: 0,
+            clock_reads: 0,
             parent: INIT,
             group: pid,
             session: pid,

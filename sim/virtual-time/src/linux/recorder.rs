@@ -1,8 +1,10 @@
 //! The trace hash and the call log.
 
 use super::abi::{
-    REQUEST_LOAD_FAILED, REQUEST_LOADED, REQUEST_SIGNAL, REQUEST_START, REQUEST_YIELD,
+    REQUEST_LOAD_FAILED, REQUEST_LOADED, REQUEST_SIGNAL, REQUEST_START, REQUEST_WRITE,
+    REQUEST_YIELD,
 };
+use super::machine::pid_number;
 use super::process::Tid;
 use crate::{Call, NodeId, Time};
 use locklab_core::stable_hash::StableHasher;
@@ -31,7 +33,7 @@ impl Recorder {
             self.hasher.write(data);
         }
         if self.keeps_calls {
-            let name = call_name(number);
+            let (name, thread) = (call_name(number), pid_number(thread));
             self.calls.push(Call { time, node, thread, name, result, data: data.to_vec() });
         }
     }
@@ -47,6 +49,7 @@ pub(super) fn call_name(number: u64) -> &'static str {
         REQUEST_LOADED | REQUEST_LOAD_FAILED => "<load>",
         REQUEST_YIELD => "<yield>",
         REQUEST_SIGNAL => "<signal>",
+        REQUEST_WRITE => "<write>",
         _ => syscalls::Sysno::new(number as usize).map_or("<unknown>", |call| call.name()),
     }
 }

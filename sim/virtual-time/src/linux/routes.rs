@@ -1,9 +1,9 @@
 //! The system calls that guests may make to the real kernel.
 //!
 //! Every other call goes to the host, which emulates it or ends the run. A call belongs here only
-//! if it cannot block, reach the network, or reveal real time, randomness or process ids.
+//! if it cannot block, reach the network, change a real file, or reveal real time, randomness or process ids.
 
-use super::abi::{ROUTE_BY_FD, ROUTE_COUNT, ROUTE_NATIVE, ROUTE_PATH, ROUTES};
+use super::abi::{ROUTE_BY_FD, ROUTE_COUNT, ROUTE_NATIVE, ROUTE_PATH, ROUTE_WRITE, ROUTES};
 use super::channel::Channel;
 use libc::*;
 
@@ -20,32 +20,35 @@ const NATIVE: &[c_long] = &[
 #[rustfmt::skip]
 const BY_FD: &[c_long] = &[
     SYS_read, SYS_readv, SYS_pread64, SYS_preadv, SYS_write, SYS_writev, SYS_pwrite64, SYS_pwritev,
-    SYS_close, SYS_lseek, SYS_fstat, SYS_ioctl, SYS_getdents, SYS_getdents64, SYS_fchdir,
-    SYS_fchmod, SYS_fchown, SYS_ftruncate, SYS_fallocate, SYS_fstatfs, SYS_newfstatat,
+    SYS_close, SYS_lseek, SYS_fstat, SYS_ioctl, SYS_getdents, SYS_fchdir,
+    SYS_ftruncate, SYS_fallocate, SYS_fstatfs, SYS_newfstatat,
     SYS_bind, SYS_listen, SYS_accept, SYS_accept4, SYS_connect, SYS_shutdown, SYS_getsockname,
     SYS_getpeername, SYS_getsockopt, SYS_setsockopt, SYS_sendto, SYS_sendmsg, SYS_recvfrom,
     SYS_recvmsg,
 ];
 
+/// Those of them that change a file's content.
+const WRITES: &[c_long] = &[SYS_write, SYS_writev, SYS_pwrite64, SYS_pwritev, SYS_ftruncate];
+
+/// Calls that only look a path up. The host handles those with a special one.
+const LOOKUPS: &[c_long] =
+    &[SYS_stat, SYS_lstat, SYS_statfs, SYS_access, SYS_chdir, SYS_faccessat, SYS_faccessat2];
+
 /// Calls on paths, by the positions of the paths among their arguments.
 #[rustfmt::skip]
-const NATIVE_ON_PATHS: &[(&[u32], &[c_long])] = &[
+const ON_PATHS: &[(&[u32], &[c_long])] = &[
     (&[0], &[
-        SYS_stat, SYS_lstat, SYS_statfs, SYS_access, SYS_chdir, SYS_mkdir, SYS_rmdir, SYS_unlink,
-        SYS_chmod, SYS_chown, SYS_lchown, SYS_truncate, SYS_utime, SYS_utimes, SYS_creat,
+        SYS_open, SYS_readlink, SYS_stat, SYS_lstat, SYS_statfs, SYS_access, SYS_chdir, SYS_mkdir,
+        SYS_rmdir, SYS_unlink, SYS_chmod, SYS_chown, SYS_lchown, SYS_truncate, SYS_mknod,
     ]),
     (&[1], &[
-        SYS_faccessat, SYS_faccessat2, SYS_mkdirat, SYS_unlinkat, SYS_fchmodat, SYS_fchownat,
-        SYS_utimensat, SYS_futimesat,
+        SYS_openat, SYS_newfstatat, SYS_faccessat, SYS_faccessat2, SYS_mkdirat, SYS_unlinkat,
+        SYS_fchmodat, SYS_fchownat, SYS_utimensat, SYS_symlink,
     ]),
-    (&[0, 1], &[SYS_rename, SYS_link, SYS_symlink]),
-    (&[0, 2], &[SYS_symlinkat]),
+    (&[2], &[SYS_symlinkat]),
+    (&[0, 1], &[SYS_rename, SYS_link]),
     (&[1, 3], &[SYS_renameat, SYS_renameat2, SYS_linkat]),
 ];
-
-/// Calls on paths that the host may see first, with the position of the path.
-const CHECKED_ON_PATHS: &[(u32, &[c_long])] =
-    &[(0, &[SYS_open, SYS_readlink]), (1, &[SYS_openat, SYS_readlinkat, SYS_newfstatat])];
 
 /// Writes the routing table for the shim.
 pub(super) fn publish(channel: &Channel) {
@@ -53,11 +56,10 @@ pub(super) fn publish(channel: &Channel) {
     let mut add = |calls: &[c_long], flag| calls.iter().for_each(|&it| routes[it as usize] |= flag);
     add(NATIVE, ROUTE_NATIVE);
     add(BY_FD, ROUTE_BY_FD);
-    for (positions, calls) in NATIVE_ON_PATHS {
-        positions.iter().for_each(|position| add(calls, ROUTE_NATIVE | ROUTE_PATH << position));
-    }
-    for (position, calls) in CHECKED_ON_PATHS {
-        add(calls, ROUTE_PATH << position);
+    add(WRITES, ROUTE_WRITE);
+    add(LOOKUPS, ROUTE_NATIVE);
+    for (positions, calls) in ON_PATHS {
+        positions.iter().for_each(|position| add(calls, ROUTE_PATH << position));
     }
     (ROUTES..).zip(routes).for_each(|(index, route)| channel.set(index, route));
 }

@@ -4,6 +4,7 @@ use super::abi::*;
 use super::channel::{Guest, Lost};
 use super::directory::Directory;
 use super::kernel::Kernel;
+use super::machine::pid_number;
 use super::process::{Pid, Reply, Request, ThreadState, Tid};
 use super::signal::Delivery;
 use super::syscall::{Outcome, Stop};
@@ -28,6 +29,8 @@ pub(super) struct Turn<'a> {
     pub(super) tid: Tid,
     /// The thread's current call, which is moved back when the turn ends.
     pub(super) request: Request,
+    /// The number of calls in this turn, including the current one.
+    calls: u32,
 }
 
 impl<'a> Turn<'a> {
@@ -41,7 +44,7 @@ impl<'a> Turn<'a> {
         let (node, pid, mut request) =
             (thread.node, thread.pid, std::mem::take(&mut thread.request));
         guest.writes = std::mem::take(&mut request.outputs);
-        Self { kernel, directory, guest, node, pid, tid, request }
+        Self { kernel, directory, guest, node, pid, tid, request, calls: 0 }
     }
 
     /// Runs `action`, and deals with whatever has stopped it.
@@ -60,20 +63,24 @@ impl<'a> Turn<'a> {
     /// Answers the thread's calls until it has to wait.
     pub(super) fn serve(&mut self) -> Outcome<()> {
         self.kernel.steps += 1;
-        for calls in 1.. {
+        loop {
+            self.calls += 1;
             let reply = match self.kernel.thread(self.tid).state {
                 ThreadState::Done(reply) => reply,
                 ThreadState::New | ThreadState::Blocked(_) => {
                     let Some(reply) = self.attempt()? else { continue };
                     self.kernel.thread(self.tid).state = ThreadState::Done(reply);
-                    self.preempt(calls, reply)?;
+                    self.preempt(reply)?;
                     reply
                 }
             };
             self.reply(reply)?;
             self.receive()?;
         }
-        Ok(())
+    }
+
+    pub(super) fn must_yield(&self) -> bool {
+        self.calls >= CALLS_PER_TURN
     }
 
     /// Tries the current call. Returns `None` if a new program has replaced it with its first.
@@ -103,10 +110,10 @@ impl<'a> Turn<'a> {
     }
 
     /// Decides whether other threads run before this one sees the result of its call.
-    fn preempt(&mut self, calls: u32, reply: Reply) -> Outcome<()> {
+    fn preempt(&mut self, reply: Reply) -> Outcome<()> {
         if self.request.is_atomic {
             return Ok(());
-        } else if calls >= CALLS_PER_TURN {
+        } else if self.must_yield() {
             return Err(Stop::Yield);
         }
         let percent = self.kernel.config.preempt_percent;
@@ -125,8 +132,11 @@ impl<'a> Turn<'a> {
         let channel = self.guest.channel;
         channel.set(MONOTONIC, self.kernel.read_clock(self.node, Clock::Monotonic));
         channel.set(WALL, self.kernel.read_clock(self.node, Clock::Wall));
-        channel.set(PID, self.pid.into());
-        channel.set(TID, self.tid.into());
+        channel.set(PID, pid_number(self.pid).into());
+        channel.set(TID, pid_number(self.tid).into());
+        channel.set(PROCESS_READS, self.kernel.process(self.pid).clock_reads);
+        let disk = &self.kernel.nodes[self.node.0].disk;
+        channel.set(WATCHES_WRITES, (disk.is_watched || disk.is_stalled).into());
         channel.set(PENDING_SIGNALS, self.kernel.pending_signals(self.tid));
         channel.set(NUMBER, self.request.number);
         let loan = self.offer_shortcuts();
@@ -179,7 +189,9 @@ impl<'a> Turn<'a> {
                 &[],
             );
         }
-        self.kernel.nodes[self.node.0].clock_reads += channel.take(CLOCK_READS).min(2 * BUDGET);
+        let reads = channel.take(CLOCK_READS).min(2 * BUDGET);
+        self.kernel.nodes[self.node.0].clock_reads += reads;
+        self.kernel.process(self.pid).clock_reads += reads;
         Ok(())
     }
 

@@ -12,15 +12,12 @@ use super::directory::Directory;
 use super::image::Image;
 use super::process::{Pid, Tid};
 use super::scheduler::Turn;
-use super::syscall::{Outcome, Stop};
+use super::syscall::{Outcome, Stop, is_deleted};
 use super::world::World;
 use crate::{Config, Error, GUEST_ROOT, NodeId};
 use libc::*;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
-
-/// How the kernel marks the path of a file that has no name any more.
-const DELETED: &str = " (deleted)";
 
 /// A frozen world, from which any number of runs can start, one at a time.
 #[derive(Debug)]
@@ -67,7 +64,7 @@ impl World {
     /// point without paying for the start of each program.
     ///
     /// Copies do not hold the file locks that guests hold now. Random generators that guests have
-    /// already seeded continue in the same way in every copy.
+    /// already seeded continue in the same way in every copy. All disks are synced.
     ///
     /// # Errors
     ///
@@ -89,6 +86,7 @@ impl World {
             }
             processes.push(frozen);
         }
+        self.kernel.nodes.iter_mut().for_each(|node| node.disk.sync_all());
         let image = Image::of(&self.directory).map_err(Error::io("read the world's files"))?;
         self.pin = None;
         Ok(Snapshot { template: self, processes, image, latest: None })
@@ -151,6 +149,7 @@ impl Snapshot {
         let channel = &template.launcher.channel;
         let stale = (WAKE + MAX_THREADS..AWAITED_FUTEXES).chain([NATIVE_CALLS, CLOCK_READS]);
         stale.for_each(|index| channel.set(index, 0));
+        template.kernel.overlay.publish(channel);
 
         let mut world = World {
             kernel: template.kernel.clone(),
@@ -160,6 +159,7 @@ impl Snapshot {
             pin,
             first_slot: MAX_THREADS,
             has_failed: false,
+            deferred_error: None,
         };
         world.kernel.configure(config);
         world.kernel.destroy_processes(|process| crashed.contains(&process.node));
@@ -220,7 +220,7 @@ impl Turn<'_> {
     }
 
     fn inspect_file(&mut self, fd: u64) -> Outcome<Option<OpenFile>> {
-        let path = self.read_link(AT_FDCWD, Path::new(&format!("/proc/self/fd/{fd}")))?;
+        let path = self.read_link(Path::new(&format!("/proc/self/fd/{fd}")))?;
         if !path.is_absolute() || path.starts_with("/dev") || path.starts_with("/proc") {
             return Ok(None);
         }
@@ -297,10 +297,6 @@ impl Turn<'_> {
         self.execute(SYS_dup3, &[new, file.fd, flags as u64])?;
         self.execute(SYS_close, &[new]).map(drop)
     }
-}
-
-fn is_deleted(path: &Path) -> bool {
-    path.to_string_lossy().ends_with(DELETED)
 }
 
 /// Parses a line of `/proc/self/maps` if it describes a shared mapping.

@@ -2,25 +2,25 @@
 
 use super::abi::EPOCH_SECONDS;
 use super::file::FileKind;
-use super::kernel::{Kernel, Task};
+use super::kernel::{Kernel, Node, Task};
 use super::process::INIT;
 use crate::{Clocks, NodeId, Time};
 use locklab_core::contract::{Clock, Reading};
 
 pub(super) const SECOND: u64 = 1_000_000_000;
 
-/// What a guest's monotonic clock shows at the start. Programs treat 0 as "not set".
-const UPTIME: u64 = 1_000 * SECOND;
-
 /// The least time between two checks of a node's timers, which bounds the cost of a tiny interval.
 const TIMER_SLACK: u64 = 50_000;
 
-/// What guests see in addition to the reading of the simulator's clock.
-fn offset(clock: Clock) -> u64 {
-    match clock {
-        Clock::Monotonic => UPTIME,
-        Clock::Wall => EPOCH_SECONDS * SECOND - Clocks::default().read(clock, Time::ZERO).0,
-    }
+/// What guests see in addition to the reading of the simulator's clock. Each read adds a
+/// nanosecond, so that no two are equal.
+fn offset(node: &Node, clock: Clock) -> i64 {
+    let epoch = EPOCH_SECONDS * SECOND - Clocks::default().read(Clock::Wall, Time::ZERO).0;
+    let fixed = match clock {
+        Clock::Monotonic => node.machine.monotonic_offset,
+        Clock::Wall => epoch as i64 + node.machine.wall_offset,
+    };
+    fixed + node.clock_reads as i64
 }
 
 /// A reading of one of a node's clocks, as guests see it. When that is depends on later faults.
@@ -40,9 +40,9 @@ pub(super) struct Timer {
 
 impl Timer {
     /// Returns how often it has expired, and moves it past those times.
-    fn expire(&mut self, clocks: &Clocks, now: Time) -> u64 {
+    fn expire(&mut self, node: &Node, now: Time) -> u64 {
         let Some(deadline) = &mut self.deadline else { return 0 };
-        let reading = read(clocks, deadline.clock, now);
+        let reading = read(node, deadline.clock, now);
         let Some(late) = reading.checked_sub(deadline.reading) else { return 0 };
         let Some(missed) = late.checked_div(self.interval) else {
             self.deadline = None;
@@ -53,13 +53,13 @@ impl Timer {
     }
 }
 
-fn read(clocks: &Clocks, clock: Clock, now: Time) -> u64 {
-    clocks.read(clock, now).0.saturating_add(offset(clock))
+fn read(node: &Node, clock: Clock, now: Time) -> u64 {
+    node.clocks.read(clock, now).0.saturating_add_signed(offset(node, clock))
 }
 
 impl Kernel {
     pub(super) fn read_clock(&self, node: NodeId, clock: Clock) -> u64 {
-        read(&self.nodes[node.0].clocks, clock, self.now)
+        read(&self.nodes[node.0], clock, self.now)
     }
 
     /// The deadline so many nanoseconds from now. Relative timeouts ignore wall clock jumps.
@@ -75,23 +75,24 @@ impl Kernel {
 
     /// When a deadline is reached if the clocks keep their rate, or `None` for never.
     pub(super) fn due(&self, node: NodeId, deadline: Deadline) -> Option<Time> {
-        let reading = Reading(deadline.reading.saturating_sub(offset(deadline.clock)));
-        self.nodes[node.0].clocks.due(deadline.clock, reading)
+        let node = &self.nodes[node.0];
+        let reading = deadline.reading.saturating_add_signed(-offset(node, deadline.clock));
+        node.clocks.due(deadline.clock, Reading(reading))
     }
 
     /// Fires a node's expired timers and schedules the next check.
     pub(super) fn check_timers(&mut self, node: NodeId) {
-        let (clocks, now) = (self.nodes[node.0].clocks, self.now);
+        let (machine, now) = (&self.nodes[node.0], self.now);
         let (mut deadlines, mut alarmed, mut has_fired) = (Vec::new(), Vec::new(), false);
         for (&pid, process) in self.processes.iter_mut().filter(|(_, it)| it.node == node) {
-            if process.alarm.expire(&clocks, now) > 0 {
+            if process.alarm.expire(machine, now) > 0 {
                 alarmed.push(pid);
             }
             deadlines.extend(process.alarm.deadline);
         }
         for file in self.files.values_mut().filter(|file| file.node == node) {
             if let FileKind::Timer { timer, expirations, .. } = &mut file.kind {
-                let count = timer.expire(&clocks, now);
+                let count = timer.expire(machine, now);
                 *expirations += count;
                 file.changes += count;
                 has_fired |= count > 0;

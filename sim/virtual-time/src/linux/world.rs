@@ -12,8 +12,9 @@ use super::process::{INIT, Process, Spawned, Thread, ThreadState, Tid};
 use super::scheduler::Turn;
 use super::syscall::Outcome;
 use crate::{Call, Clocks, Command, Config, Error, Event, Network, NodeId, ProcessId, Time};
+use locklab_core::contract::Clock;
+use locklab_sim::chance::Chance;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 /// Nodes with real processes, which run deterministically in virtual time.
@@ -35,6 +36,8 @@ pub struct World {
     pub(super) first_slot: u64,
     /// Set after an error, when a guest may still have the turn.
     pub(super) has_failed: bool,
+    /// The error of a method that cannot return one. The next `run_until` does.
+    pub(super) deferred_error: Option<Error>,
 }
 
 impl World {
@@ -53,14 +56,17 @@ impl World {
             std::io::Result::Ok(directory)
         };
         let action = format!("create a directory in {}", std::env::temp_dir().display());
+        let kernel = Kernel::new(config);
+        kernel.overlay.publish(&launcher.channel);
         Ok(Self {
-            kernel: Kernel::new(config),
+            kernel,
             children: Children::default(),
             directory: Rc::new(create().map_err(Error::io(action))?),
             pin: CpuPin::acquire(),
             launcher: Rc::new(launcher),
             first_slot: 0,
             has_failed: false,
+            deferred_error: None,
         })
     }
 
@@ -69,44 +75,56 @@ impl World {
         self.kernel.now
     }
 
-    /// The real location of a path under [`GUEST_ROOT`](crate::GUEST_ROOT). Other paths are real.
-    pub fn host_path(&self, guest: impl AsRef<Path>) -> PathBuf {
-        self.directory.host_path(guest.as_ref())
-    }
-
-    /// Adds a machine with its own clocks, and random streams derived from the seed and `name`.
+    /// Adds a machine whose host name is `name`. The seed and the name decide its uptime, the small
+    /// error of its wall clock, its ids and its random streams. With an even seed, process ids
+    /// collide between nodes. It has [its own files](Self::node_path).
     ///
     /// It has its own [address](NodeId::address), to which `name` resolves, and its own ports. A
     /// connection to a loopback port on which the node has never listened goes to the node that
     /// last did. No real port is opened.
     pub fn add_node(&mut self, name: &str) -> NodeId {
         let node = self.kernel.add_node(name);
-        self.add_name(node, &name.replace(|it: char| !it.is_ascii_alphanumeric(), "-"));
+        self.add_name(node, &self.kernel.nodes[node.0].machine.host_name.clone());
         node
     }
 
     /// Starts a command, which runs during the following calls of [`run_until`](Self::run_until).
-    /// This also turns on a node that was powered off.
+    /// This also turns on a node that was powered off, with a new uptime and boot id.
     ///
     /// # Errors
     ///
     /// If the program or its working directory does not exist, or the system refuses a process.
     pub fn spawn(&mut self, node: NodeId, command: &Command) -> Result<ProcessId, Error> {
+        self.spawn_with_files(node, node, command)
+    }
+
+    /// Like [`spawn`](Self::spawn), but the command sees the files of `file_node`.
+    ///
+    /// # Errors
+    ///
+    /// As for [`spawn`](Self::spawn).
+    pub fn spawn_with_files(
+        &mut self,
+        node: NodeId,
+        file_node: NodeId,
+        command: &Command,
+    ) -> Result<ProcessId, Error> {
         self.check_not_failed()?;
         let failed = |reason: String| Error::Spawn {
             program: command.program.display().to_string(),
             node: self.kernel.nodes[node.0].name.clone(),
             reason,
         };
-        let program = find_program(command, &self.directory).map_err(failed)?;
+        let program =
+            find_program(command, |path| self.node_path(file_node, path)).map_err(failed)?;
         let slot = self.kernel.free_slot().ok_or_else(|| failed("too many threads".to_owned()))?;
-        let directory = self.host_path(working_directory(command));
+        let directory = self.node_path(file_node, working_directory(command));
         let launched = self.launcher.launch(&program, command, &directory, self.first_slot + slot);
         let real_pid = launched.map_err(|error| failed(error.to_string()))?;
         self.children.adopt(real_pid);
 
         let kernel = &mut self.kernel;
-        let (id, pid) = (ProcessId(kernel.commands.len() as u32), kernel.next_pid());
+        let (id, pid) = (ProcessId(kernel.commands.len() as u32), kernel.next_pid(node));
         let stdin = kernel.create_pipe(node);
         let streams = [
             FileKind::Stream { input: Some(stdin), output: None, is_socket: false },
@@ -115,11 +133,21 @@ impl World {
         ];
         let fds: BTreeMap<_, _> =
             (0..).zip(streams.map(|it| kernel.create_file(node, it))).collect();
-        kernel.commands.push(Spawned { pid, stdin: Some(stdin), output_bytes: 0 });
-        kernel.processes.insert(pid, Process::spawned(pid, real_pid, node, id, program, fds));
+        kernel.commands.push(Spawned {
+            pid,
+            stdin: Some(stdin),
+            output_bytes: 0,
+            missing: Vec::new(),
+        });
+        if kernel.tcp.powered_off.remove(&node) {
+            let rebooted = &mut kernel.nodes[node.0];
+            rebooted.machine.reboot(rebooted.clocks.read(Clock::Monotonic, kernel.now).0);
+        }
+        let process = Process::spawned(pid, real_pid, node, id, program, fds);
+        let started = kernel.read_clock(node, Clock::Monotonic);
+        kernel.processes.insert(pid, Process { file_node, started, ..process });
         let thread = Thread::new(pid, node, real_pid.as_raw() as u64, slot);
         kernel.threads.insert(pid, Thread { state: ThreadState::New, ..thread });
-        kernel.tcp.powered_off.remove(&node);
         kernel.wake(pid);
         self.take_turn(pid, |turn| {
             turn.guest.await_turn()?;
@@ -175,6 +203,7 @@ impl World {
         network: &mut dyn Network,
     ) -> Result<Option<Event>, Error> {
         self.check_not_failed()?;
+        self.deferred_error.take().map_or(Ok(()), Err)?;
         self.publish_names()?;
         loop {
             if locklab_sim::runs_are_stopped() {
@@ -218,10 +247,15 @@ impl World {
     }
 
     /// Like [`crash`](Self::crash), but peers are not told, and the node drops all packets until
-    /// the next [`spawn`](Self::spawn) on it. Files keep everything that was written.
+    /// the next [`spawn`](Self::spawn) on it. Of what it has written since
+    /// [`sync_disk`](Self::sync_disk) and not synced, it keeps nothing or, by the seed, a prefix.
     pub fn power_off(&mut self, node: NodeId) {
         self.kernel.tcp.power_off(node);
         self.crash(node);
+        let (now, lost) = (self.kernel.now, &mut self.kernel.nodes[node.0]);
+        let mut chance = Chance::new(self.kernel.config.seed, &("power loss", &lost.name, now.0));
+        let undone = lost.disk.lose_power(now, &mut chance);
+        self.deferred_error = undone.map_err(Error::io("drop unsynced writes")).err();
     }
 
     /// Changes a node's clocks. The closure also gets the current time. Timeouts follow the clocks.
@@ -241,10 +275,10 @@ impl World {
         &self.kernel.recorder.calls
     }
 
-    /// The programs, libraries and other files outside the private directory that guests have
-    /// opened for reading, sorted. A replay needs the same ones.
-    pub fn files_read(&self) -> Vec<PathBuf> {
-        self.kernel.files_read.iter().filter(|path| path.is_file()).cloned().collect()
+    /// The last few system calls, and files in `/proc` and `/sys`, that a command has asked for and
+    /// that a world does not have. One of them may be why it has failed.
+    pub fn missing_features(&self, process: ProcessId) -> &[String] {
+        &self.kernel.commands[process.0 as usize].missing
     }
 
     /// How often the guests on a node have read a clock.

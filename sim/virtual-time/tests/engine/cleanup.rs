@@ -69,12 +69,3 @@ fn a_killed_host_leaves_no_process_and_the_next_removes_its_files() {
     assert!(survivor.wait().unwrap().success());
     assert_eq!(directories(), 0);
 }
-
-#[test]
-fn new_names_in_tmp_are_private() {
-    let existing = tempfile::tempdir_in("/tmp").unwrap();
-    let (old, new) = (existing.path().display(), existing.path().with_extension("new"));
-    let script = format!("echo a > {old}/a; echo b > {0}; cat {old}/a {0}", new.display());
-    assert_eq!(lab_with(&shell(&script)).0.text(1.0), "a\nb\n");
-    assert!(existing.path().join("a").exists() && !new.exists());
-}

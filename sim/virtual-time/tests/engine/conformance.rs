@@ -34,4 +34,6 @@ cases!(
     processes
 );
 
+cases!("files": file_times, socket_files, clock_reads, process_files);
+
 cases!("sockets": loopback_addresses, port_conflicts, options, message_pairs);

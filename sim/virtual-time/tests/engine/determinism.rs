@@ -29,7 +29,7 @@ fn the_seed_decides_randomness_ids_and_scheduling() {
     let values =
         |line| runs.iter().map(|run| run.0.lines().nth(line)).collect::<BTreeSet<_>>().len();
     let counts: Vec<_> = (0..9).map(values).collect();
-    assert!(counts[..6].iter().all(|&count| count >= 3) && counts[6..] == [1; 3], "{counts:?}");
+    assert!(counts[..7].iter().all(|&count| count >= 3) && counts[7..] == [1; 2], "{counts:?}");
 }
 
 #[test]

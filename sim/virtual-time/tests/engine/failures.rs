@@ -71,10 +71,12 @@ fn a_program_that_cannot_start_is_explained() {
 fn the_probe_explains_a_restricted_machine() {
     const AS_HOST: &str = "LOCKLAB_TEST_AS_RESTRICTED_HOST";
     if std::env::var_os(AS_HOST).is_some() {
-        return println!("{}", locklab_virtual_time::probe().unwrap_err());
+        let random = locklab_virtual_time::addresses_are_random();
+        return println!("{:?}, random: {random}", locklab_virtual_time::probe());
     }
+    assert!(!locklab_virtual_time::addresses_are_random());
     for (call, advice) in
-        [(libc::SYS_personality, "seccomp=unconfined"), (libc::SYS_prctl, "PR_SET_TSC")]
+        [(libc::SYS_personality, "Ok(()), random: true"), (libc::SYS_prctl, "PR_SET_TSC")]
     {
         let output = std::process::Command::new(compile("behavior", &[]))
             .args(["forbid", &call.to_string()])

@@ -1,5 +1,4 @@
 //! Two real hosts: new network namespaces that are joined by a virtual cable, and to nothing else.
-#![expect(clippy::disallowed_methods, reason = "real hosts run in real time")]
 
 use crate::hosts::{CLIENT, SERVER, Step};
 use crate::support::compile;

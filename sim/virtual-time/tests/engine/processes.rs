@@ -18,8 +18,8 @@ fn a_command_reads_stdin_and_reports_its_exit() {
 
 #[test]
 fn a_pause_in_response_to_output_comes_before_the_next_instruction() {
-    let (mut lab, node, _) = lab_with(&shell("echo ready; cd tmp; : > continued"));
-    let continued = lab.world.host_path("/virtual/tmp/continued");
+    let (mut lab, node, _) = lab_with(&shell("echo ready; : > continued"));
+    let continued = lab.world.host_path("/virtual/continued");
     let event = lab.world.run_until(seconds(1.0), &mut |_: Packet| None).unwrap();
     assert!(matches!(event, Some(Event::Stdout { .. })));
     lab.world.pause(node);
@@ -81,12 +81,4 @@ fn scripts_run_in_the_private_directory() {
     let files = lab.world.files_read();
     assert!(files.contains(&"/usr/bin/env".into()), "{files:?}");
     assert!(files.iter().any(|file| file.ends_with("libc.so.6")), "{files:?}");
-}
-
-#[test]
-fn guests_see_a_fixed_machine() {
-    let script =
-        "uname -nr; nproc; cat /etc/hosts; cut -d' ' -f24 /proc/self/stat; ls /sys 2> /dev/null";
-    let (mut lab, ..) = lab_with(&shell(script));
-    assert_eq!(lab.text(1.0), "localhost 6.1.0\n1\n127.0.0.1 localhost\n10.1.0.1 n1\n16384\n");
 }

@@ -15,6 +15,7 @@ fn source(name: &str) -> &'static str {
     match name {
         "behavior" => include_str!("../guests/behavior.c"),
         "conformance" => include_str!("../guests/conformance.c"),
+        "files" => include_str!("../guests/files.c"),
         "hosts" => include_str!("../guests/hosts.c"),
         "sockets" => include_str!("../guests/sockets.c"),
         "network" => include_str!("../guests/network.c"),
@@ -122,4 +123,19 @@ pub(crate) fn lab_with(command: &Command) -> (Lab, NodeId, ProcessId) {
     let mut lab = Lab::new(seeded(1));
     let (node, process) = lab.start("n1", command);
     (lab, node, process)
+}
+
+impl Lab {
+    /// Runs a script on a node for a second, and returns its output.
+    pub(crate) fn sh(&mut self, node: NodeId, script: &str) -> String {
+        self.world.spawn(node, &shell(script)).unwrap();
+        self.text(self.world.now().0 as f64 / 1e9 + 1.0)
+    }
+}
+
+/// A lab with two nodes and no processes.
+pub(crate) fn two_nodes(seed: u64) -> (Lab, [NodeId; 2]) {
+    let mut lab = Lab::new(seeded(seed));
+    let nodes = ["n1", "n2"].map(|name| lab.world.add_node(name));
+    (lab, nodes)
 }

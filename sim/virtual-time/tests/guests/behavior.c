@@ -24,7 +24,7 @@ static void *take_turns(void *name) {
     return NULL;
 }
 
-/* Prints one line for each thing that differs between real runs. The seed decides the first six. */
+/* Prints one line for each thing that differs between real runs. The seed decides the first seven. */
 static void entropy(char **) {
     unsigned long random = 0, device = 0;
     struct stat status;
@@ -35,8 +35,8 @@ static void entropy(char **) {
     fstat(creat("file", 0600), &status);
     printf("%lx\n%lx\n%lx\n", random, device, *(unsigned long *)getauxval(AT_RANDOM));
     printf("%d\n%s\n%llu\n", getpid(), order, __rdtsc());
-    printf("%p %p\n%s\n", (void *)&status, sbrk(0), getcwd(order, sizeof order));
     printf("%ld.%ld\n", status.st_mtim.tv_sec, status.st_mtim.tv_nsec);
+    printf("%p %p\n%s\n", (void *)&status, sbrk(0), getcwd(order, sizeof order));
 }
 
 static void print_elapsed(double wall, double monotonic) {

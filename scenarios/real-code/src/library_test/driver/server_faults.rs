@@ -33,7 +33,7 @@ impl Driver<'_> {
             Action::RestartServer(..) => self.environment.kill(slot),
             Action::PowerOffServer(..) => self.environment.power_off(slot),
             Action::PauseServer(..) => self.environment.pause(slot),
-            Action::StallDisk(..) => self.environment.stall_disk(slot, true),
+            Action::StallDisk(..) => self.environment.stall_disk(slot, Some(0)),
             Action::Flush(_) => self.environment.flush_server(slot, 0),
             Action::Maintain(_) => self.environment.maintain_server(slot),
             Action::PartitionServer(_, links, _) => self.partition(slot, links),
@@ -72,7 +72,7 @@ impl Driver<'_> {
                 return Ok("resumes");
             }
             Action::StallDisk(..) => {
-                self.environment.stall_disk(slot, false);
+                self.environment.stall_disk(slot, None);
                 return Ok("has a working disk again");
             }
             Action::PowerOffServer(..) => {

@@ -12,6 +12,7 @@ use locklab_host::host::node_ids;
 use locklab_protocols::time::Time;
 use locklab_sim::Plan;
 use locklab_virtual_time::{Config, Error, NodeId, Snapshot, World};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -84,6 +85,9 @@ impl VirtualEnvironment {
         let cluster = Cluster::new(Arc::clone(layout), world.add_node("operator"));
         layout.publish_servers(&mut world);
         layout.install_adapter(&world)?;
+        for path in layout.groups.iter().flat_map(|group| &group.deployment.real_paths) {
+            world.allow_writes(path).map_err(engine_error)?;
+        }
         let mut environment = Self::new(world, cluster, layout, (plan, &config));
         environment.start_servers()?;
         Ok(environment)
@@ -136,6 +140,7 @@ impl VirtualEnvironment {
             max_events: plan.most_events,
             waits: 0,
             has_backoff: false,
+            stalls: BTreeMap::new(),
             deferred_error: None,
         }
     }

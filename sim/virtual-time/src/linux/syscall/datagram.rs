@@ -2,6 +2,7 @@
 
 use super::super::address::source;
 use super::super::file::FileId;
+use super::super::machine::pid_number;
 use super::super::udp::{Datagram, Message, UdpSocket};
 use super::io::{Buffer, next_parts};
 use super::netlink::netlink_address;
@@ -67,7 +68,7 @@ impl<'a> Turn<'a> {
             SYS_connect => Self::connect_udp,
             SYS_getsockname => |turn, file| match *turn.udp(file)? {
                 UdpSocket { is_netlink: true, .. } => {
-                    turn.store_address(&netlink_address(turn.pid), turn.pair(1))
+                    turn.store_address(&netlink_address(pid_number(turn.pid)), turn.pair(1))
                 }
                 UdpSocket { address, peer, .. } => {
                     let address = peer.map_or(address, |peer| source(turn.node, address, peer));

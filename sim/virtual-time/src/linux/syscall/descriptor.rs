@@ -5,6 +5,7 @@
 
 use super::super::abi::{MAX_FDS, NULL_FD, SHARED_FD};
 use super::super::file::{FileId, FileKind, PIPE_CAPACITY};
+use super::super::machine::pid_number;
 use super::{Outcome, Stop, Turn, fail};
 use libc::*;
 
@@ -28,11 +29,10 @@ impl Turn<'_> {
             SYS_close_range => self.close_range(fd as u32, self.int(1) as u32, self.int(2) as u32),
             SYS_dup | SYS_dup2 | SYS_dup3 => self.duplicate(),
             SYS_fcntl => self.fcntl(),
-            SYS_flock if self.int(1) & LOCK_NB != 0 => Err(Stop::Native),
-            SYS_flock => self.await_file_lock((self.int(1) | LOCK_NB) as u64),
+            SYS_flock if self.int(1) & LOCK_UN != 0 => Err(Stop::Native),
+            SYS_flock => self.lock_file((self.int(1) | LOCK_NB) as u64),
             SYS_ioctl => self.ioctl(),
             SYS_fstat => self.stat(self.arg(1)),
-            SYS_newfstatat => self.stat(self.arg(2)),
             SYS_pipe => self.pipe(0),
             SYS_pipe2 => self.pipe(self.int(1)),
             SYS_eventfd | SYS_eventfd2 => {
@@ -41,9 +41,8 @@ impl Turn<'_> {
                 self.open(FileKind::Counter { value: (fd as u32).into(), is_semaphore }, flags)
             }
             SYS_lseek | SYS_pread64 | SYS_preadv | SYS_pwrite64 | SYS_pwritev => fail(ESPIPE),
-            SYS_getdents | SYS_getdents64 | SYS_fchdir => fail(ENOTDIR),
+            SYS_getdents | SYS_fchdir => fail(ENOTDIR),
             SYS_ftruncate | SYS_fallocate | SYS_fstatfs => fail(EINVAL),
-            SYS_fchmod | SYS_fchown => Ok(0),
             _ => return None,
         })
     }
@@ -165,16 +164,33 @@ impl Turn<'_> {
                 self.request.args[2] &= !(O_DIRECT as u64);
                 Err(Stop::Native)
             }
-            (F_SETLKW, None) => self.await_file_lock(F_SETLK as u64),
-            (F_OFD_SETLKW, None) => self.await_file_lock(F_OFD_SETLK as u64),
+            (F_SETLK | F_SETLKW, None) => self.lock_file(F_SETLK as u64),
+            (F_OFD_SETLK | F_OFD_SETLKW, None) => self.lock_file(F_OFD_SETLK as u64),
+            (F_GETLK, None) => self.test_file_lock(),
             (_, None) => Err(Stop::Native),
         }
     }
 
+    /// Reports the holder of a conflicting lock by its virtual id.
+    fn test_file_lock(&mut self) -> Outcome {
+        const PID_AT: u64 = 24;
+        self.execute_request()?;
+        let real = self.read_int(self.arg(2).wrapping_add(PID_AT))?;
+        if let Some(&holder) =
+            self.kernel.find_processes(|_, it| it.real_pid.as_raw() == real).last()
+        {
+            self.write_int(self.arg(2) + PID_AT, pid_number(holder) as i32);
+        }
+        Ok(0)
+    }
+
     /// File locks are real, so a blocking lock polls with its nonblocking `operation`.
-    fn await_file_lock(&mut self, operation: u64) -> Outcome {
+    fn lock_file(&mut self, operation: u64) -> Outcome {
+        if self.request.deadline.is_none() && !self.own_open_file(self.int(0))? {
+            return Ok(0);
+        }
         match self.execute(self.request.number as c_long, &[self.arg(0), operation, self.arg(2)]) {
-            Err(Stop::Errno(EAGAIN | EACCES)) => {
+            Err(Stop::Errno(EAGAIN | EACCES)) if operation as i32 != self.int(1) => {
                 self.request.deadline = None;
                 let blocked = self.block_restartably(super::Wait::Nothing);
                 self.set_timeout(Some(LOCK_RETRY));
@@ -211,7 +227,7 @@ impl Turn<'_> {
         Ok(0)
     }
 
-    fn stat(&mut self, address: u64) -> Outcome {
+    pub(super) fn stat(&mut self, address: u64) -> Outcome {
         let file = self.target()?;
         let (kind, device) = match self.kernel.file(file).kind {
             FileKind::Stream { is_socket: false, .. } | FileKind::Output { .. } => (S_IFIFO, 0),

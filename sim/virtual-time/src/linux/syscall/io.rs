@@ -2,6 +2,7 @@
 
 use super::super::abi::MAX_TRANSFER;
 use super::super::file::{FileId, FileKind, PIPE_CAPACITY, PipeId};
+use super::super::machine::pid_number;
 use super::super::signal::{SignalSet, lowest};
 use super::memory::field;
 use super::{Outcome, Stop, Turn, Wait, fail};
@@ -227,7 +228,7 @@ impl Turn<'_> {
         let signal =
             lowest(self.kernel.pending_signals(self.tid) & set).ok_or(Stop::Errno(EAGAIN))?;
         self.kernel.consume_signal(self.tid, signal);
-        let sender = self.kernel.process(self.pid).last_signal_sender;
+        let sender = pid_number(self.kernel.process(self.pid).last_signal_sender);
         let mut record = [signal as u32, 0, 0, sender].map(u32::to_le_bytes).concat();
         record.resize(SIGNAL_RECORD, 0);
         Ok(record)

@@ -4,6 +4,7 @@
 //! any progress in the request. All arguments come from the guest and may be invalid.
 
 mod address;
+mod change;
 mod datagram;
 mod descriptor;
 mod futex;
@@ -14,12 +15,16 @@ mod netlink;
 mod path;
 mod poll;
 mod process;
+mod resolve;
 mod signal;
 mod socket;
 mod socket_option;
+mod sync;
 mod system;
 mod time;
 mod unix;
+
+pub(super) use resolve::is_deleted;
 
 use super::abi::*;
 use super::channel::Lost;
@@ -80,7 +85,7 @@ fn fail<T>(errno: i32) -> Outcome<T> {
 impl Turn<'_> {
     /// Runs the handler of the current call. Each group returns `None` for the calls of others.
     pub(super) fn dispatch(&mut self) -> Outcome {
-        let groups: [fn(&mut Self, c_long) -> Option<Outcome>; 11] = [
+        let groups: [fn(&mut Self, c_long) -> Option<Outcome>; 13] = [
             Self::datagram_call,
             Self::io_call,
             Self::poll_call,
@@ -88,6 +93,8 @@ impl Turn<'_> {
             Self::descriptor_call,
             Self::socket_call,
             Self::path_call,
+            Self::change_call,
+            Self::sync_call,
             Self::signal_call,
             Self::process_call,
             Self::memory_call,
@@ -100,6 +107,7 @@ impl Turn<'_> {
             REQUEST_LOAD_FAILED => self.report_load_failure(),
             REQUEST_YIELD => Err(Stop::Yield),
             REQUEST_SIGNAL => Ok(0),
+            REQUEST_WRITE => self.note_write(),
             _ if number == SYS_futex as u64 => self.futex(),
             _ => groups
                 .iter()
@@ -112,6 +120,16 @@ impl Turn<'_> {
     fn unsupported<T>(&self, detail: &str) -> Outcome<T> {
         let call = format!("`{}` {detail}", call_name(self.request.number));
         Err(Error::UnsupportedCall { guest: self.kernel.describe(self.pid), call }.into())
+    }
+
+    /// Remembers something that the command has asked for in vain.
+    fn note_missing(&mut self, what: String) {
+        const REMEMBERED: usize = 4;
+        let command = self.kernel.process(self.pid).command;
+        let missing = &mut self.kernel.commands[command.0 as usize].missing;
+        missing.retain(|known| *known != what);
+        missing.push(what);
+        missing.drain(..missing.len().saturating_sub(REMEMBERED));
     }
 
     fn arg(&self, index: usize) -> u64 {

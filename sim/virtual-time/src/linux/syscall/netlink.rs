@@ -4,6 +4,7 @@
 
 use super::super::address::UNBOUND;
 use super::super::file::FileId;
+use super::super::machine::pid_number;
 use super::super::udp::Message;
 use super::interface::Interface;
 use super::memory::field;
@@ -62,7 +63,8 @@ impl Turn<'_> {
         let sequence = u32::from_le_bytes(field(header, 8));
         for (kind, body) in replies {
             let kind_and_flags = u32::from(kind) | (NLM_F_MULTI as u32) << 16;
-            let header = [(HEADER_SIZE + body.len()) as u32, kind_and_flags, sequence, self.pid];
+            let header =
+                [(HEADER_SIZE + body.len()) as u32, kind_and_flags, sequence, pid_number(self.pid)];
             let bytes = [header.map(u32::to_le_bytes).concat(), body].concat();
             self.udp(file)?.unread.push_back(Message { sender: UNBOUND, bytes });
         }

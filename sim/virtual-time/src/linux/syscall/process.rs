@@ -3,12 +3,15 @@
 use super::super::abi::*;
 use super::super::channel::{Lost, Region};
 use super::super::children::Children;
+use super::super::directory::seen_path;
+use super::super::machine::{pid_number, pid_on};
 use super::super::process::{Pid, Process, Thread, Tid};
 use super::super::timer::Timer;
 use super::signal::encode_signal_info;
 use super::{Outcome, Stop, Turn, Wait, fail};
 use crate::{Error, ExitStatus};
 use libc::*;
+use locklab_core::contract::Clock;
 use std::os::unix::ffi::OsStrExt;
 
 /// The flags that store or clear a thread id. The host does that, with the virtual id.
@@ -16,6 +19,11 @@ const ID_FLAGS: i32 = CLONE_PARENT_SETTID | CLONE_CHILD_SETTID | CLONE_CHILD_CLE
 
 /// The flags that a new process may have. A `vfork` is done as a `fork`.
 const FORK_FLAGS: i32 = CSIGNAL | ID_FLAGS | CLONE_VFORK | CLONE_VM;
+
+/// A process id as the result of a call.
+fn returned(pid: Pid) -> i64 {
+    pid_number(pid).into()
+}
 
 impl Turn<'_> {
     pub(super) fn process_call(&mut self, number: c_long) -> Option<Outcome> {
@@ -30,16 +38,16 @@ impl Turn<'_> {
             }
             SYS_set_tid_address => {
                 self.kernel.thread(self.tid).exit_futex = self.arg(0);
-                Ok(self.tid.into())
+                Ok(returned(self.tid))
             }
             SYS_wait4 => self.wait4(),
             SYS_waitid => self.waitid(),
-            SYS_getppid => Ok(self.kernel.process(self.pid).parent.into()),
-            SYS_getpgrp => Ok(self.kernel.process(self.pid).group.into()),
-            SYS_getpgid => self.named_process().map(|(_, process)| process.group.into()),
-            SYS_getsid => self.named_process().map(|(_, process)| process.session.into()),
+            SYS_getppid => Ok(returned(self.kernel.process(self.pid).parent)),
+            SYS_getpgrp => Ok(returned(self.kernel.process(self.pid).group)),
+            SYS_getpgid => self.named_process().map(|(_, process)| returned(process.group)),
+            SYS_getsid => self.named_process().map(|(_, process)| returned(process.session)),
             SYS_setpgid => {
-                let group = self.int(1).unsigned_abs();
+                let group = pid_on(self.node, self.int(1).unsigned_abs());
                 self.named_process().map(|(pid, process)| {
                     process.group = if group == 0 { pid } else { group };
                     0
@@ -49,7 +57,7 @@ impl Turn<'_> {
             SYS_setsid => {
                 let process = self.kernel.process(self.pid);
                 (process.group, process.session) = (self.pid, self.pid);
-                Ok(self.pid.into())
+                Ok(returned(self.pid))
             }
             _ => return None,
         })
@@ -57,8 +65,8 @@ impl Turn<'_> {
 
     /// The process in argument 0, where 0 means the caller.
     fn named_process(&mut self) -> Outcome<(Pid, &mut Process)> {
-        let pid = if self.int(0) == 0 { self.pid } else { self.int(0) as Pid };
-        let process = self.kernel.processes.get_mut(&pid).filter(|it| it.node == self.node);
+        let pid = if self.int(0) == 0 { self.pid } else { pid_on(self.node, self.int(0) as u32) };
+        let process = self.kernel.processes.get_mut(&pid);
         Ok((pid, process.ok_or(Stop::Errno(ESRCH))?))
     }
 
@@ -66,7 +74,7 @@ impl Turn<'_> {
         let slot = self.kernel.free_slot().ok_or(Stop::Errno(EAGAIN))?;
         let first_slot = self.guest.slot - self.kernel.thread(self.tid).slot;
         self.guest.channel.set(WAKE + first_slot + slot, 0);
-        let tid = self.kernel.next_pid();
+        let tid = self.kernel.next_pid(self.node);
         let mut thread = if flags & CLONE_THREAD != 0 {
             let arguments = [slot, (flags & !ID_FLAGS) as u32 as u64, stack, self.arg(4)];
             let real_tid = Stop::check(self.guest.order(ORDER_START_THREAD, &arguments)?)?;
@@ -81,11 +89,11 @@ impl Turn<'_> {
 
         thread.signal_mask = self.signal_mask();
         if flags & CLONE_PARENT_SETTID != 0 {
-            self.write_int(self.arg(2), tid as i32);
+            self.write_int(self.arg(2), pid_number(tid) as i32);
             self.request.is_atomic = true;
         }
         if flags & CLONE_CHILD_SETTID != 0 {
-            let bytes = tid.to_le_bytes().into();
+            let bytes = pid_number(tid).to_le_bytes().into();
             thread.request.outputs.push(Region { address: self.arg(3), bytes });
         }
         if flags & CLONE_CHILD_CLEARTID != 0 {
@@ -93,7 +101,7 @@ impl Turn<'_> {
         }
         self.kernel.threads.insert(tid, thread);
         self.kernel.wake(tid);
-        Ok(tid.into())
+        Ok(returned(tid))
     }
 
     fn fork(&mut self, pid: Tid, slot: u64, stack: u64) -> Outcome<Thread> {
@@ -101,6 +109,8 @@ impl Turn<'_> {
         let child = Process {
             real_pid,
             parent: self.pid,
+            started: self.kernel.read_clock(self.node, Clock::Monotonic),
+            clock_reads: 0,
             pending_signals: 0,
             alarm: Timer::default(),
             ..self.kernel.process(self.pid).clone()
@@ -127,9 +137,9 @@ impl Turn<'_> {
     fn exec(&mut self) -> Outcome {
         let path = self.read_path(self.arg(0))?;
         self.request.traced = path.as_os_str().as_bytes().to_vec();
-        self.execute(SYS_access, &[self.arg(0), X_OK as u64])?;
-        let absolute = self.working_directory()?.join(path);
-        if !self.directory.host_path(&absolute).is_file() {
+        let place = self.find(AT_FDCWD, &path, true)?.place;
+        self.execute(SYS_access, &[self.scratch_path(&place.stored), X_OK as u64])?;
+        if !self.host_path(&place).is_file() {
             return fail(EACCES);
         }
         let error = self.guest.order(ORDER_EXEC, &self.request.args)?;
@@ -147,7 +157,7 @@ impl Turn<'_> {
         self.tid = self.pid;
         let process = self.kernel.process(self.pid);
         (process.dispositions, process.program) =
-            (process.dispositions.without_handlers(), absolute);
+            (process.dispositions.without_handlers(), place.seen);
         Err(Stop::Replaced)
     }
 
@@ -162,7 +172,12 @@ impl Turn<'_> {
 
     pub(super) fn note_program(&mut self) -> Outcome {
         let path = self.read_path(self.arg(0))?;
-        self.kernel.process(self.pid).program = self.working_directory()?.join(path);
+        let program = seen_path(&self.working_directory()?).join(path);
+        // `/proc/self/exe` must not lead to itself.
+        let is_link = program.starts_with("/proc");
+        let program =
+            if is_link { self.find(AT_FDCWD, &program, true)?.place.seen } else { program };
+        self.kernel.process(self.pid).program = program;
         Ok(0)
     }
 
@@ -215,7 +230,7 @@ impl Turn<'_> {
         };
         self.write_int(self.arg(1), encoded);
         self.write(self.arg(3), &[0; size_of::<rusage>()]);
-        Ok(pid.into())
+        Ok(returned(pid))
     }
 
     fn waitid(&mut self) -> Outcome {

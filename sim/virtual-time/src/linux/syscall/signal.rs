@@ -1,6 +1,7 @@
 //! Sending signals and waiting for them. Guests can signal only processes on their own node.
 
 use super::super::file::FileKind;
+use super::super::machine::{pid_number, pid_on};
 use super::super::process::{Pid, Process};
 use super::super::signal::lowest;
 use super::{Outcome, Turn, Wait, fail};
@@ -53,10 +54,10 @@ impl Turn<'_> {
     pub(super) fn is_selected(&self, selector: i32, pid: Pid, process: &Process) -> bool {
         process.node == self.node
             && match selector {
-                1.. => pid == selector.unsigned_abs(),
+                1.. => pid_number(pid) == selector.unsigned_abs(),
                 0 => process.group == self.kernel.processes[&self.pid].group,
                 -1 => pid != self.pid,
-                _ => process.group == selector.unsigned_abs(),
+                _ => pid_number(process.group) == selector.unsigned_abs(),
             }
     }
 
@@ -70,8 +71,8 @@ impl Turn<'_> {
     }
 
     fn kill_thread(&mut self, tid: i32, signal: i32) -> Outcome {
-        let (tid, signal) = (tid as u32, self.check_signal(signal)?);
-        if self.kernel.threads.get(&tid).is_none_or(|thread| thread.node != self.node) {
+        let (tid, signal) = (pid_on(self.node, tid as u32), self.check_signal(signal)?);
+        if !self.kernel.threads.contains_key(&tid) {
             return fail(ESRCH);
         }
         if let Some(signal) = signal {
@@ -114,7 +115,8 @@ impl Turn<'_> {
 }
 
 pub(super) fn encode_signal_info(signal: i32, code: i32, sender: Pid, status: i32) -> Vec<u8> {
-    let mut info = [signal, 0, code, 0, sender as i32, 0, status].map(i32::to_le_bytes).concat();
+    let mut info =
+        [signal, 0, code, 0, pid_number(sender) as i32, 0, status].map(i32::to_le_bytes).concat();
     info.resize(size_of::<siginfo_t>(), 0);
     info
 }

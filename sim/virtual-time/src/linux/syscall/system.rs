@@ -1,25 +1,31 @@
 //! Facts about the machine, randomness, and the calls that have a fixed answer.
 
 use super::super::abi::MAX_TRANSFER;
+use super::super::machine::pid_number;
+use super::super::procfs::{KERNEL_RELEASE, MEMORY_BYTES};
+use super::super::recorder::call_name;
 use super::super::timer::SECOND;
 use super::{Outcome, Stop, Turn, fail};
 use libc::*;
 use locklab_core::contract::Clock;
 
-/// Calls that succeed without an effect. A crash loses nothing that was written, so syncs are here.
+/// Calls that succeed without an effect.
 #[rustfmt::skip]
 const IGNORED: &[c_long] = &[
-    SYS_fsync, SYS_fdatasync, SYS_sync_file_range, SYS_syncfs, SYS_sync, SYS_msync, SYS_fadvise64,
+    SYS_sync_file_range, SYS_fadvise64,
     SYS_readahead, SYS_mlock, SYS_munlock, SYS_mlockall, SYS_munlockall, SYS_set_robust_list,
     SYS_sched_setaffinity, SYS_sched_setscheduler, SYS_sched_setparam, SYS_sched_getscheduler,
     SYS_setpriority, SYS_ioprio_set,
 ];
 
-/// Calls that fail with `ENOSYS`, as on a kernel without them. Runtimes fall back to others.
+/// Calls that fail with `ENOSYS`, and that runtimes routinely do without.
+const OPTIONAL: &[c_long] =
+    &[SYS_clone3, SYS_rseq, SYS_statx, SYS_pidfd_open, SYS_membarrier, SYS_copy_file_range];
+
+/// Other calls that fail with `ENOSYS`, as on a kernel without them.
 #[rustfmt::skip]
 const ABSENT: &[c_long] = &[
-    SYS_clone3, SYS_rseq, SYS_statx, SYS_openat2, SYS_pidfd_open, SYS_membarrier, SYS_pkey_alloc,
-    SYS_io_uring_setup, SYS_io_setup, SYS_copy_file_range, SYS_timer_create, SYS_fchmodat2,
+    SYS_openat2, SYS_pkey_alloc, SYS_io_uring_setup, SYS_io_setup, SYS_timer_create, SYS_fchmodat2,
     SYS_inotify_init, SYS_inotify_init1, SYS_get_mempolicy, SYS_set_mempolicy, SYS_mbind,
     SYS_preadv2, SYS_pwritev2, SYS_sched_getattr, SYS_perf_event_open, SYS_mseal, SYS_sendmmsg,
     SYS_recvmmsg, SYS_futex_waitv, SYS_pidfd_send_signal, SYS_userfaultfd, SYS_move_pages, SYS_mlock2,
@@ -38,11 +44,6 @@ const CREDENTIAL_CHANGES: &[c_long] = &[
     SYS_setuid, SYS_setgid, SYS_setreuid, SYS_setregid, SYS_setresuid, SYS_setresgid, SYS_setgroups,
 ];
 
-/// The fields of `utsname`. Redis puts the kernel version on the wire.
-const UNAME: [&str; 6] = ["Linux", "localhost", "6.1.0", "#1", "x86_64", ""];
-
-const MEMORY_BYTES: u64 = 4 << 30;
-
 impl Turn<'_> {
     pub(super) fn system_call(&mut self, number: c_long) -> Option<Outcome> {
         Some(match number {
@@ -51,7 +52,9 @@ impl Turn<'_> {
                 self.answer(0, &bytes, bytes.len() as i64)
             }
             SYS_uname => {
-                self.answer(0, UNAME.map(|it| format!("{it:\0<65}")).concat().as_bytes(), 0)
+                let name = &self.kernel.nodes[self.node.0].machine.host_name;
+                let fields = ["Linux", name, KERNEL_RELEASE, "#1", "x86_64", ""];
+                self.answer(0, fields.map(|it| format!("{it:\0<65}")).concat().as_bytes(), 0)
             }
             SYS_sysinfo => {
                 let (uptime, unit) = (self.uptime() / SECOND, 1);
@@ -72,7 +75,9 @@ impl Turn<'_> {
             SYS_sched_getparam => self.answer(1, &[0; 4], 0),
             // The raw call returns 20 minus the nice value.
             SYS_getpriority => Ok(20),
-            SYS_prlimit64 if self.int(0) != 0 && self.int(0) as u32 != self.pid => fail(EPERM),
+            SYS_prlimit64 if self.int(0) != 0 && self.int(0) as u32 != pid_number(self.pid) => {
+                fail(EPERM)
+            }
             SYS_prlimit64 => {
                 self.request.args[0] = 0;
                 Err(Stop::Native)
@@ -88,7 +93,11 @@ impl Turn<'_> {
             SYS_sendfile | SYS_splice => fail(EINVAL),
             _ if CREDENTIAL_CHANGES.contains(&number) => self.change_credentials(),
             _ if IGNORED.contains(&number) => Ok(0),
-            _ if ABSENT.contains(&number) => fail(ENOSYS),
+            _ if OPTIONAL.contains(&number) => fail(ENOSYS),
+            _ if ABSENT.contains(&number) => {
+                self.note_missing(format!("{}()", call_name(self.request.number)));
+                fail(ENOSYS)
+            }
             _ if EXTENDED_ATTRIBUTES.contains(&number) => fail(EOPNOTSUPP),
             _ => return None,
         })

@@ -18,7 +18,7 @@ impl Unit {
         [nanos / SECOND, nanos % SECOND / self as u64]
     }
 
-    fn join(self, seconds: u64, fraction: u64) -> Outcome<u64> {
+    pub(super) fn join(self, seconds: u64, fraction: u64) -> Outcome<u64> {
         if seconds > i64::MAX as u64 || fraction >= SECOND / self as u64 {
             return fail(EINVAL);
         }

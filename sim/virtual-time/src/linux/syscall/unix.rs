@@ -5,8 +5,12 @@ use super::super::address::UNBOUND;
 use super::super::file::{FileId, FileKind, PIPE_CAPACITY, PipeId};
 use super::super::udp::Message;
 use super::io::{Buffer, next_parts};
+use super::resolve::Found;
 use super::{Outcome, Stop, Turn, fail};
 use libc::*;
+use std::ffi::OsStr;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::path::Path;
 
 impl Turn<'_> {
     /// The two ends of a new connection of a type such as `SOCK_STREAM`.
@@ -44,8 +48,24 @@ impl Turn<'_> {
         Ok(name)
     }
 
+    /// The file of a name that is not abstract.
+    fn socket_file(&mut self, name: &[u8], follows: bool) -> Outcome<Option<Found>> {
+        let path = (name.first() != Some(&0)).then(|| Path::new(OsStr::from_bytes(name)));
+        path.map(|path| self.find(AT_FDCWD, path, follows)).transpose()
+    }
+
     pub(super) fn bind_unix(&mut self, file: FileId) -> Outcome {
-        let wanted = self.read_unix_name()?;
+        let mut wanted = self.read_unix_name()?;
+        if let Some(mut found) = self.socket_file(&wanted, false)? {
+            if self.status_of(&found.place).is_some() {
+                return fail(EADDRINUSE);
+            }
+            self.own_name(&mut found, EADDRINUSE)?;
+            let path = self.scratch_path(&found.place.stored);
+            self.execute(SYS_mknod, &[path, (S_IFSOCK | 0o777).into(), 0])?;
+            self.created(&found.place);
+            wanted = found.place.seen.into_os_string().into_vec();
+        }
         if let FileKind::UnixSocket { name, .. } = &mut self.kernel.file(file).kind {
             *name = wanted;
         }
@@ -53,14 +73,18 @@ impl Turn<'_> {
     }
 
     pub(super) fn connect_unix(&mut self, file: FileId) -> Outcome {
-        let wanted = self.read_unix_name()?;
-        let listener = self.kernel.files.iter().find(|(_, file)| match &file.kind {
+        let mut wanted = self.read_unix_name()?;
+        if let Some(found) = self.socket_file(&wanted, true)? {
+            self.status_of(&found.place).ok_or(Stop::Errno(ENOENT))?;
+            wanted = found.place.seen.into_os_string().into_vec();
+        }
+        let listener = self.kernel.files.iter().rfind(|(_, file)| match &file.kind {
             FileKind::UnixSocket { name, backlog: Some(_), .. } => {
                 file.node == self.node && *name == wanted
             }
             _ => false,
         });
-        let listener = *listener.ok_or(Stop::Errno(ENOENT))?.0;
+        let listener = *listener.ok_or(Stop::Errno(ECONNREFUSED))?.0;
         if self.socket_type(file) != self.socket_type(listener) {
             return fail(EPROTOTYPE);
         }

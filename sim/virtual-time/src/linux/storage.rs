@@ -1,0 +1,81 @@
+//! The part of a world's public interface that concerns files and disks.
+
+use super::abi::{SPECIAL_NAMES, WRITES_REAL_FILES};
+use super::channel::Channel;
+use super::overlay::Overlay;
+use super::world::World;
+use crate::{Error, NodeId};
+use std::path::{Path, PathBuf};
+
+impl World {
+    /// The real location of a path under [`GUEST_ROOT`](crate::GUEST_ROOT). Other paths are real.
+    pub fn host_path(&self, guest: impl AsRef<Path>) -> PathBuf {
+        self.directory.host_path(guest.as_ref())
+    }
+
+    /// The real location of an absolute path without links, as a node sees it now.
+    ///
+    /// Nodes share [`GUEST_ROOT`](crate::GUEST_ROOT), except for `tmp` in it. A node that changes
+    /// or locks any other file gets its own copy.
+    pub fn node_path(&self, node: NodeId, guest: impl AsRef<Path>) -> PathBuf {
+        self.host_path(self.kernel.overlay.locate(node, guest.as_ref().to_owned()).stored)
+    }
+
+    /// Lets all nodes change a real file, or the files in a real directory. They outlive the world,
+    /// and no fault affects them.
+    ///
+    /// # Errors
+    ///
+    /// If the path does not exist.
+    pub fn allow_writes(&mut self, path: &Path) -> Result<(), Error> {
+        let path = path.canonicalize().map_err(Error::io(format!("find {}", path.display())))?;
+        self.kernel.overlay.real_paths.push(path);
+        self.kernel.overlay.publish(&self.launcher.channel);
+        Ok(())
+    }
+
+    /// Makes everything durable that a node has written. After the first call, a
+    /// [power loss](Self::power_off) takes back what the node has not synced.
+    pub fn sync_disk(&mut self, node: NodeId) {
+        let disk = &mut self.kernel.nodes[node.0].disk;
+        disk.sync_all();
+        disk.is_watched = true;
+    }
+
+    /// Makes the syncs and synchronous writes of a node wait, or lets them continue.
+    pub fn stall_disk(&mut self, node: NodeId, is_stalled: bool) {
+        let disk = &mut self.kernel.nodes[node.0].disk;
+        disk.write_back(self.kernel.now);
+        disk.is_stalled = is_stalled;
+        self.kernel.notify(node);
+    }
+
+    /// How many calls have had to wait for a node's stalled disk.
+    pub fn stalled_calls(&self, node: NodeId) -> u64 {
+        self.kernel.nodes[node.0].disk.stalled_calls
+    }
+
+    /// Removes the files that only this node sees. It must have no processes.
+    ///
+    /// # Errors
+    ///
+    /// If they cannot be removed.
+    pub fn wipe_disk(&mut self, node: NodeId) -> Result<(), Error> {
+        self.kernel.nodes[node.0].disk.sync_all();
+        self.kernel.overlay.discard(&self.directory, node).map_err(Error::io("wipe a node's files"))
+    }
+
+    /// The programs, libraries and other files outside the private directory that guests have
+    /// opened for reading, sorted. A replay needs the same ones.
+    pub fn files_read(&self) -> Vec<PathBuf> {
+        self.kernel.files_read.iter().filter(|path| path.is_file()).cloned().collect()
+    }
+}
+
+impl Overlay {
+    /// Tells the shim which paths it must leave to the host.
+    pub(super) fn publish(&self, channel: &Channel) {
+        (SPECIAL_NAMES..).zip(self.special_names).for_each(|(index, it)| channel.set(index, it));
+        channel.set(WRITES_REAL_FILES, (!self.real_paths.is_empty()).into());
+    }
+}

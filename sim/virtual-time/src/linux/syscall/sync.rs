@@ -1,0 +1,84 @@
+//! Calls that make writes durable, and the shim's notice that a write is coming.
+
+use super::super::abi::ERRNO_RESTART;
+use super::super::disk::{Disk, Inode};
+use super::super::overlay::{Layer, Place};
+use super::super::process::ThreadState;
+use super::memory::field;
+use super::{Outcome, Stop, Turn, Wait, fail};
+use libc::*;
+use std::os::unix::fs::MetadataExt;
+
+impl Turn<'_> {
+    pub(super) fn sync_call(&mut self, number: c_long) -> Option<Outcome> {
+        Some(match number {
+            SYS_fsync | SYS_fdatasync => self.await_disk().and_then(|()| self.sync_file()),
+            SYS_sync | SYS_syncfs => self.await_disk().map(|()| {
+                self.disk().sync_all();
+                0
+            }),
+            SYS_msync if self.int(2) & MS_SYNC != 0 => self.await_disk().map(|()| 0),
+            SYS_msync => Ok(0),
+            _ => return None,
+        })
+    }
+
+    pub(super) fn disk(&mut self) -> &mut Disk {
+        let node = self.file_node();
+        &mut self.kernel.nodes[node.0].disk
+    }
+
+    /// Blocks while the node's disk is stalled. Signals do not interrupt this.
+    fn await_disk(&mut self) -> Outcome<()> {
+        let is_new = matches!(self.kernel.thread(self.tid).state, ThreadState::New);
+        let disk = &mut self.kernel.nodes[self.node.0].disk;
+        disk.stalled_calls += u64::from(is_new && disk.is_stalled);
+        if disk.is_stalled { Err(Stop::Block(Wait::Change)) } else { Ok(()) }
+    }
+
+    fn sync_file(&mut self) -> Outcome {
+        if !self.disk().is_clean() {
+            self.execute(SYS_fstat, &[self.arg(0), self.guest.scratch(&[])])?;
+            let status = self.guest.read_scratch(16);
+            let [device, inode] = [0, 8].map(|offset| u64::from_le_bytes(field(&status, offset)));
+            self.disk().sync((device, inode));
+        }
+        Ok(0)
+    }
+
+    /// The write follows at once if this returns 0. Otherwise other threads run, and it starts over.
+    pub(super) fn note_write(&mut self) -> Outcome {
+        let (inode, range, syncs) = (self.pair(1), self.pair(3), self.int(5) != 0);
+        if syncs {
+            self.await_disk()?;
+        }
+        if self.must_yield() || !matches!(self.kernel.thread(self.tid).state, ThreadState::New) {
+            return fail(ERRNO_RESTART as i32);
+        }
+        self.request.is_atomic = true;
+        if syncs {
+            self.disk().sync(inode);
+        } else if self.disk().is_watched {
+            let place = if self.disk().knows(inode) { None } else { self.place_of(self.int(0))? };
+            self.save(place.as_ref(), inode, range);
+        }
+        Ok(0)
+    }
+
+    pub(super) fn before_truncation(&mut self, place: &Place, size: u64) {
+        if let Some(status) = self.disk().is_watched.then(|| self.status_of(place)).flatten() {
+            self.save(Some(place), (status.dev(), status.ino()), (size, status.len()));
+        }
+    }
+
+    /// A change to a file that the host cannot open or read is durable at once.
+    fn save(&mut self, place: Option<&Place>, inode: Inode, range: (u64, u64)) {
+        let is_on_disk = |place: &&Place| matches!(place.layer, Layer::Own | Layer::Shared);
+        let (now, path) = (self.kernel.now, place.filter(is_on_disk).map(|it| self.host_path(it)));
+        let disk = self.disk();
+        let opened = path.filter(|_| !disk.knows(inode)).map_or(Ok(()), |it| disk.open(inode, &it));
+        if opened.and_then(|()| disk.before_write(now, inode, range)).is_err() {
+            disk.sync(inode);
+        }
+    }
+}

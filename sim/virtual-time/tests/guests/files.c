@@ -1,0 +1,110 @@
+/* Cases about files, their times and `/proc`, which print the same on the real kernel. */
+#include "guest.h"
+
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <utime.h>
+
+static char directory[] = "/tmp/locklab-test-XXXXXX";
+
+static void enter_directory(void) {
+    if (!mkdtemp(directory) || chdir(directory)) abort();
+}
+
+/* In whole tenths of a second. A real file's time can lag the clock by a tick. */
+static long age(const char *path) {
+    struct stat status;
+    if (stat(path, &status)) return -1;
+    return (now(CLOCK_REALTIME) - status.st_mtim.tv_sec - status.st_mtim.tv_nsec / 1e9) * 10;
+}
+
+static void file_times(char **) {
+    enter_directory();
+    int fd = creat("file", 0600);
+    SHOW(mkdir("lock", 0700));
+    usleep(1100000);
+    SHOW(age("file") >= 10 && age("lock") >= 10 && age("file") < 100);
+    SHOW(write(fd, "x", 1));
+    SHOW(age("file") < 10);
+    SHOW(utime("lock", NULL));
+    SHOW(age("lock") < 10);
+    for (long ago = 3600; ago < 2000000000; ago *= 500) {
+        struct stat status;
+        struct timespec then[2] = {{.tv_nsec = UTIME_OMIT}, {time(NULL) - ago, 123456000}};
+        SHOW(futimens(fd, then) || fstat(fd, &status));
+        SHOW(status.st_mtim.tv_sec == then[1].tv_sec ? status.st_mtim.tv_nsec : 0);
+    }
+    SHOW(unlink("file") || rmdir("lock") || rmdir(directory));
+}
+
+static void socket_files(char **) {
+    enter_directory();
+    struct sockaddr_un name = {AF_UNIX, "socket"};
+    struct stat status;
+    int server = socket(AF_UNIX, SOCK_STREAM, 0), other = socket(AF_UNIX, SOCK_STREAM, 0);
+    SHOW(connect(other, (void *)&name, sizeof name));
+    SHOW(bind(server, (void *)&name, sizeof name));
+    SHOW(!stat("socket", &status) && S_ISSOCK(status.st_mode));
+    SHOW(listen(server, 1));
+    snprintf(name.sun_path, sizeof name.sun_path, "%s/socket", directory);
+    SHOW(connect(socket(AF_UNIX, SOCK_STREAM, 0), (void *)&name, sizeof name));
+    close(server);
+    SHOW(connect(other, (void *)&name, sizeof name));
+    SHOW(bind(other, (void *)&name, sizeof name));
+    SHOW(unlink("socket") || rmdir(directory));
+}
+
+static void clock_reads(char **) {
+    struct timespec first, second;
+    clock_gettime(CLOCK_REALTIME, &first);
+    clock_gettime(CLOCK_REALTIME, &second);
+    SHOW(first.tv_nsec != second.tv_nsec);
+    usleep(300000);
+    SHOW(now(CLOCK_PROCESS_CPUTIME_ID) < 0.2);
+    while (now(CLOCK_THREAD_CPUTIME_ID) < 0.01) {}
+}
+
+/* Returns the start of a file, with spaces for zero bytes. */
+static char *text_of(const char *format, int pid) {
+    static char text[4096];
+    snprintf(text, sizeof text, format, pid);
+    int fd = open(text, O_RDONLY), length = fd < 0 ? 0 : read(fd, text, sizeof text - 1);
+    for (int i = 0; i < length; i++) text[i] = text[i] ? text[i] : ' ';
+    text[length < 0 ? 0 : length] = '\0';
+    return text;
+}
+
+static void process_files(char **) {
+    int child = fork(), pid = 0, parent = 0, fields = 1;
+    if (!child) _exit(pause());
+    char name[32] = "", state = 0, host[65] = "";
+    unsigned long start = 0, boot = 0;
+    const char *status = text_of("/proc/%d/stat", child);
+    sscanf(status, "%d %31s %c %d", &pid, name, &state, &parent);
+    for (; *status; status++)
+        if (*status == ' ' && ++fields == 22) start = atol(status);
+    printf("%s has %d fields\n", name, fields);
+    SHOW(pid == child && parent == getpid());
+    sscanf(strstr(text_of("/proc/stat", 0), "btime"), "btime %lu", &boot);
+    SHOW(labs((long)(boot + start / 100) - time(NULL)) < 5);
+    puts(strrchr(text_of("/proc/%d/cmdline", child), '/'));
+    SHOW(atoi(strstr(text_of("/proc/self/status", 0), "\nPid:") + 5) == getpid());
+    gethostname(host, sizeof host);
+    SHOW(strncmp(text_of("/proc/sys/kernel/hostname", 0), host, strlen(host)));
+    SHOW(strlen(text_of("/proc/sys/kernel/random/boot_id", 0)));
+    SHOW(!strncmp(text_of("/proc/cpuinfo", 0), "processor\t: 0\n", 14));
+    SHOW(access("/sys/devices/system/cpu/cpu0", R_OK));
+    kill(child, SIGKILL);
+    waitid(P_PID, child, &(siginfo_t){0}, WEXITED | WNOWAIT);
+    SHOW(strstr(text_of("/proc/%d/stat", child), ") Z ") != NULL);
+    wait(NULL);
+    SHOW(strlen(text_of("/proc/%d/stat", child)));
+}
+
+int main(int, char **argv) {
+    RUN_CASE(file_times);
+    RUN_CASE(socket_files);
+    RUN_CASE(clock_reads);
+    RUN_CASE(process_files);
+    return 2;
+}
