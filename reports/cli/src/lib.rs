@@ -178,6 +178,15 @@ enum Command {
         /// Directory to remove
         folder: std::path::PathBuf,
     },
+    /// Record HTTP requests for the test of an application (internal)
+    #[cfg(unix)]
+    #[command(hide = true, name = locklab_scenarios::real::application_test::ENDPOINT_COMMAND)]
+    RecordRequests {
+        /// Port on the loopback address
+        port: u16,
+        /// Body of every reply, as a JSON string
+        reply: String,
+    },
     /// Describe a product or a lock: its guarantees, its limits and when to use it
     #[cfg(unix)]
     #[command(after_help = examples::ABOUT)]
@@ -315,6 +324,8 @@ fn done(arguments: Arguments) -> Result<Exit, CliError> {
         Some(Command::LiveJanitor { folder }) => locklab_scenarios::live::janitor(&folder)
             .map(|()| Exit::Fine)
             .map_err(|error| CliError::File(format!("cannot remove the directory: {error}"))),
+        #[cfg(unix)]
+        Some(Command::RecordRequests { port, reply }) => test::endpoint::serve(port, &reply),
         #[cfg(unix)]
         Some(Command::About(about)) => about.run(&terminal),
         Some(Command::List(list)) => list.run(&terminal),

@@ -1,7 +1,9 @@
 //! `locklab test`: finds bugs in a lock library.
 
 mod accepted;
+mod application;
 pub(super) mod artifact;
+pub(super) mod endpoint;
 mod failure;
 pub(super) mod merge;
 mod requirements;
@@ -39,8 +41,11 @@ const LOG_INTERVAL_SECONDS: u64 = 30;
 #[derive(Args, Debug)]
 pub(super) struct Test {
     /// A shipped adapter (see `locklab real --list`), or the path of an adapter directory or
-    /// executable
+    /// executable, or a directory with an app.toml
     adapter: String,
+    /// Create an example application in that directory, instead of testing
+    #[arg(long)]
+    new: bool,
     /// Server configuration: a built-in name (see `locklab real --list`) or a path [default: the
     /// first that the adapter lists]
     #[arg(long, value_name = "CONFIG")]
@@ -105,6 +110,9 @@ fn json(report: &TestReport) -> String {
 
 impl Test {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
+        if self.new {
+            return application::create(Path::new(&self.adapter));
+        }
         let open = |path: &Option<PathBuf>| path.as_deref().map(Output::at).transpose();
         let files = [open(&self.json)?, open(&self.junit)?, open(&self.html)?];
         let required = self.require.for_test()?;
@@ -128,6 +136,9 @@ impl Test {
     }
 
     fn find_bugs(&self, accepted: &Accepted) -> Result<TestReport, CliError> {
+        if application::is_one(&self.adapter) {
+            return application::test(self, accepted);
+        }
         let (options, server) = (self.options.to_map(), self.server.as_deref());
         let unavailable = VirtualLibrary::check_platform().err();
         unavailable.iter().for_each(|why| output::tell(&format!("warning: {why}")));

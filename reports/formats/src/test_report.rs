@@ -71,9 +71,13 @@ pub(crate) fn coverage(report: &TestReport) -> String {
 
 /// The verdict on one guarantee.
 pub(crate) fn verdict(report: &TestReport, row: &GuaranteeRow) -> (TextStyle, String) {
-    if report.new_findings().any(|finding| finding.violates(row.guarantee)) {
+    let violates = |finding: &TestFinding| match finding.invariant() {
+        Some((name, _)) => name == report.name_of(row),
+        None => finding.violates(row.guarantee),
+    };
+    if report.new_findings().any(violates) {
         (TextStyle::Bad, "VIOLATED".to_owned())
-    } else if report.findings.iter().any(|finding| finding.violates(row.guarantee)) {
+    } else if report.findings.iter().any(violates) {
         (TextStyle::Dim, "violated (accepted)".to_owned())
     } else if row.exercised_runs == 0 {
         (TextStyle::Dim, "not exercised".to_owned())
@@ -94,6 +98,9 @@ pub(crate) fn facts(library: &str, finding: &TestFinding) -> Vec<(&'static str, 
         ("Faults", faults),
     ];
     facts.extend(finding.variants().map(|variant| ("Variant", variant.to_owned())));
+    if let Some((name, observed)) = finding.invariant() {
+        facts.splice(..3, [("Expected", name), ("Observed", observed.to_owned())]);
+    }
     if !finding.reproducible {
         facts.push(("Warning", "a second run differed, so the replay may not show it".to_owned()));
     }
@@ -107,6 +114,7 @@ pub(crate) const LEGEND: &str = "`c1`, `c2` and so on are client processes, and 
 
 /// A story, one event per line.
 pub fn story(lines: &[StoryLine], terminal: &Terminal) -> String {
+    let width = lines.iter().map(|line| line.node.len()).fold(4, usize::max).min(24);
     let line = |StoryLine { at, node, kind, text }: &StoryLine| {
         let (style, indent) = match kind {
             StoryLineKind::Call => (TextStyle::Plain, ""),
@@ -114,7 +122,7 @@ pub fn story(lines: &[StoryLine], terminal: &Terminal) -> String {
             StoryLineKind::Detail => (TextStyle::Dim, "    "),
         };
         let (at, text) = (Time(*at).to_string(), format!("{indent}{text}"));
-        format!("{at:>10}  {node:<4}  {}\n", terminal.paint(style, &text))
+        format!("{at:>10}  {node:<width$}  {}\n", terminal.paint(style, &text))
     };
     visible_record(&lines.to_vec()).iter().map(line).collect()
 }
@@ -140,7 +148,7 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
     let paragraph = |text: &str, indent| format!("{}\n", terminal.wrap(text, indent));
     let title = terminal.paint(TextStyle::Bold, &report.library);
     let mut page = format!("{title} ({}): {}\n\n", report.lock, report.declares.join(", "));
-    for check in checks {
+    for check in checks.filter(|_| !report.is_of_application() || !report.findings.is_empty()) {
         let Some((problem, details)) = check.problem.as_deref().map(adapter_errors::parts) else {
             continue;
         };
@@ -165,8 +173,7 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
     }
     for row in &report.guarantees {
         let (style, verdict) = verdict(report, row);
-        page +=
-            &format!("  {:<24} {}\n", row.guarantee.to_string(), terminal.paint(style, &verdict));
+        page += &format!("  {:<24} {}\n", report.name_of(row), terminal.paint(style, &verdict));
     }
     let limits = report.design_limits.iter().filter(|it| report.reason_for(&it.name()).is_none());
     if limits.clone().next().is_some() {
@@ -226,7 +233,7 @@ pub fn junit(report: &TestReport) -> String {
             (TextStyle::Good, _) => TestCaseStatus::success(),
             (_, verdict) => status(None, &verdict),
         };
-        add("guarantee", row.guarantee.to_string(), result);
+        add("guarantee", report.name_of(row), result);
     }
     for limit in &report.design_limits {
         let name = format!("{} assumes that {}", limit.guarantee, limit.assumption);

@@ -1,6 +1,7 @@
 //! The results of `locklab test`.
 
 mod accepted;
+mod application;
 mod cause;
 mod variants;
 
@@ -194,6 +195,9 @@ pub struct DesignLimit {
 impl TestFinding {
     /// A name that is unique within a report, such as `no-leak-crash`.
     pub fn id(&self) -> String {
+        if let Some(id) = self.invariant_id() {
+            return id;
+        }
         let name = self.cause().map_or_else(|| self.guarantee.to_string(), |it| it.to_string());
         self.faults.iter().fold(name, |id, fault| format!("{id}-{fault}"))
     }
@@ -223,7 +227,11 @@ impl TestReport {
     /// Adds a finding unless it is a duplicate. Returns true if it is new.
     pub fn add_finding(&mut self, finding: TestFinding) -> bool {
         let mut known = self.findings.iter_mut().filter(|it| it.cause() == finding.cause());
-        match known.find(|it| it.explains(finding.guarantee, &finding.faults)) {
+        let is_same = |it: &&mut TestFinding| match finding.invariant() {
+            Some((name, _)) => it.is_of_check(&name),
+            None => it.explains(finding.guarantee, &finding.faults),
+        };
+        match known.find(is_same) {
             Some(known) => {
                 known.occurrences += finding.occurrences;
                 known.absorb(&finding);
@@ -248,7 +256,9 @@ impl TestReport {
     /// Why the absence of findings would mean little, if that is so.
     pub fn why_inconclusive(&self) -> Option<String> {
         let Coverage { done, planned } = self.suite;
-        if done < planned {
+        if let Some(doubt) = self.doubt() {
+            Some(doubt)
+        } else if done < planned {
             Some(format!(
                 "only {done} of {planned} standard cases were run within `--runs` and `--time`"
             ))
@@ -282,8 +292,15 @@ impl TestReport {
         }
         self.search_runs += other.search_runs;
         self.inconclusive_runs += other.inconclusive_runs;
-        for (sum, part) in self.guarantees.iter_mut().zip(other.guarantees) {
-            sum.exercised_runs += part.exercised_runs;
+        if self.is_of_application() {
+            for (row, name) in other.guarantees.iter().zip(&other.declares) {
+                self.count_check((name, row.guarantee), row.exercised_runs);
+            }
+            self.adapter_checks.extend(other.adapter_checks);
+        } else {
+            for (sum, part) in self.guarantees.iter_mut().zip(other.guarantees) {
+                sum.exercised_runs += part.exercised_runs;
+            }
         }
         other.findings.into_iter().for_each(|finding| _ = self.add_finding(finding));
         other.design_limits.into_iter().for_each(|limit| self.add_limit(limit));

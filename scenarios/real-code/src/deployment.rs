@@ -49,7 +49,7 @@ pub(crate) struct RecipeFile {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Deployment {
     /// The main ports in virtual time, by the name of the process. Others are assigned.
-    ports: BTreeMap<String, NonZeroU16>,
+    pub(crate) ports: BTreeMap<String, NonZeroU16>,
     /// Commands that run once when all servers are ready, with the first one's placeholders,
     /// directory and user.
     pub(crate) setup: Vec<Vec<String>>,

@@ -25,6 +25,8 @@
 mod adapter;
 mod adapter_process;
 pub mod against_model;
+#[doc(hidden)]
+pub mod application_test;
 mod clock;
 mod commands;
 pub mod conformance;

@@ -23,7 +23,7 @@ mod adapter_checks;
 mod artifact;
 mod boundaries;
 mod campaign;
-mod case;
+pub(crate) mod case;
 mod checker;
 mod driver;
 mod failover;

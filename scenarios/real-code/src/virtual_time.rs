@@ -19,9 +19,11 @@ mod output;
 mod programs;
 pub(super) mod scripted;
 mod sides;
+pub(super) mod topology;
 pub(crate) mod wire;
 mod workers;
 
+pub(super) use environment::machines;
 pub use library::VirtualLibrary;
 
 use super::RealError;

@@ -8,7 +8,7 @@ mod open;
 mod used;
 
 #[cfg(unix)]
-pub(crate) use open::{find_library, new_site, open_library};
+pub(crate) use open::{find_library, new_site, open_application, open_library};
 
 use crate::adapter_options::{self, AdapterOptions, OptionMap};
 use crate::error::CliError;
@@ -247,7 +247,7 @@ impl LibraryOptions {
     }
 }
 
-fn warn_of_changes(recorded: &Programs, current: &Programs) {
+pub(crate) fn warn_of_changes(recorded: &Programs, current: &Programs) {
     let changed = recorded.differences(current);
     if changed.is_empty() {
         return;

@@ -85,7 +85,7 @@ pub(crate) fn replay(
     quiet: bool,
 ) -> Result<Option<Exit>, CliError> {
     let Some(artifact) = TestArtifact::load(directory).map_err(CliError::asked)? else {
-        return Ok(None);
+        return super::application::replay(directory, options, quiet);
     };
     let library = options.open_recorded(directory, artifact.options.clone())?;
     let (replay, notes) = artifact.replay_with_notes(&library).map_err(CliError::asked)?;
@@ -122,7 +122,7 @@ pub(crate) fn shrink(
     max_runs: Option<u64>,
 ) -> Result<Option<Exit>, CliError> {
     let Some(artifact) = TestArtifact::load(directory).map_err(CliError::asked)? else {
-        return Ok(None);
+        return super::application::shrink(directory, options, max_runs.unwrap_or(SHRINK_RUNS));
     };
     crate::stop::end_on_ctrl_c()?;
     let library = options.open_recorded(directory, artifact.options.clone())?;

@@ -129,7 +129,9 @@ fn unmet_requirements(report: &TestReport, required: &[GuaranteeName]) -> Vec<Ba
 fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
     let explains = |old: &TestFinding, new: &TestFinding| {
         old.id() == new.id()
-            || old.cause() == new.cause() && old.explains(new.guarantee, &new.faults)
+            || old.invariant().is_none()
+                && old.cause() == new.cause()
+                && old.explains(new.guarantee, &new.faults)
     };
     let mut all = Vec::new();
     for new in report.new_findings() {

@@ -43,9 +43,9 @@ pub fn test_report(report: &TestReport) -> String {
             h2 { "Guarantees" }
             div class="scroll" tabindex="0" role="region" aria-label="Guarantees" {
                 table { tbody { @for row in &report.guarantees { tr {
-                    th scope="row" { (row.guarantee) }
+                    th scope="row" { (report.name_of(row)) }
                     td { (verdict(report, row).1) }
-                    td { (row.guarantee.describe()) }
+                    @if !report.is_of_application() { td { (row.guarantee.describe()) } }
                 } } } }
             }
             @if !report.design_limits.is_empty() {

@@ -101,7 +101,11 @@ fn findings<'a>(all: impl Iterator<Item = &'a TestFinding>, label: &str, page: &
 fn table(report: &TestReport, page: &mut String) {
     let _ = writeln!(page, "| guarantee | {} |\n| --- | --- |", escaped(&report.lock));
     for row in &report.guarantees {
-        let _ = writeln!(page, "| `{}` | {} |", row.guarantee, verdict(report, row).1);
+        let name = match report.is_of_application() {
+            true => escaped(&report.name_of(row)).to_string(),
+            false => format!("`{}`", row.guarantee),
+        };
+        let _ = writeln!(page, "| {name} | {} |", verdict(report, row).1);
     }
     let limits = report.design_limits.iter().map(|limit| {
         format!("Limit of the design: {} assumes that {}", limit.guarantee, limit.assumption)

@@ -2,7 +2,8 @@
 
 mod fault;
 
-pub(super) use fault::{Action, Fault, Links, Phase, Server, Trigger};
+pub(crate) use fault::{Action, Links, Server};
+pub(super) use fault::{Fault, Phase, Trigger};
 
 use super::profile::Profile;
 use crate::line_protocol::v2::Mode;
@@ -11,7 +12,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// A duration in thousandths of the lease.
-pub(super) type Ticks = u32;
+pub(crate) type Ticks = u32;
 
 /// One lease.
 pub(super) const LEASE: Ticks = 1000;

@@ -104,8 +104,13 @@ impl Cluster {
         self.servers[..=last].iter().position(|it| !matches!(it.phase, Phase::Ready { .. }))
     }
 
+    /// The slots of the leaders, in the recipes that have a `leads` check.
+    pub(super) fn elected(&self) -> Vec<usize> {
+        self.failover.iter().flat_map(|it| it.watch.last_known()).copied().collect()
+    }
+
     pub(super) fn leaders(&self) -> Vec<ServerId> {
-        let slots = self.failover.iter().flat_map(|it| it.watch.last_known()).copied();
+        let slots = self.elected().into_iter();
         slots.chain(self.failover.is_empty().then_some(0)).map(ServerId::at).collect()
     }
 

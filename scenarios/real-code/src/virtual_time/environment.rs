@@ -1,5 +1,6 @@
 //! The host's [`Environment`] in virtual time: one world with a node per server and client.
 
+pub(crate) mod machines;
 mod start;
 
 pub(super) use start::Template;

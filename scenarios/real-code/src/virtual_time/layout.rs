@@ -238,7 +238,7 @@ fn guest_path(name: &str) -> PathBuf {
     Path::new(GUEST_ROOT).join(name)
 }
 
-fn command(words: &[String], directory: PathBuf) -> Command {
+pub(super) fn command(words: &[String], directory: PathBuf) -> Command {
     let inherit =
         |name: &&str| Some(((*name).to_owned(), inherited_paths(name)?.into_string().ok()?));
     let env: BTreeMap<String, String> = INHERITED.iter().filter_map(inherit).collect();

@@ -37,7 +37,7 @@ impl Conditions {
         start_seed(self.seed) % RECURRING_STARTS
     }
 
-    fn plan(self) -> Plan {
+    pub(super) fn plan(self) -> Plan {
         let delay = match self.jitter {
             true => Delay::Uniform(LATENCY, MAX_JITTERED_LATENCY),
             false => Delay::Constant(LATENCY),
@@ -46,7 +46,7 @@ impl Conditions {
         Plan { clients: self.clients, network, most_events: MAX_EVENTS, ..Plan::default() }
     }
 
-    fn config(self) -> Config {
+    pub(super) fn config(self) -> Config {
         let default = Config::default();
         let preempt_percent = if self.jitter { JITTER_PREEMPTION } else { default.preempt_percent };
         Config { seed: self.seed, report_traffic: true, preempt_percent, ..default }
@@ -95,7 +95,7 @@ impl VirtualLibrary {
     }
 }
 
-fn scripted(mut environment: VirtualEnvironment, conditions: Conditions) -> VirtualEnvironment {
+pub(super) fn scripted(mut environment: VirtualEnvironment, conditions: Conditions) -> VirtualEnvironment {
     environment.has_backoff = conditions.backoff;
     environment.network.spares_resets = true;
     environment.tracer.only_clients = true;

@@ -11,6 +11,7 @@ use locklab_formats::ReplayCommands;
 use locklab_formats::visible::visible;
 use locklab_scenarios::artifact::Programs;
 use locklab_scenarios::program;
+use locklab_scenarios::real::application_test::Application;
 use locklab_scenarios::real::{self, Site, VirtualLibrary};
 use locklab_scenarios::registry::Registry;
 use std::path::Path;
@@ -164,4 +165,35 @@ fn is_shipped(adapter: &str, server: &str) -> bool {
 fn arguments(adapter: &str, server: Option<&str>) -> String {
     let server = server.map(|server| format!(" --server {}", ReplayCommands::quote(server)));
     format!("--adapter {}{}", ReplayCommands::quote(adapter), server.unwrap_or_default())
+}
+
+/// Reads an application, and records that the user trusts it.
+pub(crate) fn open_application(site: Site, directory: &Path) -> Result<Application, CliError> {
+    let application = Application::open(site, directory).map_err(CliError::asked)?;
+    let (directory, servers) = application.sources();
+    used::record(&directory, &servers);
+    Ok(application)
+}
+
+impl super::LibraryOptions {
+    /// The application in the directory of `--adapter`, or else that of an artifact.
+    pub(crate) fn recorded_application(
+        &self,
+        recorded: Option<&Programs>,
+    ) -> Result<Application, CliError> {
+        let directory = match (self.adapter.as_slice(), recorded) {
+            _ if self.server.is_some() || !self.options().is_empty() => {
+                return Err(CliError::asked("`--server` and `--option` are for a lock library"));
+            }
+            ([directory], _) => directory,
+            ([], Some(it)) if used::contains(&it.adapter, &it.server) => &it.adapter,
+            _ => {
+                return Err(CliError::asked(
+                    "the artifact is of an application that you have not tested on this machine\n  \
+                     help: name its directory with `--adapter DIR`",
+                ));
+            }
+        };
+        open_application(new_site()?, Path::new(directory))
+    }
 }

@@ -36,7 +36,7 @@ pub(in super::super) enum Trigger {
 /// What happens to the session's client, or to a server.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(in super::super) enum Action {
+pub(crate) enum Action {
     Crash,
     /// The message is lost, and the client's connections are reset.
     Reset,
@@ -74,7 +74,7 @@ pub(in super::super) enum Action {
 /// The target of a server fault.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(in super::super) enum Server {
+pub(crate) enum Server {
     /// The one that leads when the fault is injected.
     Leader,
     /// The first other server.
@@ -87,7 +87,7 @@ pub(in super::super) enum Server {
 /// The links of a server that a partition cuts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(in super::super) enum Links {
+pub(crate) enum Links {
     /// Those to and from all servers and clients.
     All,
     /// Those to and from the other servers. Clients reach both sides.
@@ -99,11 +99,11 @@ pub(in super::super) enum Links {
 }
 
 impl Action {
-    pub(in super::super) fn duration(mut self) -> Ticks {
+    pub(crate) fn duration(mut self) -> Ticks {
         self.duration_mut().map_or(0, |ticks| *ticks)
     }
 
-    pub(in super::super) fn duration_mut(&mut self) -> Option<&mut Ticks> {
+    pub(crate) fn duration_mut(&mut self) -> Option<&mut Ticks> {
         match self {
             Self::Crash
             | Self::Reset
@@ -127,7 +127,7 @@ impl Action {
         }
     }
 
-    pub(in super::super) fn server(self) -> Option<Server> {
+    pub(crate) fn server(self) -> Option<Server> {
         match self {
             Self::RestartServer(server, _)
             | Self::PauseServer(server, _)
@@ -143,12 +143,12 @@ impl Action {
     }
 
     /// True if it ends the processes of a server.
-    pub(in super::super) fn stops_server(self) -> bool {
+    pub(crate) fn stops_server(self) -> bool {
         matches!(self, Self::RestartServer(..) | Self::PowerOffServer(..))
     }
 
     /// True if it drops packets for its duration.
-    pub(in super::super) fn is_partition(self) -> bool {
+    pub(crate) fn is_partition(self) -> bool {
         matches!(
             self,
             Self::Cut(_) | Self::CutReplies(_) | Self::IsolateServer(..) | Self::PartitionServer(..)
@@ -156,7 +156,7 @@ impl Action {
     }
 
     /// Faults of one kind tend to expose the same bugs.
-    pub(in super::super) fn kind(self) -> &'static str {
+    pub(crate) fn kind(self) -> &'static str {
         match self {
             Self::Crash => "crash",
             Self::Reset => "reset",

@@ -1,0 +1,193 @@
+//! `locklab test DIR` for a directory with an `app.toml`, and the replay of its findings.
+
+use super::{Reporter, Test};
+use crate::error::CliError;
+use crate::named::library::{LibraryOptions, new_site, open_application, warn_of_changes};
+use crate::{note, output};
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::Terminal;
+use locklab_formats::visible::{visible, visible_path};
+use locklab_formats::{ReplayCommands, test_report};
+use locklab_scenarios::artifact::Programs;
+use locklab_scenarios::program;
+use locklab_scenarios::real::VirtualLibrary;
+use locklab_scenarios::real::application_test::{
+    self, APP_FILE, Application, ApplicationArtifact, Observer,
+};
+use locklab_scenarios::real::library_test::Progress;
+use locklab_scenarios::test_report::{TestFinding, TestReport};
+use std::path::Path;
+
+const SCAFFOLD: [(&str, &str); 3] = [
+    (APP_FILE, include_str!("scaffold/app.toml")),
+    ("worker.py", include_str!("scaffold/worker.py")),
+    ("check.py", include_str!("scaffold/check.py")),
+];
+
+pub(super) fn is_one(argument: &str) -> bool {
+    Path::new(argument).join(APP_FILE).exists()
+}
+
+fn command(name: &str, directory: &Path) -> String {
+    format!(
+        "{} {name} {}",
+        program::call(),
+        ReplayCommands::quote(&directory.display().to_string())
+    )
+}
+
+/// Creates an example.
+pub(super) fn create(directory: &Path) -> Result<Exit, CliError> {
+    let shown = visible_path(directory);
+    if directory.exists() {
+        return Err(CliError::asked(format!("`{shown}` already exists; choose a new directory")));
+    }
+    output::folder_at(directory)?;
+    output::write_folder(directory, |it| {
+        SCAFFOLD.iter().try_for_each(|(name, text)| std::fs::write(it.join(name), text))
+    });
+    let test = command("test", directory);
+    output::print(&format!(
+        "Created an application with a bug in {shown}. To find it, run\n  pip install redis\n  {}\n",
+        visible(&test)
+    ));
+    Ok(Exit::Fine)
+}
+
+pub(super) fn test(test: &Test) -> Result<TestReport, CliError> {
+    let flags = [
+        ("--server", test.server.is_some()),
+        ("--lease", test.lease.is_some()),
+        ("--option", !test.options.to_map().is_empty()),
+        ("--require", !test.require.for_test()?.is_empty()),
+        ("--wall-clock", test.wall_clock),
+    ];
+    if let Some((flag, _)) = flags.iter().find(|(_, is_given)| *is_given) {
+        return Err(CliError::asked(format!(
+            "`{flag}` is for a lock library; configure an application in its {APP_FILE}"
+        )));
+    }
+    VirtualLibrary::check_platform().map_err(CliError::asked)?;
+    let reporter = Reporter::new(test, None);
+    reporter.bar.set_message("running without faults");
+    let application = open_application(new_site()?, Path::new(&test.adapter))?;
+    let saver = Saver { application: &application, reporter };
+    application_test::test(&application, &test.test_options(), &saver).map_err(CliError::asked)
+}
+
+struct Saver<'a> {
+    application: &'a Application,
+    reporter: Reporter<'a>,
+}
+
+/// Returns the command that replays the artifact.
+fn save(
+    directory: &Path,
+    application: &Application,
+    artifact: &ApplicationArtifact,
+    finding: Option<&TestFinding>,
+) -> String {
+    let replay = command("replay", directory);
+    let finding = finding.map(|it| TestFinding { replay: replay.clone(), ..it.clone() });
+    let text = finding
+        .map(|it| test_report::finding(&visible(&application.name()), &it, &Terminal::plain(100)));
+    output::write_folder(directory, |directory| {
+        artifact.save(directory, application)?;
+        text.iter().try_for_each(|text| std::fs::write(directory.join("report.txt"), text))
+    });
+    replay
+}
+
+impl Observer for Saver<'_> {
+    fn ran(&self, report: &TestReport) {
+        self.reporter.ran(report);
+    }
+
+    fn found(
+        &self,
+        report: &TestReport,
+        finding: &TestFinding,
+        artifact: &ApplicationArtifact,
+    ) -> String {
+        let Reporter { out, quiet, bar, .. } = &self.reporter;
+        bar.suspend(|| note(*quiet, &format!("found {}", finding.summary)));
+        save(
+            &out.join(format!("{}-{}", report.library, finding.id())),
+            self.application,
+            artifact,
+            Some(finding),
+        )
+    }
+
+    fn undecided(&self, report: &TestReport, artifact: &ApplicationArtifact) -> String {
+        let directory = self
+            .reporter
+            .out
+            .join("not-bugs")
+            .join(format!("{}-check-did-not-run", report.library));
+        save(&directory, self.application, artifact, None)
+    }
+}
+
+/// Replays a finding. Returns `None` if it is not one of an application.
+pub(super) fn replay(
+    directory: &Path,
+    options: &LibraryOptions,
+    quiet: bool,
+) -> Result<Option<Exit>, CliError> {
+    let Some(artifact) = ApplicationArtifact::load(directory).map_err(CliError::asked)? else {
+        return Ok(None);
+    };
+    let recorded = Programs::load(directory).map_err(CliError::asked)?;
+    let application = options.recorded_application(recorded.as_ref())?;
+    let replay = artifact.replay(&application).map_err(CliError::asked)?;
+    recorded.iter().for_each(|recorded| warn_of_changes(recorded, &application.programs()));
+    if !quiet {
+        output::print(&(test_report::story(&replay.story, &Terminal::of_stdout()) + "\n"));
+    }
+    let check = artifact.check();
+    let (verdict, exit) =
+        match (replay.finding.as_ref().and_then(TestFinding::invariant), replay.doubt) {
+            (Some((name, why)), _) if name == check => {
+                (format!("{check:?} is still violated: {why}"), Exit::Broken)
+            }
+            (Some((name, why)), _) => {
+                (format!("{name:?} is violated instead: {why}"), Exit::Broken)
+            }
+            (None, Some(why)) => (format!("{check:?} is not violated, but {why}"), Exit::Undecided),
+            (None, None) => (format!("{check:?} now holds"), Exit::Fine),
+        };
+    let lines = [format!("{}: {verdict}", application.name())].into_iter().chain(replay.notes);
+    lines.for_each(|line| output::print(&format!("{}\n", visible(&line))));
+    Ok(Some(exit))
+}
+
+/// Shrinks a finding. Returns `None` if it is not one of an application.
+pub(super) fn shrink(
+    directory: &Path,
+    options: &LibraryOptions,
+    max_runs: u64,
+) -> Result<Option<Exit>, CliError> {
+    let Some(artifact) = ApplicationArtifact::load(directory).map_err(CliError::asked)? else {
+        return Ok(None);
+    };
+    crate::stop::end_on_ctrl_c()?;
+    let application = options
+        .recorded_application(Programs::load(directory).map_err(CliError::asked)?.as_ref())?;
+    let gone = || {
+        CliError::asked(format!(
+            "{:?} is no longer violated, so there is nothing to shrink",
+            artifact.check()
+        ))
+    };
+    let (shrunk, finding) =
+        artifact.shrink(&application, max_runs).map_err(CliError::asked)?.ok_or_else(gone)?;
+    let finding =
+        TestFinding { replay: save(directory, &application, &shrunk, Some(&finding)), ..finding };
+    output::print(&test_report::finding(
+        &visible(&application.name()),
+        &finding,
+        &Terminal::of_stdout(),
+    ));
+    Ok(Some(Exit::Fine))
+}

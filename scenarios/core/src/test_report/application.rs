@@ -1,0 +1,68 @@
+//! The report of an application, whose checks have the names that its author chose.
+//!
+//! It has no lease. `declares` holds the names, in the order of the rows in `guarantees`, and the
+//! summary of a finding starts with `invariant: "NAME": `.
+
+use super::{Cause, GuaranteeRow, Property, TestFinding, TestReport};
+
+#[doc(hidden)]
+impl TestFinding {
+    pub fn invariant_summary(name: &str, text: &str) -> String {
+        Cause::Invariant.summary(&format!("{}: {text}", serde_json::json!(name)))
+    }
+
+    /// The name of the application's check that it violates, and what was observed.
+    pub fn invariant(&self) -> Option<(String, &str)> {
+        let rest = self.summary.strip_prefix(&Cause::Invariant.summary(""))?;
+        let mut values = serde_json::Deserializer::from_str(rest).into_iter();
+        let name = values.next()?.ok()?;
+        Some((name, rest[values.byte_offset()..].strip_prefix(": ")?))
+    }
+
+    pub fn is_of_check(&self, name: &str) -> bool {
+        self.invariant().is_some_and(|(own, _)| own == name)
+    }
+
+    /// The name of its check, in a form that suits a file.
+    pub(super) fn invariant_id(&self) -> Option<String> {
+        let name: String = self.invariant()?.0.to_lowercase().chars().take(60).collect();
+        let words = name.split(|it: char| !it.is_alphanumeric()).filter(|it| !it.is_empty());
+        Some(Vec::from_iter(words).join("-"))
+    }
+}
+
+#[doc(hidden)]
+impl TestReport {
+    pub fn is_of_application(&self) -> bool {
+        self.lease_ms == 0 && !self.lock.is_empty()
+    }
+
+    /// The name of a row of `guarantees`, which it must borrow from this report.
+    pub fn name_of(&self, row: &GuaranteeRow) -> String {
+        let mut rows =
+            self.guarantees.iter().zip(&self.declares).filter(|_| self.is_of_application());
+        let named = rows.find(|(own, _)| std::ptr::eq(*own, row));
+        named.map_or_else(|| row.guarantee.to_string(), |(_, name)| name.clone())
+    }
+
+    /// Adds runs in which a check held.
+    pub fn count_check(&mut self, (name, guarantee): (&str, Property), runs: u64) {
+        match self.guarantees.iter_mut().zip(&self.declares).find(|(_, own)| *own == name) {
+            Some((row, _)) => row.exercised_runs += runs,
+            None => {
+                self.declares.push(name.to_owned());
+                self.guarantees.push(GuaranteeRow { guarantee, exercised_runs: runs });
+            }
+        }
+    }
+
+    /// Why an application's test proves little, apart from its number of runs.
+    pub(super) fn doubt(&self) -> Option<String> {
+        let problem = self.adapter_checks.iter().find_map(|check| check.problem.clone());
+        let mut rows = self.guarantees.iter().zip(&self.declares);
+        let is_violated = |name| self.findings.iter().any(|it| it.is_of_check(name));
+        let unreached = rows.find(|(row, name)| row.exercised_runs == 0 && !is_violated(name));
+        let unreached = unreached.map(|(_, name)| format!("{name:?} was never reached or true"));
+        problem.or(unreached).filter(|_| self.is_of_application())
+    }
+}

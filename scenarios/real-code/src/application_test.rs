@@ -1,0 +1,29 @@
+//! `locklab test DIR`: tests an unmodified application against its own invariants.
+//!
+//! `app.toml` names the servers, the workers and the checks. A run without faults, the *survey*,
+//! shows the workers' messages and the timeouts in them. Each further run injects faults at some of
+//! those messages, lets the application recover, and runs the checks.
+//!
+//! A fault is stored with its exact time. Runs are deterministic, so a run repeats the one that it
+//! was derived from until that time, and the fault meets the same message.
+
+mod application;
+mod artifact;
+mod assertions;
+mod campaign;
+mod case;
+mod config;
+mod driver;
+mod outcome;
+mod plan;
+mod runner;
+mod shrink;
+mod story;
+mod survey;
+mod traffic;
+mod variables;
+
+pub use application::{Application, ENDPOINT_COMMAND};
+pub use artifact::{ApplicationArtifact, ApplicationReplay};
+pub use campaign::{Observer, test};
+pub use config::APP_FILE;

@@ -1,0 +1,168 @@
+//! An application that is ready to run in virtual time.
+
+use super::config::{AppFile, Endpoint, Variable, Words, WorkerSpec};
+use super::variables;
+use crate::virtual_time::machines::Machines;
+use crate::virtual_time::scripted::Conditions;
+use crate::virtual_time::topology::Topology;
+use crate::{RealError, Recipe, Site};
+use locklab_scenarios_core::artifact::Programs;
+use locklab_virtual_time::Command;
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::sync::OnceLock;
+
+/// The subcommand of the running program that serves an `[[endpoint]]`, given a port and a reply.
+pub const ENDPOINT_COMMAND: &str = "record-requests";
+
+/// A directory that all machines share.
+pub(super) const SHARED_DIRECTORY: &str = "/virtual/shared";
+
+/// A directory with an `app.toml`, and its servers.
+pub struct Application {
+    pub(super) file: AppFile,
+    pub(super) topology: Topology,
+    pub(super) directory: PathBuf,
+    /// The names of the server configurations, joined by `+`.
+    pub(super) servers: String,
+    /// The name of each worker's machine, and its position in the file.
+    pub(super) workers: Vec<(String, usize)>,
+    variables: BTreeMap<String, String>,
+    /// The files that a run without faults has read.
+    pub(super) files: OnceLock<Vec<PathBuf>>,
+    /// Why runs are slow, if they are.
+    pub(super) slowness: OnceLock<&'static str>,
+}
+
+/// The error for a command of the application that failed.
+pub(super) fn failure(action: &'static str, why: String) -> RealError {
+    RealError::Io(action, io::Error::other(why))
+}
+
+impl Application {
+    /// Reads `app.toml`, runs its `build` command, and checks that the servers are installed.
+    ///
+    /// # Errors
+    ///
+    /// One message, with the place of the problem.
+    pub fn open(site: Site, directory: &Path) -> Result<Self, String> {
+        let (file, mut recipes) = AppFile::load(directory).map_err(|why| why.to_string())?;
+        let directory = directory.canonicalize().map_err(|why| why.to_string())?;
+        file.build.iter().try_for_each(|words| build(words, &directory))?;
+        for endpoint in &file.endpoints {
+            recipes.push(recorder(endpoint)?);
+        }
+        let servers = Vec::from_iter(recipes.iter().map(|it| it.name.replace('/', "-"))).join("+");
+        let ports = Vec::from_iter(file.endpoints.iter().map(|it| (&*it.name, it.port)));
+        let topology =
+            Topology::new(site, recipes, &ports, &directory).map_err(|why| why.to_string())?;
+        let mut variables = variables::of_services(&topology.services());
+        for Endpoint { name, port, .. } in &file.endpoints {
+            variables.insert(variables::prefix(name) + "_URL", format!("http://{name}:{port}"));
+        }
+        let fixed = [("PYTHONUNBUFFERED", "1"), ("SHARED_DIR", SHARED_DIRECTORY)];
+        variables.extend(fixed.map(|(key, value)| (key.to_owned(), value.to_owned())));
+        let (mut workers, mut counts) = (Vec::new(), BTreeMap::new());
+        for (index, spec) in file.workers.iter().enumerate() {
+            let count = counts.entry(&spec.name).or_insert(0);
+            workers.extend(
+                (1..=spec.count).map(|it| (format!("{}-{}", spec.name, *count + it), index)),
+            );
+            *count += spec.count;
+        }
+        let (files, slowness) = (OnceLock::new(), OnceLock::new());
+        let application =
+            Self { file, topology, directory, servers, workers, variables, files, slowness };
+        if application.topology.needs_preparation() {
+            application.start_servers(Conditions::default()).map_err(|why| why.to_string())?;
+        }
+        Ok(application)
+    }
+
+    /// The name of its directory.
+    pub fn name(&self) -> String {
+        self.directory.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// Its absolute directory, and the names of its servers.
+    pub fn sources(&self) -> (String, String) {
+        (self.directory.display().to_string(), self.servers.clone())
+    }
+
+    /// The programs that its runs depend on. They are known after a test or a replay has begun.
+    pub fn programs(&self) -> Programs {
+        let ((adapter, server), mut files) =
+            (self.sources(), self.files.get().cloned().unwrap_or_default());
+        files.push(self.directory.join(super::APP_FILE));
+        files.extend(std::env::current_exe());
+        Programs { adapter, server, library: self.name(), files: Topology::hash(&files) }
+    }
+
+    pub(super) fn start_servers(&self, conditions: Conditions) -> Result<Machines, RealError> {
+        let names = |(name, spec): &(String, usize)| {
+            vec![name.clone(), self.file.workers[*spec].name.clone()]
+        };
+        let conditions = Conditions { clients: self.workers.len(), ..conditions };
+        Machines::start(&self.topology, conditions, &Vec::from_iter(self.workers.iter().map(names)))
+    }
+
+    pub(super) fn spec(&self, worker: usize) -> &WorkerSpec {
+        &self.file.workers[self.workers[worker].1]
+    }
+
+    /// The slot of a worker's machine. The machine of the checks follows the last one.
+    pub(super) fn slot(&self, worker: usize) -> usize {
+        self.topology.servers() + worker
+    }
+
+    pub(super) fn node_name(&self, slot: usize) -> String {
+        match slot.checked_sub(self.topology.servers()) {
+            None => self.topology.name(slot),
+            Some(worker) => self.workers.get(worker).map_or("check", |it| &it.0).to_owned(),
+        }
+    }
+
+    /// Whether a node is a server that faults may stop. An endpoint stands for the outside world.
+    pub(super) fn is_fallible_server(&self, slot: usize) -> bool {
+        slot < self.topology.servers() - self.file.endpoints.len()
+    }
+
+    pub(super) fn command(&self, words: &Words, env: &BTreeMap<String, Variable>) -> Command {
+        let mut command = self.topology.command(&words.0, &self.directory);
+        command.env.extend(self.variables.clone());
+        command
+            .env
+            .extend(self.file.env.iter().chain(env).map(|(key, it)| (key.clone(), it.0.clone())));
+        command
+    }
+}
+
+fn build(Words(words): &Words, directory: &Path) -> Result<(), String> {
+    let mut command = std::process::Command::new(&words[0]);
+    let output = command.args(&words[1..]).current_dir(directory).stdin(Stdio::null()).output();
+    let why = match output {
+        Ok(output) if output.status.success() => return Ok(()),
+        Ok(output) => format!(
+            "{}\n{}",
+            output.status,
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
+        ),
+        Err(error) => error.to_string(),
+    };
+    Err(format!("the `build` command `{}` failed: {}", words.join(" "), why.trim_end()))
+}
+
+fn recorder(Endpoint { name, reply, .. }: &Endpoint) -> Result<Recipe, String> {
+    let program =
+        std::env::current_exe().map_err(|why| format!("cannot find this program: {why}"))?;
+    // A recipe would take braces for placeholders, so the reply is passed as a JSON string without any.
+    let reply =
+        serde_json::json!(reply.as_deref().unwrap_or("{}")).to_string().replace('{', "\\u007b");
+    let start = [&program.to_string_lossy(), ENDPOINT_COMMAND, "{port}", &reply];
+    let process =
+        serde_json::json!({ "name": name, "version": ["true"], "start": start, "ready": {} });
+    serde_json::from_value(serde_json::json!({ "name": name, "process": [process] }))
+        .map_err(|why| why.to_string())
+}

@@ -1,0 +1,155 @@
+//! A test case: the faults of one run, and how long the application has to recover.
+
+use super::application::Application;
+use super::traffic::Message;
+use crate::library_test::case::{Action, Server, Ticks};
+use locklab_protocols::time::Time;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+
+/// The kinds of fault, as in [`Action::kind`].
+pub(super) const KINDS: [&str; 7] =
+    ["pause", "crash", "reset", "delay", "partition", "clock", "server"];
+
+/// An application declares no lease, so a tick is a millisecond.
+pub(super) const SECOND: Ticks = 1000;
+
+pub(super) const MAX_SIZE: Ticks = 86_400 * SECOND;
+
+pub(super) const MAX_FAULTS: usize = 3;
+
+pub(super) fn duration(ticks: Ticks) -> Duration {
+    Duration::from_millis(ticks.into())
+}
+
+pub(super) fn ticks(duration: Duration) -> Ticks {
+    duration.as_millis().min(MAX_SIZE.into()) as Ticks
+}
+
+pub(super) fn seconds(ticks: Ticks) -> String {
+    format!("{} s", f64::from(ticks) / 1000.0)
+}
+
+/// Everything that determines a run, apart from the programs.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Case {
+    pub(super) seed: u64,
+    /// Whether latencies vary and threads are preempted often.
+    pub(super) jitter: bool,
+    /// How long the workers run at least, apart from the time of the faults.
+    pub(super) length_ms: Ticks,
+    /// The time from the end of the faults to the first check.
+    pub(super) settle_ms: Ticks,
+    /// How long a check may go on failing after that.
+    pub(super) recovery_ms: Ticks,
+    /// In order of time.
+    pub(super) faults: Vec<Fault>,
+}
+
+/// A fault at one message between a worker and another node.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Fault {
+    /// When the message is sent.
+    pub(super) sent_ns: u64,
+    /// The worker, from 0, and the slot of the other node.
+    pub(super) worker: usize,
+    pub(super) peer: usize,
+    pub(super) is_request: bool,
+    /// The shape of the message, by which it is found again if the run changes.
+    pub(super) message: String,
+    pub(super) action: Action,
+}
+
+/// How long a fault lasts, or how far it moves a clock.
+pub(super) fn size(action: Action) -> Ticks {
+    if let Action::JumpClock(by) = action { by.unsigned_abs() } else { action.duration() }
+}
+
+pub(super) fn resized(mut action: Action, size: Ticks) -> Action {
+    if let Action::JumpClock(by) = &mut action {
+        *by = by.signum() * size.min(MAX_SIZE) as i32;
+    }
+    action.duration_mut().into_iter().for_each(|it| *it = size.min(MAX_SIZE));
+    action
+}
+
+impl Fault {
+    pub(super) fn at(message: &Message, action: Action) -> Self {
+        let Message { worker, peer, is_request, sent, .. } = *message;
+        Self { sent_ns: sent.0, worker, peer, is_request, message: message.shape.clone(), action }
+    }
+
+    /// A fault that holds back its message begins just before that is sent. Others let a reply
+    /// leave, so that its request has taken effect.
+    pub(super) fn start(&self) -> Time {
+        let holds_back =
+            matches!(self.action, Action::Delay(_) | Action::Cut(_) | Action::CutReplies(_));
+        Time(if self.is_request || holds_back {
+            self.sent_ns.saturating_sub(1)
+        } else {
+            self.sent_ns + 1
+        })
+    }
+
+    pub(super) fn end(&self) -> Time {
+        self.start() + duration(size(self.action))
+    }
+
+    /// Such as "a pause of 2 s".
+    pub(super) fn describe(&self) -> String {
+        let size = seconds(size(self.action));
+        match self.action {
+            Action::Crash => "a crash".to_owned(),
+            Action::Reset => "a connection reset".to_owned(),
+            Action::JumpClock(_) => format!("a clock jump of {size}"),
+            Action::RestartServer(..) => format!("a server crash for {size}"),
+            Action::PauseServer(..) => format!("a server pause of {size}"),
+            Action::IsolateServer(..) => format!("a server partition of {size}"),
+            action => format!("a {} of {size}", action.kind()),
+        }
+    }
+}
+
+impl Case {
+    pub(super) fn with_faults(&self, faults: Vec<Fault>) -> Self {
+        Self { faults, ..self.clone() }
+    }
+
+    /// Whether the application must tolerate these faults. Those with a limit add up.
+    pub(super) fn is_tolerated(&self, application: &Application) -> bool {
+        let share = |fault: &Fault| match application.file.limit(fault.action.kind()) {
+            None => f64::INFINITY,
+            Some(MAX_SIZE) => 0.0,
+            Some(limit) => f64::from(size(fault.action)) / f64::from(limit),
+        };
+        self.faults.iter().map(share).sum::<f64>() <= 1.0
+    }
+
+    /// Checks that a case from a file can run with this application.
+    pub(super) fn validate(&self, application: &Application) -> Result<(), &'static str> {
+        let workers = application.workers.len();
+        let fits = |fault: &Fault| {
+            let server = fault
+                .action
+                .server()
+                .map(|it| if let Server::At(slot) = it { slot } else { fault.peer });
+            fault.worker < workers
+                && fault.peer < application.slot(workers)
+                && server.is_none_or(|slot| application.is_fallible_server(slot))
+        };
+        let times = [self.length_ms, self.settle_ms, self.recovery_ms].into_iter();
+        let mut times = times.chain(self.faults.iter().map(|fault| size(fault.action)));
+        let is_late = |fault: &Fault| Duration::from_nanos(fault.sent_ns) > duration(MAX_SIZE) * 10;
+        if times.any(|it| it > MAX_SIZE) || self.faults.iter().any(is_late) {
+            Err("a duration is out of range")
+        } else if self.faults.len() > MAX_FAULTS {
+            Err("it has too many faults")
+        } else if !self.faults.iter().all(fits) {
+            Err("it was recorded with other workers or servers")
+        } else {
+            Ok(())
+        }
+    }
+}

@@ -1,0 +1,241 @@
+//! Runs one case: supervises the workers, injects the faults, and records what happens.
+
+mod checks;
+mod faults;
+mod workers;
+
+pub(super) use checks::Mode;
+
+use super::application::{Application, SHARED_DIRECTORY, failure};
+use super::case::Case;
+use super::outcome::{Outcome, Verdict};
+use super::traffic::{Message, effect, reply_shape, request_shape};
+use crate::RealError;
+use crate::virtual_time::machines::{Activity, Machines};
+use faults::Timer;
+use locklab_host::environment::Notice;
+use locklab_protocols::time::Time;
+use locklab_virtual_time::{ConnectionId, Delivery, ProcessId};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::time::Duration;
+use workers::Worker;
+
+/// The limit on the entries of one run.
+const MAX_ENTRIES: usize = 190_000;
+
+/// The number of bytes that are kept from the end of a command's output.
+const MAX_OUTPUT: usize = 16 << 10;
+
+/// How long workers that send nothing may run before the snapshot.
+const LOAD_TIME: Duration = Duration::from_millis(900);
+
+/// How long one worker's first packet is held back while the others load.
+const MAX_HOLD: Duration = Duration::from_millis(50);
+
+#[derive(Clone, Debug)]
+pub(super) enum Entry {
+    Message(Message),
+    /// A line of a worker's output.
+    Output(usize, String),
+    /// What happened to the node in a slot.
+    Fault(usize, String),
+    Event(usize, String),
+}
+
+/// What has happened in a run.
+#[derive(Clone, Debug, Default)]
+pub(super) struct History {
+    pub(super) log: Vec<(Time, Entry)>,
+    pub(super) workers: Vec<Worker>,
+    /// By the name of the check or assertion, with the time.
+    pub(super) verdicts: BTreeMap<String, (Time, Verdict)>,
+    /// The nodes to which checks have sent something.
+    pub(super) checked_nodes: BTreeSet<usize>,
+    /// The last number that the progress command printed.
+    pub(super) progress: Option<f64>,
+    /// When the last invariant first held at the end.
+    pub(super) held_at: Time,
+    pub(super) end: Time,
+    pub(super) hash: u64,
+    /// Whether a worker is still running or scheduled at the end.
+    pub(super) has_work_left: bool,
+    /// When the final checks began.
+    pub(super) checked_from: Option<Time>,
+    /// Whether some servers elect a leader.
+    pub(super) has_leaders: bool,
+    pub(super) leader_changes: u64,
+    /// The last request on each connection.
+    requests: BTreeMap<ConnectionId, String>,
+}
+
+impl History {
+    pub(super) fn messages(&self) -> impl DoubleEndedIterator<Item = &Message> {
+        self.log
+            .iter()
+            .filter_map(|(_, entry)| if let Entry::Message(it) = entry { Some(it) } else { None })
+    }
+
+    pub(super) fn violation(&self, name: &str) -> Option<(Time, &str)> {
+        match self.verdicts.get(name)? {
+            (at, Verdict::Violated(reason)) => Some((*at, reason)),
+            _ => None,
+        }
+    }
+}
+
+pub(super) struct Driver<'a> {
+    application: &'a Application,
+    pub(super) machines: Machines,
+    pub(super) history: History,
+    case: Case,
+    timers: Vec<(Time, Timer)>,
+    /// The nodes that are paused, and the servers that are not ready.
+    unavailable: BTreeSet<usize>,
+    /// The running setup command or check.
+    command: Option<(ProcessId, Outcome)>,
+    /// The workers that have tried to send something, before the snapshot.
+    loaded: BTreeSet<usize>,
+    leaders: Vec<usize>,
+}
+
+impl<'a> Driver<'a> {
+    pub(super) fn new(application: &'a Application, machines: Machines, history: History) -> Self {
+        let (unavailable, loaded, leaders) = (BTreeSet::new(), BTreeSet::new(), machines.leaders());
+        let (case, timers) = (Case::default(), Vec::new());
+        Self {
+            application,
+            machines,
+            history,
+            case,
+            timers,
+            unavailable,
+            command: None,
+            loaded,
+            leaders,
+        }
+    }
+
+    /// Runs the setup command, and then the workers until they first try to reach another node.
+    /// Their runtimes are then loaded, and all their messages are still to come.
+    pub(super) fn load(&mut self) -> Result<(), RealError> {
+        let file = &self.application.file;
+        self.create_directory(Path::new(SHARED_DIRECTORY))?;
+        if let Some(setup) = &file.setup {
+            let outcome = self.execute(setup)?;
+            if let Verdict::Violated(why) | Verdict::Failed(why) = outcome.verdict() {
+                let why = format!("`{}` failed: {why}", setup.0.join(" "));
+                return Err(failure("set up the application", why));
+            }
+        }
+        self.machines.control().start_run();
+        let count = self.application.workers.len();
+        self.history = History { workers: vec![Worker::default(); count], ..History::default() };
+        (0..count).for_each(|worker| self.hold_back(worker));
+        let mut end = Time::ZERO + LOAD_TIME;
+        while self.now() < end && self.loaded.len() < count {
+            self.tick(end.min(self.now() + Duration::from_millis(1)))?;
+            if !self.loaded.is_empty() {
+                end = end.min(self.now() + MAX_HOLD);
+            }
+        }
+        (0..count).for_each(|worker| self.machines.control().lift_rules(worker as u64));
+        self.advance(Time::ZERO + file.warm_up.unwrap_or_default())
+    }
+
+    fn create_directory(&self, path: &Path) -> Result<(), RealError> {
+        std::fs::create_dir_all(self.machines.host_path(path))
+            .map_err(RealError::io("create a directory"))
+    }
+
+    pub(super) fn now(&self) -> Time {
+        self.machines.now()
+    }
+
+    fn record(&mut self, entry: Entry) {
+        self.history.log.push((self.now(), entry));
+    }
+
+    fn advance(&mut self, until: Time) -> Result<(), RealError> {
+        while self.now() < until {
+            self.tick(until)?;
+        }
+        Ok(())
+    }
+
+    /// Runs until something happens, at most until `deadline`.
+    fn tick(&mut self, deadline: Time) -> Result<(), RealError> {
+        self.fire_timers()?;
+        self.start_workers()?;
+        let timers = self.timers.iter().map(|(at, _)| *at).chain(self.next_start());
+        match self.machines.next(timers.fold(deadline, Time::min))? {
+            Some(Activity::Message(delivery, text)) => self.message(&delivery, text),
+            Some(Activity::Output { process, bytes, is_stderr }) => match &mut self.command {
+                Some((own, outcome)) if *own == process => {
+                    append(&mut outcome.output, &bytes);
+                    append(&mut outcome.stdout, if is_stderr { &[] } else { &bytes });
+                }
+                _ => self.worker_output(process, &bytes),
+            },
+            Some(Activity::Exited(process, status)) => match &mut self.command {
+                Some((own, outcome)) if *own == process => outcome.status = Some(status),
+                _ => self.worker_exited(process, status),
+            },
+            Some(Activity::Notice(Notice::ServerReady(slot))) => self.server_ready(slot),
+            Some(Activity::Notice(Notice::Hits { fault, .. })) => _ = self.loaded.insert(fault),
+            Some(Activity::Notice(_)) | None => {}
+        }
+        self.note_leaders();
+        if self.history.log.len() > MAX_ENTRIES {
+            let why = format!("the workers exceeded {MAX_ENTRIES} messages and lines of output");
+            return Err(failure("continue the run", why));
+        }
+        Ok(())
+    }
+
+    fn note_leaders(&mut self) {
+        let leaders = self.machines.leaders();
+        for slot in
+            leaders.iter().filter(|it| !self.leaders.contains(it)).copied().collect::<Vec<_>>()
+        {
+            self.history.leader_changes += 1;
+            self.record(Entry::Event(slot, "becomes the leader".to_owned()));
+        }
+        self.leaders = leaders;
+    }
+
+    fn message(&mut self, delivery: &Delivery, text: Option<String>) {
+        let Delivery { connection, from, to, to_server: is_request, sent, .. } = *delivery;
+        let (client, peer) = if is_request { (from.0, to.0) } else { (to.0, from.0) };
+        let Some(worker) = client.checked_sub(self.application.slot(0)) else { return };
+        if worker >= self.history.workers.len() {
+            // The servers' own health checks run on the same machine, but not for long.
+            self.history.checked_nodes.extend(self.command.is_some().then_some(peer));
+            return;
+        }
+        let Some(text) = text else { return };
+        let request = self.history.requests.entry(connection).or_default();
+        let (shape, effect) = match is_request {
+            true => (request_shape(&text), effect(&text, "")),
+            false => (reply_shape(request, &text), effect(request, &text)),
+        };
+        if is_request {
+            request.clone_from(&text);
+        }
+        self.read_assertions(worker);
+        self.record(Entry::Message(Message {
+            worker,
+            peer,
+            is_request,
+            sent,
+            text,
+            shape,
+            effect,
+        }));
+    }
+}
+
+fn append(output: &mut Vec<u8>, bytes: &[u8]) {
+    output.extend_from_slice(bytes);
+    output.drain(..output.len().saturating_sub(MAX_OUTPUT));
+}

@@ -1,0 +1,240 @@
+//! The course of a run, and its checks.
+//!
+//! The workers keep running during a check, because stopping them would be a fault. A check may
+//! therefore see work in progress, and counts as violated only if it goes on failing.
+
+use super::{Driver, Entry};
+use crate::RealError;
+use crate::application_test::case::{Case, duration, seconds, size, ticks};
+use crate::application_test::config::{Invariant, PROGRESS, Words};
+use crate::application_test::outcome::{Outcome, Verdict};
+use locklab_protocols::time::Time;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The virtual time that a command may take.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// The delay before the second attempt of a check, which is no multiple of a usual period.
+const RETRY_DELAY: Duration = Duration::from_millis(371);
+
+/// After this many periodic checks, their interval doubles, until the next fault begins or ends.
+const CHECKS_PER_INTERVAL: u32 = 8;
+
+/// The limits on the work of a survey: engine steps, entries, and starts of one worker.
+const SURVEY_STEPS: u64 = 400_000;
+const SURVEY_ENTRIES: usize = 6_000;
+const SURVEY_STARTS: u32 = 4;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in super::super) enum Mode {
+    Full,
+    /// The first failure of an invariant counts. This is cheaper, but may be a false alarm.
+    Quick,
+    /// Runs the invariants once, before any worker has done anything.
+    BeforeWork,
+    /// Runs until this time, and then only the progress command.
+    Count(Time),
+    /// Runs until this time or a limit on the work, without final checks.
+    Survey(Time),
+}
+
+/// The next periodic run of an invariant.
+struct Periodic<'a> {
+    invariant: &'a Invariant,
+    every: Duration,
+    due: Time,
+    /// The runs since the last change of the faults.
+    count: u32,
+}
+
+impl<'a> Driver<'a> {
+    pub(in super::super) fn run(&mut self, case: &Case, mode: Mode) -> Result<(), RealError> {
+        self.case = case.clone();
+        self.arm_faults();
+        // Checks shift the timing slightly, so they start only when the run leaves its survey.
+        let first = case.faults.first().map(|it| it.start());
+        let first = first.or(matches!(mode, Mode::Full | Mode::Quick).then(|| self.now()));
+        let periodic = |invariant: &'a Invariant| {
+            let every = invariant.every?;
+            Some(Periodic { invariant, every, due: first? + every, count: 0 })
+        };
+        let mut periodic =
+            Vec::from_iter(self.application.file.invariants.iter().filter_map(periodic));
+        match mode {
+            Mode::Full | Mode::Quick => self.run_and_check(&mut periodic, mode)?,
+            Mode::BeforeWork => {
+                let slots =
+                    self.application.slot(0)..self.application.slot(self.history.workers.len());
+                slots.for_each(|slot| self.machines.control().pause(slot));
+                self.check_invariants(&[Duration::ZERO])?;
+            }
+            Mode::Count(end) => {
+                self.advance(end)?;
+                let _kept_in_the_history = self.count()?;
+            }
+            Mode::Survey(end) => self.survey(&mut periodic, end)?,
+        }
+        (0..self.history.workers.len()).for_each(|worker| self.read_assertions(worker));
+        (self.history.has_work_left, self.history.has_leaders) =
+            (!self.are_workers_done(), !self.leaders.is_empty());
+        (self.history.end, self.history.hash) = (self.now(), self.machines.control().trace_hash());
+        Ok(())
+    }
+
+    fn survey(&mut self, periodic: &mut [Periodic<'_>], end: Time) -> Result<(), RealError> {
+        let (steps, entries) = (self.machines.control().steps(), self.history.log.len());
+        let least = self.end_of_faults() + self.application.file.duration.unwrap_or_default();
+        while self.now() < end.max(least) && !self.are_workers_done() {
+            let is_spent = self.machines.control().steps() - steps > SURVEY_STEPS
+                || self.history.log.len() - entries > SURVEY_ENTRIES
+                || self.history.workers.iter().all(|it| it.starts > SURVEY_STARTS)
+                || self.history.workers.iter().any(|it| it.starts > 3 * SURVEY_STARTS);
+            if is_spent && self.now() > least {
+                break;
+            }
+            self.advance_with_checks(periodic, self.now() + Duration::from_millis(500))?;
+        }
+        Ok(())
+    }
+
+    fn run_and_check(
+        &mut self,
+        periodic: &mut [Periodic<'_>],
+        mode: Mode,
+    ) -> Result<(), RealError> {
+        let start = self.now();
+        self.advance_with_checks(periodic, self.end_of_faults())?;
+        while !self.timers.is_empty() {
+            self.advance_with_checks(periodic, self.now() + Duration::from_millis(100))?;
+        }
+        let (healed, before) = (self.now(), self.count()?);
+        let lost: Duration = self.case.faults.iter().map(|it| duration(size(it.action))).sum();
+        let end = (healed + duration(self.case.settle_ms))
+            .max(start + duration(self.case.length_ms) + lost);
+        self.advance_with_checks(periodic, end)?;
+        self.history.checked_from = Some(self.now());
+        let recovery = duration(self.case.recovery_ms);
+        let waits = [Duration::ZERO, RETRY_DELAY, recovery / 8, recovery - recovery / 8];
+        self.check_invariants(&waits[..if mode == Mode::Quick { 1 } else { waits.len() }])?;
+        before.map_or(Ok(()), |before| self.check_progress((healed, before), recovery))
+    }
+
+    fn advance_with_checks(
+        &mut self,
+        periodic: &mut [Periodic<'_>],
+        end: Time,
+    ) -> Result<(), RealError> {
+        loop {
+            let (now, boundaries) =
+                (self.now(), self.case.faults.iter().flat_map(|it| [it.start(), it.end()]));
+            let change = boundaries.filter(|at| *at > now).min();
+            let Some(next) = periodic.iter_mut().min_by_key(|it| it.due).filter(|it| it.due < end)
+            else {
+                return self.advance(end);
+            };
+            self.advance(next.due)?;
+            next.count += 1;
+            let invariant = next.invariant;
+            // A server may be down, so a periodic check that cannot run means nothing.
+            if self.history.violation(&invariant.name).is_none()
+                && self.unavailable.iter().all(|slot| *slot >= self.application.slot(0))
+                && let Verdict::Violated(_) = self.check(&invariant.command)?
+                && let verdict @ Verdict::Violated(_) = self.check(&invariant.command)?
+            {
+                self.conclude(self.operator(), &invariant.name, verdict);
+            }
+            next.due = self.now() + next.every * (1 << (next.count / CHECKS_PER_INTERVAL).min(16));
+            if let Some(change) = change.filter(|at| *at <= next.due) {
+                (next.due, next.count) = (next.due.min(change + next.every / 8).max(self.now()), 0);
+            }
+        }
+    }
+
+    /// Runs each invariant after each wait, until it holds.
+    fn check_invariants(&mut self, waits: &[Duration]) -> Result<(), RealError> {
+        let invariants = self.application.file.invariants.iter();
+        let open = invariants.filter(|it| self.history.violation(&it.name).is_none());
+        let mut open = Vec::from_iter(open.map(|it| (it, self.now(), Verdict::Unreached)));
+        for wait in waits {
+            if open.iter().all(|(.., verdict)| *verdict == Verdict::Held) {
+                break;
+            }
+            self.advance(self.now() + *wait)?;
+            for (invariant, at, verdict) in open.iter_mut().filter(|it| it.2 != Verdict::Held) {
+                let new = self.check(&invariant.command)?;
+                if std::mem::discriminant(&new) != std::mem::discriminant(verdict) {
+                    (*at, *verdict) = (self.now(), new);
+                }
+            }
+        }
+        for (invariant, at, verdict) in open {
+            self.history.held_at = self.history.held_at.max(at);
+            self.history.verdicts.insert(invariant.name.clone(), (at, verdict));
+        }
+        Ok(())
+    }
+
+    fn check_progress(
+        &mut self,
+        (healed, before): (Time, Result<f64, String>),
+        recovery: Duration,
+    ) -> Result<(), RealError> {
+        let (mut before, mut verdict) = (before.ok(), Verdict::Unreached);
+        for wait in [Duration::ZERO, recovery / 8, recovery - recovery / 8] {
+            self.advance(self.now() + wait)?;
+            let since = seconds(ticks(self.now().since(healed)));
+            verdict = match (self.count()?, before) {
+                (Some(Ok(count)), Some(before)) if count > before => Verdict::Held,
+                (Some(Ok(count)), Some(_)) => Verdict::Violated(format!(
+                    "the count of finished work stays at {count} for {since}"
+                )),
+                (Some(Err(why)), _) => Verdict::Failed(why),
+                _ => Verdict::Unreached,
+            };
+            before = before.or(self.history.progress);
+            if verdict == Verdict::Held {
+                break;
+            }
+        }
+        self.conclude(self.operator(), PROGRESS, verdict);
+        Ok(())
+    }
+
+    /// Runs the progress command, if there is one.
+    fn count(&mut self) -> Result<Option<Result<f64, String>>, RealError> {
+        let Some(words) = &self.application.file.progress else { return Ok(None) };
+        let count = self.execute(words)?.number();
+        self.history.progress = count.clone().ok();
+        Ok(Some(count))
+    }
+
+    fn check(&mut self, words: &Words) -> Result<Verdict, RealError> {
+        Ok(self.execute(words)?.verdict())
+    }
+
+    pub(super) fn conclude(&mut self, slot: usize, name: &str, verdict: Verdict) {
+        if matches!(verdict, Verdict::Violated(_)) && slot != self.operator() {
+            self.record(Entry::Event(slot, format!("fails the assertion {name:?}")));
+        }
+        self.history.verdicts.insert(name.to_owned(), (self.now(), verdict));
+    }
+
+    fn operator(&self) -> usize {
+        self.application.slot(self.application.workers.len())
+    }
+
+    /// Runs a command to its end, on the machine that no fault reaches.
+    pub(super) fn execute(&mut self, words: &Words) -> Result<Outcome, RealError> {
+        let command = self.application.command(words, &BTreeMap::new());
+        let process = self.machines.spawn(self.operator(), &command)?;
+        self.command = Some((process, Outcome::default()));
+        let deadline = self.now() + COMMAND_TIMEOUT;
+        while self.now() < deadline && self.command.as_ref().is_some_and(|it| it.1.status.is_none())
+        {
+            self.tick(deadline)?;
+        }
+        self.machines.end(process);
+        Ok(self.command.take().map(|(_, outcome)| outcome).unwrap_or_default())
+    }
+}

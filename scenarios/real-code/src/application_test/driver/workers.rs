@@ -1,0 +1,186 @@
+//! Starts and restarts the workers, as a supervisor or cron would.
+
+use super::{Driver, Entry, append};
+use crate::RealError;
+use crate::application_test::assertions::AssertionFile;
+use crate::application_test::config::Restart;
+use crate::application_test::outcome::{Outcome, Verdict, last_lines};
+use locklab_protocols::time::Time;
+use locklab_virtual_time::{ExitStatus, GUEST_ROOT, ProcessId};
+use std::path::Path;
+use std::time::Duration;
+
+/// The bounds of the delay before a restart. It grows while a worker keeps exiting.
+const MIN_RESTART_DELAY: Duration = Duration::from_millis(250);
+const MAX_RESTART_DELAY: Duration = Duration::from_secs(30);
+
+/// A process that has run for this long is restarted after the shortest delay.
+const STABLE: Duration = Duration::from_secs(10);
+
+/// A scheduled start is skipped while the machine has this many processes.
+const MAX_OVERLAP: usize = 4;
+
+#[derive(Clone, Debug)]
+struct Process {
+    id: ProcessId,
+    started: Time,
+    output: Vec<u8>,
+    assertions: AssertionFile,
+}
+
+/// One machine.
+#[derive(Clone, Debug, Default)]
+pub(in super::super) struct Worker {
+    processes: Vec<Process>,
+    restart_at: Option<Time>,
+    restart_delay: Duration,
+    /// The next scheduled start.
+    due: Time,
+    pub(in super::super) starts: u32,
+    pub(in super::super) successes: u32,
+    pub(in super::super) failures: u32,
+    /// The end of the output of the last process that failed.
+    pub(in super::super) last_failure: String,
+}
+
+impl Driver<'_> {
+    /// When a worker's next process starts. A paused machine starts none.
+    fn start_of(&self, index: usize) -> Option<Time> {
+        let worker = &self.history.workers[index];
+        let is_scheduled = worker.starts == 0 || self.application.spec(index).every.is_some();
+        let start = worker.restart_at.into_iter().chain(is_scheduled.then_some(worker.due)).min();
+        start.filter(|_| !self.unavailable.contains(&self.application.slot(index)))
+    }
+
+    pub(super) fn next_start(&self) -> Option<Time> {
+        (0..self.history.workers.len()).filter_map(|index| self.start_of(index)).min()
+    }
+
+    /// Whether every worker has exited for good.
+    pub(super) fn are_workers_done(&self) -> bool {
+        self.next_start().is_none() && self.history.workers.iter().all(|it| it.processes.is_empty())
+    }
+
+    pub(super) fn start_workers(&mut self) -> Result<(), RealError> {
+        let now = self.now();
+        for index in 0..self.history.workers.len() {
+            if self.start_of(index).is_none_or(|at| at > now) {
+                continue;
+            }
+            let (spec, worker) = (self.application.spec(index), &mut self.history.workers[index]);
+            worker.restart_at = None;
+            while let Some(every) = spec.every.filter(|_| worker.due <= now) {
+                worker.due = worker.due + every;
+            }
+            if worker.processes.len() < MAX_OVERLAP {
+                self.start_process(index)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn start_process(&mut self, index: usize) -> Result<(), RealError> {
+        let (spec, slot) = (self.application.spec(index), self.application.slot(index));
+        let starts = self.history.workers[index].starts;
+        let directory = Path::new(GUEST_ROOT).join(format!("assertions/{index}-{starts}"));
+        self.create_directory(&directory)?;
+        let assertions = AssertionFile::new(&directory);
+        let mut command = self.application.command(&spec.command, &spec.env);
+        let own = [
+            ("WORKER_NAME", self.application.node_name(slot)),
+            ("ANTITHESIS_OUTPUT_DIR", directory.display().to_string()),
+            ("ANTITHESIS_SDK_LOCAL_OUTPUT", assertions.path.display().to_string()),
+        ];
+        for (key, value) in own {
+            command.env.entry(key.to_owned()).or_insert(value);
+        }
+        let (id, started) = (self.machines.spawn(slot, &command)?, self.now());
+        let worker = &mut self.history.workers[index];
+        worker.processes.push(Process { id, started, output: Vec::new(), assertions });
+        worker.starts += 1;
+        self.record(Entry::Event(slot, "starts".to_owned()));
+        Ok(())
+    }
+
+    /// The worker of a process, and the position of the process.
+    fn find(&self, id: ProcessId) -> Option<(usize, usize)> {
+        let mut workers = self.history.workers.iter().enumerate();
+        workers
+            .find_map(|(index, it)| Some((index, it.processes.iter().position(|it| it.id == id)?)))
+    }
+
+    pub(super) fn worker_output(&mut self, id: ProcessId, bytes: &[u8]) {
+        let Some((index, position)) = self.find(id) else { return };
+        let output = &mut self.history.workers[index].processes[position].output;
+        let line_start = output.iter().rposition(|it| *it == b'\n').map_or(0, |at| at + 1);
+        let text = String::from_utf8_lossy(&[&output[line_start..], bytes].concat()).into_owned();
+        append(output, bytes);
+        // Indented lines are usually the frames of a stack trace.
+        let lines = text
+            .split_inclusive('\n')
+            .filter(|it| it.ends_with('\n') && !it.starts_with(char::is_whitespace));
+        lines.for_each(|line| self.record(Entry::Output(index, last_lines(line))));
+    }
+
+    pub(super) fn worker_exited(&mut self, id: ProcessId, status: ExitStatus) {
+        let Some((index, position)) = self.find(id) else { return };
+        let output = self.end_process(index, position, status.success());
+        let worker = &mut self.history.workers[index];
+        match (Outcome { status: Some(status), output, stdout: Vec::new() }).verdict() {
+            Verdict::Violated(why) | Verdict::Failed(why) => {
+                (worker.failures, worker.last_failure) = (worker.failures + 1, why);
+            }
+            Verdict::Held | Verdict::Unreached => worker.successes += 1,
+        }
+        self.record(Entry::Event(self.application.slot(index), format!("ends with {status}")));
+    }
+
+    pub(super) fn crash_worker(&mut self, index: usize) {
+        while !self.history.workers[index].processes.is_empty() {
+            self.end_process(index, 0, false);
+        }
+    }
+
+    /// Returns the end of its output.
+    fn end_process(&mut self, index: usize, position: usize, has_succeeded: bool) -> Vec<u8> {
+        self.read_assertions(index);
+        let (now, worker) = (self.now(), &mut self.history.workers[index]);
+        let process = worker.processes.remove(position);
+        self.machines.end(process.id);
+        let restart = self.application.spec(index).restart();
+        if restart == Restart::Always || restart == Restart::OnFailure && !has_succeeded {
+            let delay = if now.since(process.started) < STABLE {
+                worker.restart_delay * 4
+            } else {
+                Duration::ZERO
+            };
+            worker.restart_delay = delay.clamp(MIN_RESTART_DELAY, MAX_RESTART_DELAY);
+            worker.restart_at = Some(now + worker.restart_delay);
+        }
+        process.output
+    }
+
+    /// Ends the backoff of the workers, because the cause of their failures may be gone.
+    pub(super) fn hurry_restarts(&mut self) {
+        let soon = self.now() + MIN_RESTART_DELAY;
+        for worker in &mut self.history.workers {
+            (worker.restart_at, worker.restart_delay) =
+                (worker.restart_at.map(|at| at.min(soon)), Duration::ZERO);
+        }
+    }
+
+    pub(super) fn read_assertions(&mut self, index: usize) {
+        let files = self.history.workers[index].processes.iter_mut().map(|it| &mut it.assertions);
+        let read = files.flat_map(|file| file.read(&self.machines.host_path(&file.path)));
+        for (name, verdict) in read.collect::<Vec<_>>() {
+            let known = self.history.verdicts.get(&name).map(|(_, verdict)| verdict);
+            if matches!(
+                (known, &verdict),
+                (Some(Verdict::Violated(_)), _) | (Some(_), Verdict::Unreached)
+            ) {
+                continue;
+            }
+            self.conclude(self.application.slot(index), &name, verdict);
+        }
+    }
+}

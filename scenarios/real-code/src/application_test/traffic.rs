@@ -1,0 +1,180 @@
+//! What the workers' messages reveal: their kinds, their effects, and the timeouts in them.
+
+use super::case::{MAX_SIZE, SECOND};
+use crate::library_test::case::Ticks;
+use locklab_protocols::time::Time;
+
+/// The number of words that make up the shape of a request, and of a reply.
+const SHAPE_WORDS: (usize, usize) = (6, 3);
+
+/// The first words of the requests that only manage a connection.
+#[rustfmt::skip]
+const CHATTER: [&str; 14] = [
+    "auth", "begin", "client", "deallocate", "hello", "info", "login", "ping", "quit", "script", "show",
+    "sslrequest", "startup", "terminate",
+];
+
+/// The first words of the requests that change no data.
+#[rustfmt::skip]
+const READS: [&str; 19] = [
+    "commit", "exists", "get", "gets", "hget", "hgetall", "keys", "llen", "lrange", "mget", "pttl", "range",
+    "rollback", "scan", "sismember", "smembers", "ttl", "watch", "zrangebyscore",
+];
+
+/// One write between a worker and a node to which it has connected.
+#[derive(Clone, Debug)]
+pub(super) struct Message {
+    pub(super) worker: usize,
+    pub(super) peer: usize,
+    pub(super) is_request: bool,
+    pub(super) sent: Time,
+    pub(super) text: String,
+    /// The text without its values. That of a reply includes its request's.
+    pub(super) shape: String,
+    pub(super) effect: Effect,
+}
+
+/// What a request, or the request of a reply, may have done. What is not recognised is a change.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Effect {
+    Change,
+    Read,
+    Chatter,
+}
+
+/// The first words of a text. Those that look like data become `#`.
+fn outline(text: &str, words: usize) -> String {
+    let all = text.split(|it: char| !it.is_alphanumeric() && it != '_').filter(|it| !it.is_empty());
+    let is_data = |word: &str| word.len() > 20 || word.contains(|it: char| it.is_ascii_digit());
+    let mut all = Vec::from_iter(all.map(|word| if is_data(word) { "#" } else { word }));
+    all.dedup();
+    all[..all.len().min(words)].join(" ")
+}
+
+pub(super) fn request_shape(text: &str) -> String {
+    outline(text, SHAPE_WORDS.0)
+}
+
+pub(super) fn reply_shape(request: &str, text: &str) -> String {
+    // A final zero usually means that nothing was changed or granted.
+    let zero = if text == "0" || text.ends_with(" 0") { " 0" } else { "" };
+    format!("{} => {}{zero}", request_shape(request), outline(text, SHAPE_WORDS.1))
+}
+
+/// `reply` is empty for the request itself.
+pub(super) fn effect(request: &str, reply: &str) -> Effect {
+    let (request, reply) = (request.to_lowercase(), reply.to_lowercase());
+    let words = Vec::from_iter(request.split([' ', ';']).filter(|it| !it.is_empty()));
+    let first = words.first().copied().unwrap_or_default();
+    let is_setting = first == "set" && words.get(2).is_some_and(|it| ["=", "to"].contains(it));
+    let is_query = first == "select" || reply.starts_with("select ") || reply.contains("; select ");
+    // A function may change anything, unless it is one of the database's own.
+    let from = words.iter().position(|it| *it == "from");
+    let source = from.map_or(words.get(1), |at| words.get(at + 1));
+    let calls = first == "select"
+        && source.is_some_and(|it| it.find('(') > Some(0) && !it.starts_with("pg_"));
+    let is_void = ["update 0", "delete 0", "insert 0 0", "(error)", "error "]
+        .iter()
+        .any(|it| reply.starts_with(it));
+    let writes = ["insert", "update", "delete", "exec"].iter().any(|it| words.contains(it))
+        && !request.contains("for update");
+    if is_void {
+        Effect::Read
+    } else if writes {
+        Effect::Change
+    } else if is_setting
+        || CHATTER.contains(&first) && !is_query
+        || request.ends_with(" bytes)") && request.len() < 10
+    {
+        Effect::Chatter
+    } else if READS.contains(&first) || is_query && !calls {
+        Effect::Read
+    } else {
+        Effect::Change
+    }
+}
+
+/// The durations in a request that may be leases or timeouts.
+pub(super) fn timeouts(text: &str) -> Vec<Ticks> {
+    let text = text.to_lowercase();
+    let is_separator = |it: char| !it.is_ascii_alphanumeric() && !"._:-".contains(it);
+    let words = text.split(is_separator).map(|it| it.trim_matches(':')).filter(|it| !it.is_empty());
+    let words = Vec::from_iter(words);
+    let word = |at: Option<usize>| at.and_then(|at| words.get(at)).copied().unwrap_or_default();
+    let is_script = word(Some(0)).starts_with("eval") || word(Some(0)) == "fcall";
+    let mut found = Vec::new();
+    for (at, own) in words.iter().enumerate() {
+        let (number, suffix) =
+            own.split_at(own.find(|it: char| it.is_alphabetic()).unwrap_or(own.len()));
+        let Ok(number) = number.parse::<f64>() else { continue };
+        let (before, command) = (word(at.checked_sub(1)), word(at.checked_sub(2)));
+        let is_named = ["ttl", "timeout", "lease", "expir"].iter().any(|it| before.contains(it));
+        let scale = match (
+            unit(suffix).or(unit(word(Some(at + 1))).filter(|_| suffix.is_empty())),
+            before,
+            command,
+        ) {
+            (Some(scale), ..) => scale,
+            _ if !suffix.is_empty() => continue,
+            (_, "px", _) | (_, _, "pexpire" | "psetex") => 1.0,
+            (_, "ex" | "secs", _) | (_, _, "expire" | "setex") => 1000.0,
+            _ if (is_named || is_script) && number >= 500.0 && number % 100.0 == 0.0 => 1.0,
+            _ if is_named => 1000.0,
+            _ => continue,
+        };
+        found.push(number * scale);
+    }
+    // A row that is locked until some time usually also records when it was locked.
+    let times = Vec::from_iter(words.iter().filter_map(|it| time_of_day(it)));
+    found.extend(times.windows(2).map(|pair| ((pair[0] - pair[1]).abs() / 100.0).round() * 100.0));
+    let range = f64::from(SECOND / 10)..=f64::from(MAX_SIZE / 24);
+    found.into_iter().filter(|it| range.contains(it)).map(|it| it as Ticks).collect()
+}
+
+/// In milliseconds.
+fn unit(word: &str) -> Option<f64> {
+    match word {
+        "ms" | "millisecond" | "milliseconds" => Some(1.0),
+        "s" | "sec" | "second" | "seconds" => Some(1000.0),
+        "m" | "min" | "minute" | "minutes" => Some(60_000.0),
+        _ => None,
+    }
+}
+
+/// The milliseconds since midnight in a word such as `08:00:02.5` or `2027-01-15t08:00:02z`.
+fn time_of_day(word: &str) -> Option<f64> {
+    let mut parts =
+        word.rsplit('t').next()?.trim_end_matches('z').split(':').map(str::parse::<f64>);
+    let mut next = || parts.next()?.ok();
+    Some(((next()? * 60.0 + next()?) * 60.0 + next()?) * 1000.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finds_timeouts_in_commands_statements_and_json() {
+        assert_eq!(timeouts("SET job 4f2a NX PX 2000"), [2000]);
+        assert_eq!(timeouts("EXPIRE job 30"), [30_000]);
+        assert_eq!(timeouts("EVALSHA 12ab 1 job 7 15000"), [15_000]);
+        assert_eq!(timeouts("UPDATE l SET until = now() + interval '5 minutes'"), [300_000]);
+        assert_eq!(timeouts(r#"PUT /v1/session/create {"TTL":"10s"}"#), [10_000]);
+        assert_eq!(timeouts("(2027-01-15 08:00:31.5+00, 2027-01-15 08:00:01.5+00)"), [30_000]);
+        assert!(timeouts("INSERT INTO payments VALUES (2000)").is_empty());
+    }
+
+    #[test]
+    fn only_a_write_that_may_have_succeeded_is_a_change() {
+        assert_eq!(effect("CLIENT SETINFO LIB-VER 5", "OK"), Effect::Chatter);
+        assert_eq!(
+            effect("SELECT count(*) FROM jobs FOR UPDATE", "row (0); SELECT 1"),
+            Effect::Read
+        );
+        assert_eq!(effect("UPDATE jobs SET done = true", "UPDATE 0"), Effect::Read);
+        assert_eq!(effect("INSERT INTO job VALUES (1)", "ERROR 42P01 no such table"), Effect::Read);
+        assert_eq!(effect("BEGIN; UPDATE jobs SET done = true", "BEGIN; UPDATE 1"), Effect::Change);
+        assert_eq!(effect("SELECT run_job()", "row (t); SELECT 1"), Effect::Change);
+        assert_eq!(effect("(57 bytes) /locks", "(20 bytes)"), Effect::Change);
+    }
+}

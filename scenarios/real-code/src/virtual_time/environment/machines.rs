@@ -1,0 +1,153 @@
+//! An environment whose clients run any commands, instead of adapters.
+
+use super::{Template, VirtualEnvironment};
+use crate::RealError;
+use crate::virtual_time::engine_error;
+use crate::virtual_time::scripted::{Conditions, scripted};
+use crate::virtual_time::topology::Topology;
+use locklab_host::environment::{Environment, Notice};
+use locklab_protocols::time::Time;
+use locklab_sim::outcome::TraceEvent;
+use locklab_virtual_time::{Command, Delivery, Event, ExitStatus, NodeId, ProcessId};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+/// Ready servers, a machine for each client, and then one that no fault reaches.
+pub(crate) struct Machines {
+    environment: VirtualEnvironment,
+    /// The caller's running commands.
+    commands: BTreeSet<ProcessId>,
+    notices: Vec<Notice>,
+}
+
+/// A snapshot of [`Machines`]. It belongs to the caller's thread.
+pub(crate) struct FrozenMachines {
+    template: Template,
+    commands: BTreeSet<ProcessId>,
+    origin: Time,
+}
+
+pub(crate) enum Activity {
+    /// A command wrote to standard output, or to standard error.
+    Output {
+        process: ProcessId,
+        bytes: Vec<u8>,
+        is_stderr: bool,
+    },
+    Exited(ProcessId, ExitStatus),
+    /// Bytes have arrived. They are decoded if a client sent or received them.
+    Message(Delivery, Option<String>),
+    Notice(Notice),
+}
+
+impl Machines {
+    /// Starts the servers. Client `i` gets the host names `names[i]`.
+    pub(crate) fn start(
+        topology: &Topology,
+        conditions: Conditions,
+        names: &[Vec<String>],
+    ) -> Result<Self, RealError> {
+        let started =
+            VirtualEnvironment::start(&topology.layout, &conditions.plan(), conditions.config());
+        let mut environment = scripted(started?);
+        let leaders = environment.cluster.elected();
+        topology.publish(&mut environment.world, &leaders);
+        for (slot, names) in (topology.servers()..).zip(names) {
+            names.iter().for_each(|name| _ = environment.world.add_name(NodeId(slot), name));
+        }
+        Ok(Self { environment, commands: BTreeSet::new(), notices: Vec::new() })
+    }
+
+    /// Returns `None` if the programs cannot be forked.
+    pub(crate) fn freeze(self) -> Result<Option<FrozenMachines>, RealError> {
+        let (origin, commands) = (self.environment.origin, self.commands);
+        let template = self.environment.freeze()?.ok();
+        Ok(template.map(|template| FrozenMachines { template, commands, origin }))
+    }
+
+    /// The faults and the hash. Its methods for adapters, and `wait`, must not be used.
+    pub(crate) fn control(&mut self) -> &mut dyn Environment {
+        &mut self.environment
+    }
+
+    pub(crate) fn now(&self) -> Time {
+        self.environment.now()
+    }
+
+    pub(crate) fn host_path(&self, guest: &Path) -> PathBuf {
+        self.environment.world.host_path(guest)
+    }
+
+    pub(crate) fn files_read(&self) -> Vec<PathBuf> {
+        self.environment.world.files_read()
+    }
+
+    /// The servers that lead, in the recipes that tell.
+    pub(crate) fn leaders(&self) -> Vec<usize> {
+        self.environment.cluster.elected()
+    }
+
+    pub(crate) fn spawn(&mut self, slot: usize, command: &Command) -> Result<ProcessId, RealError> {
+        let process = self.environment.world.spawn(NodeId(slot), command).map_err(engine_error)?;
+        self.environment.world.close_stdin(process);
+        self.commands.insert(process);
+        Ok(process)
+    }
+
+    /// Kills what is left of a command.
+    pub(crate) fn end(&mut self, process: ProcessId) {
+        self.commands.remove(&process);
+        self.environment.world.kill(process);
+    }
+
+    /// Runs until something happens, at most until `deadline`. It may return earlier.
+    pub(crate) fn next(&mut self, deadline: Time) -> Result<Option<Activity>, RealError> {
+        if !self.notices.is_empty() {
+            return Ok(Some(Activity::Notice(self.notices.remove(0))));
+        }
+        let it = &mut self.environment;
+        let deadline = it.origin + deadline.since(Time::ZERO);
+        let limit = it.cluster.next_deadline().map_or(deadline, |at| at.min(deadline));
+        let event = it.world.run_until(limit.max(it.world.now()), &mut it.network);
+        let is_own = |process| self.commands.contains(process);
+        let activity = match event.map_err(engine_error)? {
+            Some(Event::Delivered(delivery)) => {
+                let sent = it.run_time(delivery.sent);
+                it.tracer.delivery(it.world.now(), &delivery, sent);
+                let text = it.tracer.take().into_iter().find_map(|(_, event)| match event {
+                    TraceEvent::Delivered { message, .. } => Some(message.trim_matches('`').into()),
+                    _ => None,
+                });
+                Some(Activity::Message(Delivery { sent, ..delivery }, text))
+            }
+            Some(Event::Written(write)) => {
+                it.tracer.write(&write);
+                None
+            }
+            Some(Event::Stdout { process, bytes }) if self.commands.contains(&process) => {
+                Some(Activity::Output { process, bytes, is_stderr: false })
+            }
+            Some(Event::Stderr { process, bytes }) if self.commands.contains(&process) => {
+                Some(Activity::Output { process, bytes, is_stderr: true })
+            }
+            Some(Event::Exited { ref process, status }) if is_own(process) => {
+                Some(Activity::Exited(*process, status))
+            }
+            Some(event) => it.handle(event).map(|_| None)?,
+            None => None,
+        };
+        it.cluster.poll(&mut it.world, &mut self.notices)?;
+        self.notices.extend(it.network.take_hits());
+        Ok(activity)
+    }
+}
+
+impl FrozenMachines {
+    pub(crate) fn fork(&mut self, conditions: Conditions) -> Result<Machines, RealError> {
+        let fork = self.template.fork(&conditions.plan(), conditions.config());
+        let mut environment = scripted(fork?);
+        environment.start_run();
+        environment.origin = self.origin;
+        Ok(Machines { environment, commands: self.commands.clone(), notices: Vec::new() })
+    }
+}
