@@ -1,5 +1,6 @@
 //! `locklab test DIR` for a directory with an `app.toml`, and the replay of its findings.
 
+use super::accepted::Accepted;
 use super::{Reporter, Test};
 use crate::error::CliError;
 use crate::named::library::{LibraryOptions, new_site, open_application, warn_of_changes};
@@ -54,7 +55,7 @@ pub(super) fn create(directory: &Path) -> Result<Exit, CliError> {
     Ok(Exit::Fine)
 }
 
-pub(super) fn test(test: &Test) -> Result<TestReport, CliError> {
+pub(super) fn test(test: &Test, accepted: &Accepted) -> Result<TestReport, CliError> {
     let flags = [
         ("--server", test.server.is_some()),
         ("--lease", test.lease.is_some()),
@@ -68,7 +69,7 @@ pub(super) fn test(test: &Test) -> Result<TestReport, CliError> {
         )));
     }
     VirtualLibrary::check_platform().map_err(CliError::asked)?;
-    let reporter = Reporter::new(test, None);
+    let reporter = Reporter::new(test, accepted, None);
     reporter.bar.set_message("running without faults");
     let application = open_application(new_site()?, Path::new(&test.adapter))?;
     let saver = Saver { application: &application, reporter };

@@ -59,7 +59,9 @@ impl Cause {
             Self::ReentryReportsLoss => "reentry does not conceal that the lock was lost",
             Self::NoticesIsolation => "a holder that cannot reach the servers gives up its lease",
             Self::ClockIndependent => "safety does not depend on a client's wall clock",
-            Self::ServersKeepLocks => "servers that promise it keep locks across a restart or failover",
+            Self::ServersKeepLocks => {
+                "servers that promise it keep locks across a restart or failover"
+            }
             Self::Invariant => "the application's invariant holds",
         }
     }

@@ -59,7 +59,8 @@ impl<'a> Runner<'a> {
     fn simulate(&mut self, case: &Case, mode: Mode) -> Result<History, RealError> {
         self.prepare()?;
         let clients = self.application.workers.len();
-        let conditions = Conditions { clients, seed: case.seed, jitter: case.jitter };
+        let conditions =
+            Conditions { clients, seed: case.seed, jitter: case.jitter, backoff: false };
         let mut driver = match &mut self.snapshot {
             Some((machines, history)) => {
                 Driver::new(self.application, machines.fork(conditions)?, history.clone())

@@ -337,8 +337,10 @@ impl TestArtifact {
     ) -> Result<Option<(Self, TestFinding)>, RealError> {
         let (mut runner, run) = self.run(library)?;
         let mut runs = 0..max_runs;
-        let run = shrink(&mut runner, (&run, self.test_lease()), &mut || runs.next().is_some())
-            .unwrap_or(run);
+        let Some(bug) = run.verdict.bug() else { return Ok(None) };
+        let run =
+            shrink(&mut runner, (&run, bug, self.test_lease()), &mut || runs.next().is_some())
+                .unwrap_or(run);
         let run = with_sources(&runner, &run);
         Ok(run.verdict.bug().map(|bug| {
             let smaller =

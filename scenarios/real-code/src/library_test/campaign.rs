@@ -362,8 +362,9 @@ impl Campaign<'_> {
         let is_deterministic = runner.is_deterministic();
         let mut budget = 0..if is_deterministic { MAX_SHRINK_RUNS } else { 0 };
         let Some(bug) = run.verdict.bug() else { return };
-        let smaller =
-            shrink(runner, (run, bug, lease), &mut || budget.next().is_some() && !runs_are_stopped());
+        let smaller = shrink(runner, (run, bug, lease), &mut || {
+            budget.next().is_some() && !runs_are_stopped()
+        });
         // Shrinking must not turn the bug into an effect of the short lease.
         let smaller = smaller.filter(|it| confirm(runner, it, long_lease).unwrap_or(false));
         let run = smaller.as_ref().unwrap_or(run);

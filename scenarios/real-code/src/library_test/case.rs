@@ -50,6 +50,9 @@ pub(super) struct Case {
     /// Whether the holders in a process share one lock object.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) shared: bool,
+    /// How the adapter calls the library, if not in the selected way.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) entry_point: Option<String>,
     /// A factor for all liveness bounds.
     pub(super) patience: u32,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -148,6 +151,7 @@ impl Case {
             jitter: false,
             backoff: false,
             shared: false,
+            entry_point: None,
             patience: 1,
             start: Start::Snapshot,
             quiet: 0,

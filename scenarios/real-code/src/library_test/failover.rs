@@ -16,9 +16,13 @@ const PROBES: [u64; 3] = [4, 16, 64];
 pub(super) const FAILOVER: Ticks = LEASE / 5;
 
 /// Crashes the leader, for longer each time, and returns how long its replacement took.
-pub(super) fn measure(runner: &mut Runner<'_>, lease: Duration) -> Result<Option<Duration>, RealError> {
+pub(super) fn measure(
+    runner: &mut Runner<'_>,
+    lease: Duration,
+) -> Result<Option<Duration>, RealError> {
     for seconds in PROBES {
-        let ticks = (u128::from(seconds * 1000 * u64::from(LEASE)) / lease.as_millis().max(1)).min(MAX_TICKS.into());
+        let ticks = (u128::from(seconds * 1000 * u64::from(LEASE)) / lease.as_millis().max(1))
+            .min(MAX_TICKS.into());
         let crash = Action::RestartServer(Server::Leader, ticks as Ticks);
         let session = Session::new(0, 0, 10).with(Phase::Acquire, Trigger::After(0), crash);
         let history = match runner.run(Case::new(lease, vec![session])) {

@@ -15,6 +15,12 @@ const CONTENDERS: usize = 3;
 pub(super) struct Profile {
     pub(super) description: AdapterDescription,
     pub(super) features: Features,
+    /// The declared ways of calling the library, besides the selected one.
+    pub(super) other_entry_points: Vec<String>,
+    /// True if the answers to `check` are the adapter's, and say nothing about the library.
+    pub(super) lacks_check: bool,
+    /// True if the adapter ends a wait, and not the library.
+    pub(super) lacks_timed_acquire: bool,
     pub(super) servers: usize,
     /// True if the servers have a leader that can change.
     pub(super) elects: bool,

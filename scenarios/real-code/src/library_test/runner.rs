@@ -14,6 +14,9 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::time::Duration;
 
+/// The option that tells an adapter how to call its library.
+const ENTRY_POINT: &str = "entry_point";
+
 /// The library under test, and the kind of time in which it runs.
 #[derive(Clone, Copy)]
 pub(super) enum Subject<'a> {
@@ -62,7 +65,13 @@ impl<'a> Subject<'a> {
         };
         let (servers, elects) = (recipe.each().count(), recipe.each().any(|it| it.leads.is_some()));
         let deployment = Deployment::of(recipe)?;
+        let adapter = self.adapter();
+        let selected = adapter.about.options.get(ENTRY_POINT).and_then(|it| it.as_str());
+        let others = adapter.entry_points().iter().filter(|it| Some(it.as_str()) != selected);
         Ok(Profile {
+            other_entry_points: others.cloned().collect(),
+            lacks_check: adapter.lacks_check(),
+            lacks_timed_acquire: adapter.lacks_timed_acquire(),
             description,
             features,
             servers,
@@ -107,16 +116,14 @@ impl<'a> Runner<'a> {
         library.programs().files.keys().find(|file| words.iter().any(|it| file.contains(it)))?;
         let (mut adapter, profile) = (library.adapter().clone(), self.profile.clone());
         adapter.about.options.insert(option.to_owned(), true.into());
-        let (clients, case) = (profile.clients(), case.clone());
-        let Case { seed, jitter, backoff, .. } = *case;
-        let conditions = Conditions { clients, seed, jitter, backoff };
+        let (conditions, case) = (conditions(&profile, case), case.clone());
         library.run_fresh(conditions, move |it| run_fresh(it, &adapter, &profile, &case)).ok()
     }
 
     fn simulate(&mut self, library: &VirtualLibrary, case: &Case) -> Result<History, RealError> {
         let (profile, clients) = (&self.profile, self.profile.clients());
-        let conditions = Conditions { clients, seed: case.seed, jitter: case.jitter };
-        if case.start == Start::Snapshot {
+        let conditions = conditions(profile, case);
+        if case.start == Start::Snapshot && case.entry_point.is_none() {
             let setup = setup(library.adapter(), case.lease(), case.locks());
             let snapshot = match self.snapshots.entry((case.lease(), conditions.start())) {
                 Entry::Occupied(known) => known.into_mut(),
@@ -139,6 +146,11 @@ fn setup(adapter: &Adapter, lease: Duration, locks: Vec<String>) -> Setup<'_> {
     Setup { name: &adapter.about.name, options: &adapter.about.options, lease, locks }
 }
 
+fn conditions(profile: &Profile, case: &Case) -> Conditions {
+    let Case { seed, jitter, backoff, .. } = *case;
+    Conditions { clients: profile.clients(), seed, jitter, backoff }
+}
+
 fn uses(profile: &Profile, case: &Case, client: usize) -> bool {
     client >= profile.contenders() || case.sessions.iter().any(|it| it.client == client)
 }
@@ -150,7 +162,9 @@ fn run_fresh(
     profile: &Profile,
     case: &Case,
 ) -> Result<History, RealError> {
-    let setup = setup(adapter, case.lease(), case.locks());
+    let mut options = adapter.about.options.clone();
+    options.extend(case.entry_point.clone().map(|it| (ENTRY_POINT.to_owned(), it.into())));
+    let setup = Setup { options: &options, ..setup(adapter, case.lease(), case.locks()) };
     if case.start != Start::Cold {
         for client in (0..profile.clients()).filter(|it| uses(profile, case, *it)) {
             warm_up(environment, &setup, client)?;

@@ -18,11 +18,12 @@ const NUMBERS: [(&str, &str); 2] = [("client", "client"), ("holder", "thread")];
 
 /// The actions that a file spells differently: the serialized name, the name in a file, the keys
 /// of its values, and a key that is `true`. Any other action has `for`, or `target` and `for`.
-const ACTIONS: [(&str, &str, &[&str], Option<&str>); 7] = [
+const ACTIONS: [(&str, &str, &[&str], Option<&str>); 8] = [
     ("delay", "delay", &["by"], None),
     ("slow", "delay", &["for"], None),
     ("cut-replies", "cut", &["for"], Some("one_way")),
     ("jump-clock", "clock-jump", &["by"], None),
+    ("jump-server-clock", "clock-jump", &["target", "by"], None),
     ("restart-server", "crash", &["target", "for"], None),
     ("pause-server", "pause", &["target", "for"], None),
     ("isolate-server", "partition", &["target", "for"], None),
@@ -295,6 +296,10 @@ pause = { for = "2400ms" }
             Action::JumpClock(-7),
             Action::RestartServer(Server::At(1), 7),
             Action::IsolateServer(Server::Leader, 7),
+            Action::PartitionServer(Server::Follower, crate::library_test::case::Links::ToPeers, 7),
+            Action::PowerOffServer(Server::Leader, 7),
+            Action::JumpServerClock(Server::At(1), -7),
+            Action::Maintain(Server::Leader),
         ];
         let session = |it| {
             Session { holder: 1, ..Session::new(1, 3, 5) }.with(Phase::Hold, Trigger::After(9), it)

@@ -117,6 +117,7 @@ fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {
     add(&|it| (it.seed, it.jitter) = (1, false));
     add(&|it| it.backoff = false);
     add(&|it| it.shared = false);
+    add(&|it| it.entry_point = None);
     add(&|it| it.quiet = 0);
     add(&|it| it.start = if it.start == Start::Cold { Start::Warm } else { it.start });
     let changes: [fn(&mut Session); 5] = [

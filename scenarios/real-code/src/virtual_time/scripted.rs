@@ -91,11 +91,15 @@ impl VirtualLibrary {
         run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError> + Send + 'static,
     ) -> Result<T, RealError> {
         let simulation = (Arc::new(conditions.plan()), conditions.config());
-        self.workers.run(simulation, move |environment| run(&mut scripted(environment?, conditions)))
+        self.workers
+            .run(simulation, move |environment| run(&mut scripted(environment?, conditions)))
     }
 }
 
-pub(super) fn scripted(mut environment: VirtualEnvironment, conditions: Conditions) -> VirtualEnvironment {
+pub(super) fn scripted(
+    mut environment: VirtualEnvironment,
+    conditions: Conditions,
+) -> VirtualEnvironment {
     environment.has_backoff = conditions.backoff;
     environment.network.spares_resets = true;
     environment.tracer.only_clients = true;

@@ -151,7 +151,10 @@ impl Action {
     pub(crate) fn is_partition(self) -> bool {
         matches!(
             self,
-            Self::Cut(_) | Self::CutReplies(_) | Self::IsolateServer(..) | Self::PartitionServer(..)
+            Self::Cut(_)
+                | Self::CutReplies(_)
+                | Self::IsolateServer(..)
+                | Self::PartitionServer(..)
         )
     }
 

@@ -32,6 +32,7 @@ impl Checker<'_> {
         let history = self.history;
         let returned = call.answered.or(record.crashed).unwrap_or(history.end);
         let (allowed, expected) = match call.kind {
+            CallKind::Acquire if self.profile.lacks_timed_acquire => return None,
             // If no wait ever times out, the library may have no timed acquire.
             CallKind::Acquire
                 if !self.profile.times_out && !matches!(call.outcome, Outcome::Refused { .. }) =>

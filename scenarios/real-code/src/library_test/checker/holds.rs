@@ -73,7 +73,9 @@ impl<'a> Checker<'a> {
             let is_recent = self.history.healed(it) + self.history.lease >= hold.granted;
             let matters = match it.action {
                 Action::Crash => false,
-                Action::Reset | Action::JumpClock(_) | Action::Maintain(_) | Action::Flush(_) => true,
+                Action::Reset | Action::JumpClock(_) | Action::Maintain(_) | Action::Flush(_) => {
+                    true
+                }
                 _ if it.action.stops_server() => true,
                 Action::Slow(_) if self.copes_with_latency(hold, it, at) => false,
                 _ if self.is_bystander(it) => false,

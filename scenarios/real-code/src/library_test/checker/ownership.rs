@@ -33,7 +33,8 @@ impl Checker<'_> {
                 .iter()
                 .any(|it| it.from >= hold.granted && it.to + self.history.lease < hold.until);
             let was_asked = |(since, _)| {
-                hold.record.calls.iter().any(|call| call.is_query() && call.asked > since)
+                !self.profile.lacks_check
+                    && hold.record.calls.iter().any(|call| call.is_query() && call.asked > since)
             };
             let has_lost =
                 hold.record.notified.is_some() || self.superseded(hold).is_some_and(was_asked);
@@ -187,7 +188,8 @@ impl Checker<'_> {
         let faults = self.history.disturbances.iter();
         let faults =
             faults.filter(|it| it.from <= now && it.affects(hold.record.client) && delays(it));
-        let healed = faults.map(|it| self.history.healed(it)).max().unwrap_or(Time::ZERO).max(since);
+        let healed =
+            faults.map(|it| self.history.healed(it)).max().unwrap_or(Time::ZERO).max(since);
         match self.profile.class() {
             // The library may only consult its clock.
             LockClass::FixedLease => {
@@ -202,10 +204,12 @@ impl Checker<'_> {
     /// Checks that a former holder is not told that it still holds the lock.
     fn concealed_loss(&self, hold: &Hold<'_>) -> Option<Violation> {
         let (since, successor) = self.superseded(hold)?;
-        let wrong =
-            hold.record.calls.iter().filter(|call| {
-                call.is_query() && call.outcome == Outcome::Held && call.asked > since
-            });
+        let wrong = hold.record.calls.iter().filter(|call| {
+            call.is_query()
+                && call.outcome == Outcome::Held
+                && call.asked > since
+                && !(self.profile.lacks_check && call.kind == CallKind::Check)
+        });
         let violations = wrong.filter_map(|call| {
             let how = match successor.granted > hold.granted {
                 true => "which had passed to",

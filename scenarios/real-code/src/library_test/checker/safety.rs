@@ -45,7 +45,8 @@ impl Checker<'_> {
         let is_undisturbed = self.is_undisturbed(victim, at);
         let is_renewed = self.profile.class() == LockClass::RenewedLease;
         // A renewal that ended at an error is the client's doing.
-        let was_served = self.interruptions(victim, at).iter().all(|it| self.was_served_through(victim, it, at));
+        let was_served =
+            self.interruptions(victim, at).iter().all(|it| self.was_served_through(victim, it, at));
         let cause = self.blames_servers((victim.asked, at)).filter(|_| was_served || !is_renewed);
         let property = if cause.is_some() {
             Property::MutualExclusion
@@ -63,7 +64,11 @@ impl Checker<'_> {
         let is_certain = is_undisturbed
             && (property == Property::OwnerIsolation || self.is_undisturbed(hold, at))
             && age < self.history.ticks(IMMEDIATE);
-        Some(Violation { cause, depends_on_timing: !is_certain, ..Violation::new(property, at, summary) })
+        Some(Violation {
+            cause,
+            depends_on_timing: !is_certain,
+            ..Violation::new(property, at, summary)
+        })
     }
 
     /// Checks that a token exceeds those of all grants that certainly came before.

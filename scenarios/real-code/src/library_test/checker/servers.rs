@@ -47,8 +47,12 @@ impl Checker<'_> {
         match fault.action {
             Action::Flush(_) => Some(Assumption::NoOperator),
             Action::JumpServerClock(..) => Some(Assumption::ServerClocks),
-            action if !action.stops_server() => fails_over.then_some(Assumption::LeaderStaysReachable),
-            _ if !keeps.restart && !(fails_over && has_election) => Some(Assumption::ServersKeepData),
+            action if !action.stops_server() => {
+                fails_over.then_some(Assumption::LeaderStaysReachable)
+            }
+            _ if !(keeps.restart || fails_over && has_election) => {
+                Some(Assumption::ServersKeepData)
+            }
             _ => fails_over.then_some(Assumption::LeaderStaysUp),
         }
     }
@@ -66,7 +70,12 @@ impl Checker<'_> {
 
     /// True if a fault of the servers was no interruption for this holder: they kept giving it the
     /// replies that it had received before, in time for every renewal.
-    pub(super) fn was_served_through(&self, hold: &Hold<'_>, fault: &Disturbance, at: Time) -> bool {
+    pub(super) fn was_served_through(
+        &self,
+        hold: &Hold<'_>,
+        fault: &Disturbance,
+        at: Time,
+    ) -> bool {
         let applies = self.profile.keeps_locks.failover
             && self.profile.class() == LockClass::RenewedLease
             && fault.action.server().is_some()

@@ -61,10 +61,9 @@ impl Checker<'_> {
                 Some(Violation::new(Property::NoLeak, from, summary).because(Cause::RenewalStops))
             })
             .or_else(|| {
-                let former = self
-                    .holds
-                    .iter()
-                    .find(|it| it.believes_at(to) && self.superseded(it).is_some())?;
+                let former = self.holds.iter().find(|it| {
+                    it.believes_at(from) && it.believes_at(to) && self.superseded(it).is_some()
+                })?;
                 let requests = self.history.requests(former.record.client, (from, to));
                 let (_, request) = requests.filter(|(_, it)| it.names(&record.lock)).nth(1)?;
                 let (name, request) = (&former.record.name, &request.text);

@@ -104,7 +104,8 @@ impl Driver<'_> {
     }
 
     pub(super) fn server_ready(&mut self, server: usize) {
-        let is_own = |index: usize| self.victim_slot(self.history.disturbances[index].victim) == server;
+        let is_own =
+            |index: usize| self.victim_slot(self.history.disturbances[index].victim) == server;
         let overdue = self.timers.iter().enumerate().find_map(|(place, (_, timer))| match *timer {
             Timer::ServerOverdue(index) if is_own(index) => Some((place, index)),
             _ => None,

@@ -22,7 +22,9 @@ impl Generator<'_> {
             6 => Action::StallDisk(server, medium),
             7 => Action::PartitionServer(server, Links::All, medium),
             // Replication lags.
-            _ => Action::PartitionServer(Server::Leader, Links::ToPeers, self.pick(&[short, medium])),
+            _ => {
+                Action::PartitionServer(Server::Leader, Links::ToPeers, self.pick(&[short, medium]))
+            }
         };
         let fault = self.place(action, &case.sessions[index]);
         case.sessions[index].faults.push(fault);
@@ -52,7 +54,8 @@ impl Generator<'_> {
         let is_renewed = self.profile.class() == LockClass::RenewedLease;
         let begins = if is_renewed { self.ticks(550, 900) } else { self.ticks(2, 100) };
         let action = self.outage_of(Server::Leader, ticks);
-        let during = |ticks, action| Fault { phase: Phase::Hold, trigger: Trigger::After(ticks), action };
+        let during =
+            |ticks, action| Fault { phase: Phase::Hold, trigger: Trigger::After(ticks), action };
         holder.faults.push(match self.rng.percent(30) {
             true => self.place(action, &holder),
             false => during(begins, action),
@@ -62,7 +65,8 @@ impl Generator<'_> {
             holder = holder.with(Phase::Acquire, Trigger::After(0), lag);
         }
         if self.rng.percent(30) {
-            let (server, ticks) = (self.pick(&[Server::Leader, Server::Follower]), self.size(BRIEF, LEASE));
+            let (server, ticks) =
+                (self.pick(&[Server::Leader, Server::Follower]), self.size(BRIEF, LEASE));
             let second = self.outage_of(server, ticks);
             let fault = during(begins + self.ticks(1, FAILOVER), second);
             holder.faults.push(self.pick(&[fault, Fault { trigger: Trigger::Election, ..fault }]));
@@ -98,7 +102,8 @@ impl Generator<'_> {
 
     /// An operator acts while a client holds the lock or waits for it, and the client carries on.
     pub(super) fn add_operator(&mut self, case: &mut Case, index: usize) {
-        let maintains = self.profile.can_maintain && (!self.profile.can_flush || self.rng.percent(60));
+        let maintains =
+            self.profile.can_maintain && (!self.profile.can_flush || self.rng.percent(60));
         let action = if maintains { Action::Maintain } else { Action::Flush };
         let servers = if self.profile.elects { 1 } else { self.profile.servers };
         let session = &mut case.sessions[index];

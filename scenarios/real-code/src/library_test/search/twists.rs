@@ -35,6 +35,7 @@ pub(in super::super) enum Twist {
     Names,
     ColdStart,
     Threads,
+    EntryPoint,
     LongLease,
 }
 
@@ -47,6 +48,7 @@ impl Twist {
             (LongHold, !is_fixed || profile.features.extends),
             (Reentry, profile.description.reentrant),
             (Threads, profile.features.concurrent),
+            (EntryPoint, !profile.other_entry_points.is_empty()),
             (LongLease, varies_lease),
             (Failover, profile.failover.is_some()),
             (Rolling, profile.servers > 1),
@@ -62,7 +64,7 @@ impl Twist {
     pub(super) fn weight(self) -> u64 {
         match self {
             Self::Failover => 24,
-            Self::Faults => 8,
+            Self::Faults | Self::EntryPoint => 8,
             Self::Outage | Self::ServerFault | Self::Rolling | Self::LongLease => 3,
             Self::LongHold | Self::Operator | Self::Threads | Self::Clock => 2,
             _ => 1,
@@ -86,6 +88,7 @@ impl Twist {
             Self::Names => "several names",
             Self::ColdStart => "cold starts",
             Self::Threads => "threads",
+            Self::EntryPoint => "other entry points",
             Self::LongLease => "long leases",
         }
     }
@@ -124,6 +127,10 @@ impl Generator<'_> {
                 case.shared = self.profile.features.shared_objects && self.rng.percent(50);
                 return suite::in_one_process(case);
             }
+            Twist::EntryPoint => {
+                let all = &self.profile.other_entry_points;
+                case.entry_point = all.get(self.rng.below(all.len() as u64) as usize).cloned();
+            }
             Twist::LongLease => {
                 let factor = self.size(LEASE_FACTORS.0, LEASE_FACTORS.1);
                 return case.with_lease((lease * factor).min(MAX_LEASE).max(lease));
@@ -133,7 +140,13 @@ impl Generator<'_> {
     }
 
     /// Adds a client that wants the same lock as a session, from `delay` after its start.
-    pub(super) fn add_rival(&mut self, case: &mut Case, index: usize, delay: Ticks, wait: Option<Ticks>) {
+    pub(super) fn add_rival(
+        &mut self,
+        case: &mut Case,
+        index: usize,
+        delay: Ticks,
+        wait: Option<Ticks>,
+    ) {
         let Session { client, start, ref lock, .. } = case.sessions[index];
         let client = (client + 1) % self.profile.contenders();
         let rival = Session::new(client, start + delay, self.pick(&[10, 700]));

@@ -49,7 +49,7 @@ impl Machines {
     ) -> Result<Self, RealError> {
         let started =
             VirtualEnvironment::start(&topology.layout, &conditions.plan(), conditions.config());
-        let mut environment = scripted(started?);
+        let mut environment = scripted(started?, conditions);
         let leaders = environment.cluster.elected();
         topology.publish(&mut environment.world, &leaders);
         for (slot, names) in (topology.servers()..).zip(names) {
@@ -145,7 +145,7 @@ impl Machines {
 impl FrozenMachines {
     pub(crate) fn fork(&mut self, conditions: Conditions) -> Result<Machines, RealError> {
         let fork = self.template.fork(&conditions.plan(), conditions.config());
-        let mut environment = scripted(fork?);
+        let mut environment = scripted(fork?, conditions);
         environment.start_run();
         environment.origin = self.origin;
         Ok(Machines { environment, commands: self.commands.clone(), notices: Vec::new() })

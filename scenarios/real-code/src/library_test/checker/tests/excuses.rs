@@ -105,6 +105,39 @@ fn a_server_fault_excuses_two_holders_only_if_it_can_lose_the_lock() {
 }
 
 #[test]
+fn a_deployment_that_promises_to_keep_locks_is_blamed_for_losing_one() {
+    let overlap = vec![holder(0, (0, 0, 700)), holder(1, (300, 500, 600))];
+    let mut history = history(overlap, &[fault(20, Action::PowerOffServer(Server::Leader, 900))]);
+    history.elections = vec![time(300)];
+    let mut cluster = Profile { servers: 3, ..fixed_lease() };
+    let excuse = check(&history, &cluster).violations[0].excuse;
+    assert_eq!(excuse, Some(super::super::Assumption::LeaderStaysUp));
+    (cluster.keeps_locks.restart, cluster.keeps_locks.failover) = (true, true);
+    assert_eq!(cause(&history, &cluster), Some(Cause::ServersKeepLocks));
+}
+
+#[test]
+fn a_failover_excuses_a_renewed_lease_only_if_the_renewals_went_unanswered() {
+    let cause_with = |later_reply| {
+        let mut victim = holder(0, (0, 0, 3000));
+        victim.calls.insert(1, record(&[(1, CallKind::Check, Outcome::Held)]).calls.remove(0));
+        let stall = fault(500, Action::StallDisk(Server::Leader, 1500));
+        let mut history = history(vec![victim, holder(1, (50, 2100, 2200))], &[stall]);
+        history.elections = vec![time(700)];
+        for at in (300..2100).step_by(300) {
+            let text = if at < 500 { "renewed" } else { later_reply };
+            let (at, Entry::Message(message)) = request(at, text) else { unreachable!() };
+            history.log.push((at, Entry::Message(Message { is_request: false, ..message })));
+        }
+        let mut cluster = Profile { servers: 3, ..renewed_lease() };
+        (cluster.keeps_locks.restart, cluster.keeps_locks.failover) = (true, true);
+        cause(&history, &cluster)
+    };
+    assert_eq!(cause_with("renewed"), Some(Cause::ServersKeepLocks));
+    assert_eq!(cause_with("no leader"), None);
+}
+
+#[test]
 fn a_wrong_clock_does_not_excuse_two_holders() {
     let overlap = vec![holder(1, (0, 0, 700)), holder(0, (300, 300, 600))];
     let jump = fault(300, Action::JumpClock(5000));
