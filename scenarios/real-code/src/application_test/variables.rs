@@ -3,9 +3,12 @@
 use crate::virtual_time::topology::Service;
 use std::collections::BTreeMap;
 
+/// Names of variables, each with its value.
+type Variables = &'static [(&'static str, &'static str)];
+
 /// By the names of servers. `{host}` and `{port}` are those of the first server, `{all}` lists the
 /// addresses of all, and `{urls}` their URLs.
-const USUAL: [(&[&str], &[(&str, &str)]); 8] = [
+const USUAL: [(&[&str], Variables); 8] = [
     (
         &["redis", "valkey"],
         &[

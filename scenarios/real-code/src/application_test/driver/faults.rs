@@ -144,15 +144,7 @@ impl Driver<'_> {
                 format!("crashes for {length}")
             }
             Action::IsolateServer(..) => {
-                // The other recipes' servers stay reachable from both sides.
-                let cluster = self.application.topology.cluster_of(slot);
-                let first_worker = self.application.slot(0);
-                let is_inside = |it| it == slot || it == worker;
-                let inside = self.nodes(is_inside);
-                let outside = self
-                    .nodes(|it| !is_inside(it) && (cluster.contains(&it) || it >= first_worker));
-                self.put_rule(index, (inside.clone(), outside.clone()), LinkFault::Cut);
-                self.put_rule(index, (outside, inside), LinkFault::Cut);
+                self.isolate(index, slot, worker);
                 format!(
                     "and {} are partitioned from the other servers and workers for {length}",
                     self.application.node_name(worker)
@@ -163,6 +155,19 @@ impl Driver<'_> {
         };
         self.timers.push((end, Timer::Heal(index, slot)));
         self.record(Entry::Fault(slot, text));
+    }
+
+    /// Partitions a server and a worker from the rest of its cluster and the other workers.
+    fn isolate(&mut self, index: usize, slot: usize, worker: usize) {
+        // The other recipes' servers stay reachable from both sides.
+        let cluster = self.application.topology.cluster_of(slot);
+        let first_worker = self.application.slot(0);
+        let is_inside = |it| it == slot || it == worker;
+        let inside = self.nodes(is_inside);
+        let outside =
+            self.nodes(|it| !is_inside(it) && (cluster.contains(&it) || it >= first_worker));
+        self.put_rule(index, (inside.clone(), outside.clone()), LinkFault::Cut);
+        self.put_rule(index, (outside, inside), LinkFault::Cut);
     }
 
     fn heal(&mut self, index: usize, slot: usize) -> Result<(), RealError> {
