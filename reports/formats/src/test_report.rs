@@ -148,7 +148,9 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
     let paragraph = |text: &str, indent| format!("{}\n", terminal.wrap(text, indent));
     let title = terminal.paint(TextStyle::Bold, &report.library);
     let mut page = format!("{title} ({}): {}\n\n", report.lock, report.declares.join(", "));
-    for check in checks.filter(|_| !report.is_of_application() || !report.findings.is_empty()) {
+    for check in
+        checks.iter().filter(|_| !report.is_of_application() || !report.findings.is_empty())
+    {
         let Some((problem, details)) = check.problem.as_deref().map(adapter_errors::parts) else {
             continue;
         };
