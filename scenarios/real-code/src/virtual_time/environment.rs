@@ -305,8 +305,12 @@ impl Environment for VirtualEnvironment {
             return;
         }
         if !self.has_backoff {
+            // A world also has the operator's node, and may have those of unused adapters.
+            let programs = self.layout.servers.len() + self.adapters.len();
             self.world.retransmit_between(|NodeId(from), NodeId(to)| {
-                from != to && lifted.iter().any(|it| it.from.contains(from) && it.to.contains(to))
+                from != to
+                    && from.max(to) < programs
+                    && lifted.iter().any(|it| it.from.contains(from) && it.to.contains(to))
             });
         }
         self.cluster.set_cuts(&mut self.world, |from, to| self.network.is_cut(from, to));

@@ -61,11 +61,12 @@ impl ScenarioNetwork {
 
     /// Whether a fault drops every packet from one slot to another.
     pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
-        self.links.rules.iter().any(|rule| {
-            matches!(rule.policy, LinkFault::Cut | LinkFault::Loss { percent: 100.. })
-                && rule.from.contains(from)
-                && rule.to.contains(to)
-        })
+        from.max(to) < self.operator
+            && self.links.rules.iter().any(|rule| {
+                matches!(rule.policy, LinkFault::Cut | LinkFault::Loss { percent: 100.. })
+                    && rule.from.contains(from)
+                    && rule.to.contains(to)
+            })
     }
 
     /// Counts a message against the traps. Returns its extra delay, or `None` if one drops it.
