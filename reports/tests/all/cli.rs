@@ -189,7 +189,7 @@ fn bad_input_gets_one_clear_message() {
         (&["run", &broken, "--protocol", "ttl"], format!("error: {broken}:2: unknown key")),
         (
             &["compare", "--json", &nowhere],
-            format!("error: cannot write `{nowhere}`: not a directory\n"),
+            format!("error: cannot write `{nowhere}`: Not a directory\n"),
         ),
         (
             &["compare", "--json", &directory],

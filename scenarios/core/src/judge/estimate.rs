@@ -15,15 +15,6 @@ pub struct Estimate {
 }
 
 impl Estimate {
-    /// A share of counted events, in thousandths. Runs that happen to agree have no spread, but
-    /// the share is not known better than from that many independent events.
-    #[must_use]
-    pub(super) fn of_events(self, count: u64, total: u64) -> Self {
-        let super::Interval { least, most } = super::wilson(count, total);
-        let (least, most) = (u64::from(least) / 1000, u64::from(most).div_ceil(1000));
-        Self { within: self.within.map(|(low, high)| (low.min(least), high.max(most))), ..self }
-    }
-
     /// A share in thousandths: no more than the whole.
     #[must_use]
     pub(super) fn at_most_whole(self) -> Self {

@@ -153,7 +153,6 @@ impl MeasureRow {
             rejected_stale: sum(|run| run.rejected_stale),
             lost_updates_permille: sums(|run| (run.updates.lost, run.updates.made))
                 .filter(|_| sum(|run| run.updates.lost) > 0)
-                .map(|it| it.of_events(sum(|run| run.updates.lost), sum(|run| run.updates.made)))
                 .map(Estimate::at_most_whole),
             jobs: JobCounts {
                 due: sum(|run| run.jobs.due),

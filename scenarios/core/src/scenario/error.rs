@@ -143,7 +143,6 @@ fn unusual_character(text: &str, span: &Range<usize>) -> Option<String> {
             (None, '\u{2000}'..='\u{200d}' | '\u{202f}' | '\u{2060}' | '\u{3000}') => {
                 ("a typographic space", "a plain space")
             }
-            (None, '\u{2018}'..='\u{201f}') => ("a typographic quote", "a plain quote"),
             _ => {
                 let opens = matches!(sign, '"' | '\'').then_some(sign);
                 quote = quote.map_or(opens, |open| (open != sign).then_some(open));
