@@ -1,6 +1,8 @@
 //! Cases in which a cluster changes its leader. Their faults are sized by how long that takes.
 
-use super::case::{Action, Case, LEASE, Links, MAX_TICKS, Phase, Server, Session, Ticks, Trigger};
+use super::case::{
+    Action, Case, LEASE, Links, MAX_TICKS, Phase, Server, Session, Start, Ticks, Trigger,
+};
 use super::profile::Profile;
 use super::runner::Runner;
 use super::suite::{self, Workload};
@@ -70,5 +72,14 @@ pub(super) fn cases(profile: &Profile, lease: Duration) -> Vec<Case> {
     let isolation = Action::IsolateServer(Server::Leader, LEASE);
     let isolated = holder.with(Phase::Acquire, Trigger::After(0), isolation);
     let workloads: [Workload; 2] = [vec![unreplicated, waiter.clone()], vec![isolated, waiter]];
-    workloads.map(|it| with_long_lease(suite::case(profile, lease, it), profile)).into()
+    let case = |workload| with_new_waiter(suite::case(profile, lease, workload));
+    workloads.map(|it| with_long_lease(case(it), profile)).into()
+}
+
+/// Starts each client only when it is due. A waiter that is already connected to the failed leader
+/// may wait for it instead of finding the new one. The holder connects before the fault.
+pub(super) fn with_new_waiter(mut case: Case) -> Case {
+    let first = case.sessions.first().map(|holder| Session::new(holder.client, 0, 0));
+    case.sessions.splice(0..0, first);
+    Case { start: Start::Cold, ..case }
 }

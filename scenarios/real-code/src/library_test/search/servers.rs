@@ -77,6 +77,7 @@ impl Generator<'_> {
         // Clients may prefer different servers.
         holder.client = self.rng.below(2) as usize * 2;
         case.sessions = suite::case(self.profile, case.lease(), vec![holder, waiter]).sessions;
+        let case = if self.rng.percent(40) { failover::with_new_waiter(case) } else { case };
         failover::with_long_lease(case, self.profile)
     }
 
