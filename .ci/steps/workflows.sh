@@ -21,7 +21,7 @@ git grep --null --files-with-matches --extended-regexp '^(#!.*sh|# shellcheck sh
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 mkdir -p "$scratch/.git" "$scratch/.github/workflows"
-cp -r reports/ci/action "$scratch/action"
+cp -R reports/ci/action "$scratch/action"
 cp reports/ci/*.yml reports/examples/row-lock/ci.yml "$scratch/.github/workflows"
 cat > "$scratch/.github/workflows/uses-the-action.yml" <<'YAML'
 on: pull_request

@@ -17,7 +17,7 @@ fi
 
 source=target/book-source
 rm -rf "$source" target/book
-cp -r docs "$source"
+cp -R docs "$source"
 # The tests check that such links go through the top of the tree, with one `..` per level of the
 # page.
 while IFS= read -r page; do

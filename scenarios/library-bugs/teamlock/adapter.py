@@ -4,6 +4,7 @@ from locklab_adapter import Adapter, Refused, Settings, run
 from redis import Redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
+
 from teamlock import TeamLock
 
 

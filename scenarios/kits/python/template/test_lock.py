@@ -11,7 +11,9 @@ HERE = Path(__file__).parent
 @unittest.skipIf("pytest_locklab.plugin" in sys.modules, "the pytest plugin runs these tests")
 class LockTest(unittest.TestCase):
     def locklab(self, *args: str) -> None:
-        result = subprocess.run(["locklab", *args], cwd=HERE, capture_output=True, text=True)
+        result = subprocess.run(
+            ["locklab", *args], cwd=HERE, capture_output=True, text=True, check=False
+        )
         if result.returncode != 0:
             self.fail(result.stdout + result.stderr)
 
