@@ -37,7 +37,11 @@ impl Checker<'_> {
             names.join(" and "),
             victim.granted,
         );
-        if let Some(excuse) = self.excuse(victim, at).or_else(|| self.excuse(hold, at)) {
+        // A grant that was reported late may have preceded the victim's, but not if it was asked
+        // for afterwards.
+        let may_be_stale = permits > 1 || hold.asked <= victim.granted;
+        let own_excuse = || self.excuse(hold, at).filter(|_| may_be_stale);
+        if let Some(excuse) = self.excuse(victim, at).or_else(own_excuse) {
             let violation = Violation::new(Property::MutualExclusion, at, summary);
             return Some(violation.excused_by(Some(excuse)));
         }
