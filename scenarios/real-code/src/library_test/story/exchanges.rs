@@ -99,7 +99,7 @@ impl Teller<'_> {
         }
     }
 
-    /// True if a fault struck its client while the message was under way.
+    /// True if a fault hit its client while the message was under way.
     fn is_struck(&self, message: &Transmission) -> bool {
         let end = message.arrived.unwrap_or(self.history.end).min(message.sent + self.noticeable);
         let mut faults = self.history.disturbances.iter().filter(|it| it.affects(message.client));
@@ -154,7 +154,7 @@ impl Teller<'_> {
         is_reply
     }
 
-    /// The positions of the exchanges that are shown: those that a fault struck, and the first and
+    /// The positions of the exchanges that are shown: those that a fault hit, and the first and
     /// the last of each kind between two events of their client.
     fn choose(&self, exchanges: &[Exchange], events: &[Step]) -> BTreeSet<usize> {
         let mut times: BTreeMap<&str, Vec<Time>> = BTreeMap::new();
