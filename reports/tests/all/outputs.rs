@@ -119,7 +119,7 @@ fn a_link_stays_and_its_file_is_written() {
 fn what_cannot_be_written_is_told_before_the_work_begins() {
     let folder = folder();
     let long = "x".repeat(300);
-    for place in [".", "..", "/", "new/", "none/new", "r.json/new", &long] {
+    for place in [".", "..", "/", "new/", "r.json/new", &long] {
         let run = ["run", "calm", "--protocol", "ttl", "--json", place];
         let output = locklab_in(folder.path(), &run);
         assert_eq!((output.status.code(), stdout(&output)), (Some(2), String::new()), "{place}");
@@ -130,6 +130,14 @@ fn what_cannot_be_written_is_told_before_the_work_begins() {
         assert_eq!(output.status.code(), Some(2), "{output:?}");
         assert!(stderr(&output).starts_with("error: cannot write `r.json"), "{output:?}");
     }
+}
+
+#[test]
+fn the_directory_of_an_output_is_created() {
+    let folder = folder();
+    let output = locklab_in(folder.path(), &["report", "r.json", "--junit", "new/dir/x.xml"]);
+    assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
+    assert!(read(folder.path(), "new/dir/x.xml").contains("<testsuites"));
 }
 
 /// An output that fails takes no other one with it.
