@@ -224,7 +224,8 @@ fn walk(root: &Path, below: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
         let entry = entry?;
         let name = below.join(entry.file_name());
         let hidden = entry.file_name().to_string_lossy().starts_with('.');
-        match entry.file_type()?.is_dir() {
+        // Crates link to the shared data that they embed.
+        match entry.path().is_dir() {
             _ if hidden || entry.file_name() == "target" => {}
             true => walk(root, &name, files)?,
             false => files.push(name),
