@@ -8,6 +8,16 @@ use locklab_protocols::contract::{Assumption, Fencing, Guarantee, Pace, Promise}
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
+/// The percentage of a fixed lease that every library lets its holder use, for work, pauses and
+/// delays together.
+#[doc(hidden)]
+pub const USABLE_LEASE_PERCENT: u32 = 75;
+
+/// The longest interruption that a renewed lease must survive, as a percentage of it. Some libraries
+/// renew as late as 80% into the lease.
+#[doc(hidden)]
+pub const INTERRUPTION_PERCENT: u32 = 15;
+
 /// The properties of a lock that determine what can be expected of it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -53,7 +63,12 @@ impl Declaration {
 
     /// The promises that every correct lock with this declaration and lease keeps.
     pub fn default_promises(self, lease: Duration) -> Vec<Promise> {
-        let mut promises = vec![self.mutual_exclusion(lease), self.progress(lease)];
+        let exclusion = |pauses| self.mutual_exclusion(lease, pauses);
+        let mut promises = match self.class() {
+            LockClass::FixedLease => vec![exclusion((INTERRUPTION_PERCENT, 10)), exclusion((0, 0))],
+            _ => vec![exclusion((INTERRUPTION_PERCENT - 5, 5))],
+        };
+        promises.push(self.progress(lease));
         if self.leases && self.notifies_in_time {
             promises.push(self.mutual_exclusion_on_any_network());
         }
@@ -97,7 +112,13 @@ impl Declaration {
         Promise::of(Guarantee::MutualExclusion, assumes)
     }
 
-    fn mutual_exclusion(self, lease: Duration) -> Promise {
+    /// The pauses are percentages of the lease. A scenario cannot tell which holder they hit, so
+    /// they are subtracted from the time of all.
+    fn mutual_exclusion(
+        self,
+        lease: Duration,
+        (client_pause, server_pause): (u32, u32),
+    ) -> Promise {
         let mut assumes = vec![
             Assumption::ServersStayUp,
             Assumption::NoPartition,
@@ -105,25 +126,22 @@ impl Declaration {
             Assumption::NoLockDeleted,
         ];
         let percent = |percent| lease * percent / 100;
-        let timing = |client_pause, server_pause| {
-            [
-                Assumption::ClientPauseAtMost(percent(client_pause)),
-                Assumption::ServerPauseAtMost(percent(server_pause)),
-                Assumption::DelayAtMost(percent(2)),
-                Assumption::ClocksJumpAtMost(Duration::ZERO),
-                Assumption::ClockRateWithinPercent(5),
-            ]
-        };
+        let timing = [
+            Assumption::ClientPauseAtMost(percent(client_pause)),
+            Assumption::ServerPauseAtMost(percent(server_pause)),
+            Assumption::DelayAtMost(percent(2)),
+            Assumption::ClocksJumpAtMost(Duration::ZERO),
+            Assumption::ClockRateWithinPercent(5),
+        ];
         match self.class() {
-            // Half of the lease is left for pauses and for the messages around the hold.
             LockClass::FixedLease => {
-                assumes.push(Assumption::HoldAtMost(percent(50)));
-                assumes.extend(timing(15, 10));
+                let hold = USABLE_LEASE_PERCENT - client_pause - server_pause;
+                assumes.push(Assumption::HoldAtMost(percent(hold)));
+                assumes.extend(timing);
             }
-            // A library may renew as late as three quarters into the lease.
             LockClass::RenewedLease => {
                 assumes.push(Assumption::NoSessionEnded);
-                assumes.extend(timing(10, 5));
+                assumes.extend(timing);
             }
             LockClass::Connection => assumes.push(Assumption::NoSessionEnded),
         }

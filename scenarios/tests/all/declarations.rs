@@ -1,6 +1,6 @@
 //! The default promises of a lock class, checked against the catalogue.
 
-use locklab_protocols::contract::Guarantee;
+use locklab_protocols::contract::{Assumption, Guarantee};
 use locklab_scenarios::declaration::Declaration;
 use locklab_scenarios::{catalogue, promise};
 use std::time::Duration;
@@ -22,6 +22,17 @@ fn only_a_lease_assumes_short_pauses() {
         let paused = exclusion("gc-pause-past-lease").err().unwrap_or_default();
         assert_eq!(paused.contains("no client pauses"), leases, "{paused}");
     }
+}
+
+#[test]
+fn an_undisturbed_holder_may_use_three_quarters_of_a_fixed_lease() {
+    let lock = Declaration { leases: true, ..Declaration::default() };
+    let promises = lock.default_promises(Duration::from_secs(10));
+    let holds = promises.iter().flat_map(|it| &it.assumes).filter_map(|it| match it {
+        Assumption::HoldAtMost(hold) => Some(*hold),
+        _ => None,
+    });
+    assert_eq!(holds.max(), Some(Duration::from_millis(7500)));
 }
 
 #[test]

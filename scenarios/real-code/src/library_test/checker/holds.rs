@@ -3,16 +3,12 @@
 use super::{Assumption, Checker};
 use crate::library_test::case::{Action, LEASE, Ticks};
 use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record};
-use locklab_host::declaration::LockClass;
+use locklab_host::declaration::{INTERRUPTION_PERCENT, LockClass, USABLE_LEASE_PERCENT};
 use locklab_protocols::time::Time;
 use std::time::Duration;
 
-/// The part of a fixed lease that every library lets its holder use.
-pub(in super::super) const USABLE_LEASE: Ticks = 750;
-
-/// The longest interruption that a renewed lease must survive. Some libraries renew as late as
-/// 80% into the lease.
-pub(in super::super) const TRANSIENT: Ticks = 150;
+pub(in super::super) const USABLE_LEASE: Ticks = USABLE_LEASE_PERCENT * LEASE / 100;
+pub(in super::super) const TRANSIENT: Ticks = INTERRUPTION_PERCENT * LEASE / 100;
 
 /// A holder that lasts this long on a slow network has no timeout that the latency exceeds.
 const PROVEN_RENEWAL: Ticks = 3 * LEASE;
