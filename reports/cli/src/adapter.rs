@@ -11,7 +11,9 @@ use locklab_formats::ReplayCommands;
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::{Terminal, TextStyle, many};
 use locklab_scenarios::program;
-use locklab_scenarios::real::conformance::{AdapterCheck, CheckResult, check};
+use locklab_scenarios::real::conformance::{
+    AdapterCheck, CheckResult, check, check_in_wall_clock_time,
+};
 use locklab_scenarios::real::{self as host, Adapter, Recipe, Site, line_protocol};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -56,6 +58,9 @@ struct CheckAdapter {
     lease: Option<Duration>,
     #[command(flatten)]
     options: AdapterOptions,
+    /// Run in wall-clock time [default where virtual time is unavailable]
+    #[arg(long)]
+    wall_clock: bool,
     /// Command to run as the adapter, instead of an adapter directory
     #[arg(last = true, value_name = "COMMAND", conflicts_with = "adapter")]
     command: Vec<String>,
@@ -171,6 +176,7 @@ impl CheckAdapter {
             return Err(CliError::Asked(why));
         }
         let mut told = |check: &AdapterCheck| output::print(&line(check, terminal));
+        let check = if self.wall_clock { check_in_wall_clock_time } else { check };
         let checks = check(&site, &adapter, &recipe, &mut told).map_err(CliError::asked)?;
         let failed = checks.iter().filter(|check| check.is_failed()).count();
         let said = match failed {

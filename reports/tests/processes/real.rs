@@ -114,17 +114,19 @@ pub(crate) fn what_happens_to_its_connections_and_servers_is_felt() {
 }
 
 pub(crate) fn an_adapter_that_is_right_passes_every_check() {
-    let output = Place::new("").run(&["adapter", "check"]);
-    let page = text(&output);
-    assert_eq!(output.status.code(), Some(0), "{page}");
-    assert_eq!(page.matches("ok  ").count(), 13, "{page}");
+    for command in [&["adapter", "check"][..], &["adapter", "check", "--wall-clock"]] {
+        let output = Place::new("").run(command);
+        let page = text(&output);
+        assert_eq!(output.status.code(), Some(0), "{page}");
+        assert_eq!(page.matches("ok  ").count(), 13, "{page}");
+    }
 }
 
 /// Each with words that its complaint must have.
 const MISTAKES: [(&str, &str); 23] = [
     ("prints", "invalid line"),
     ("answers-twice", "not pending"),
-    ("says-nothing", "flushed"),
+    ("says-nothing", "flush its output"),
     ("exits", "code 7"),
     ("stays", "left behind"),
     ("always-held", "still answers `held`"),

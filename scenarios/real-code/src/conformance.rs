@@ -1,29 +1,12 @@
-//! Checks an adapter against the line protocol, on real servers and in wall-clock time.
+//! Checks an adapter against the line protocol, on real servers.
 //!
 //! A faulty adapter makes a correct library look broken, or the reverse. Typical faults are seconds
 //! instead of milliseconds, a `check` that always answers `held`, and logging to standard output.
 //!
-//! Many checks measure time, and a busy machine makes a correct adapter late. A failure therefore
-//! counts only if it recurs with a longer lease.
+//! The checks are cases of [`library_test`], and run in virtual time where the programs can. A
+//! failure counts only if it recurs with a longer lease.
 
-mod checks;
-mod dialogue;
-mod outcome;
-
-use super::adapter::Adapter;
-use super::recipe::Recipe;
-use super::{RealError, Site, scaled};
-use checks::{ALL, Check};
-use dialogue::TestEnvironment;
-use locklab_scenarios_core::scenario::Scenario;
-use outcome::Outcome;
-use std::time::Duration;
-
-/// The number of attempts before a failure counts.
-const ATTEMPTS: u32 = 3;
-
-/// The limit to which the lease grows between attempts.
-const LONG_LEASE: Duration = Duration::from_secs(2);
+use crate::{Adapter, RealError, Recipe, Site, VirtualLibrary, WallClockLibrary, library_test};
 
 /// A check of an adapter.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -64,40 +47,23 @@ pub fn check(
     recipe: &Recipe,
     told: &mut dyn FnMut(&AdapterCheck),
 ) -> Result<Vec<AdapterCheck>, RealError> {
-    let lease = adapter.about.lease;
-    let scenario = scaled(&Scenario::default(), lease)?;
-    let folders = site.folders_for(adapter, &scenario)?;
-    let mut env = TestEnvironment::new((adapter, recipe), &folders, lease)?;
-    let mut done = Vec::new();
-    for (what, check) in ALL {
-        let outcome = attempt(*check, &mut env, lease);
-        let is_over = matches!(outcome, Outcome::Offence(_));
-        let result = match outcome {
-            Outcome::Passed => CheckResult::Passed,
-            Outcome::Skipped(why) => CheckResult::Skipped(why),
-            Outcome::Failed(why) | Outcome::Offence(why) => CheckResult::Failed(why),
-        };
-        let check = AdapterCheck { what, result };
-        told(&check);
-        done.push(check);
-        if is_over {
-            break;
-        }
-    }
-    env.end();
-    Ok(done)
+    let library = || (adapter.clone(), recipe.clone());
+    let open_virtual = || {
+        VirtualLibrary::check_platform().ok()?;
+        VirtualLibrary::open(site.share(), library(), |_| {}).ok()
+    };
+    let wall_clock = WallClockLibrary::open(site.share(), library())?;
+    library_test::conformance::run(&wall_clock, open_virtual, told)
 }
 
-/// Runs a check, and retries it with longer leases. The first failure is reported, because it has
-/// the user's lease.
-fn attempt(check: Check, env: &mut TestEnvironment<'_>, lease: Duration) -> Outcome {
-    let mut complaint = None;
-    for attempt in 0..ATTEMPTS {
-        env.begin((lease * 2_u32.pow(attempt)).min(LONG_LEASE.max(lease)));
-        match check(env) {
-            outcome @ Outcome::Failed(_) => complaint.get_or_insert(outcome),
-            outcome => return outcome,
-        };
-    }
-    complaint.unwrap_or(Outcome::Passed)
+/// Like [`check`], but never in virtual time.
+#[doc(hidden)]
+pub fn check_in_wall_clock_time(
+    site: &Site,
+    adapter: &Adapter,
+    recipe: &Recipe,
+    told: &mut dyn FnMut(&AdapterCheck),
+) -> Result<Vec<AdapterCheck>, RealError> {
+    let library = WallClockLibrary::open(site.share(), (adapter.clone(), recipe.clone()))?;
+    library_test::conformance::run(&library, || None, told)
 }

@@ -25,6 +25,7 @@ mod boundaries;
 mod campaign;
 pub(crate) mod case;
 mod checker;
+pub(crate) mod conformance;
 mod driver;
 mod failover;
 mod finding;

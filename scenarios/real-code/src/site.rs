@@ -24,14 +24,16 @@ const KITS: &[(&str, &str)] = &[
     ("locklab-adapter.js", include_str!("../adapters/locklab-adapter.js")),
 ];
 
+type PreparedFolder = Arc<Mutex<Option<PathBuf>>>;
+
 /// A place for real runs. When it is dropped, its folder goes, and whatever still runs there.
 #[derive(Debug)]
 pub struct Site {
     folder: Option<Arc<Folder>>,
     clocks: OnceLock<Option<ClockLibrary>>,
-    runs: AtomicU64,
+    runs: Arc<AtomicU64>,
     /// The folders of adapters that were made ready, by their names. One that is built keeps no other waiting.
-    adapters: Mutex<BTreeMap<String, Arc<Mutex<Option<PathBuf>>>>>,
+    adapters: Arc<Mutex<BTreeMap<String, PreparedFolder>>>,
 }
 
 impl Site {
@@ -50,8 +52,8 @@ impl Site {
         let site = Self {
             folder: Some(Arc::new(folder)),
             clocks: OnceLock::new(),
-            runs: AtomicU64::new(0),
-            adapters: Mutex::default(),
+            runs: Arc::default(),
+            adapters: Arc::default(),
         };
         for folder in ["prepared", "kits"] {
             std::fs::create_dir(site.path(folder)).map_err(RealError::io("make a folder"))?;
@@ -158,6 +160,19 @@ impl Site {
     /// The reason why an adapter cannot run here; `None` if it can, as far as it can be told.
     pub fn why_not(&self, adapter: &Adapter) -> Option<String> {
         adapter.unknown_entry_point().or_else(|| adapter.probe())
+    }
+}
+
+impl Site {
+    /// Another handle to the same place, which stays until the last of them is dropped.
+    pub(crate) fn share(&self) -> Self {
+        *SITES.lock().unwrap_or_else(PoisonError::into_inner) += 1;
+        Self {
+            folder: self.folder.clone(),
+            clocks: OnceLock::new(),
+            runs: Arc::clone(&self.runs),
+            adapters: Arc::clone(&self.adapters),
+        }
     }
 }
 

@@ -33,7 +33,7 @@ use std::time::Duration;
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The processes of one wall-clock run.
-pub(super) struct WallClockEnvironment<'a> {
+pub(crate) struct WallClockEnvironment<'a> {
     adapter: &'a Adapter,
     folders: &'a RunFolders,
     epoch: Epoch,
@@ -104,6 +104,17 @@ impl<'a> WallClockEnvironment<'a> {
             adapter.control.kill();
         }
         self.servers.end();
+    }
+
+    /// Closes an adapter's input, and returns true if it then exits.
+    pub(crate) fn exits_without_input(&mut self, client: usize) -> bool {
+        let Some(adapter) = &mut self.clients[client].adapter else { return true };
+        adapter.asks_no_more();
+        let start = Epoch::now();
+        while !adapter.control.is_over() && start.elapsed() < ENDS_WITHIN {
+            std::thread::sleep(Duration::from_millis(5));
+        }
+        adapter.control.is_over()
     }
 
     /// The client in a slot, or `None` for a server.

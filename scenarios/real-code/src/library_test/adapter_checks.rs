@@ -104,12 +104,7 @@ pub(super) fn run(
     for Check { name, is_fatal, sessions, evaluate } in checks(&runner.profile) {
         // Only a client that is expected to reconnect is asked to.
         runner.profile.reconnects |= name == RECONNECTS;
-        let run = runner.run(suite::case(&runner.profile, lease, sessions))?;
-        let mut problem = evaluate(&run, &runner.profile);
-        if problem.is_some() {
-            let longer = runner.run(run.case.clone().with_lease(lease * CONFIRMATION_FACTOR))?;
-            problem = problem.filter(|_| evaluate(&longer, &runner.profile).is_some());
-        }
+        let (run, mut problem) = run_confirmed(runner, (lease, sessions), evaluate)?;
         // A wrong declaration affects all clients alike. A library may depend on their machines.
         for shift in (1..CLIENTS).filter(|_| name == EXPIRES) {
             if problem.is_some() && runner.is_deterministic() {
@@ -128,6 +123,22 @@ pub(super) fn run(
         }
     }
     Ok(rows)
+}
+
+/// Runs a case and evaluates it. A problem counts only if one recurs with a longer lease, where
+/// neither a library's fixed delays nor a busy machine explain it.
+pub(super) fn run_confirmed<P>(
+    runner: &mut Runner<'_>,
+    (lease, sessions): (Duration, Vec<Session>),
+    evaluate: impl Fn(&Run, &Profile) -> Option<P>,
+) -> Result<(Run, Option<P>), RealError> {
+    let run = runner.run(suite::case(&runner.profile, lease, sessions))?;
+    let mut problem = evaluate(&run, &runner.profile);
+    if problem.is_some() {
+        let longer = runner.run(run.case.clone().with_lease(lease * CONFIRMATION_FACTOR))?;
+        problem = problem.filter(|_| evaluate(&longer, &runner.profile).is_some());
+    }
+    Ok((run, problem))
 }
 
 /// Appends the calls, messages and standard error of a run to a problem, one on each line.
@@ -176,7 +187,7 @@ fn reconnects(Run { history, .. }: &Run, _: &Profile) -> Option<String> {
     Some(format!("the adapter {problem} once its connections are reset, so recovery is not tested"))
 }
 
-fn grants(Run { history, .. }: &Run, profile: &Profile) -> Option<String> {
+pub(super) fn grants(Run { history, .. }: &Run, profile: &Profile) -> Option<String> {
     if let Some(exit) = history.exits.first() {
         return Some(format!("as c{}, {}", exit.client + 1, exit.text));
     }

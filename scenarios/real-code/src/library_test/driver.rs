@@ -7,7 +7,7 @@ mod server_faults;
 mod start;
 
 pub(super) use epilogue::RECOVERY_PAUSES;
-pub(super) use start::{Setup, warm_up};
+pub(super) use start::{Setup, exchange, initialise, warm_up};
 
 use super::case::{Case, LEASE, Phase, Session, Start, Ticks};
 use super::history::{CallKind, Entry, History, Message, MessageKind, Record, Role};

@@ -142,7 +142,7 @@ impl<'a> Runner<'a> {
     }
 }
 
-fn setup(adapter: &Adapter, lease: Duration, locks: Vec<String>) -> Setup<'_> {
+pub(super) fn setup(adapter: &Adapter, lease: Duration, locks: Vec<String>) -> Setup<'_> {
     Setup { name: &adapter.about.name, options: &adapter.about.options, lease, locks }
 }
 

@@ -2,7 +2,6 @@
 
 use super::WallClockEnvironment;
 use crate::{Adapter, RealError, Recipe, Site};
-use locklab_host::environment::Environment;
 use locklab_sim::Plan;
 
 /// An adapter on its servers, for machines without virtual time.
@@ -28,7 +27,7 @@ impl WallClockLibrary {
     pub(crate) fn run<T>(
         &self,
         clients: usize,
-        run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError>,
+        run: impl FnOnce(&mut WallClockEnvironment<'_>) -> Result<T, RealError>,
     ) -> Result<T, RealError> {
         let folders = self.site.folders(self.site.folder_of(&self.adapter)?, false)?;
         let plan = Plan { clients, ..Plan::default() };

@@ -6,8 +6,8 @@ use crate::library_test::case::{LOCKS, Session};
 use crate::library_test::history::CallKind;
 use crate::line_protocol::v2::{Operation, Request};
 use crate::line_protocol::{
-    AdapterDescription, AdapterLine, AdapterOperation, AdapterResult, AdapterSettings,
-    LINE_PROTOCOL,
+    AdapterDescription, AdapterLine, AdapterMessage, AdapterOperation, AdapterResult,
+    AdapterSettings, LINE_PROTOCOL,
 };
 use locklab_host::environment::{AdapterFailure, AdapterOutput, Environment};
 use serde_json::{Map, Value};
@@ -63,6 +63,21 @@ pub(super) fn with_stderr(environment: &dyn Environment, client: usize, what: &s
     tail.iter().fold(what.to_owned(), |text, line| format!("{text}\n  {line}"))
 }
 
+/// Starts a client, and waits until it is ready. `events` receives those that it sends meanwhile.
+pub(in super::super) fn initialise(
+    environment: &mut dyn Environment,
+    setup: &Setup<'_>,
+    client: usize,
+    events: &mut Vec<AdapterMessage>,
+) -> Result<AdapterDescription, RealError> {
+    let init = setup.start(environment, client, 1)?;
+    match exchange(environment, setup, (client, &init), events)? {
+        AdapterResult::Ready(description) => Ok(description),
+        AdapterResult::Failed { why } => Err(setup.error(environment, client, &why)),
+        _ => Err(setup.error(environment, client, "it did not answer `init` with `ready`")),
+    }
+}
+
 /// Starts a client, and lets it use the second lock once, so that its code is loaded and its
 /// connections are open.
 pub(in super::super) fn warm_up(
@@ -70,16 +85,14 @@ pub(in super::super) fn warm_up(
     setup: &Setup<'_>,
     client: usize,
 ) -> Result<AdapterDescription, RealError> {
-    let init = setup.start(environment, client, 1)?;
-    let description = match exchange(environment, setup, client, &init)? {
-        AdapterResult::Ready(description) => description,
-        AdapterResult::Failed { why } => return Err(setup.error(environment, client, &why)),
-        _ => return Err(setup.error(environment, client, "it did not answer `init` with `ready`")),
-    };
+    let events = &mut Vec::new();
+    let description = initialise(environment, setup, client, events)?;
     let (features, session) = (environment.features(client), Session::default());
     for (id, kind) in (2..).zip([CallKind::Acquire, CallKind::Check, CallKind::Release]) {
         let call = request((id, kind), (LOCKS[1], setup.lease * 2), (&session, false), features);
-        if let AdapterResult::Refused { .. } = exchange(environment, setup, client, &call)? {
+        if let AdapterResult::Refused { .. } =
+            exchange(environment, setup, (client, &call), events)?
+        {
             break;
         }
     }
@@ -87,20 +100,23 @@ pub(in super::super) fn warm_up(
 }
 
 /// Sends a request and waits for the response.
-fn exchange(
+pub(in super::super) fn exchange(
     environment: &mut dyn Environment,
     setup: &Setup<'_>,
-    client: usize,
-    request: &Request,
+    (client, request): (usize, &Request),
+    events: &mut Vec<AdapterMessage>,
 ) -> Result<AdapterResult, RealError> {
     let deadline = environment.now() + setup.lease * 2 + RESPONSE_TIMEOUT;
     environment.send(client, request);
     loop {
         let AdapterOutput { lines, failure } = environment.receive(client);
-        let answer = lines.into_iter().find_map(|line| match line.base {
-            AdapterLine::Answer(answer) => Some(answer),
-            AdapterLine::Notice(_) => None,
-        });
+        let mut answer = None;
+        for line in lines {
+            match line.base {
+                AdapterLine::Answer(it) => _ = answer.get_or_insert(it),
+                AdapterLine::Notice(event) => events.push(event),
+            }
+        }
         let problem = match (answer, failure) {
             (_, Some(AdapterFailure::ViolatedProtocol(how))) => how,
             (Some(answer), _) if answer.id == request.id => return Ok(answer.result),
