@@ -95,10 +95,10 @@ pub fn track_record(mutants: &[Mutant], score: &Score, bugs: &[Bug], before: &st
     text += "\n## Benign changes\n\nThese violate no guarantee, so no check may report them.\n\n";
     text += "| change | why it is benign | found by |\n| --- | --- | --- |\n";
     text += &harmless.concat();
-    text += "\n## Real bugs found in the built-in locks\n\n";
-    text += "| bug | found by | runs to find | replay |\n| --- | --- | --- | --- |\n";
-    for Bug { lock, what, found_by, runs, replay } in bugs {
-        text += &line(&[&format!("`{lock}`: {what}"), found_by, runs, &format!("`{replay}`")]);
+    text += "\n## Regression tests of the built-in locks\n\n";
+    text += "| fixed bug | test |\n| --- | --- |\n";
+    for Bug { lock, what, replay, .. } in bugs {
+        text += &line(&[&format!("`{lock}`: {what}"), &format!("`{replay}`")]);
     }
     text
 }
