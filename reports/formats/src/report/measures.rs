@@ -296,7 +296,16 @@ impl ReportMeasures {
         let (protocol, scenario) = (self.protocol.clone(), self.scenario.clone());
         let goals = goals(&self.goals)?;
         let known = Expectations { protocol, scenario, goals, ..Expectations::default() };
-        if Self::from(&MeasureRow::of(&known, &totals)) == *self {
+        let mut expected = Self::from(&MeasureRow::of(&known, &totals));
+        // Reports of earlier versions may have a narrower interval.
+        if let (Some(lost), Some(stored)) =
+            (&mut expected.lost_updates_permille, self.lost_updates_permille)
+            && let (Some((least, most)), Some((low, high))) = (lost.within, stored.within)
+            && [least, low, lost.value, high, most].is_sorted()
+        {
+            lost.within = stored.within;
+        }
+        if expected == *self {
             Ok(())
         } else {
             self.contradicts("its totals do not match its runs")

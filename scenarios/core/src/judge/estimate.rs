@@ -5,6 +5,8 @@
 //! Techniques, section 6.4), with Student's t for small samples. The median across runs uses
 //! distribution-free order statistics (David and Nagaraja, Order Statistics, section 7.1).
 
+use super::interval::{Interval, wilson};
+
 /// A value and where it lies with 95 % confidence, in the same unit.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Estimate {
@@ -59,6 +61,18 @@ pub(super) fn ratio(runs: &[(u64, u64)]) -> Option<Estimate> {
     Some(Estimate { value: saturated(value.unsigned_abs()), within })
 }
 
+/// The share of events that failed, in thousandths; each pair is a run's failures and events.
+///
+/// Runs that agree with each other have no variance, however few events they contain. The interval
+/// is therefore at least as wide as Wilson's, which assumes independent events.
+pub(super) fn share(runs: &[(u64, u64)]) -> Option<Estimate> {
+    let sum = |of: fn(&(u64, u64)) -> u64| runs.iter().map(of).fold(0, u64::saturating_add);
+    let Interval { least, most } = wilson(sum(|run| run.0), sum(|run| run.1));
+    let (least, most) = (u64::from(least / 1000), u64::from(most.div_ceil(1000)));
+    let Estimate { value, within } = ratio(runs)?.at_most_whole();
+    Some(Estimate { value, within: within.map(|(low, high)| (low.min(least), high.max(most))) })
+}
+
 fn saturated(number: u128) -> u64 {
     u64::try_from(number).unwrap_or(u64::MAX)
 }
@@ -108,6 +122,17 @@ mod tests {
         // rounded outwards to the next thousandth.
         let spread = ratio(&spread).expect("there are some");
         assert_eq!((spread.value, spread.within), (1050, Some((772, 1328))));
+    }
+
+    #[test]
+    fn the_interval_of_a_share_reflects_the_number_of_events() {
+        let within = |runs: &[(u64, u64)]| share(runs).and_then(|share| share.within);
+        assert_eq!(within(&[(1, 2); 3]), Some((187, 813)));
+        assert_eq!(within(&[(2, 2); 3]), Some((609, 1000)));
+        assert_eq!(within(&[(1000, 2000); 3]), Some((487, 513)));
+        let correlated = [(0, 1000), (1000, 1000), (0, 1000), (1000, 1000)];
+        assert_eq!(within(&correlated), Some((0, 1000)));
+        assert!(within(&[(u64::MAX / 2, u64::MAX); 2]).is_some(), "a stored report may say so");
     }
 
     #[test]

@@ -28,6 +28,9 @@ pub fn wilson(broken: u64, runs: u64) -> Interval {
     if runs == 0 {
         return Interval { least: 0, most: 1_000_000 };
     }
+    // Beyond this many, the products below would overflow, and the interval is a millionth wide.
+    let divisor = runs.div_ceil(1 << 44);
+    let (broken, runs) = (broken / divisor, runs / divisor);
     // Everything is scaled by SCALE, so that z² is whole.
     let (n, k) = (u128::from(runs) * SCALE, u128::from(broken.min(runs)) * SCALE);
     let middle = k + Z_SQUARED / 2;

@@ -1,6 +1,6 @@
 //! The metrics of many runs, as one report row. All values are integers.
 
-use super::estimate::{Estimate, middle, ratio};
+use super::estimate::{Estimate, middle, ratio, share};
 use super::pooled::{PooledMeasures, RunCounts};
 use super::{Expectations, Totals};
 use locklab_protocols::spec::{Goal, JobCounts};
@@ -130,6 +130,7 @@ impl MeasureRow {
         let sums = |of: fn(&RunCounts) -> (u64, u64)| {
             ratio(&runs.values().map(of).collect::<Vec<(u64, u64)>>())
         };
+        let updates = Vec::from_iter(runs.values().map(|run| (run.updates.lost, run.updates.made)));
         let micros = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
         let availability = ratio(
             &runs
@@ -151,9 +152,7 @@ impl MeasureRow {
             messages_per_grant_milli: sums(|run| (run.messages, run.grants)),
             disk_writes_per_grant_milli: sums(|run| (run.disk_writes, run.grants)),
             rejected_stale: sum(|run| run.rejected_stale),
-            lost_updates_permille: sums(|run| (run.updates.lost, run.updates.made))
-                .filter(|_| sum(|run| run.updates.lost) > 0)
-                .map(Estimate::at_most_whole),
+            lost_updates_permille: share(&updates).filter(|_| sum(|run| run.updates.lost) > 0),
             jobs: JobCounts {
                 due: sum(|run| run.jobs.due),
                 run: sum(|run| run.jobs.run),
