@@ -1,5 +1,6 @@
 use super::Sender::{Client, Server};
 use super::*;
+use base64::prelude::{BASE64_STANDARD, Engine};
 
 /// Checks the text of each write of a connection, and that no damaged write causes a panic.
 #[track_caller]
@@ -13,6 +14,36 @@ fn check(writes: &[(Sender, &[u8], &str)]) {
             }
         }
         assert_eq!(decoder.render(sender, bytes, &mut scripts), expected);
+    }
+}
+
+/// Each capture is one connection between a real client and its server: etcdctl, PyMongo, MySQL
+/// Connector/Python, nats-py, pymemcache, python-binary-memcached, and an HTTP client of Consul. A
+/// line with the direction and the bytes of a write is followed by its text.
+#[test]
+fn captured_traffic_is_decoded() {
+    for capture in [
+        include_str!("captures/consul-gzip.txt"),
+        include_str!("captures/etcd.txt"),
+        include_str!("captures/memcached-binary.txt"),
+        include_str!("captures/memcached.txt"),
+        include_str!("captures/mongodb.txt"),
+        include_str!("captures/mysql.txt"),
+        include_str!("captures/nats.txt"),
+    ] {
+        let (mut decoder, mut scripts) = (Decoder::default(), Scripts::default());
+        for write in Vec::from_iter(capture.lines()).chunks(2) {
+            let (arrow, bytes) = write[0].split_once(' ').unwrap();
+            let sender = if arrow == ">" { Client } else { Server };
+            let bytes = BASE64_STANDARD.decode(bytes).unwrap();
+            let mut bytewise = decoder.clone();
+            assert_eq!(decoder.render(sender, &bytes, &mut scripts), write[1].trim_start());
+            // However a write is split, its last part leaves the same bytes undecoded.
+            if !matches!(bytewise.protocol, Protocol::Unknown) {
+                bytes.chunks(1).for_each(|it| _ = bytewise.render(sender, it, &mut scripts));
+                assert_eq!(bytewise.buffers, decoder.buffers);
+            }
+        }
     }
 }
 
