@@ -13,15 +13,18 @@ use std::collections::{BTreeMap, BTreeSet};
 const RUNTIMES: [&str; 2] = ["/python", "/node"];
 const OPTION: &str = "locklab_sources";
 
-/// What requests from one line have in common: their pattern, and the call that was pending.
-fn key(history: &History, request: &Transmission) -> (u64, Option<&'static str>) {
+/// What requests from one line have in common: the call that was pending, and their pattern. Random
+/// words, such as an owner id in Base64, change the pattern, so the second key has only the command.
+fn keys(history: &History, request: &Transmission) -> [(u64, Option<&'static str>); 2] {
     let records = history.records.iter().filter(|it| it.client == request.client);
     let mut calls = records.flat_map(|record| record.calls.iter().map(move |it| (record, it)));
     let pending = calls.find(|(record, call)| {
         call.asked <= request.sent
             && call.answered.or(record.crashed).is_none_or(|end| request.sent < end)
     });
-    (pattern(&request.text), pending.map(|(_, call)| CallKind::name(call.kind)))
+    let pending = pending.map(|(_, call)| CallKind::name(call.kind));
+    let command = request.text.split(' ').next().unwrap_or_default();
+    [&request.text, command].map(|text| (pattern(text), pending))
 }
 
 /// A copy of a run whose requests have their source lines, where those are certain.
@@ -31,11 +34,14 @@ pub(super) fn with_sources(runner: &Runner<'_>, run: &Run) -> Run {
     let mut known: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
     for request in &other.traffic {
         if let Some(source) = &request.source {
-            known.entry(key(&other, request)).or_default().insert(source);
+            for key in keys(&other, request) {
+                known.entry(key).or_default().insert(source);
+            }
         }
     }
     for request in history.traffic.iter_mut().filter(|it| it.is_request && !known.is_empty()) {
-        request.source = known.get(&key(&run.history, request)).and_then(common_frames);
+        let stacks = keys(&run.history, request).iter().find_map(|key| known.get(key));
+        request.source = stacks.and_then(common_frames);
     }
     Run { case: run.case.clone(), history, verdict: run.verdict.clone() }
 }

@@ -56,8 +56,16 @@ pub(super) fn steps(history: &History, events: &[Step], until: Time) -> Vec<Step
     let exchanges = teller.exchanges(until);
     let shown = teller.choose(&exchanges, events);
     let mut steps = Vec::new();
+    // A source line is cited when it first occurs, and again closest to the violation.
+    let last_uses: BTreeMap<_, _> =
+        shown.iter().map(|it| (&exchanges[*it][0].source, *it)).collect();
     for (index, exchange) in exchanges.iter().enumerate() {
         let first = &exchange[0];
+        if let Some(source) =
+            first.source.as_ref().filter(|_| last_uses.get(&first.source) == Some(&index))
+        {
+            teller.cited.remove(source);
+        }
         match shown.contains(&index) {
             true => teller.tell(exchange, &mut steps),
             false => steps.extend(first.is_request.then(|| Step {
