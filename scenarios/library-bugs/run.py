@@ -11,6 +11,7 @@ import json
 import os
 import re
 import resource
+import shlex
 import shutil
 import subprocess
 import sys
@@ -20,6 +21,8 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 Case = dict[str, Any]
+BENCHMARK = tomllib.loads((HERE / "cases.toml").read_text())
+CASES: dict[str, Case] = {case["name"]: case for case in BENCHMARK["case"]}
 
 
 def install(case: Case, work: Path) -> dict[str, str]:
@@ -142,6 +145,31 @@ def run_case(case: Case, arguments: argparse.Namespace, limits: list[str]) -> Ca
     return result
 
 
+def replay(finding: Path, case: Case, arguments: argparse.Namespace) -> int:
+    """Replays a finding on a case whose adapter sends more requests. Returns the exit code."""
+    file = case.get("script", "main.go")
+    changed = case | {"edit": [*case.get("edit", []), [file, *BENCHMARK["harmless"][file]]]}
+    directory = finding.parents[1] / "replay"
+    directory.mkdir(exist_ok=True)
+    adapter = create_adapter(changed, directory, arguments.locklab)
+    command = [arguments.locklab, "replay", str(finding), "--adapter", adapter]
+    command += [f"--option={option}" for option in case.get("options", [])]
+    environment = install(case, arguments.work)
+    with (directory / f"{case['name']}.log").open("w") as log:
+        return subprocess.call(command, env=environment, stdout=log, stderr=log)
+
+
+def check_replays(case: Case, report: Case, arguments: argparse.Namespace) -> str | None:
+    """Returns what is wrong, unless the known bug replays until the library is fixed."""
+    found = next(it for it in report["findings"] if it["guarantee"] in case["expect"])
+    finding = Path(shlex.split(found["replay"])[-1])
+    if (code := replay(finding, case, arguments)) != 1:
+        return f"the replay on the buggy version exits with {code}"
+    if "fixed" in case and (code := replay(finding, CASES[case["fixed"]], arguments)) != 0:
+        return f"the replay on the fixed version exits with {code}"
+    return None
+
+
 def evaluate(case: Case, report: Case) -> tuple[bool, str]:
     """Returns whether the report is as expected, and its columns of the table."""
     findings = {"-".join([it["guarantee"], *it["faults"]]): it for it in report["findings"]}
@@ -166,11 +194,16 @@ def main() -> int:
     parser.add_argument("--runs", help="the maximum number of runs for each case")
     parser.add_argument("--jobs", help="the number of threads")
     parser.add_argument("--first", action="store_true", help="stop each case at its first bug")
+    parser.add_argument(
+        "--replay",
+        action="store_true",
+        help="replay each known bug after a harmless change, on its buggy and its fixed version",
+    )
     parser.add_argument("--locklab", default="locklab", help="the executable")
     parser.add_argument("--work", type=Path, default=HERE.parents[1] / "target/library-bugs")
     arguments = parser.parse_args()
     arguments.work = arguments.work.resolve()
-    cases: list[Case] = tomllib.loads((HERE / "cases.toml").read_text())["case"]
+    cases = CASES.values()
     names = {case[key] for case in cases for key in ("name", "group")}
     if unknown := set(arguments.select) - names:
         parser.error(f"not in cases.toml: {', '.join(sorted(unknown))}")
@@ -186,10 +219,11 @@ def main() -> int:
             report = run_case(case, arguments, limits)
             error = (False, "- | error | - | - | -")
             is_expected, row = evaluate(case, report) if report else error
-            failures += not is_expected
-            print(
-                f"| {case['name']} | {row} | {'ok' if is_expected else 'UNEXPECTED'} |", flush=True
-            )
+            problem = None if is_expected else "UNEXPECTED"
+            if report and is_expected and arguments.replay and "expect" in case:
+                problem = check_replays(case, report, arguments)
+            failures += problem is not None
+            print(f"| {case['name']} | {row} | {problem or 'ok'} |", flush=True)
     return 1 if failures else 0
 
 

@@ -14,12 +14,14 @@ import locklab.adapter.Locklab;
 import locklab.adapter.Settings;
 import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
+import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.integration.redis.util.RedisLockRegistry;
 
 /** Spring Integration's RedisLockRegistry on Jedis. It has no check, so the adapter uses a clock. */
 final class SpringRedisAdapter implements Adapter {
   private final Map<String, Instant> expiries = new HashMap<>();
   private RedisLockRegistry registry;
+  private StringRedisTemplate redis;
   private Duration lease;
 
   public static void main(String[] args) {
@@ -32,6 +34,7 @@ final class SpringRedisAdapter implements Adapter {
     var configuration = new RedisStandaloneConfiguration(server.getHost(), server.getPort());
     var connections = new JedisConnectionFactory(configuration);
     connections.afterPropertiesSet();
+    redis = new StringRedisTemplate(connections);
     lease = settings.lease();
     registry = new RedisLockRegistry(connections, "locks", lease.toMillis());
     String version = RedisLockRegistry.class.getPackage().getImplementationVersion();
