@@ -304,8 +304,10 @@ fn one_bug_is_one_finding_that_can_be_filed_edited_and_accepted() {
     assert_contains(&project.run(test, 2), &["needs a reason"]);
     project.write("small/accepted.toml", "no-leak = \"another bug\"");
     assert_contains(&project.run(test, 1), &["did not occur"]);
-    project.write("small/accepted.toml", "owner-isolation = \"fixed in version 2\"");
-    let output = project.run(test, 0);
+    project.write("small/accepted.toml", "owner-isolation = \"its id\"");
+    assert_contains(&project.run(test, 1), &["its signature instead", "Signature \"late release"]);
+    project.write("small/accepted.toml", "\"late release\" = \"fixed in version 2\"");
+    let output = project.run(&format!("{test} --seed 5"), 0);
     assert_contains(&output, &["violated (accepted)", "apart from 1 accepted bug"]);
     assert_contains(&project.read("junit.xml"), &["failures=\"0\"", "fixed in version 2"]);
     assert_contains(&project.run(&format!("replay {finding}"), 0), &["accepted: fixed in"]);
@@ -388,6 +390,36 @@ fn an_adapter_failure_reaches_every_report_with_its_cause() {
     assert_contains(&project.run("test small", 2), &["disagree", "-> s1 take L1"]);
     project.write("small/adapter.toml", "name\u{a0}= \"small\"");
     assert_contains(&project.run("test small", 2), &["no-break space"]);
+}
+
+#[test]
+fn a_mistyped_name_leaves_the_last_report_alone() {
+    let project = Project::plain();
+    project.write("last.json", "kept");
+    for names in ["smal", "./smal", "small --server rediss"] {
+        project.run(&format!("test {names} --json last.json"), 2);
+        assert_eq!(project.read("last.json"), "kept");
+    }
+}
+
+#[test]
+fn the_action_publishes_the_findings_of_a_test_and_the_errors_of_an_adapter() {
+    let gate = concat!(env!("CARGO_MANIFEST_DIR"), "/ci/action/gate.sh");
+    for (mistake, code, text) in
+        [("always-held", 1, "**BUG** loss-reported"), ("says-nothing", 2, "acquire")]
+    {
+        let project = Project::new(&format!("exec $0 adapter --mistake {mistake}"));
+        let mut action = Command::new(gate);
+        action.args(["", "out", "small", "--first", "--time", "10m", "--jobs", "1"]);
+        action.envs([("RUN", "test"), ("LOCKLAB", PROGRAM)]).current_dir(project.path("."));
+        let output = action.env("XDG_CACHE_HOME", project.path("cache")).output().unwrap();
+        assert_eq!(output.status.code(), Some(code), "{output:?}");
+        assert_contains(&project.read("out/comment.md"), &[text]);
+        let kind = if code == 1 { "<failure" } else { "<error" };
+        assert_contains(&project.read("out/junit.xml"), &[kind]);
+        let issue = project.path("out/findings/small@one-loss-reported/issue.md");
+        assert_eq!(issue.exists(), code == 1);
+    }
 }
 
 #[test]

@@ -113,6 +113,10 @@ impl Test {
         if self.new {
             return application::create(Path::new(&self.adapter));
         }
+        // A mistyped argument must not replace the reports of an earlier test.
+        if !application::is_one(&self.adapter) {
+            failure::check_names(&self.adapter, self.server.as_deref())?;
+        }
         let open = |path: &Option<PathBuf>| path.as_deref().map(Output::at).transpose();
         let files = [open(&self.json)?, open(&self.junit)?, open(&self.html)?];
         let required = self.require.for_test()?;
@@ -246,7 +250,7 @@ impl Progress for Reporter<'_> {
     }
 
     fn is_accepted(&self, finding: &TestFinding) -> bool {
-        self.accepted.reason_for(&finding.id()).is_some()
+        self.accepted.reason_for(finding).is_some()
     }
 
     fn noted(

@@ -139,7 +139,12 @@ pub fn finding(library: &str, finding: &TestFinding, terminal: &Terminal) -> Str
     if !finding.replay.is_empty() {
         page += &format!("  Replay    {}\n", finding.replay);
     }
-    page
+    page + &signatures(finding)
+}
+
+/// The names that accept a finding, as keys for `accepted.toml`.
+fn signatures(finding: &TestFinding) -> String {
+    finding.signatures().iter().map(|name| format!("  Signature \"{name}\"\n")).collect()
 }
 
 /// The whole report. Without `stories`, a finding takes one line.
@@ -166,9 +171,10 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
         page += &match stories {
             true => finding(&report.library, found, terminal),
             false => format!(
-                "{}  {}\n",
+                "{}  {}\n{}",
                 paragraph(&format!("BUG {}: {}", found.id(), found.summary), 2),
-                found.replay
+                found.replay,
+                signatures(found)
             ),
         };
         page.push('\n');

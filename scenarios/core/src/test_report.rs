@@ -3,6 +3,7 @@
 mod accepted;
 mod application;
 mod cause;
+mod signatures;
 mod variants;
 
 pub use cause::Cause;
@@ -216,6 +217,15 @@ impl TestFinding {
     pub fn explains(&self, guarantee: Property, faults: &[String]) -> bool {
         self.guarantee == guarantee && self.faults.iter().all(|kind| faults.contains(kind))
     }
+
+    /// True if a report that has this finding counts the other as an occurrence of it.
+    fn stands_for(&self, other: &Self) -> bool {
+        self.cause() == other.cause()
+            && match other.invariant() {
+                Some((name, _)) => self.is_of_check(&name),
+                None => self.explains(other.guarantee, &other.faults),
+            }
+    }
 }
 
 impl TestReport {
@@ -226,12 +236,7 @@ impl TestReport {
 
     /// Adds a finding unless it is a duplicate. Returns true if it is new.
     pub fn add_finding(&mut self, finding: TestFinding) -> bool {
-        let mut known = self.findings.iter_mut().filter(|it| it.cause() == finding.cause());
-        let is_same = |it: &&mut TestFinding| match finding.invariant() {
-            Some((name, _)) => it.is_of_check(&name),
-            None => it.explains(finding.guarantee, &finding.faults),
-        };
-        match known.find(is_same) {
+        match self.findings.iter_mut().find(|it| it.stands_for(&finding)) {
             Some(known) => {
                 known.occurrences += finding.occurrences;
                 known.absorb(&finding);
@@ -282,6 +287,7 @@ impl TestReport {
         if let Some(shard) = other.shards.iter().find(|shard| self.shards.contains(shard)) {
             return Err(format!("shard {shard} is given twice"));
         }
+        let new = Vec::from_iter(self.new_findings().chain(other.new_findings()).cloned());
         self.shards.extend(other.shards);
         self.shards.sort_unstable();
         self.seconds = self.seconds.max(other.seconds);
@@ -305,6 +311,7 @@ impl TestReport {
         other.findings.into_iter().for_each(|finding| _ = self.add_finding(finding));
         other.design_limits.into_iter().for_each(|limit| self.add_limit(limit));
         self.warnings.extend(other.warnings);
+        self.reject(&new);
         self.warnings.sort_unstable();
         self.warnings.dedup();
         self.interrupted |= other.interrupted;

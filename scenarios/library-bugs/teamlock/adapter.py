@@ -1,4 +1,4 @@
-"""The adapter of teamlock. The option `variant` may contain `two-step` and `ping`."""
+"""The adapter of teamlock. The option `variant` may contain `two-step`, `rewrite` and `ping`."""
 
 from locklab_adapter import Adapter, Refused, Settings, run
 from redis import Redis

@@ -26,6 +26,9 @@ class TeamLock:
         return True
 
     def _take(self) -> bool:
+        if "rewrite" in self.variant and self.client.set(self.key, "", nx=True, px=self.millis):
+            self.client.getset(self.key, self.owner)
+            return bool(self.client.pexpire(self.key, self.millis))
         if "two-step" not in self.variant:
             return bool(self.client.set(self.key, self.owner, nx=True, px=self.millis))
         is_taken = self.client.setnx(self.key, self.owner)

@@ -3,8 +3,8 @@
 use crate::error::CliError;
 use crate::{output, read_text};
 use locklab_formats::visible::{one_line, visible};
-use locklab_scenarios::test_report::TestReport;
-use std::collections::BTreeMap;
+use locklab_scenarios::test_report::{TestFinding, TestReport};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// Its name in the directory of an adapter.
@@ -34,14 +34,29 @@ impl Accepted {
         }
     }
 
-    pub(super) fn reason_for(&self, name: &str) -> Option<&str> {
-        self.0.get(name).map(String::as_str)
+    fn names_for(&self, finding: &TestFinding) -> Option<Vec<&str>> {
+        finding.accepted_by(&Vec::from_iter(self.0.keys().map(String::as_str)))
+    }
+
+    pub(super) fn reason_for(&self, finding: &TestFinding) -> Option<String> {
+        let reasons = self.names_for(finding)?.into_iter().map(|name| one_line(&self.0[name]));
+        Some(Vec::from_iter(BTreeSet::from_iter(reasons)).join("; "))
     }
 
     pub(super) fn apply(&self, report: &mut TestReport) {
-        for (name, reason) in &self.0 {
-            if !report.accept(name, &one_line(reason)) {
-                output::tell(&format!("note: `{}` is accepted, but did not occur", visible(name)));
+        let findings = report.findings.clone();
+        let used = Vec::from_iter(findings.iter().filter_map(|it| self.names_for(it)).flatten());
+        for (name, reason) in self.0.iter().filter(|(name, _)| !used.contains(&name.as_str())) {
+            let shown = visible(name);
+            if findings.iter().any(|it| it.id() == *name) {
+                output::tell(&format!("note: to accept `{shown}`, list its signature instead"));
+            } else if !report.accept(name, &one_line(reason)) {
+                output::tell(&format!("note: `{shown}` is accepted, but did not occur"));
+            }
+        }
+        for finding in &findings {
+            if let Some(reason) = self.reason_for(finding) {
+                report.accept(&finding.id(), &reason);
             }
         }
     }

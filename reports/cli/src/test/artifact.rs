@@ -94,12 +94,10 @@ pub(crate) fn replay(
     }
     let guarantee = artifact.guarantee;
     let accepted = Accepted::load(None, &library.sources().0)?;
-    let name = directory.file_name().unwrap_or_default().to_string_lossy();
-    let name = name.strip_prefix(library.name()).and_then(|rest| rest.strip_prefix('-'));
-    let reason = name.and_then(|name| accepted.reason_for(name)).map(visible);
+    let reason = replay.finding.as_ref().and_then(|it| accepted.reason_for(it));
     let (verdict, exit) = match replay.finding {
-        Some(it) if it.guarantee == guarantee && reason.is_some() => {
-            let reason = reason.unwrap_or_default();
+        Some(TestFinding { guarantee, .. }) if reason.is_some() => {
+            let reason = visible(reason.as_deref().unwrap_or_default());
             (format!("{guarantee} is still violated, which is accepted: {reason}"), Exit::Fine)
         }
         Some(it) if it.guarantee == guarantee => {

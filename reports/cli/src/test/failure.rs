@@ -3,6 +3,14 @@
 use crate::error::CliError;
 use locklab_scenarios::real;
 use locklab_scenarios::test_report::{AdapterCheckRow, SCHEMA, TestReport};
+use std::path::Path;
+
+/// Fails if the adapter or the server configuration does not exist.
+pub(super) fn check_names(adapter: &str, server: Option<&str>) -> Result<(), CliError> {
+    let is_no_file = |argument: &&str| !Path::new(argument).exists();
+    Some(adapter).filter(is_no_file).map(real::adapter).transpose().map_err(CliError::asked)?;
+    server.filter(is_no_file).map(real::recipe).transpose().map(drop).map_err(CliError::asked)
+}
 
 /// Returns a report with the error as a failed adapter check, so that CI shows its cause.
 pub(super) fn report(adapter: &str, error: &CliError) -> TestReport {

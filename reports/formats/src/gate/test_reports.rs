@@ -134,8 +134,13 @@ fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
                 && old.explains(new.guarantee, &new.faults)
     };
     let mut all = Vec::new();
+    let known = Vec::from_iter(baseline.findings.iter().flat_map(TestFinding::signatures));
     for new in report.new_findings() {
-        if !baseline.findings.iter().any(|old| explains(old, new)) {
+        let is_known = match known.is_empty() || new.signatures().is_empty() {
+            true => baseline.findings.iter().any(|old| explains(old, new)),
+            false => new.accepted_by(&known).is_some(),
+        };
+        if !is_known {
             all.push(violation(report, new, "not found"));
         }
     }
@@ -150,7 +155,13 @@ fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
         all.push(change.between("complete", "inconclusive").noted(why));
     }
     for old in baseline.findings.iter().filter(|old| is_exercised(report, old.guarantee)) {
-        if !report.findings.iter().any(|new| explains(old, new) || explains(new, old)) {
+        let shares =
+            |new: &TestFinding| new.signatures().iter().any(|it| old.signatures().contains(it));
+        if !report
+            .findings
+            .iter()
+            .any(|new| explains(old, new) || explains(new, old) || shares(new))
+        {
             let change = change(report, &old.id(), ChangeReason::Better);
             let note = "the search is random, so replay the finding to confirm the fix";
             all.push(change.between("violated", "not found").noted(note));

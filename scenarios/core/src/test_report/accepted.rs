@@ -39,6 +39,15 @@ impl TestReport {
         is_known
     }
 
+    /// Withdraws the acceptance of the findings that stand for any of these.
+    pub(super) fn reject(&mut self, new: &[TestFinding]) {
+        let holders =
+            new.iter().filter_map(|new| self.findings.iter().find(|it| it.stands_for(new)));
+        let ids = Vec::from_iter(holders.map(TestFinding::id));
+        self.warnings
+            .retain(|it| parse(it).is_none_or(|(name, _)| !ids.iter().any(|id| id == name)));
+    }
+
     /// The name of everything that was accepted, and the reason.
     pub fn accepted(&self) -> impl Iterator<Item = (&str, &str)> {
         self.warnings.iter().filter_map(|it| parse(it))

@@ -1,5 +1,6 @@
 //! Other cases that seem to have the cause of a finding. They are remarks at the end of its story.
 
+use super::signatures::Signature;
 use super::{Property, StoryLine, StoryLineKind, TestFinding};
 
 const PREFIX: &str = "also violates ";
@@ -10,9 +11,10 @@ fn variant(line: &StoryLine) -> Option<&str> {
 
 #[doc(hidden)]
 impl TestFinding {
-    /// The story without the variants.
+    /// The story without the variants and the signatures.
     pub fn steps(&self) -> &[StoryLine] {
-        &self.story[..self.story.iter().take_while(|it| variant(it).is_none()).count()]
+        let is_step = |it: &&StoryLine| variant(it).is_none() && Signature::of(it).is_none();
+        &self.story[..self.story.iter().take_while(is_step).count()]
     }
 
     /// Each variant, as `GUARANTEE (FAULTS): SUMMARY`.

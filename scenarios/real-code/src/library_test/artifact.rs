@@ -8,6 +8,7 @@ use super::follow_up::nearby;
 use super::runner::{Run, Runner, Subject};
 use super::scenario_file;
 use super::shrink::{CONFIRMATION_FACTOR, confirm, shrink};
+use super::signature::Signature;
 use super::sources::with_sources;
 use super::story::story;
 use crate::{Adapter, RealError, VirtualLibrary};
@@ -67,6 +68,10 @@ pub struct Replay {
 
 fn hash(run: &Run) -> String {
     format!("{:016x}", run.history.hash)
+}
+
+fn signed(run: &Run, bug: &Violation) -> TestFinding {
+    Signature::of(run, bug).sign(finding(run, bug), false)
 }
 
 impl TestArtifact {
@@ -221,12 +226,7 @@ impl TestArtifact {
         let bug = run.verdict.bug();
         let story = story(&run, bug.or(limit).map_or(run.history.end, |it| it.evident_at));
         Ok((
-            Replay {
-                finding: bug.map(|bug| finding(&run, bug)),
-                story,
-                is_exercised,
-                is_identical,
-            },
+            Replay { finding: bug.map(|bug| signed(&run, bug)), story, is_exercised, is_identical },
             notes,
         ))
     }
@@ -345,7 +345,7 @@ impl TestArtifact {
         Ok(run.verdict.bug().map(|bug| {
             let smaller =
                 Self::new(library.adapter(), self.test_lease().as_millis() as u64, &run, bug);
-            (Self { variants: self.variants.clone(), ..smaller }, finding(&run, bug))
+            (Self { variants: self.variants.clone(), ..smaller }, signed(&run, bug))
         }))
     }
 }

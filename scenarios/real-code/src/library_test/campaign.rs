@@ -280,14 +280,14 @@ impl Campaign<'_> {
             let cases = follow_up::within_tolerances(&run.case);
             self.schedule().add_follow_ups(Source::FollowUp, cases);
         }
-        self.evaluate(runner, &run)
+        self.evaluate(runner, &run, source)
     }
 
     fn enumerate(&self, runner: &mut Runner<'_>) -> Result<(), RealError> {
         let (mut baselines, lease) = (Vec::new(), self.tally().lease());
         for baseline in boundaries::baselines(&runner.profile, lease) {
             let run = runner.run(baseline.case.clone())?;
-            self.evaluate(runner, &run)?;
+            self.evaluate(runner, &run, Source::Boundaries)?;
             baselines.push((baseline, run.history));
         }
         let cases = self.tally().own_shard(boundaries::cases(&runner.profile, &baselines));
@@ -296,7 +296,12 @@ impl Campaign<'_> {
         Ok(())
     }
 
-    fn evaluate(&self, runner: &mut Runner<'_>, run: &Run) -> Result<(), RealError> {
+    fn evaluate(
+        &self,
+        runner: &mut Runner<'_>,
+        run: &Run,
+        source: Source,
+    ) -> Result<(), RealError> {
         let Some(bug) = run.verdict.bug() else {
             let behaviours = behaviours(&run.history);
             self.schedule()
@@ -306,14 +311,14 @@ impl Campaign<'_> {
             return Ok(());
         };
         let mut tally = self.tally();
-        if tally.recognises(&Signature::of(run, bug)) {
+        if tally.recognises(&Signature::of(run, bug), source) {
             return Ok(());
         }
         let found_after = (self.started.elapsed().as_secs_f64(), tally.report.runs());
         let long_lease = tally.long_lease();
         drop(tally);
         if confirm(runner, run, long_lease)? {
-            self.report(runner, run, found_after);
+            self.report(runner, (run, source), found_after);
             return Ok(());
         }
         let mut tally = self.tally();
@@ -354,7 +359,12 @@ impl Campaign<'_> {
     }
 
     /// Shrinks a confirmed bug, checks that it replays, and adds it to the report.
-    fn report(&self, runner: &mut Runner<'_>, run: &Run, found_after: (f64, u64)) {
+    fn report(
+        &self,
+        runner: &mut Runner<'_>,
+        (run, source): (&Run, Source),
+        found_after: (f64, u64),
+    ) {
         let (lease, long_lease) = {
             let tally = self.tally();
             (tally.lease(), tally.long_lease())
@@ -380,10 +390,13 @@ impl Campaign<'_> {
             reproducible: is_deterministic && repeats(),
             ..finding(&with_sources(runner, run), bug)
         };
-        let mut tally = self.tally();
+        let signature = Signature::of(run, bug);
+        let finding = signature.sign(finding, source.is_systematic());
+        let (mut tally, is_accepted) = (self.tally(), self.progress.is_accepted(&finding));
         let artifact = TestArtifact::new(self.subject.adapter(), tally.report.lease_ms, run, bug);
         let known = tally.report.findings.len();
-        let Some((at, artifact)) = tally.add_bug(Signature::of(run, bug), finding, artifact) else {
+        let Some((at, artifact)) = tally.add_bug(signature, finding, (artifact, is_accepted))
+        else {
             return;
         };
         let report = &mut tally.report;

@@ -22,6 +22,13 @@ pub(super) enum Source {
     Search(Twist),
 }
 
+impl Source {
+    /// True if its cases do not depend on the seed.
+    pub(super) fn is_systematic(self) -> bool {
+        matches!(self, Self::Suite | Self::Boundaries | Self::NameSweep)
+    }
+}
+
 pub(super) enum Job {
     Run(Source, Case),
     /// Run the baselines, and queue the faults at their boundaries.

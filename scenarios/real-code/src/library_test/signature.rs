@@ -12,7 +12,7 @@ use super::runner::Run;
 use crate::line_protocol::ReleaseOutcome;
 use crate::virtual_time::wire::CONTROL;
 use locklab_protocols::time::Time;
-use locklab_scenarios_core::test_report::{Cause, Property};
+use locklab_scenarios_core::test_report::{Cause, Property, TestFinding};
 use std::collections::BTreeSet;
 
 /// Something that a bug needs in order to show.
@@ -36,14 +36,25 @@ pub(super) struct Signature {
     conditions: BTreeSet<Condition>,
     /// For each interrupted acquire or release, the shape of its last request that took effect.
     sites: BTreeSet<(Phase, u64)>,
+    /// The commands of those requests, if the interrupted call sent them.
+    commands: BTreeSet<(Phase, String)>,
 }
 
-fn site(history: &History, fault: &Disturbance) -> Option<(Phase, u64)> {
+fn site<'a>(history: &'a History, fault: &Disturbance) -> Option<&'a Message> {
     let client = fault.client().filter(|_| fault.phase != Phase::Hold)?;
     let requests = history.requests(client, (Time::ZERO, history.end));
     let prompt = requests.filter(|(at, it)| at.since(it.sent) < history.ticks(BRIEF));
-    let (_, last) = prompt.filter(|(_, it)| it.sent <= fault.from).last()?;
-    Some((fault.phase, last.shape()))
+    prompt.map(|(_, it)| it).filter(|it| it.sent <= fault.from && it.text != CONTROL).last()
+}
+
+/// The first word of a request, unless it precedes the call that the fault interrupted.
+fn command(history: &History, fault: &Disturbance, request: &Message) -> Option<String> {
+    let records = history.records.iter().filter(|it| it.client == request.client);
+    let calls = records.flat_map(|it| &it.calls).map(|call| call.asked);
+    calls.filter(|asked| *asked <= fault.from).max().filter(|asked| *asked <= request.sent)?;
+    let word = request.text.split(' ').next()?.trim_matches(|it: char| !it.is_ascii_alphabetic());
+    let is_name = !word.is_empty() && word.chars().all(|it| it.is_ascii_alphabetic() || it == '/');
+    is_name.then(|| word.to_owned())
 }
 
 /// The request with which one client's release reached the servers while another held the lock, if
@@ -93,12 +104,57 @@ impl Signature {
             (run.case.shared, Condition::SharedObject),
         ];
         let others = others.into_iter().filter_map(|(holds, condition)| holds.then_some(condition));
-        let sites = faults.filter(|_| !is_foreign).filter_map(|it| site(&run.history, it));
+        let sites = faults.filter(|_| !is_foreign);
+        let sites = sites.filter_map(|fault| Some((fault, site(&run.history, fault)?)));
+        let commands = sites.clone().filter_map(|(fault, request)| {
+            Some((fault.phase, command(&run.history, fault, request)?))
+        });
         Self {
             rule: violation.rule(),
             conditions: phases.chain(others).collect(),
-            sites: sites.collect(),
+            commands: commands.collect(),
+            sites: sites.map(|(fault, request)| (fault.phase, request.shape())).collect(),
         }
+    }
+
+    fn rule_name(&self) -> String {
+        self.cause().map_or_else(|| self.rule.0.to_string(), |it| it.to_string())
+    }
+
+    /// The rule and the conditions in words, without what depends on the other clients.
+    pub(super) fn name(&self) -> String {
+        let has_fault = self.conditions.iter().any(|it| matches!(it, Condition::FaultIn(_)));
+        let is_leftover =
+            self.is_stall() && matches!(self.cause(), None | Some(Cause::StallBounded));
+        let mut parts = vec![match self.conditions.contains(&Condition::ByRelease) {
+            true => "late release".to_owned(),
+            false if is_leftover && has_fault => "stall".to_owned(),
+            false => self.rule_name(),
+        }];
+        for condition in &self.conditions {
+            match *condition {
+                Condition::FaultIn(phase) => {
+                    let (known, fault) =
+                        (parts.len(), format!("fault in {phase:?}").to_lowercase());
+                    let commands = self.commands.iter().filter(|it| it.0 == phase);
+                    parts.extend(commands.map(|(_, command)| format!("{fault} after {command}")));
+                    parts.extend((parts.len() == known).then_some(fault));
+                }
+                Condition::ColdStart => parts.push("cold start".to_owned()),
+                Condition::SharedObject => parts.push("shared object".to_owned()),
+                _ => {}
+            }
+        }
+        parts.join(", ")
+    }
+
+    /// Records it in a finding. A systematic case is one that every seed runs.
+    pub(super) fn sign(&self, mut finding: TestFinding, is_systematic: bool) -> TestFinding {
+        let name = self.name();
+        let is_stall = name.starts_with("stall,");
+        let traits = if is_stall { format!("{}, {name}", self.rule_name()) } else { name.clone() };
+        finding.add_signature(&name, (!is_systematic).then_some(&traits));
+        finding
     }
 
     fn is_stall(&self) -> bool {
@@ -164,7 +220,8 @@ mod tests {
 
     fn signature(property: Property, conditions: &[Condition]) -> Signature {
         let conditions = conditions.iter().copied().collect();
-        Signature { rule: (property, None), conditions, sites: BTreeSet::new() }
+        let (sites, commands) = Default::default();
+        Signature { rule: (property, None), conditions, sites, commands }
     }
 
     #[test]

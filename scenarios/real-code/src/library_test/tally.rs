@@ -29,6 +29,7 @@ struct Group {
     members: Vec<Signature>,
     artifact: TestArtifact,
     doubts: u32,
+    is_accepted: bool,
 }
 
 pub(super) struct Tally {
@@ -37,6 +38,8 @@ pub(super) struct Tally {
     groups: Vec<Group>,
     /// The violations that were shrunk although a finding seemed to explain them.
     doubted: BTreeSet<Signature>,
+    /// The names of the violations that systematic cases have shown.
+    systematic: BTreeSet<String>,
     /// The kinds of excused violation that have been followed up.
     questioned: BTreeSet<(Signature, Vec<&'static str>)>,
     unconfirmed: u32,
@@ -69,6 +72,7 @@ impl Tally {
             report: TestReport { guarantees: guarantees(profile), ..report },
             groups: Vec::new(),
             doubted: BTreeSet::new(),
+            systematic: BTreeSet::new(),
             questioned: BTreeSet::new(),
             unconfirmed: 0,
             warned: BTreeSet::new(),
@@ -135,7 +139,11 @@ impl Tally {
     }
 
     /// Counts a violation as an occurrence of a known bug, unless it is worth shrinking.
-    pub(super) fn recognises(&mut self, signature: &Signature) -> bool {
+    pub(super) fn recognises(&mut self, signature: &Signature, source: Source) -> bool {
+        // The signatures that these add must not depend on what the search has found.
+        if source.is_systematic() && self.systematic.insert(signature.name()) {
+            return false;
+        }
         let explains = |group: &Group| group.members.iter().any(|it| it.explains(signature));
         let Some(position) = self.groups.iter().position(explains) else { return false };
         let group = &mut self.groups[position];
@@ -153,29 +161,32 @@ impl Tally {
     }
 
     /// Adds a shrunk bug as a new finding, or as a variant of a known one. Returns the position and
-    /// the artifact of that finding, unless the bug adds nothing to it.
+    /// the artifact of that finding, unless the bug adds nothing to it. An accepted finding never
+    /// takes in a bug that is not accepted.
     pub(super) fn add_bug(
         &mut self,
         signature: Signature,
         mut finding: TestFinding,
-        artifact: TestArtifact,
+        (artifact, is_accepted): (TestArtifact, bool),
     ) -> Option<(usize, TestArtifact)> {
         let is_related = |it: &Signature| it.explains(&signature) || signature.explains(it);
         let findings = &mut self.report.findings;
         // Only the first member counts, so that a chain of variants cannot join two bugs.
-        let Some(position) = self.groups.iter().position(|it| is_related(&it.members[0])) else {
+        let joins = |it: &Group| it.is_accepted == is_accepted && is_related(&it.members[0]);
+        let Some(position) = self.groups.iter().position(joins) else {
             while findings.iter().any(|it| it.id() == finding.id()) {
                 let kind = finding.faults.pop().map(|kind| kind + "-").unwrap_or_default();
                 finding.faults.push(kind + signature.qualifier());
             }
             findings.push(finding);
-            self.groups.push(Group { members: vec![signature], artifact, doubts: 0 });
+            self.groups.push(Group { members: vec![signature], artifact, doubts: 0, is_accepted });
             return self.groups.last().map(|it| (findings.len() - 1, it.artifact.clone()));
         };
         let group = &mut self.groups[position];
         findings[position].occurrences += 1;
+        let is_extended = findings[position].add_signatures_of(&finding);
         if group.members.iter().any(|it| it.is_same(&signature)) {
-            return None;
+            return is_extended.then(|| (position, group.artifact.clone()));
         }
         findings[position].add_variant(&finding);
         group.members.push(signature);
