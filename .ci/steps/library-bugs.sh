@@ -29,3 +29,8 @@ expect 1 'SETNX lock:L1 .*\[teamlock.py:31 in _take' \
     test scenarios/library-bugs/teamlock --option variant=two-step --first --jobs 1 --time 10m --out "$scratch"
 expect 1 'its fault at request 2 instead of 1' replay "$finding" --option variant=ping,two-step
 expect 0 'nearby cases pass too' replay "$finding" --option variant=ping
+
+# Accepting that bug does not hide another leak in the same call.
+echo '"stall, fault in acquire after SETNX" = "known"' > "$scratch/accepted.toml"
+expect 1 'Signature "stall, fault in acquire' test scenarios/library-bugs/teamlock --option variant=rewrite \
+    --accept "$scratch/accepted.toml" --first --runs 150 --jobs 1 --time 10m --out "$scratch"

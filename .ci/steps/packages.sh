@@ -76,6 +76,18 @@ check_go() {
     tar --extract --file "$OUT"/locklab-adapter-go-*.tar.gz --directory "$scratch/go"
     cp -R "$kits/go/example" "$scratch/go/"
     (cd "$scratch/go/example" && go vet)
+
+    # A change to a library beside the adapter must reach the cached program, and so must undoing it.
+    mkdir "$scratch/go/library" "$scratch/go/user"
+    cd "$scratch/go/user"
+    echo 'module library' > ../library/go.mod
+    printf 'module user\nrequire library v0.0.0\nreplace library => ../library\n' > go.mod
+    echo 'package main; import "library"; func main() { println(library.State) }' > main.go
+    for state in broken fixed broken; do
+        echo "package library; const State = \"$state\"" > ../library/library.go
+        sh "$kits/go/build.sh"
+        [ "$(./adapter 2>&1)" = "$state" ] || { echo "build.sh kept a stale program" >&2 && return 1; }
+    done
 }
 
 # Much of the time is spent waiting for downloads and leases, so the checks run concurrently.
