@@ -31,7 +31,10 @@ const GENERATED: [&str; 6] =
 /// Where the nodes' own files are stored, in a directory for each node.
 pub(super) const NODES: &str = "/virtual/.nodes";
 
-/// Where `/dev/shm` is stored.
+/// The directory whose files are only in memory.
+pub(super) const VOLATILE: &str = "/dev/shm";
+
+/// Where that is stored.
 const SHARED_MEMORY: &str = "/virtual/.shm";
 
 /// Whether a directory holds files that guests know by other paths, and so is not listed.
@@ -51,7 +54,7 @@ pub(super) fn stored_default(seen: &Path) -> PathBuf {
     if let Some((original, _)) = REPLACED_FILES.iter().find(|it| seen.as_os_str() == it.0) {
         return Path::new(GUEST_ROOT).join(".replaced").join(original.replace('/', "_"));
     }
-    seen.strip_prefix("/dev/shm")
+    seen.strip_prefix(VOLATILE)
         .map_or_else(|_| seen.into(), |rest| below(SHARED_MEMORY, rest.iter()))
 }
 
@@ -59,7 +62,7 @@ pub(super) fn stored_default(seen: &Path) -> PathBuf {
 pub(super) fn seen_path(stored: &Path) -> PathBuf {
     match (stored.strip_prefix(NODES), stored.strip_prefix(SHARED_MEMORY)) {
         (Ok(rest), _) => below("/", rest.iter().skip(1)),
-        (_, Ok(rest)) => below("/dev/shm", rest.iter()),
+        (_, Ok(rest)) => below(VOLATILE, rest.iter()),
         _ => stored.into(),
     }
 }

@@ -3,6 +3,7 @@
 //! Guests change real files at once, and the host remembers how to take each change back. As on
 //! ext4, syncing a file makes its data durable, and also every change to a directory.
 
+use super::mapped::MappedFile;
 use super::overlay::keep_owner;
 use super::timer::SECOND;
 use crate::Time;
@@ -10,12 +11,16 @@ use locklab_sim::chance::Chance;
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::{self, File, Metadata};
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 /// Linux writes a change back by itself after this time: `vm.dirty_expire_centisecs`.
 const WRITEBACK_AGE: u64 = 30 * SECOND;
+
+/// How often Linux looks for such changes: `vm.dirty_writeback_centisecs`.
+const WRITEBACK_INTERVAL: u64 = 5 * SECOND;
 
 /// The limits on the host's open files and saved bytes for one disk. Beyond them, as under memory
 /// pressure, everything is written back.
@@ -60,13 +65,17 @@ pub(super) struct Disk {
     pub(super) stalled_calls: u64,
     unsynced: VecDeque<(Time, Change)>,
     files: BTreeMap<Inode, Rc<File>>,
+    /// In the order of mapping, because the order of inodes differs between worlds.
+    mapped: Vec<(Inode, MappedFile)>,
+    /// When all of those were last examined.
+    examined: Time,
     saved_bytes: u64,
     removed_files: usize,
 }
 
 impl Disk {
     pub(super) fn is_clean(&self) -> bool {
-        self.unsynced.is_empty()
+        self.unsynced.is_empty() && self.mapped.is_empty()
     }
 
     pub(super) fn knows(&self, inode: Inode) -> bool {
@@ -103,6 +112,43 @@ impl Disk {
         Ok(())
     }
 
+    /// Starts to follow the writes through mappings of the file at a real path.
+    pub(super) fn map(&mut self, inode: Inode, path: &Path) -> io::Result<()> {
+        if self.mapped.iter().all(|(known, _)| *known != inode) {
+            let mut file = MappedFile::new(File::options().read(true).write(true).open(path)?);
+            if self.is_watched {
+                file.changes()?;
+            }
+            self.mapped.retain(|(_, file)| file.has_name());
+            self.mapped.drain(..self.mapped.len().saturating_sub(MAX_FILES));
+            self.mapped.push((inode, file));
+        }
+        Ok(())
+    }
+
+    /// Must precede each turn of the node's threads, to tell the age of a write through a mapping.
+    pub(super) fn before_turn(&mut self, now: Time) {
+        if now.0 - self.examined.0 >= WRITEBACK_INTERVAL {
+            self.examine(now, |_| true);
+            self.examined = now;
+        }
+    }
+
+    /// Records the writes through mappings of some files. Those that cannot be read are durable.
+    fn examine(&mut self, now: Time, filter: impl Fn(Inode) -> bool) {
+        let written = now.min(Time(self.examined.0 + WRITEBACK_INTERVAL));
+        for (inode, mapped) in self.mapped.iter_mut().filter(|it| self.is_watched && filter(it.0)) {
+            let Ok((size, pages)) = mapped.changes() else { continue };
+            self.files.entry(*inode).or_insert_with(|| Rc::clone(&mapped.file));
+            for (offset, bytes) in pages {
+                self.saved_bytes += bytes.len() as u64;
+                let change = Change::Data { inode: *inode, size, offset, bytes };
+                self.unsynced.push_back((written, change));
+            }
+        }
+        self.write_back(now);
+    }
+
     pub(super) fn named(&mut self, now: Time, naming: Naming) {
         self.removed_files += naming.open_files();
         if self.removed_files > MAX_FILES {
@@ -128,10 +174,55 @@ impl Disk {
     }
 
     pub(super) fn sync(&mut self, synced: Inode) {
+        self.accept_mapped_writes(|inode| inode == synced);
         self.retain(|_, change| matches!(change, Change::Data { inode, .. } if *inode != synced));
     }
 
+    /// Makes a part of a file durable, and its size.
+    pub(super) fn sync_range(&mut self, now: Time, synced: Inode, range: Range<u64>) {
+        self.examine(now, |inode| inode == synced);
+        let Some(Ok(status)) = self.files.get(&synced).map(|file| file.metadata()) else { return };
+        for (_, change) in &mut self.unsynced {
+            if let Change::Data { inode, size, .. } = change
+                && *inode == synced
+            {
+                *size = status.len();
+            }
+        }
+        self.retain(|_, change| match change {
+            Change::Data { inode, offset, bytes, .. } => {
+                let end = offset + bytes.len() as u64;
+                *inode != synced
+                    || (end <= range.start || *offset >= range.end) && end <= status.len()
+            }
+            Change::Name(_) => false,
+        });
+    }
+
+    /// Prepares for a write that is durable when it returns.
+    pub(super) fn before_synchronous_write(&mut self, now: Time, inode: Inode, range: Range<u64>) {
+        match self.mapped.iter().position(|(mapped, _)| *mapped == inode) {
+            None => self.sync(inode),
+            Some(index) => {
+                self.sync_range(now, inode, range.clone());
+                self.mapped[index].1.durable.push(range);
+            }
+        }
+    }
+
+    fn accept_mapped_writes(&mut self, filter: impl Fn(Inode) -> bool) {
+        let files = self.mapped.iter_mut().filter(|it| self.is_watched && filter(it.0));
+        files.for_each(|(_, file)| _ = file.changes());
+    }
+
+    /// Makes everything durable, and forgets the mappings, whose processes or files are gone.
+    pub(super) fn unmount(&mut self) {
+        self.mapped.clear();
+        self.sync_all();
+    }
+
     pub(super) fn sync_all(&mut self) {
+        self.accept_mapped_writes(|_| true);
         self.retain(|_, _| false);
         self.files.clear();
     }
@@ -149,8 +240,8 @@ impl Disk {
 
     /// Undoes all unsynced changes, or all but the first few.
     pub(super) fn lose_power(&mut self, now: Time, chance: &mut Chance) -> io::Result<()> {
-        self.write_back(now);
-        let keeps_some = !self.is_clean() && chance.percent(50);
+        self.examine(now, |_| true);
+        let keeps_some = !self.unsynced.is_empty() && chance.percent(50);
         let kept = if keeps_some { chance.below(self.unsynced.len() as u64) } else { 0 };
         let lost = self.unsynced.split_off(kept as usize);
         // A removed file is restored from its data, so that comes first.
@@ -169,7 +260,7 @@ impl Disk {
                 let _ = naming.undo();
             }
         }
-        self.sync_all();
+        self.unmount();
         Ok(())
     }
 }

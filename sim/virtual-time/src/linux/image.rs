@@ -116,7 +116,7 @@ fn unique_virtual_time(status: &Metadata, stamp: SystemTime) -> io::Result<Optio
     Ok((status.mtime() < 0).then_some(time))
 }
 
-fn nonzero_ranges(file: &File, length: u64) -> io::Result<Vec<Range<u64>>> {
+pub(super) fn nonzero_ranges(file: &File, length: u64) -> io::Result<Vec<Range<u64>>> {
     const ZEROS: &[u8] = &[0; BLOCK];
     let (mut ranges, mut buffer, mut position) = (Vec::<Range<u64>>::new(), [0; BLOCK], 0);
     while position < length {

@@ -24,6 +24,7 @@ mod image;
 mod kernel;
 mod launch;
 mod machine;
+mod mapped;
 mod os;
 mod overlay;
 mod probe;

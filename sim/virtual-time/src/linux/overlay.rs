@@ -9,7 +9,7 @@
 //! world's directory, and can be passed to the shim.
 
 use super::abi::{NAME_HASH_FACTOR, SPECIAL_NAME_BITS};
-use super::directory::{Directory, NODES, is_generated, stored_default};
+use super::directory::{Directory, NODES, VOLATILE, is_generated, stored_default};
 use crate::{GUEST_ROOT, NodeId};
 use nix::unistd::geteuid;
 use std::collections::{BTreeMap, BTreeSet};
@@ -138,6 +138,13 @@ impl Overlay {
             }
         }
         Ok(entries)
+    }
+
+    /// Removes the files that a node keeps only in memory.
+    pub(super) fn forget_memory(&mut self, directory: &Directory, node: NodeId) -> io::Result<()> {
+        self.owned.entry(node).and_modify(|it| it.retain(|path| !path.starts_with(VOLATILE)));
+        let own = directory.host_path(&stored_by(node, Path::new(VOLATILE)));
+        if own.exists() { fs::remove_dir_all(own) } else { Ok(()) }
     }
 
     /// Undoes all changes of a node.

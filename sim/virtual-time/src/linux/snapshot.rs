@@ -51,12 +51,12 @@ struct OpenFile {
 }
 
 #[derive(Debug)]
-struct SharedMapping {
-    address: u64,
-    length: u64,
+pub(super) struct SharedMapping {
+    pub(super) address: u64,
+    pub(super) length: u64,
     is_writable: bool,
-    path: PathBuf,
-    offset: u64,
+    pub(super) path: PathBuf,
+    pub(super) offset: u64,
 }
 
 impl World {
@@ -86,7 +86,7 @@ impl World {
             }
             processes.push(frozen);
         }
-        self.kernel.nodes.iter_mut().for_each(|node| node.disk.sync_all());
+        self.kernel.nodes.iter_mut().for_each(|node| node.disk.unmount());
         let image = Image::of(&self.directory).map_err(Error::io("read the world's files"))?;
         self.pin = None;
         Ok(Snapshot { template: self, processes, image, latest: None })
@@ -206,9 +206,7 @@ impl Turn<'_> {
                 frozen.files.extend(self.inspect_file(fd)?);
             }
         }
-        let (_, maps) = self.read_real_file("/proc/self/maps", SYS_read)?;
-        for mut mapping in String::from_utf8_lossy(&maps).lines().filter_map(parse_shared_mapping) {
-            mapping.path = self.directory.guest_path(&mapping.path);
+        for mapping in self.shared_mappings()? {
             if mapping.path.starts_with(GUEST_ROOT) && !is_deleted(&mapping.path) {
                 frozen.mappings.push(mapping);
             } else if mapping.is_writable && mapping.address != SHARED_ADDRESS {
@@ -217,6 +215,15 @@ impl Turn<'_> {
             }
         }
         Ok(())
+    }
+
+    /// The shared mappings of the process, with stored paths.
+    pub(super) fn shared_mappings(&mut self) -> Outcome<Vec<SharedMapping>> {
+        let (_, maps) = self.read_real_file("/proc/self/maps", SYS_read)?;
+        let stored =
+            |it: SharedMapping| SharedMapping { path: self.directory.guest_path(&it.path), ..it };
+        let maps = String::from_utf8_lossy(&maps);
+        Ok(maps.lines().filter_map(parse_shared_mapping).map(stored).collect())
     }
 
     fn inspect_file(&mut self, fd: u64) -> Outcome<Option<OpenFile>> {
@@ -277,6 +284,9 @@ impl Turn<'_> {
             let SharedMapping { address, length, offset, .. } = *mapping;
             self.execute(SYS_mmap, &[address, length, protection, flags, fd, offset])?;
             self.execute(SYS_close, &[fd])?;
+            if mapping.is_writable {
+                self.follow_mapping(&mapping.path);
+            }
         }
         Ok(())
     }

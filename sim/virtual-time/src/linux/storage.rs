@@ -38,8 +38,8 @@ impl World {
     /// [power loss](Self::power_off) takes back what the node has not synced.
     pub fn sync_disk(&mut self, node: NodeId) {
         let disk = &mut self.kernel.nodes[node.0].disk;
-        disk.sync_all();
         disk.is_watched = true;
+        disk.sync_all();
     }
 
     /// Makes the syncs and synchronous writes of a node wait, or lets them continue.
@@ -61,7 +61,7 @@ impl World {
     ///
     /// If they cannot be removed.
     pub fn wipe_disk(&mut self, node: NodeId) -> Result<(), Error> {
-        self.kernel.nodes[node.0].disk.sync_all();
+        self.kernel.nodes[node.0].disk.unmount();
         self.kernel.overlay.discard(&self.directory, node).map_err(Error::io("wipe a node's files"))
     }
 

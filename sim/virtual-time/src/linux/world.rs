@@ -255,6 +255,7 @@ impl World {
         let (now, lost) = (self.kernel.now, &mut self.kernel.nodes[node.0]);
         let mut chance = Chance::new(self.kernel.config.seed, &("power loss", &lost.name, now.0));
         let undone = lost.disk.lose_power(now, &mut chance);
+        let undone = undone.and(self.kernel.overlay.forget_memory(&self.directory, node));
         self.deferred_error = undone.map_err(Error::io("drop unsynced writes")).err();
     }
 
@@ -299,9 +300,11 @@ impl World {
         let thread = self.kernel.threads.get_mut(&tid);
         let Some(thread) = thread.filter(|thread| thread.token == token) else { return Ok(()) };
         thread.is_woken = false;
-        if self.kernel.nodes[thread.node.0].paused {
+        let node = &mut self.kernel.nodes[thread.node.0];
+        if node.paused {
             return Ok(());
         }
+        node.disk.before_turn(self.kernel.now);
         self.take_turn(tid, |turn| turn.serve())
     }
 

@@ -1,6 +1,6 @@
 //! What a power loss keeps, and stalled disks.
 
-use crate::support::{shell, two_nodes};
+use crate::support::{Lab, guest, seeded, shell, two_nodes};
 use std::collections::BTreeSet;
 
 /// What the files contain, over many seeds, when the power fails `wait` seconds after `script`.
@@ -35,6 +35,64 @@ fn a_power_loss_keeps_what_was_synced_and_a_prefix_of_the_rest() {
 #[test]
 fn old_writes_reach_the_disk_without_a_sync() {
     assert_eq!(Vec::from_iter(survivors("echo a >> f", 31.0)), ["f= old a"]);
+}
+
+/// What the two pages of a file contain, over many seeds, when the power fails `wait` seconds after
+/// a program has begun the `steps` of `mapped_writes`. Its first second is before a snapshot.
+fn mapped_survivors(steps: &str, wait: f64) -> Vec<String> {
+    let (mut lab, [node, _]) = two_nodes(1);
+    lab.sh(node, "printf o > f; truncate -s 8192 f");
+    lab.world.spawn(node, &guest(&format!("files mapped_writes {steps}"))).unwrap();
+    lab.text(2.0);
+    let mut snapshot = lab.world.snapshot().unwrap();
+    let survivor = |seed| {
+        let mut fork = Lab::from(snapshot.fork(seeded(seed)).unwrap());
+        fork.world.sync_disk(node);
+        assert_eq!(fork.text(21.0 + wait), "");
+        fork.world.power_off(node);
+        fork.sh(node, "tr -d '\\0' < f")
+    };
+    Vec::from_iter((0..10).map(survivor).collect::<BTreeSet<_>>())
+}
+
+#[test]
+fn writes_through_a_mapping_are_durable_only_after_a_sync_or_with_age() {
+    let cases: [(&str, f64, &[&str]); 9] = [
+        ("Sa", 1.0, &["o"]),
+        ("SaAU", 1.0, &["o"]),
+        ("Sax", 1.0, &["a", "o"]),
+        ("Sa0b", 1.0, &["a"]),
+        ("Sax1", 1.0, &["ox"]),
+        ("SaxFb", 1.0, &["ax"]),
+        ("SxD", 1.0, &["d"]),
+        ("Sa", 36.0, &["a"]),
+        ("SaSx", 36.0, &["a"]),
+    ];
+    for (steps, wait, expected) in cases {
+        assert_eq!(mapped_survivors(steps, wait), expected, "{steps}");
+    }
+}
+
+#[test]
+fn a_mapping_that_is_made_during_a_run_loses_its_writes_too() {
+    let program = guest("files").program;
+    let script = format!("truncate -s 8192 f; {} mapped_writes a0b", program.display());
+    let (mut lab, [node, _]) = two_nodes(1);
+    lab.world.sync_disk(node);
+    assert_eq!(lab.sh(node, &format!("{script}; head -c 1 f")), "b");
+    lab.world.power_off(node);
+    assert_eq!(lab.sh(node, "head -c 1 f; wc -c < f"), "a8192\n");
+}
+
+#[test]
+fn shared_memory_survives_a_crash_but_not_a_power_loss() {
+    let (mut lab, [node, _]) = two_nodes(1);
+    lab.world.sync_disk(node);
+    lab.sh(node, "echo a > /dev/shm/f; sync");
+    lab.world.crash(node);
+    assert_eq!(lab.sh(node, "ls /dev/shm"), "f\n");
+    lab.world.power_off(node);
+    assert_eq!(lab.sh(node, "ls /dev/shm; echo b >> /dev/shm/f; cat /dev/shm/f"), "b\n");
 }
 
 #[test]

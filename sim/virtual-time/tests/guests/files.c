@@ -1,6 +1,7 @@
 /* Cases about files, their times and `/proc`, which print the same on the real kernel. */
 #include "guest.h"
 
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <utime.h>
@@ -101,7 +102,25 @@ static void process_files(char **) {
     SHOW(strlen(text_of("/proc/%d/stat", child)));
 }
 
+/* Maps the two pages of the file `f`, and performs a step for each letter of the argument. */
+static void mapped_writes(char **argv) {
+    int fd = open("f", O_RDWR), synchronous = open("f", O_RDWR | O_DSYNC);
+    char *pages = mmap(NULL, 8192, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    for (const char *step = argv[0]; *step; step++) switch (*step) {
+        case 'a' ... 'c': pages[0] = *step; break;
+        case 'x' ... 'z': pages[4096] = *step; break;
+        case '0' ... '1': msync(pages + (*step - '0') * 4096, 1, MS_SYNC); break;
+        case 'A': msync(pages, 8192, MS_ASYNC); break;
+        case 'D': if (pwrite(synchronous, "d", 1, 0) != 1) abort(); break;
+        case 'F': fsync(fd); break;
+        case 'S': sleep(20); break;
+        case 'U': munmap(pages, 8192); break;
+        default: abort();
+        }
+}
+
 int main(int, char **argv) {
+    RUN_CASE(mapped_writes);
     RUN_CASE(file_times);
     RUN_CASE(socket_files);
     RUN_CASE(clock_reads);

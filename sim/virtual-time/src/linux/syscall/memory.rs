@@ -82,7 +82,7 @@ impl Turn<'_> {
 
     pub(super) fn memory_call(&mut self, number: c_long) -> Option<Outcome> {
         Some(match number {
-            SYS_mmap if self.int(3) & MAP_ANONYMOUS == 0 => Err(Stop::Native),
+            SYS_mmap if self.int(3) & MAP_ANONYMOUS == 0 => self.map_file(),
             SYS_mmap => self.map_shared(self.arg(0), self.arg(1), self.int(2), self.int(3)),
             // A System V segment would have a machine-wide key and outlive a crash. Here it is
             // shared only with forked children, and its id is its size.
@@ -93,6 +93,15 @@ impl Turn<'_> {
             SYS_shmctl | SYS_shmdt => Ok(0),
             _ => return None,
         })
+    }
+
+    fn map_file(&mut self) -> Outcome {
+        if self.int(2) != PROT_READ
+            && let Some(stored) = self.path_of(self.int(4))?
+        {
+            self.follow_mapping(&stored);
+        }
+        Err(Stop::Native)
     }
 
     /// Backs anonymous shared memory with a file in the world's directory, which a fork copies.

@@ -44,7 +44,7 @@ impl Turn<'_> {
         self.kernel.processes[&self.pid].file_node
     }
 
-    fn locate(&self, seen: PathBuf) -> Place {
+    pub(super) fn locate(&self, seen: PathBuf) -> Place {
         self.kernel.overlay.locate(self.file_node(), seen)
     }
 

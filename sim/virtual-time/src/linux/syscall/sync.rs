@@ -1,6 +1,7 @@
 //! Calls that make writes durable, and the shim's notice that a write is coming.
 
 use super::super::abi::ERRNO_RESTART;
+use super::super::directory::{VOLATILE, seen_path};
 use super::super::disk::{Disk, Inode};
 use super::super::overlay::{Layer, Place};
 use super::super::process::ThreadState;
@@ -8,6 +9,7 @@ use super::memory::field;
 use super::{Outcome, Stop, Turn, Wait, fail};
 use libc::*;
 use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 
 impl Turn<'_> {
     pub(super) fn sync_call(&mut self, number: c_long) -> Option<Outcome> {
@@ -17,7 +19,9 @@ impl Turn<'_> {
                 self.disk().sync_all();
                 0
             }),
-            SYS_msync if self.int(2) & MS_SYNC != 0 => self.await_disk().map(|()| 0),
+            SYS_msync if self.int(2) & MS_SYNC != 0 => {
+ self.await_disk().and_then(|()| self.sync_memory())
+}
             SYS_msync => Ok(0),
             _ => return None,
         })
@@ -46,6 +50,32 @@ impl Turn<'_> {
         Ok(0)
     }
 
+    fn sync_memory(&mut self) -> Outcome {
+        let (start, end) = (self.arg(0), self.arg(0).saturating_add(self.arg(1)));
+        let mappings = if self.disk().is_watched { self.shared_mappings()? } else { Vec::new() };
+        for it in mappings {
+            let in_file = |at: u64| it.offset + at.saturating_sub(it.address).min(it.length);
+            let (now, range) = (self.kernel.now, in_file(start)..in_file(end));
+            if !range.is_empty()
+                && let Ok(status) = self.directory.host_path(&it.path).metadata()
+            {
+                self.disk().sync_range(now, (status.dev(), status.ino()), range);
+            }
+        }
+        Ok(0)
+    }
+
+    /// Tells the disk that the file at a stored path may change through a mapping.
+    pub(crate) fn follow_mapping(&mut self, stored: &Path) {
+        let place = self.locate(seen_path(stored));
+        if is_on_disk(&place)
+            && let Some(status) = self.status_of(&place).filter(|status| status.is_file())
+        {
+            let path = self.host_path(&place);
+            let _durable_at_once = self.disk().map((status.dev(), status.ino()), &path);
+        }
+    }
+
     /// The write follows at once if this returns 0. Otherwise other threads run, and it starts over.
     pub(super) fn note_write(&mut self) -> Outcome {
         let (inode, range, syncs) = (self.pair(1), self.pair(3), self.int(5) != 0);
@@ -57,7 +87,8 @@ impl Turn<'_> {
         }
         self.request.is_atomic = true;
         if syncs {
-            self.disk().sync(inode);
+            let (now, (offset, length)) = (self.kernel.now, range);
+            self.disk().before_synchronous_write(now, inode, offset..offset.saturating_add(length));
         } else if self.disk().is_watched {
             let place = if self.disk().knows(inode) { None } else { self.place_of(self.int(0))? };
             self.save(place.as_ref(), inode, range);
@@ -73,12 +104,16 @@ impl Turn<'_> {
 
     /// A change to a file that the host cannot open or read is durable at once.
     fn save(&mut self, place: Option<&Place>, inode: Inode, range: (u64, u64)) {
-        let is_on_disk = |place: &&Place| matches!(place.layer, Layer::Own | Layer::Shared);
-        let (now, path) = (self.kernel.now, place.filter(is_on_disk).map(|it| self.host_path(it)));
+        let path = place.filter(|it| is_on_disk(it)).map(|it| self.host_path(it));
+        let now = self.kernel.now;
         let disk = self.disk();
         let opened = path.filter(|_| !disk.knows(inode)).map_or(Ok(()), |it| disk.open(inode, &it));
         if opened.and_then(|()| disk.before_write(now, inode, range)).is_err() {
             disk.sync(inode);
         }
     }
+}
+
+fn is_on_disk(place: &Place) -> bool {
+    matches!(place.layer, Layer::Own | Layer::Shared) && !place.seen.starts_with(VOLATILE)
 }
