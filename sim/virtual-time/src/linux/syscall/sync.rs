@@ -20,8 +20,8 @@ impl Turn<'_> {
                 0
             }),
             SYS_msync if self.int(2) & MS_SYNC != 0 => {
- self.await_disk().and_then(|()| self.sync_memory())
-}
+                self.await_disk().and_then(|()| self.sync_memory())
+            }
             SYS_msync => Ok(0),
             _ => return None,
         })
