@@ -27,6 +27,7 @@ check_python() {
     (cd "$kits/python" && ruff check --no-cache && ruff format --no-cache --check)
     (cd "$kits/python" && mypy --cache-dir "$scratch/mypy")
     (cd scenarios/library-bugs && ruff check --no-cache && ruff format --no-cache --check)
+    ruff check --no-cache --config scenarios/library-bugs/ruff.toml reports/tests/machines
     mypy --strict --cache-dir "$scratch/mypy" scenarios/library-bugs/run.py scenarios/adapters/locklab_{adapter,sources}.py
     reports/ci/package-kit.sh python
 
