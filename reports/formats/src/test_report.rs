@@ -6,7 +6,7 @@ use crate::terminal::{Terminal, TextStyle, many};
 use crate::visible::{visible, visible_record};
 use locklab_protocols::time::Time;
 use locklab_scenarios::test_report::{
-    GuaranteeRow, StoryLine, StoryLineKind, TestFinding, TestReport,
+    DesignLimit, GuaranteeRow, StoryLine, StoryLineKind, TestFinding, TestReport,
 };
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use std::time::Duration;
@@ -82,7 +82,13 @@ pub(crate) fn verdict(report: &TestReport, row: &GuaranteeRow) -> (TextStyle, St
     } else if row.exercised_runs == 0 {
         (TextStyle::Dim, "not exercised".to_owned())
     } else {
-        (TextStyle::Good, format!("held in {}", many(row.exercised_runs, "run")))
+        let limits = || report.design_limits.iter().filter(|it| it.guarantee == row.guarantee);
+        let runs = many(row.exercised_runs, "run");
+        match limits().any(DesignLimit::concerns_deployment) {
+            true => (TextStyle::Dim, format!("violated after a server fault, and otherwise held in {runs}")),
+            false if limits().next().is_some() => (TextStyle::Good, format!("held in {runs}, within the limits below")),
+            false => (TextStyle::Good, format!("held in {runs}")),
+        }
     }
 }
 
@@ -191,6 +197,9 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
         let (guarantee, runs) = (limit.guarantee, many(limit.runs, "run"));
         let text = format!("  {guarantee} assumes that {} ({runs})", limit.assumption);
         page += &paragraph(&format!("{text} [{}]", limit.name()), 4);
+        if limit.concerns_deployment() {
+            page += &format!("    {}\n", limit.example);
+        }
     }
     page.push('\n');
     for (name, reason) in report.accepted() {

@@ -121,6 +121,16 @@ fn neither_the_baseline_nor_the_design_excuses_a_required_guarantee() {
 }
 
 #[test]
+fn a_guarantee_that_has_limits_does_not_simply_hold() {
+    expect(&changed(&json!({})), "report new.json", 1, "held in 9 runs, within the limits below");
+    let mut limits = report()["design_limits"].clone();
+    limits[0]["assumption"] = json!("no server restarts, because this deployment then loses locks");
+    let directory = changed(&json!({ "design_limits": limits }));
+    expect(&directory, "report new.json", 1, "mutual-exclusion violated after a server fault");
+    expect(&directory, "report new.json", 1, "c1 paused");
+}
+
+#[test]
 fn a_saved_report_is_rendered_in_every_format() {
     let directory = changed(&json!({}));
     expect(

@@ -24,6 +24,12 @@ impl DesignLimit {
     pub fn name(&self) -> String {
         format!("{}-assumes-{}", self.guarantee, name_of(&self.assumption))
     }
+
+    /// True if other servers would not have this limit. Its assumption then says so.
+    #[doc(hidden)]
+    pub fn concerns_deployment(&self) -> bool {
+        self.assumption.contains("this deployment")
+    }
 }
 
 #[doc(hidden)]
