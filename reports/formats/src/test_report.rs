@@ -85,8 +85,13 @@ pub(crate) fn verdict(report: &TestReport, row: &GuaranteeRow) -> (TextStyle, St
         let limits = || report.design_limits.iter().filter(|it| it.guarantee == row.guarantee);
         let runs = many(row.exercised_runs, "run");
         match limits().any(DesignLimit::concerns_deployment) {
-            true => (TextStyle::Dim, format!("violated after a server fault, and otherwise held in {runs}")),
-            false if limits().next().is_some() => (TextStyle::Good, format!("held in {runs}, within the limits below")),
+            true => (
+                TextStyle::Dim,
+                format!("violated after a server fault, and otherwise held in {runs}"),
+            ),
+            false if limits().next().is_some() => {
+                (TextStyle::Good, format!("held in {runs}, within the limits below"))
+            }
             false => (TextStyle::Good, format!("held in {runs}")),
         }
     }

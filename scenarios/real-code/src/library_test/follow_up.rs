@@ -5,6 +5,7 @@ use super::checker::{TRANSIENT, USABLE_LEASE};
 use super::history::History;
 use super::runner::Run;
 use super::suite::PROBE;
+use crate::virtual_time::scripted::sibling_seed;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -76,7 +77,7 @@ pub(super) fn nearby(case: &Case) -> Vec<Case> {
         }
         let seed = Some(distance as u64).filter(|it| *it <= SCHEDULES);
         all.extend(seed.map(|it| Case {
-            seed: case.seed.wrapping_add(it),
+            seed: sibling_seed(case.seed, it),
             jitter: true,
             ..case.clone()
         }));

@@ -13,6 +13,7 @@ pub(super) use twists::Twist;
 use super::case::{Case, LEASE, Start};
 use super::history::{Entry, History, Outcome, error_shape};
 use super::profile::Profile;
+use crate::virtual_time::scripted::search_seed;
 use locklab_protocols::stable_hash::StableHasher;
 use locklab_sim::chance::Chance;
 use random::Generator;
@@ -31,6 +32,8 @@ const EXTRA_TWIST_PERCENT: u32 = 6;
 
 pub(super) struct Search {
     rng: Chance,
+    /// The number of cases that it has generated.
+    cases: u64,
     standard: Vec<Case>,
     corpus: Vec<Case>,
     behaviours: BTreeSet<u64>,
@@ -42,6 +45,7 @@ impl Search {
     pub(super) fn new((seed, shard): (u64, u64), standard: Vec<Case>, twists: Vec<Twist>) -> Self {
         Self {
             rng: Chance::new(seed, &("library test", shard)),
+            cases: 0,
             standard,
             corpus: Vec::new(),
             behaviours: BTreeSet::new(),
@@ -97,7 +101,9 @@ impl Search {
             case = generator.twist(twist, case, lease);
         }
         case.sessions.sort_by_key(|session| session.start);
-        let (seed, jitter) = (self.rng.below(1 << 32), self.rng.percent(50));
+        let (seed, jitter) =
+            (search_seed(self.rng.below(1 << 32), self.cases), self.rng.percent(50));
+        self.cases += 1;
         let backoff = case.faults().any(|it| it.action.is_partition()) && self.rng.percent(40);
         (main, Case { seed, jitter, backoff, ..case })
     }

@@ -2,7 +2,7 @@
 
 use super::VirtualLibrary;
 use super::environment::{Template, VirtualEnvironment};
-use super::workers::{RECURRING_STARTS, start_seed};
+use super::workers::{COUNTED_SEEDS, RECURRING_STARTS, start_seed};
 use crate::RealError;
 use locklab_host::environment::Environment;
 use locklab_sim::Plan;
@@ -19,6 +19,24 @@ const JITTER_PREEMPTION: u32 = 30;
 
 /// The limit on the packets of one run.
 const MAX_EVENTS: u64 = 1_000_000;
+
+/// The runs that a search makes before it pays for one more start of all programs.
+const RUNS_PER_START: u64 = 100;
+
+/// A seed that `draw` selects among those with this start.
+fn seed_with_start(draw: u64, start: u64) -> u64 {
+    (draw % (1 << 30) + COUNTED_SEEDS) * RECURRING_STARTS + start % RECURRING_STARTS
+}
+
+/// The seed of a search's next run, after it has made `runs` runs.
+pub(crate) fn search_seed(draw: u64, runs: u64) -> u64 {
+    seed_with_start(draw / RECURRING_STARTS, draw % (runs / RUNS_PER_START + 1))
+}
+
+/// The `nth` other seed with the same start, whose runs need no new snapshot.
+pub(crate) fn sibling_seed(seed: u64, nth: u64) -> u64 {
+    seed_with_start((seed / RECURRING_STARTS).wrapping_add(nth), start_seed(seed))
+}
 
 /// How a run is simulated.
 #[derive(Clone, Copy, Default)]
@@ -104,4 +122,30 @@ pub(super) fn scripted(
     environment.network.spares_resets = true;
     environment.tracer.only_clients = true;
     environment
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    fn start(seed: u64) -> u64 {
+        Conditions { seed, ..Conditions::default() }.start()
+    }
+
+    #[test]
+    fn a_search_adds_starts_as_it_goes_on() {
+        let starts = |runs| BTreeSet::from_iter((0..50).map(|draw| start(search_seed(draw, runs))));
+        assert_eq!([0, 99, 100, 5000].map(|runs| starts(runs).len()), [1, 1, 2, 3]);
+        assert_eq!(starts(0), [start(1)].into());
+    }
+
+    #[test]
+    fn siblings_differ_but_share_a_snapshot() {
+        for seed in [1, 2, 7, 1 << 31, u64::MAX] {
+            let siblings = BTreeSet::from_iter((1..9).map(|nth| sibling_seed(seed, nth)));
+            assert_eq!(siblings.len(), 8);
+            assert!(siblings.iter().all(|it| *it != seed && start(*it) == start(seed)));
+        }
+    }
 }

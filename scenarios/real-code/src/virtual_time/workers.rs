@@ -20,7 +20,7 @@ const WORKERS_PER_JOB: usize = 3;
 pub(super) const RECURRING_STARTS: u64 = 3;
 
 /// The seeds below this are taken to be counted, not drawn.
-const COUNTED_SEEDS: u64 = 1 << 20;
+pub(super) const COUNTED_SEEDS: u64 = 1 << 20;
 
 /// The seed with which the programs of a run start. It decides what a fork cannot change: the first
 /// leader, process ids, uptimes, and the state of random generators.
