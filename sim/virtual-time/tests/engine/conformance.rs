@@ -34,6 +34,6 @@ cases!(
     processes
 );
 
-cases!("files": file_times, socket_files, clock_reads, process_files);
+cases!("files": file_times, socket_files, clock_reads, process_files, capabilities);
 
 cases!("sockets": loopback_addresses, port_conflicts, options, message_pairs);

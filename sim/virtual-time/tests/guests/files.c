@@ -1,8 +1,10 @@
 /* Cases about files, their times and `/proc`, which print the same on the real kernel. */
 #include "guest.h"
 
+#include <linux/capability.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <utime.h>
 
@@ -102,6 +104,15 @@ static void process_files(char **) {
     SHOW(strlen(text_of("/proc/%d/stat", child)));
 }
 
+static void capabilities(char **) {
+    struct __user_cap_data_struct data[2];
+    for (int i = 0; i < 3; i++) {
+        int pids[] = {0, getpid(), 1 << 30};
+        struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, pids[i]};
+        SHOW(syscall(SYS_capget, &header, data));
+    }
+}
+
 /* Maps the two pages of the file `f`, and performs a step for each letter of the argument. */
 static void mapped_writes(char **argv) {
     int fd = open("f", O_RDWR), synchronous = open("f", O_RDWR | O_DSYNC);
@@ -120,6 +131,7 @@ static void mapped_writes(char **argv) {
 }
 
 int main(int, char **argv) {
+    RUN_CASE(capabilities);
     RUN_CASE(mapped_writes);
     RUN_CASE(file_times);
     RUN_CASE(socket_files);

@@ -82,6 +82,7 @@ impl Turn<'_> {
                 self.request.args[0] = 0;
                 Err(Stop::Native)
             }
+            SYS_capget => self.capabilities(),
             SYS_prctl => match self.int(0) {
                 PR_SET_NAME | PR_GET_NAME | PR_GET_DUMPABLE | PR_CAPBSET_READ => Err(Stop::Native),
                 PR_SET_PDEATHSIG | PR_SET_DUMPABLE | PR_SET_TIMERSLACK | PR_SET_THP_DISABLE => {
@@ -107,6 +108,19 @@ impl Turn<'_> {
     fn answer(&mut self, index: usize, bytes: &[u8], result: i64) -> Outcome {
         self.write(self.arg(index), bytes);
         Ok(result)
+    }
+
+    /// The real kernel would take the guest's process id for that of an unrelated process.
+    fn capabilities(&mut self) -> Outcome {
+        let [header] = self.read_words(self.arg(0))?;
+        let (version, pid) = (header as u32, (header >> 32) as u32);
+        if pid == 0 {
+            return Err(Stop::Native);
+        } else if pid != pid_number(self.pid) && pid != pid_number(self.tid) {
+            return fail(ESRCH);
+        }
+        let own = self.guest.scratch(&u64::from(version).to_le_bytes());
+        self.execute(SYS_capget, &[own, self.arg(1)])
     }
 
     fn uptime(&self) -> u64 {
