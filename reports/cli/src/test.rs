@@ -114,7 +114,7 @@ impl Test {
             return application::create(Path::new(&self.adapter));
         }
         // A mistyped argument must not replace the reports of an earlier test.
-        if !application::is_one(&self.adapter) {
+        if application::directory(&self.adapter).is_none() {
             failure::check_names(&self.adapter, self.server.as_deref())?;
         }
         let open = |path: &Option<PathBuf>| path.as_deref().map(Output::at).transpose();
@@ -140,9 +140,10 @@ impl Test {
     }
 
     fn find_bugs(&self, accepted: &Accepted) -> Result<TestReport, CliError> {
-        if application::is_one(&self.adapter) {
-            return application::test(self, accepted);
+        if let Some(directory) = application::directory(&self.adapter) {
+            return application::test(self, directory, accepted);
         }
+        application::reject_undescribed(&self.adapter)?;
         let (options, server) = (self.options.to_map(), self.server.as_deref());
         let unavailable = VirtualLibrary::check_platform().err();
         unavailable.iter().for_each(|why| output::tell(&format!("warning: {why}")));

@@ -30,7 +30,8 @@ pub fn exit(report: &TestReport) -> Exit {
 pub(crate) fn conclusion(report: &TestReport) -> String {
     let library = &report.library;
     if report.adapter_checks.iter().any(|check| check.is_fatal) {
-        return format!("{library} was not tested: fix the adapter first.");
+        let cause = if report.is_of_application() { "error" } else { "adapter" };
+        return format!("{library} was not tested: fix the {cause} first.");
     }
     if report.interrupted {
         let found = match report.findings.len() {
@@ -123,6 +124,10 @@ pub(crate) const LEGEND: &str = "`c1`, `c2` and so on are client processes, and 
     `->` is a request, `<-` a reply, and `!` an injected fault. Brackets name the source lines that \
     sent a request, innermost first.";
 
+/// [`LEGEND`] for a finding in an application.
+pub(crate) const APPLICATION_LEGEND: &str =
+    "`->` is a worker's request, `<-` a reply, and `!` an injected fault.";
+
 /// A story, one event per line.
 pub fn story(lines: &[StoryLine], terminal: &Terminal) -> String {
     let width = lines.iter().map(|line| line.node.len()).fold(4, usize::max).min(24);
@@ -164,15 +169,17 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
     let paragraph = |text: &str, indent| format!("{}\n", terminal.wrap(text, indent));
     let title = terminal.paint(TextStyle::Bold, &report.library);
     let mut page = format!("{title} ({}): {}\n\n", report.lock, report.declares.join(", "));
-    for check in
-        checks.iter().filter(|_| !report.is_of_application() || !report.findings.is_empty())
-    {
+    // Otherwise the conclusion gives the problem.
+    let lists_problems = !report.is_of_application() || exit(report) != Exit::Undecided;
+    for check in checks.iter().filter(|_| lists_problems) {
         let Some((problem, details)) = check.problem.as_deref().map(adapter_errors::parts) else {
             continue;
         };
         let label = if check.is_fatal { "error" } else { "warning" };
         page += &paragraph(&format!("{label}: {problem}"), 2);
-        page += &paragraph(&format!("  in the adapter check \"{}\"", visible(&check.name)), 4);
+        if !report.is_of_application() {
+            page += &paragraph(&format!("  in the adapter check \"{}\"", visible(&check.name)), 4);
+        }
         page += &details;
     }
     if report.adapter_checks.iter().any(|check| check.is_fatal) {
@@ -190,9 +197,11 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
         };
         page.push('\n');
     }
+    let names = report.guarantees.iter().map(|row| report.name_of(row).chars().count());
+    let width = names.fold(24, usize::max).min(60);
     for row in &report.guarantees {
         let (style, verdict) = verdict(report, row);
-        page += &format!("  {:<24} {}\n", report.name_of(row), terminal.paint(style, &verdict));
+        page += &format!("  {:<width$} {}\n", report.name_of(row), terminal.paint(style, &verdict));
     }
     let limits = report.design_limits.iter().filter(|it| report.reason_for(&it.name()).is_none());
     if limits.clone().next().is_some() {
@@ -236,7 +245,7 @@ pub fn junit(report: &TestReport) -> String {
             false => status(None, &visible(problem)),
         });
         add(
-            "adapter",
+            if report.is_of_application() { "application" } else { "adapter" },
             visible(&check.name).into_owned(),
             failed.unwrap_or_else(TestCaseStatus::success),
         );

@@ -10,10 +10,12 @@
 mod application;
 mod artifact;
 mod assertions;
+mod baseline;
 mod campaign;
 mod case;
 mod config;
 mod driver;
+mod exception;
 mod outcome;
 mod plan;
 mod runner;

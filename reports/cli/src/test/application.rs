@@ -11,11 +11,11 @@ use locklab_formats::visible::{visible, visible_path};
 use locklab_formats::{ReplayCommands, test_report};
 use locklab_scenarios::artifact::Programs;
 use locklab_scenarios::program;
-use locklab_scenarios::real::VirtualLibrary;
 use locklab_scenarios::real::application_test::{
     self, APP_FILE, Application, ApplicationArtifact, Observer,
 };
 use locklab_scenarios::real::library_test::Progress;
+use locklab_scenarios::real::{self, VirtualLibrary};
 use locklab_scenarios::test_report::{TestFinding, TestReport};
 use std::path::Path;
 
@@ -25,8 +25,28 @@ const SCAFFOLD: [(&str, &str); 3] = [
     ("check.py", include_str!("scaffold/check.py")),
 ];
 
-pub(super) fn is_one(argument: &str) -> bool {
-    Path::new(argument).join(APP_FILE).exists()
+/// The directory of the application that an argument names, if it names one.
+pub(super) fn directory(argument: &str) -> Option<&Path> {
+    let path = Path::new(argument);
+    match path.parent().filter(|_| path.ends_with(APP_FILE) && path.is_file()) {
+        Some(parent) if parent.as_os_str().is_empty() => Some(Path::new(".")),
+        Some(parent) => Some(parent),
+        None => path.join(APP_FILE).exists().then_some(path),
+    }
+}
+
+/// Fails for a directory that holds neither an application nor an adapter.
+pub(super) fn reject_undescribed(argument: &str) -> Result<(), CliError> {
+    let path = Path::new(argument);
+    if !path.is_dir() || path.join("adapter.toml").exists() || real::adapter(argument).is_ok() {
+        return Ok(());
+    }
+    Err(CliError::asked(format!(
+        "`{}` has no {APP_FILE} and no adapter.toml\n  help: `{} test DIR --new` creates an example \
+         of an application",
+        visible_path(path),
+        program::call()
+    )))
 }
 
 fn command(name: &str, directory: &Path) -> String {
@@ -40,7 +60,7 @@ fn command(name: &str, directory: &Path) -> String {
 /// Creates an example.
 pub(super) fn create(directory: &Path) -> Result<Exit, CliError> {
     let shown = visible_path(directory);
-    if directory.exists() {
+    if directory.exists() && !directory.read_dir().is_ok_and(|mut it| it.next().is_none()) {
         return Err(CliError::asked(format!("`{shown}` already exists; choose a new directory")));
     }
     output::folder_at(directory)?;
@@ -55,7 +75,11 @@ pub(super) fn create(directory: &Path) -> Result<Exit, CliError> {
     Ok(Exit::Fine)
 }
 
-pub(super) fn test(test: &Test, accepted: &Accepted) -> Result<TestReport, CliError> {
+pub(super) fn test(
+    test: &Test,
+    directory: &Path,
+    accepted: &Accepted,
+) -> Result<TestReport, CliError> {
     let flags = [
         ("--server", test.server.is_some()),
         ("--lease", test.lease.is_some()),
@@ -71,7 +95,7 @@ pub(super) fn test(test: &Test, accepted: &Accepted) -> Result<TestReport, CliEr
     VirtualLibrary::check_platform().map_err(CliError::asked)?;
     let reporter = Reporter::new(test, accepted, None);
     reporter.bar.set_message("running without faults");
-    let application = open_application(new_site()?, Path::new(&test.adapter))?;
+    let application = open_application(new_site()?, directory)?;
     let saver = Saver { application: &application, reporter };
     application_test::test(&application, &test.test_options(), &saver).map_err(CliError::asked)
 }
@@ -111,7 +135,8 @@ impl Observer for Saver<'_> {
         artifact: &ApplicationArtifact,
     ) -> String {
         let Reporter { out, quiet, bar, .. } = &self.reporter;
-        bar.suspend(|| note(*quiet, &format!("found {}", finding.summary)));
+        let observed = finding.invariant().map_or("", |(_, observed)| observed);
+        bar.suspend(|| note(*quiet, &format!("found {}: {observed}", finding.id())));
         save(
             &out.join(format!("{}-{}", report.library, finding.id())),
             self.application,

@@ -1,4 +1,4 @@
-//! The report of a test whose adapter or servers do not work.
+//! The report of a test whose adapter, application or servers do not work.
 
 use crate::error::CliError;
 use locklab_scenarios::real;
@@ -15,8 +15,10 @@ pub(super) fn check_names(adapter: &str, server: Option<&str>) -> Result<(), Cli
 /// Returns a report with the error as a failed adapter check, so that CI shows its cause.
 pub(super) fn report(adapter: &str, error: &CliError) -> TestReport {
     let name = real::adapter(adapter).map_or_else(|_| adapter.to_owned(), |it| it.about.name);
+    let is_application = super::application::directory(adapter).is_some();
+    let subject = if is_application { "application" } else { "adapter" };
     let check = AdapterCheckRow {
-        name: "the adapter and its servers start and respond".to_owned(),
+        name: format!("the {subject} and its servers start and respond"),
         problem: Some(error.to_string().trim_start_matches("error: ").to_owned()),
         is_fatal: true,
     };
@@ -25,6 +27,8 @@ pub(super) fn report(adapter: &str, error: &CliError) -> TestReport {
         lock: name.clone(),
         library: name,
         adapter_checks: vec![check],
+        shards: Vec::from_iter(is_application.then_some(1)),
+        shard_count: is_application.into(),
         ..TestReport::default()
     }
 }

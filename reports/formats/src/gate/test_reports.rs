@@ -75,7 +75,10 @@ pub fn check_whole_test(report: &TestReport) -> Result<(), String> {
     if report.interrupted {
         Err("the test was interrupted; run it again".to_owned())
     } else if report.adapter_checks.iter().any(|check| check.is_fatal) {
-        Err("the adapter failed its checks, so the library was not tested".to_owned())
+        Err(match report.is_of_application() {
+            true => "the application did not start, so it was not tested".to_owned(),
+            false => "the adapter failed its checks, so the library was not tested".to_owned(),
+        })
     } else if (report.shards.len() as u64) < report.shard_count {
         let (present, all) = (report.shards.len(), report.shard_count);
         Err(format!("it has {present} of {all} shards; combine them with `merge`"))
@@ -144,9 +147,14 @@ fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
             all.push(violation(report, new, "not found"));
         }
     }
-    for guarantee in baseline.guarantees.iter().map(|row| row.guarantee) {
-        if is_exercised(baseline, guarantee) && !is_exercised(report, guarantee) {
-            let change = change(report, &guarantee, ChangeReason::NotExercised);
+    for row in &baseline.guarantees {
+        let name = baseline.name_of(row);
+        let covers = |it: &TestReport| match baseline.is_of_application() {
+            true => it.has_checked(&name),
+            false => is_exercised(it, row.guarantee),
+        };
+        if covers(baseline) && !covers(report) {
+            let change = change(report, &name, ChangeReason::NotExercised);
             all.push(change.between("exercised", "not exercised"));
         }
     }
@@ -154,7 +162,11 @@ fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
         let change = change(report, &"test", ChangeReason::Unknown);
         all.push(change.between("complete", "inconclusive").noted(why));
     }
-    for old in baseline.findings.iter().filter(|old| is_exercised(report, old.guarantee)) {
+    let is_retested = |old: &&TestFinding| match old.invariant() {
+        Some((name, _)) => report.has_checked(&name),
+        None => is_exercised(report, old.guarantee),
+    };
+    for old in baseline.findings.iter().filter(is_retested) {
         let shares =
             |new: &TestFinding| new.signatures().iter().any(|it| old.signatures().contains(it));
         if !report

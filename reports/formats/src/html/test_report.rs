@@ -4,7 +4,7 @@ mod diagram;
 
 use super::{DIAGRAM, DOM, PLAYER, command, data, moment, prose};
 use crate::exit::Exit;
-use crate::test_report::{LEGEND, conclusion, coverage, exit, facts, verdict};
+use crate::test_report::{APPLICATION_LEGEND, LEGEND, conclusion, coverage, exit, facts, verdict};
 use crate::visible::visible_record;
 use locklab_scenarios::test_report::{StoryLineKind, TestFinding, TestReport};
 use maud::{Markup, html};
@@ -27,7 +27,10 @@ pub fn test_report(report: &TestReport) -> String {
             p class=(banner) { (conclusion(report)) }
             @for check in &report.adapter_checks {
                 @if let Some(problem) = &check.problem {
-                    p class="banner notable" { (problem) " (in the adapter check “" (check.name) "”)" }
+                    p class="banner notable" {
+                        (problem)
+                        @if !report.is_of_application() { " (in the adapter check “" (check.name) "”)" }
+                    }
                 }
             }
             @if !report.findings.is_empty() {
@@ -74,7 +77,7 @@ fn finding(library: &str, number: usize, finding: &TestFinding) -> Markup {
         @if !finding.replay.is_empty() { (command(&finding.replay)) }
         div class="timeline" {}
         h3 { "Steps" }
-        p class="dim small" { (prose(LEGEND)) }
+        p class="dim small" { (prose(if finding.invariant().is_some() { APPLICATION_LEGEND } else { LEGEND })) }
         ol class="story" { @for line in finding.steps() {
             li class=(diagram::mark(line)) {
                 time { (moment(line.at)) }

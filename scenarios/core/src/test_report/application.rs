@@ -34,7 +34,7 @@ impl TestFinding {
 #[doc(hidden)]
 impl TestReport {
     pub fn is_of_application(&self) -> bool {
-        self.lease_ms == 0 && !self.lock.is_empty()
+        self.lease_ms == 0 && self.shard_count > 0
     }
 
     /// The name of a row of `guarantees`, which it must borrow from this report.
@@ -43,6 +43,13 @@ impl TestReport {
             self.guarantees.iter().zip(&self.declares).filter(|_| self.is_of_application());
         let named = rows.find(|(own, _)| std::ptr::eq(*own, row));
         named.map_or_else(|| row.guarantee.to_string(), |(_, name)| name.clone())
+    }
+
+    /// Whether a check of an application held in some run, or was violated.
+    pub fn has_checked(&self, name: &str) -> bool {
+        let mut rows = self.guarantees.iter().zip(&self.declares);
+        rows.any(|(row, own)| own == name && row.exercised_runs > 0)
+            || self.findings.iter().any(|it| it.is_of_check(name))
     }
 
     /// Adds runs in which a check held.
@@ -59,10 +66,8 @@ impl TestReport {
     /// Why an application's test proves little, apart from its number of runs.
     pub(super) fn doubt(&self) -> Option<String> {
         let problem = self.adapter_checks.iter().find_map(|check| check.problem.clone());
-        let mut rows = self.guarantees.iter().zip(&self.declares);
-        let is_violated = |name| self.findings.iter().any(|it| it.is_of_check(name));
-        let unreached = rows.find(|(row, name)| row.exercised_runs == 0 && !is_violated(name));
-        let unreached = unreached.map(|(_, name)| format!("{name:?} was never reached or true"));
+        let unreached = self.declares.iter().find(|name| !self.has_checked(name));
+        let unreached = unreached.map(|name| format!("{name:?} was never reached or true"));
         problem.or(unreached).filter(|_| self.is_of_application())
     }
 }

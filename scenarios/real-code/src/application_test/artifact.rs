@@ -1,7 +1,7 @@
 //! The file from which a finding in an application is replayed.
 
 use super::application::{Application, failure};
-use super::case::{Case, Fault, resized, size};
+use super::case::{Case, Fault, MAX_EXTRA_ATTEMPTS, resized, size};
 use super::driver::Mode;
 use super::outcome::Verdict;
 use super::plan::single_faults;
@@ -85,13 +85,16 @@ impl ApplicationArtifact {
         std::fs::write(directory.join("programs.json"), programs)
     }
 
-    /// Returns the first run that shows the violation, or else the last, and the number of runs.
+    /// Returns the first run in which the check fails or cannot run, or else one that passes, and the number of runs.
     fn find(&self, runner: &mut Runner<'_>) -> Result<(Run, Option<Survey>, usize), RealError> {
         let application = runner.application;
         self.case
             .validate(application)
             .map_err(|why| failure("replay the case", why.to_owned()))?;
-        let fails = |run: &Run| run.history.violation(&self.check).is_some();
+        let fails = |run: &Run| {
+            let verdict = run.history.verdicts.get(&self.check);
+            matches!(verdict, Some((_, Verdict::Violated(_) | Verdict::Failed(_))))
+        };
         let run = runner.run(self.case.clone(), Mode::Full)?;
         if fails(&run) || hash(&run) == self.hash {
             return Ok((run, None, 1));
@@ -114,7 +117,8 @@ impl ApplicationArtifact {
         cases.extend(singles.filter(|case| case.faults.iter().all(is_alike)).take(NEARBY_RUNS));
         let (mut first, count) = (None, cases.len());
         for case in cases {
-            let other = runner.run(case, Mode::Full)?;
+            let other =
+                runner.run(Case { extra_attempts: MAX_EXTRA_ATTEMPTS, ..case }, Mode::Full)?;
             if fails(&other) {
                 return Ok((other, None, count));
             }

@@ -9,21 +9,27 @@ use std::path::{Path, PathBuf};
 /// The number of bytes that are read at once.
 const MAX_READ: u64 = 16 << 20;
 
-#[derive(Deserialize)]
-struct Line {
-    antithesis_assert: Assertion,
-}
+/// The name under which a line that cannot be understood is reported.
+const UNREADABLE: &str = "the assertions are readable";
 
 #[derive(Deserialize)]
 struct Assertion {
     /// False for a line that only declares the assertion.
-    hit: bool,
-    must_hit: bool,
-    assert_type: String,
+    hit: Option<bool>,
+    must_hit: Option<bool>,
+    assert_type: Kind,
     message: String,
     condition: bool,
     #[serde(default)]
     details: serde_json::Value,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Kind {
+    Always,
+    Sometimes,
+    Reachability,
 }
 
 /// The file of one process.
@@ -64,19 +70,29 @@ impl AssertionFile {
 
 /// Returns `None` for other events, and for an assertion that need not be reached and was not.
 fn parse(line: &str) -> Option<(String, Verdict)> {
-    let Assertion { hit, must_hit, assert_type, message, condition, details } =
-        serde_json::from_str::<Line>(line).ok()?.antithesis_assert;
+    let assertion = match serde_json::from_str::<serde_json::Value>(line) {
+        Ok(event) => Assertion::deserialize(event.get("antithesis_assert")?),
+        Err(why) => line.contains("antithesis_assert").then_some(Err(why))?,
+    };
+    let Assertion { hit, must_hit, assert_type, message, condition, details } = match assertion {
+        Ok(assertion) => assertion,
+        Err(why) => {
+            let why = format!("{why} in {}", last_lines(line));
+            return Some((UNREADABLE.to_owned(), Verdict::Failed(why)));
+        }
+    };
+    let (hit, must_hit) = (hit.unwrap_or(true), must_hit.unwrap_or(true));
     let details = Some(details).filter(|it| !it.is_null() && *it != serde_json::json!({}));
     let details =
         details.map(|it| format!(": {}", last_lines(&it.to_string()))).unwrap_or_default();
-    let verdict = match (assert_type.as_str(), hit) {
+    let verdict = match (assert_type, hit) {
         (_, false) => must_hit.then_some(Verdict::Unreached)?,
-        ("reachability", true) if must_hit => Verdict::Held,
-        ("reachability", true) => {
+        (Kind::Reachability, true) if must_hit => Verdict::Held,
+        (Kind::Reachability, true) => {
             Verdict::Violated(format!("unreachable code was reached{details}"))
         }
         _ if condition => Verdict::Held,
-        ("sometimes", true) => Verdict::Unreached,
+        (Kind::Sometimes, true) => Verdict::Unreached,
         _ => Verdict::Violated(format!("the assertion failed{details}")),
     };
     Some((message, verdict))
@@ -99,6 +115,7 @@ mod tests {
         assert_eq!(verdict("always", false, true, false), Some(Verdict::Unreached));
         assert_eq!(verdict("sometimes", true, true, false), Some(Verdict::Unreached));
         assert_eq!(verdict("sometimes", true, true, true), Some(Verdict::Held));
+        assert!(matches!(verdict("never", true, true, true), Some(Verdict::Failed(_))));
         assert_eq!(verdict("reachability", false, false, false), None);
     }
 }

@@ -1,8 +1,9 @@
 //! Runs a whole test of an application on several threads, within a time limit.
 
-use super::application::{Application, failure};
+use super::application::Application;
 use super::artifact::ApplicationArtifact;
-use super::case::{Case, Fault, KINDS, MAX_SIZE, seconds, ticks};
+use super::baseline::{baseline, diagnose};
+use super::case::{Case, Fault, KINDS, MAX_EXTRA_ATTEMPTS, MAX_SIZE, seconds};
 use super::config::PROGRESS;
 use super::driver::Mode;
 use super::outcome::Verdict;
@@ -14,7 +15,6 @@ use super::survey::Survey;
 use crate::RealError;
 use crate::library_test::TestOptions;
 use crate::supervision::clocks::Epoch;
-use locklab_protocols::time::Time;
 use locklab_scenarios_core::search::shape;
 use locklab_scenarios_core::test_report::{AdapterCheckRow, SCHEMA, TestFinding, TestReport};
 use locklab_sim::runs_are_stopped;
@@ -64,6 +64,10 @@ struct State {
     /// The checks whose violation has been reported, or is being shrunk.
     violated: BTreeSet<String>,
     leader_changes: u64,
+    /// Whether an invariant has been seen to fail on work in progress.
+    has_flickered: bool,
+    /// Whether a run has looked for that.
+    is_sampled: bool,
 }
 
 struct Campaign<'a> {
@@ -118,77 +122,30 @@ pub fn test(
         issued: 1,
         violated: BTreeSet::new(),
         leader_changes: 0,
+        has_flickered: false,
+        is_sampled: false,
     });
     let campaign = Campaign { application, options, observer, started, survey, standard, state };
     match problem {
         Some(problem) => {
             campaign.state().report.adapter_checks.push(doubt("the application works", problem))
         }
-        None => std::thread::scope(|scope| {
+        None => {
+            let baseline = campaign.confirm(&mut runner, baseline)?;
             campaign.evaluate(&mut runner, Source::Standard, &baseline);
-            for _ in 1..options.jobs {
-                scope.spawn(|| campaign.work(Runner::new(application)));
-            }
-            campaign.work(runner);
-        }),
+            std::thread::scope(|scope| {
+                for _ in 1..options.jobs {
+                    scope.spawn(|| campaign.work(Runner::new(application)));
+                }
+                campaign.work(runner);
+            });
+        }
     }
     Ok(campaign.finish())
 }
 
 fn doubt(name: &str, problem: String) -> AdapterCheckRow {
     AdapterCheckRow { name: name.to_owned(), problem: Some(problem), is_fatal: false }
-}
-
-/// Checks a run without faults. If its invariants hold only late, all runs become that long.
-fn baseline(runner: &mut Runner<'_>, survey: &mut Survey) -> Result<Run, RealError> {
-    let recovery_ms = survey.base.recovery_ms.max(ticks(survey.history.end.since(Time::ZERO)));
-    let run = runner.run(Case { recovery_ms, ..survey.base.clone() }, Mode::Full)?;
-    let late = run.history.checked_from.map(|from| run.history.held_at.since(from));
-    if late.is_some_and(|late| late.as_secs() > 0)
-        && run.history.verdicts.values().all(|it| !matches!(it.1, Verdict::Violated(_)))
-    {
-        survey.base.length_ms = ticks(run.history.held_at.since(Time::ZERO));
-    }
-    Ok(run)
-}
-
-/// Why a test would prove nothing, judging by the run without faults.
-fn diagnose(
-    runner: &mut Runner<'_>,
-    survey: &Survey,
-    baseline: &Run,
-) -> Result<Option<String>, RealError> {
-    let (application, history) = (runner.application, &baseline.history);
-    for (name, (_, verdict)) in &history.verdicts {
-        if let Verdict::Failed(why) = verdict {
-            return Ok(Some(format!("the check {name:?} cannot run: {why}")));
-        }
-    }
-    if let Some(why) = survey.why_idle(application, history) {
-        return Ok(Some(why));
-    }
-    if let Some((_, why)) = history.violation(PROGRESS) {
-        return Ok(Some(format!("even without faults, {why}")));
-    }
-    if history.verdicts.is_empty() && survey.history.verdicts.is_empty() {
-        let why = "it has nothing to check; add an `[[invariant]]` with a `name` and a `command`";
-        return Err(failure("test the application", why.to_owned()));
-    }
-    for name in application.file.invariants.iter().map(|it| &it.name) {
-        if let Some((_, why)) = history.violation(name)
-            && application.file.warm_up.is_none()
-            && runner
-                .run(survey.base.clone(), Mode::BeforeWork)?
-                .history
-                .violation(name)
-                .is_some_and(|it| it.1 == why)
-        {
-            return Ok(Some(format!(
-                "the check {name:?} fails in the same way before any worker has run: {why}"
-            )));
-        }
-    }
-    Ok(None)
 }
 
 impl Campaign<'_> {
@@ -215,16 +172,15 @@ impl Campaign<'_> {
         let is_random = state.issued.is_multiple_of(RANDOM_SHARE);
         let single =
             standard.or_else(|| Some((Source::Boundary, others.pop_front_if(|_| !is_random)?)));
-        Some(
-            single.unwrap_or_else(|| {
-                (Source::Search, state.search.next(self.application, &self.survey))
-            }),
-        )
+        let (source, case) = single
+            .unwrap_or_else(|| (Source::Search, state.search.next(self.application, &self.survey)));
+        let extra_attempts = if state.has_flickered { MAX_EXTRA_ATTEMPTS } else { 0 };
+        Some((source, Case { extra_attempts, ..case }))
     }
 
     fn work(&self, mut runner: Runner<'_>) {
         while let Some((source, case)) = self.next_case() {
-            match runner.run(case, Mode::Full) {
+            match runner.run(case, Mode::Full).and_then(|run| self.confirm(&mut runner, run)) {
                 Ok(run) => self.evaluate(&mut runner, source, &run),
                 Err(_) if runs_are_stopped() => {}
                 Err(error) => {
@@ -243,10 +199,31 @@ impl Campaign<'_> {
         }
     }
 
+    /// Repeats a violating run with more attempts, if an invariant sometimes fails without faults.
+    fn confirm(&self, runner: &mut Runner<'_>, run: Run) -> Result<Run, RealError> {
+        let mut invariants = self.application.file.invariants.iter();
+        if run.case.extra_attempts > 0
+            || invariants.all(|it| run.history.violation(&it.name).is_none())
+        {
+            return Ok(run);
+        }
+        if !self.state().is_sampled {
+            let sample = runner.run(self.survey.base.clone(), Mode::Sample)?;
+            let mut state = self.state();
+            state.has_flickered |= sample.history.has_flickered;
+            state.is_sampled = true;
+        }
+        if !self.state().has_flickered {
+            return Ok(run);
+        }
+        runner.run(Case { extra_attempts: MAX_EXTRA_ATTEMPTS, ..run.case }, Mode::Full)
+    }
+
     fn evaluate(&self, runner: &mut Runner<'_>, source: Source, run: &Run) {
         let (mut state, mut new) = (self.state(), Vec::new());
         count(&mut state.report, source);
         state.leader_changes += run.history.leader_changes;
+        state.has_flickered |= run.history.has_flickered;
         for (name, (_, verdict)) in &run.history.verdicts {
             state.report.count_check((name, guarantee(name)), u64::from(*verdict == Verdict::Held));
             match verdict {
@@ -312,7 +289,8 @@ impl Campaign<'_> {
         });
         let limits = Vec::from_iter(limits).join(", ");
         report.warnings.extend(
-            (!limits.is_empty()).then(|| format!("`[faults]` limits the test to {limits}")),
+            (!limits.is_empty())
+                .then(|| format!("the faults are limited, as `[faults]` states: {limits}")),
         );
         if self.survey.history.has_leaders && leader_changes == 0 && report.findings.is_empty() {
             report.warnings.push("no leader changed, so failover was not tested".to_owned());

@@ -18,6 +18,8 @@ pub(super) const MAX_SIZE: Ticks = 86_400 * SECOND;
 
 pub(super) const MAX_FAULTS: usize = 3;
 
+pub(super) const MAX_EXTRA_ATTEMPTS: u32 = 24;
+
 pub(super) fn duration(ticks: Ticks) -> Duration {
     Duration::from_millis(ticks.into())
 }
@@ -43,6 +45,9 @@ pub(super) struct Case {
     pub(super) settle_ms: Ticks,
     /// How long a check may go on failing after that.
     pub(super) recovery_ms: Ticks,
+    /// How many more times a failing invariant is tried in that time, because it sees work in progress.
+    #[serde(default)]
+    pub(super) extra_attempts: u32,
     /// In order of time.
     pub(super) faults: Vec<Fault>,
 }
@@ -144,8 +149,8 @@ impl Case {
         let is_late = |fault: &Fault| Duration::from_nanos(fault.sent_ns) > duration(MAX_SIZE) * 10;
         if times.any(|it| it > MAX_SIZE) || self.faults.iter().any(is_late) {
             Err("a duration is out of range")
-        } else if self.faults.len() > MAX_FAULTS {
-            Err("it has too many faults")
+        } else if self.faults.len() > MAX_FAULTS || self.extra_attempts > MAX_EXTRA_ATTEMPTS {
+            Err("it has too many faults or attempts")
         } else if !self.faults.iter().all(fits) {
             Err("it was recorded with other workers or servers")
         } else {

@@ -258,9 +258,12 @@ impl AppFile {
     }
 
     fn check_names(&self, recipes: &[Recipe]) -> Result<(), Problem> {
-        let mut names = BTreeSet::from([PROGRESS]);
+        // A finding's directory has only the letters and digits of the name.
+        let letters =
+            |name: &str| name.to_lowercase().replace(|it: char| !it.is_alphanumeric(), "");
+        let mut names = BTreeSet::from([String::new(), letters(PROGRESS)]);
         for name in self.invariants.iter().map(|it| it.name.as_str()) {
-            if name.trim().is_empty() || !names.insert(name) {
+            if !names.insert(letters(name)) {
                 return Err((
                     format!("{name:?}"),
                     "each invariant needs a `name` of its own".into(),

@@ -8,14 +8,15 @@ pub(super) use checks::Mode;
 
 use super::application::{Application, SHARED_DIRECTORY, failure};
 use super::case::Case;
-use super::outcome::{Outcome, Verdict};
+use super::config::APP_FILE;
+use super::outcome::{Outcome, Verdict, refusal};
 use super::traffic::{Message, effect, reply_shape, request_shape};
 use crate::RealError;
 use crate::virtual_time::machines::{Activity, Machines};
 use faults::Timer;
 use locklab_host::environment::Notice;
 use locklab_protocols::time::Time;
-use locklab_virtual_time::{ConnectionId, Delivery, ProcessId};
+use locklab_virtual_time::{Command, ConnectionId, Delivery, ProcessId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
@@ -56,6 +57,8 @@ pub(super) struct History {
     pub(super) progress: Option<f64>,
     /// When the last invariant first held at the end.
     pub(super) held_at: Time,
+    /// Whether an invariant failed, and held a moment later.
+    pub(super) has_flickered: bool,
     pub(super) end: Time,
     pub(super) hash: u64,
     /// Whether a worker is still running or scheduled at the end.
@@ -123,8 +126,8 @@ impl<'a> Driver<'a> {
         self.create_directory(Path::new(SHARED_DIRECTORY))?;
         if let Some(setup) = &file.setup {
             let outcome = self.execute(setup)?;
-            if let Verdict::Violated(why) | Verdict::Failed(why) = outcome.verdict() {
-                let why = format!("`{}` failed: {why}", setup.0.join(" "));
+            if !outcome.is_success() {
+                let why = format!("`setup` in {APP_FILE} failed: {}", outcome.describe());
                 return Err(failure("set up the application", why));
             }
         }
@@ -141,6 +144,23 @@ impl<'a> Driver<'a> {
         }
         (0..count).for_each(|worker| self.machines.control().lift_rules(worker as u64));
         self.advance(Time::ZERO + file.warm_up.unwrap_or_default())
+    }
+
+    fn spawn(&mut self, slot: usize, command: &Command) -> Result<ProcessId, RealError> {
+        self.machines.spawn(slot, command).map_err(|error| {
+            // The engine has other names for the machines.
+            let error = error.to_string();
+            match error.split_once("` on ").and_then(|(_, rest)| rest.split_once(": ")) {
+                Some((_, why)) => failure(
+                    "start a command",
+                    format!(
+                        "install `{}`, or correct {APP_FILE}: {why}",
+                        command.program.display()
+                    ),
+                ),
+                None => failure("start a command", error),
+            }
+        })
     }
 
     fn create_directory(&self, path: &Path) -> Result<(), RealError> {
@@ -173,7 +193,10 @@ impl<'a> Driver<'a> {
             Some(Activity::Output { process, bytes, is_stderr }) => match &mut self.command {
                 Some((own, outcome)) if *own == process => {
                     append(&mut outcome.output, &bytes);
-                    append(&mut outcome.stdout, if is_stderr { &[] } else { &bytes });
+                    append(
+                        if is_stderr { &mut outcome.stderr } else { &mut outcome.stdout },
+                        &bytes,
+                    );
                 }
                 _ => self.worker_output(process, &bytes),
             },
@@ -210,7 +233,15 @@ impl<'a> Driver<'a> {
         let Some(worker) = client.checked_sub(self.application.slot(0)) else { return };
         if worker >= self.history.workers.len() {
             // The servers' own health checks run on the same machine, but not for long.
-            self.history.checked_nodes.extend(self.command.is_some().then_some(peer));
+            let is_healthy = self.unavailable.iter().all(|slot| *slot >= self.application.slot(0));
+            if let Some((_, outcome)) = &mut self.command {
+                self.history.checked_nodes.insert(peer);
+                outcome.has_reply |= !is_request;
+                if let Some(why) = refusal(&delivery.bytes).filter(|_| !is_request && is_healthy) {
+                    let server = self.application.node_name(peer);
+                    outcome.refusal = Some(format!("{server} answers: {why}"));
+                }
+            }
             return;
         }
         let Some(text) = text else { return };

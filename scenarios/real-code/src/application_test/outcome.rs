@@ -1,34 +1,35 @@
 //! Tells a violated invariant from a check that could not run.
+//!
+//! The exit code is not enough: a crash has the code of a violation, and a shell pipeline succeeds
+//! although its query has failed. The servers' replies and the output are evidence too.
 
+use super::exception;
 use locklab_virtual_time::ExitStatus;
 
 /// The exit codes by which a command or its shell says that it could not check anything.
-const CANNOT_CHECK: std::ops::RangeFrom<i32> = 125..;
+const CANNOT_CHECK: std::ops::RangeInclusive<i32> = 125..=192;
 
 const MAX_REASON_LINES: usize = 3;
 const MAX_LINE_LENGTH: usize = 300;
 
 /// What programs print, in lower case, if they cannot be loaded or cannot reach a server.
 #[rustfmt::skip]
-const TROUBLE: [&str; 19] = [
-    "can't open file", "cannot find module", "cannot find package", "could not find or load main class",
-    "command not found", ": not found", "syntaxerror", "indentationerror", "syntax error", "connection refused", "econnrefused",
-    "could not connect", "connection to server", "name resolution", "no such host", "context deadline exceeded",
-    "error:  relation", "error:  column", "clusterdown",
+const TROUBLE: [&str; 22] = [
+    "can't open file", "no module named", "cannot find module", "cannot find package",
+    "could not find or load main class", "command not found", "connection refused", "econnrefused", "enotfound",
+    "eai_again", "could not connect to", "failed to connect to", "connection to server", "could not resolve host",
+    "could not translate host", "name resolution", "name or service not known", "no such host", "no route to host",
+    "context deadline exceeded", "jq: error", "error: compilation failed",
 ];
 
-/// What runtimes print for an uncaught exception.
-const UNCAUGHT: [&str; 4] = [
-    "Traceback (most recent call last)",
-    "\nNode.js v",
-    "Exception in thread \"",
-    "panic: runtime error",
-];
+/// The classes of SQLSTATE that concern the connection, the statement or the server, and not the data.
+const SQL_TROUBLE: [&[u8]; 9] = [b"08", b"0A", b"28", b"3D", b"3F", b"42", b"53", b"57", b"58"];
 
-/// The exceptions that a check raises on purpose.
+/// The starts of the replies by which Redis and HTTP servers refuse to answer.
 #[rustfmt::skip]
-const DELIBERATE: [&str; 7] = [
-    "AssertionError", "Error", "Exception", "IllegalStateException", "RuntimeError", "RuntimeException", "ValueError",
+const REFUSALS: [&str; 9] = [
+    "-BUSY", "-CLUSTERDOWN", "-ERR syntax", "-ERR wrong number", "-LOADING", "-MASTERDOWN", "-NOAUTH", "-WRONGTYPE",
+    "HTTP/1.1 5",
 ];
 
 /// What a check shows.
@@ -48,32 +49,56 @@ pub(super) struct Outcome {
     /// `None` if it did not end in time.
     pub(super) status: Option<ExitStatus>,
     pub(super) stdout: Vec<u8>,
+    pub(super) stderr: Vec<u8>,
     /// Both streams.
     pub(super) output: Vec<u8>,
+    /// Whether another machine has sent it anything.
+    pub(super) has_reply: bool,
+    /// The last request that a server refused to answer.
+    pub(super) refusal: Option<String>,
 }
 
 impl Outcome {
-    pub(super) fn verdict(&self) -> Verdict {
+    pub(super) fn is_success(&self) -> bool {
+        self.status.is_some_and(ExitStatus::success)
+    }
+
+    /// The gist of the output.
+    fn reason(&self) -> String {
         let output = String::from_utf8_lossy(&self.output);
-        let is_uncaught = UNCAUGHT.iter().any(|it| output.contains(it));
-        let exception = output.lines().rev().find_map(exception).filter(|_| is_uncaught);
-        let reason = exception.map_or_else(|| last_lines(&output), |(_, line)| shortened(line));
-        let is_accident =
-            is_uncaught && exception.is_none_or(|(name, _)| !DELIBERATE.contains(&name));
-        let lower_case = output.to_lowercase();
-        match self.status {
-            Some(ExitStatus::Code(0)) => Verdict::Held,
-            Some(ExitStatus::Code(code))
-                if !CANNOT_CHECK.contains(&code)
-                    && !is_accident
-                    && !TROUBLE.iter().any(|it| lower_case.contains(it)) =>
-            {
-                let silent = format!("exit code {code}, with no output");
-                Verdict::Violated(if reason.is_empty() { silent } else { reason })
+        exception::find(&output).map_or_else(|| last_lines(&output), |it| shortened(&it.text))
+    }
+
+    /// How it ended, and why.
+    pub(super) fn describe(&self) -> String {
+        match (self.status, self.reason()) {
+            (Some(status), reason) if reason.is_empty() => status.to_string(),
+            (Some(status), reason) => format!("{status}: {reason}"),
+            (None, _) => "it does not end".to_owned(),
+        }
+    }
+
+    pub(super) fn verdict(&self) -> Verdict {
+        let code = match self.status {
+            Some(ExitStatus::Code(code)) if !CANNOT_CHECK.contains(&code) => code,
+            _ => return Verdict::Failed(self.describe()),
+        };
+        // A check that passes may print any data.
+        let output = String::from_utf8_lossy(if code == 0 { &self.stderr } else { &self.output });
+        let exception = exception::find(&output);
+        let is_meant = exception.as_ref().is_some_and(|it| it.is_deliberate);
+        // The message of a deliberate exception may quote data too.
+        let is_own = |line: &str| is_meant && code != 0 && line.contains("AssertionError");
+        let trouble = output.lines().rfind(|line| is_trouble(line) && !is_own(line));
+        let accident = exception.filter(|_| !is_meant || code == 0).map(|it| it.text);
+        let doubt = accident.as_deref().or(self.refusal.as_deref()).or(trouble);
+        match (doubt, self.reason()) {
+            (Some(why), _) => Verdict::Failed(shortened(why)),
+            (None, _) if code == 0 => Verdict::Held,
+            (None, reason) if reason.is_empty() => {
+                Verdict::Violated(format!("exit code {code}, with no output"))
             }
-            Some(status) if reason.is_empty() => Verdict::Failed(status.to_string()),
-            Some(status) => Verdict::Failed(format!("{status}: {reason}")),
-            None => Verdict::Failed("it does not end".to_owned()),
+            (None, reason) => Verdict::Violated(reason),
         }
     }
 
@@ -90,19 +115,27 @@ impl Outcome {
     }
 }
 
-/// The name of the exception that a line reports, and the line.
-fn exception(line: &str) -> Option<(&str, &str)> {
-    let line = line
-        .strip_prefix("Exception in thread ")
-        .map_or(Some(line), |it| Some(it.split_once("\" ")?.1))?;
-    let path = line.split([':', ' ']).next()?;
-    let name = path.rsplit('.').next()?;
-    let is_qualified = path.contains('.')
-        && name.starts_with(char::is_uppercase)
-        && line[path.len()..].starts_with(':');
-    // A library's own `Error`, such as `psycopg.Error`, is not the language's.
-    let name = if path.starts_with("java.lang.") { name } else { path };
-    (is_qualified || name.ends_with("Error") || name.ends_with("Exception")).then_some((name, line))
+fn is_trouble(line: &str) -> bool {
+    let line = line.to_lowercase();
+    let speaker = line.split(": ").next().and_then(|it| it.rsplit('/').next()).unwrap_or_default();
+    let is_shell = speaker.ends_with(".sh") || ["sh", "bash"].contains(&speaker);
+    is_shell && ["not found", "syntax error", "cannot open"].iter().any(|it| line.contains(it))
+        || TROUBLE.iter().any(|it| line.contains(it))
+}
+
+/// The error in a server's reply, if it says nothing about the data.
+pub(super) fn refusal(reply: &[u8]) -> Option<String> {
+    if REFUSALS.iter().any(|it| reply.starts_with(it.as_bytes())) {
+        return String::from_utf8_lossy(reply).lines().next().map(|it| it.trim_matches('-').into());
+    }
+    // PostgreSQL's error has the fields severity, code and message, in this order.
+    let fields = Vec::from_iter(reply.split(|it| *it == 0));
+    fields.windows(3).find_map(|it| {
+        let (code, message) = (it[1].strip_prefix(b"C")?, it[2].strip_prefix(b"M")?);
+        let is_error = it[0] == b"VERROR" || it[0] == b"VFATAL";
+        (is_error && SQL_TROUBLE.iter().any(|class| code.starts_with(class)))
+            .then(|| String::from_utf8_lossy(message).into_owned())
+    })
 }
 
 fn shortened(line: &str) -> String {
@@ -118,42 +151,72 @@ pub(super) fn last_lines(output: &str) -> String {
 mod tests {
     use super::*;
 
-    fn verdict(code: i32, output: &str) -> Verdict {
-        Outcome {
-            status: Some(ExitStatus::Code(code)),
-            output: output.into(),
-            ..Outcome::default()
-        }
-        .verdict()
+    fn verdict(code: i32, stderr: &str) -> Verdict {
+        let (status, stderr) = (Some(ExitStatus::Code(code)), Vec::from(stderr));
+        Outcome { status, output: stderr.clone(), stderr, ..Outcome::default() }.verdict()
+    }
+
+    fn python(file: &str, source: &str, exception: &str) -> String {
+        let frame = format!("  File \"{file}\", line 3, in <module>\n    {source}");
+        format!("Traceback (most recent call last):\n{frame}\n{exception}\n")
+    }
+
+    fn node(exception: &str, file: &str) -> String {
+        format!(
+            "{file}:3\n  source\n  ^\n\n{exception}\n    at f ({file}:3:9)\n\nNode.js v22.1.0\n"
+        )
+    }
+
+    fn java(exception: &str, file: &str) -> String {
+        let frames = format!("\tat a.B.c({file}:1)\n\tat Check.main(Check.java:9)");
+        format!("Exception in thread \"main\" {exception}\n{frames}\n")
     }
 
     #[test]
     fn a_deliberate_failure_is_a_violation() {
-        let violated = |reason: &str| Verdict::Violated(reason.to_owned());
-        assert_eq!(verdict(1, "6 after 7 jobs\n"), violated("6 after 7 jobs"));
-        let python = "Traceback (most recent call last):\n  File \"c.py\"\nAssertionError: twice\n";
-        assert_eq!(verdict(1, python), violated("AssertionError: twice"));
-        let node = "c.js:3\nthrow new Error('twice')\n^\n\nError: twice\n    at c.js:3\n\nNode.js v22.1.0\n";
-        assert_eq!(verdict(1, node), violated("Error: twice"));
-        let java = "Exception in thread \"main\" java.lang.AssertionError: twice\n\tat C.main\n";
-        assert_eq!(verdict(1, java), violated("java.lang.AssertionError: twice"));
+        type Output = fn(&str) -> String;
+        let outputs: [(&str, Output); 8] = [
+            ("order 7: not found", str::to_owned),
+            ("AssertionError: twice", |it| python("c.py", "assert once, 'twice'", it)),
+            ("Twice: order 7", |it| python("c.py", "raise Twice(order)", it)),
+            ("Error: twice", |it| node(it, "c.js")),
+            ("Twice: order 7", |it| node(it, "c.js")),
+            ("AssertionError [ERR_ASSERTION]: twice", |it| node(it, "node:assert")),
+            ("java.lang.IllegalStateException: twice", |it| java(it, "Ledger.java")),
+            ("Check$Twice: order 7", |it| java(it, "Check.java")),
+        ];
+        for (reason, output) in outputs {
+            assert_eq!(verdict(1, &output(reason)), Verdict::Violated(reason.to_owned()));
+        }
+        assert_eq!(verdict(255, "twice"), Verdict::Violated("twice".to_owned()));
     }
 
     #[test]
-    fn a_check_that_could_not_run_is_no_violation() {
-        for (code, output) in [
-            (125, ""),
-            (127, "sh: 1: jq: not found"),
-            (2, "python3: can't open file 'c.py'"),
-            (1, "Traceback (most recent call last):\nModuleNotFoundError: No module named 'x'"),
-            (
-                1,
-                "Traceback (most recent call last):\npsycopg.errors.UndefinedTable: no jobs\nLINE 1: x",
-            ),
-            (1, "Error: connect ECONNREFUSED 10.1.0.1:6379\n\nNode.js v22.1.0"),
-            (1, "psql: error: connection to server at \"postgres\" failed"),
+    fn a_check_that_could_not_run_neither_passes_nor_fails() {
+        assert!(matches!(verdict(125, ""), Verdict::Failed(_)));
+        for output in [
+            "/usr/bin/sh: 1: jq: not found",
+            "python3: can't open file 'c.py'",
+            "Could not connect to Redis at redis:6380: Connection refused",
+            "panic: runtime error: index out of range [0] with length 0",
+            &python("c.py", "count = int(text)", "ValueError: invalid literal"),
+            &python("/v/lib/python3/site-packages/db.py", "raise error", "RuntimeError: closed"),
+            &node("TypeError: rows is undefined", "c.js"),
+            &node("Error: Connection terminated", "/app/node_modules/pg/client.js"),
+            &java("java.lang.NullPointerException", "Check.java"),
+            &java("org.postgresql.util.PSQLException: closed", "PgStatement.java"),
         ] {
-            assert!(matches!(verdict(code, output), Verdict::Failed(_)), "{output}");
+            for code in [0, 1] {
+                assert!(matches!(verdict(code, output), Verdict::Failed(_)), "{output}");
+            }
         }
+    }
+
+    #[test]
+    fn an_error_about_the_data_is_no_refusal() {
+        let error = |code| refusal(format!("E\0\0\0xSERROR\0VERROR\0C{code}\0Mwhy\0\0").as_bytes());
+        assert_eq!((error("42P01"), error("P0004")), (Some("why".to_owned()), None));
+        assert_eq!(refusal(b"-LOADING wait\r\n"), Some("LOADING wait".to_owned()));
+        assert_eq!(refusal(b"-ERR unknown subcommand 'SETINFO'\r\n"), None);
     }
 }

@@ -74,9 +74,9 @@ impl Shrinker<'_, '_> {
         for other in alternatives.iter().filter(is_alike).take(MAX_ALTERNATIVES) {
             let shorter = size(self.best.case.faults[0].action) / 10 * 9;
             let fault = |it: &Fault| Fault { action: resized(it.action, shorter), ..it.clone() };
-            if shorter > 0
-                && self.attempt(other.with_faults(other.faults.iter().map(fault).collect()), 1)
-            {
+            let case = other.with_faults(other.faults.iter().map(fault).collect());
+            let extra_attempts = self.best.case.extra_attempts;
+            if shorter > 0 && self.attempt(Case { extra_attempts, ..case }, 1) {
                 self.shorten(0);
             }
         }

@@ -17,6 +17,9 @@ const CONTEXT: usize = 12;
 /// How many other entries are shown between two faults.
 const MAX_BETWEEN: usize = 36;
 
+/// A gap of at most this many entries is shown, instead of a remark that it was left out.
+const MAX_FILLED: usize = 3;
+
 /// A message that takes longer than this is shown with the time at which it was sent.
 const SLOW: Duration = Duration::from_millis(60);
 
@@ -162,6 +165,10 @@ fn select(application: &Application, run: &Run, log: &[&(Time, Entry)]) -> Vec<b
         {
             (shown[request], shown[index]) = (true, true);
         }
+    }
+    let positions = Vec::from_iter((0..log.len()).filter(|index| shown[*index]));
+    for pair in positions.windows(2).filter(|pair| pair[1] - pair[0] <= MAX_FILLED + 1) {
+        shown[pair[0]..pair[1]].fill(true);
     }
     shown
 }

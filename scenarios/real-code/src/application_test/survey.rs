@@ -51,7 +51,7 @@ impl Survey {
                 .map(|run| (run.history.end >= end, run.history))
         };
         let (was_complete, mut history) = survey(LENGTHS[0])?;
-        if was_complete && changes(&history).next().is_none() {
+        if was_complete && file.duration.is_none() && changes(&history).next().is_none() {
             history = survey(LENGTHS[1])?.1;
         }
         let times = Vec::from_iter(changes(&history).map(|it| it.sent));
@@ -133,8 +133,8 @@ impl Survey {
             (_, None) => "changed nothing".to_owned(),
         };
         Some(format!(
-            "the workers {what} in {} without faults; give them work in `setup`, or set a longer `duration`",
-            self.history.end
+            "the workers {what} in {} s without faults; give them work in `setup`, or set a longer `duration`",
+            self.history.end.since(Time::ZERO).as_secs().max(1)
         ))
     }
 }

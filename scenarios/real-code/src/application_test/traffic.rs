@@ -78,7 +78,7 @@ pub(super) fn effect(request: &str, reply: &str) -> Effect {
         .any(|it| reply.starts_with(it));
     let writes = ["insert", "update", "delete", "exec"].iter().any(|it| words.contains(it))
         && !request.contains("for update");
-    if is_void {
+    if is_void && !["auth", "client", "hello"].contains(&first) {
         Effect::Read
     } else if writes {
         Effect::Change

@@ -81,7 +81,10 @@ pub(super) fn run(finding: &TestFinding) -> ReportFailure {
         mark: mark(line).to_owned(),
         text: Message::of(line).map_or_else(|| line.text.clone(), |it| it.label()),
     };
-    let text = format!("{} is violated: {}", finding.guarantee, finding.summary);
+    let text = match finding.invariant() {
+        Some((name, observed)) => format!("{name:?} is violated: {observed}"),
+        None => format!("{} is violated: {}", finding.guarantee, finding.summary),
+    };
     let violation = ReportLine { at: drawing.end, node: None, mark: "break".to_owned(), text };
     let story: Vec<ReportLine> = lines.iter().map(row).chain([violation]).collect();
     let diagram = Diagram {

@@ -5,11 +5,13 @@
 
 use super::{Driver, Entry};
 use crate::RealError;
+use crate::application_test::application::SHARED_DIRECTORY;
 use crate::application_test::case::{Case, duration, seconds, size, ticks};
 use crate::application_test::config::{Invariant, PROGRESS, Words};
 use crate::application_test::outcome::{Outcome, Verdict};
 use locklab_protocols::time::Time;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::time::Duration;
 
 /// The virtual time that a command may take.
@@ -17,6 +19,9 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The delay before the second attempt of a check, which is no multiple of a usual period.
 const RETRY_DELAY: Duration = Duration::from_millis(371);
+
+/// How often [`Mode::Sample`] runs each invariant.
+const SAMPLES: u32 = 8;
 
 /// After this many periodic checks, their interval doubles, until the next fault begins or ends.
 const CHECKS_PER_INTERVAL: u32 = 8;
@@ -33,6 +38,8 @@ pub(in super::super) enum Mode {
     Quick,
     /// Runs the invariants once, before any worker has done anything.
     BeforeWork,
+    /// Runs the invariants several times, to see whether they fail on work in progress.
+    Sample,
     /// Runs until this time, and then only the progress command.
     Count(Time),
     /// Runs until this time or a limit on the work, without final checks.
@@ -46,6 +53,14 @@ struct Periodic<'a> {
     due: Time,
     /// The runs since the last change of the faults.
     count: u32,
+}
+
+/// Times within `length`, in order. Multiples of the golden ratio follow no period.
+fn spread(count: u32, length: Duration) -> Vec<Duration> {
+    let time = |index: u32| length * (index * 618 % 1000) / 1000;
+    let mut times = Vec::from_iter((1..=count).map(time));
+    times.sort();
+    times
 }
 
 impl<'a> Driver<'a> {
@@ -69,6 +84,7 @@ impl<'a> Driver<'a> {
                 slots.for_each(|slot| self.machines.control().pause(slot));
                 self.check_invariants(&[Duration::ZERO])?;
             }
+            Mode::Sample => self.sample()?,
             Mode::Count(end) => {
                 self.advance(end)?;
                 let _kept_in_the_history = self.count()?;
@@ -115,8 +131,10 @@ impl<'a> Driver<'a> {
         self.advance_with_checks(periodic, end)?;
         self.history.checked_from = Some(self.now());
         let recovery = duration(self.case.recovery_ms);
-        let waits = [Duration::ZERO, RETRY_DELAY, recovery / 8, recovery - recovery / 8];
-        self.check_invariants(&waits[..if mode == Mode::Quick { 1 } else { waits.len() }])?;
+        let mut times = vec![Duration::ZERO, RETRY_DELAY, RETRY_DELAY + recovery / 8, recovery];
+        times.extend(spread(self.case.extra_attempts, recovery));
+        times.sort();
+        self.check_invariants(&times[..if mode == Mode::Quick { 1 } else { times.len() }])?;
         before.map_or(Ok(()), |before| self.check_progress((healed, before), recovery))
     }
 
@@ -151,18 +169,37 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Runs each invariant after each wait, until it holds.
-    fn check_invariants(&mut self, waits: &[Duration]) -> Result<(), RealError> {
+    fn sample(&mut self) -> Result<(), RealError> {
+        let settle = duration(self.case.settle_ms);
+        let start = self.now() + settle.max(duration(self.case.length_ms));
+        let mut seen = BTreeSet::new();
+        for time in spread(SAMPLES, settle) {
+            self.advance(start + time)?;
+            for invariant in &self.application.file.invariants {
+                let holds = self.check(&invariant.command)? == Verdict::Held;
+                seen.insert((&invariant.name, holds));
+                self.history.has_flickered |= seen.contains(&(&invariant.name, !holds));
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs each invariant at each of these times from now, until it holds.
+    fn check_invariants(&mut self, times: &[Duration]) -> Result<(), RealError> {
         let invariants = self.application.file.invariants.iter();
         let open = invariants.filter(|it| self.history.violation(&it.name).is_none());
         let mut open = Vec::from_iter(open.map(|it| (it, self.now(), Verdict::Unreached)));
-        for wait in waits {
+        let start = self.now();
+        for time in times {
             if open.iter().all(|(.., verdict)| *verdict == Verdict::Held) {
                 break;
             }
-            self.advance(self.now() + *wait)?;
+            self.advance(start + *time)?;
             for (invariant, at, verdict) in open.iter_mut().filter(|it| it.2 != Verdict::Held) {
                 let new = self.check(&invariant.command)?;
+                self.history.has_flickered |= matches!(verdict, Verdict::Violated(_))
+                    && new == Verdict::Held
+                    && *time == RETRY_DELAY;
                 if std::mem::discriminant(&new) != std::mem::discriminant(verdict) {
                     (*at, *verdict) = (self.now(), new);
                 }
@@ -210,7 +247,17 @@ impl<'a> Driver<'a> {
     }
 
     fn check(&mut self, words: &Words) -> Result<Verdict, RealError> {
-        Ok(self.execute(words)?.verdict())
+        let outcome = self.execute(words)?;
+        // It can learn of the workers only through the network and the shared directory.
+        let shared = self.machines.host_path(Path::new(SHARED_DIRECTORY)).read_dir();
+        let is_blind = !outcome.has_reply && shared.is_ok_and(|mut it| it.next().is_none());
+        Ok(match outcome.verdict() {
+            Verdict::Held | Verdict::Violated(_) if is_blind => Verdict::Failed(format!(
+                "no server answered it and `SHARED_DIR` is empty, so it saw nothing ({})",
+                outcome.describe()
+            )),
+            verdict => verdict,
+        })
     }
 
     pub(super) fn conclude(&mut self, slot: usize, name: &str, verdict: Verdict) {
@@ -227,7 +274,7 @@ impl<'a> Driver<'a> {
     /// Runs a command to its end, on the machine that no fault reaches.
     pub(super) fn execute(&mut self, words: &Words) -> Result<Outcome, RealError> {
         let command = self.application.command(words, &BTreeMap::new());
-        let process = self.machines.spawn(self.operator(), &command)?;
+        let process = self.spawn(self.operator(), &command)?;
         self.command = Some((process, Outcome::default()));
         let deadline = self.now() + COMMAND_TIMEOUT;
         while self.now() < deadline && self.command.as_ref().is_some_and(|it| it.1.status.is_none())

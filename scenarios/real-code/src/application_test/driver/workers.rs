@@ -94,7 +94,7 @@ impl Driver<'_> {
         for (key, value) in own {
             command.env.entry(key.to_owned()).or_insert(value);
         }
-        let (id, started) = (self.machines.spawn(slot, &command)?, self.now());
+        let (id, started) = (self.spawn(slot, &command)?, self.now());
         let worker = &mut self.history.workers[index];
         worker.processes.push(Process { id, started, output: Vec::new(), assertions });
         worker.starts += 1;
@@ -126,11 +126,11 @@ impl Driver<'_> {
         let Some((index, position)) = self.find(id) else { return };
         let output = self.end_process(index, position, status.success());
         let worker = &mut self.history.workers[index];
-        match (Outcome { status: Some(status), output, stdout: Vec::new() }).verdict() {
-            Verdict::Violated(why) | Verdict::Failed(why) => {
-                (worker.failures, worker.last_failure) = (worker.failures + 1, why);
-            }
-            Verdict::Held | Verdict::Unreached => worker.successes += 1,
+        if status.success() {
+            worker.successes += 1;
+        } else {
+            let outcome = Outcome { status: Some(status), output, ..Outcome::default() };
+            (worker.failures, worker.last_failure) = (worker.failures + 1, outcome.describe());
         }
         self.record(Entry::Event(self.application.slot(index), format!("ends with {status}")));
     }
@@ -176,7 +176,9 @@ impl Driver<'_> {
             let known = self.history.verdicts.get(&name).map(|(_, verdict)| verdict);
             if matches!(
                 (known, &verdict),
-                (Some(Verdict::Violated(_)), _) | (Some(_), Verdict::Unreached)
+                (Some(Verdict::Violated(_)), _)
+                    | (Some(Verdict::Failed(_)), Verdict::Held)
+                    | (Some(_), Verdict::Unreached)
             ) {
                 continue;
             }

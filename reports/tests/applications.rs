@@ -1,0 +1,216 @@
+//! `locklab test DIR` from the command line. The workers are shell scripts, and the only server is
+//! the recording endpoint, so that nothing needs to be installed.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+use std::fs;
+use std::process::Command;
+
+/// `bash http.sh METHOD PATH` prints the reply of the endpoint.
+const HTTP: &str = r#"set -e
+exec 3<> /dev/tcp/payments/80
+request="$1 $2 HTTP/1.0"$'\r\n\r\n'
+cat <<< "$request" >&3
+reply=$(cat <&3)
+[ -n "$reply" ] && echo "$reply"
+"#;
+
+/// A job that is retried after a failure, although the payment may have been made.
+const SHOP: &str = r#"
+[[endpoint]]
+name = "payments"
+
+[[worker]]
+command = "bash http.sh POST /charge"
+restart = "on-failure"
+
+[[invariant]]
+name = "one charge"
+command = ["bash", "once.sh"]
+"#;
+
+const ONCE: &str = r#"count=$(bash http.sh GET /_requests | grep -o /charge | wc -l)
+[ "$count" -le 1 ] || { echo "$count charges"; exit 1; }
+"#;
+
+const NO_RETRY: (&str, &str) = ("on-failure", "never");
+const CHECK: &str = r#"["bash", "once.sh"]"#;
+const WORK: &str = r#""bash http.sh POST /charge""#;
+
+/// A directory with an application in `shop/`.
+struct Project(tempfile::TempDir);
+
+impl Project {
+    fn new(edits: &[(&str, &str)]) -> Self {
+        let project = Self(tempfile::tempdir().unwrap());
+        fs::create_dir(project.0.path().join("shop")).unwrap();
+        project.write("shop/http.sh", HTTP);
+        project.write("shop/once.sh", ONCE);
+        project.configure(edits);
+        project
+    }
+
+    /// Writes [`SHOP`] with some replacements.
+    fn configure(&self, edits: &[(&str, &str)]) {
+        let edit = |text: String, (old, new): &(&str, &str)| {
+            assert!(text.contains(old), "{old}");
+            text.replacen(old, new, 1)
+        };
+        self.write("shop/app.toml", &edits.iter().fold(SHOP.to_owned(), edit));
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        fs::write(self.0.path().join(name), text).unwrap();
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.0.path().join(name)).unwrap()
+    }
+
+    /// Checks the exit code, and that the output has these phrases, wherever its lines break.
+    #[track_caller]
+    fn expect(&self, line: &str, code: i32, phrases: &[&str]) {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_locklab"));
+        command.args(line.split(' ').filter(|it| !it.is_empty())).current_dir(self.0.path());
+        let output = command.env("XDG_CACHE_HOME", self.0.path()).output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{text}");
+        let words = Vec::from_iter(text.split_whitespace()).join(" ");
+        phrases.iter().for_each(|phrase| assert!(words.contains(phrase), "{phrase}\n{text}"));
+    }
+
+    #[track_caller]
+    fn test(&self, flags: &str, code: i32, phrases: &[&str]) {
+        self.expect(&format!("test shop --jobs 1 --time 10m --runs 8 {flags}"), code, phrases);
+    }
+}
+
+#[test]
+fn a_finding_is_reported_replayed_and_gated() {
+    let project = Project::new(&[]);
+    let story = ["2 charges, after a crash", "worker-1 -> payments POST /charge"];
+    project.test("--json bug.json --junit bug.xml --html bug.html", 1, &story);
+    assert!(project.read("bug.json").contains(r#""reproducible": true"#));
+    assert!(project.read("bug.xml").contains(r#"failures="1""#));
+    assert!(project.read("bug.html").contains("POST /charge"));
+    project.expect("replay findings/shop-one-charge", 1, &["is still violated: 2 charges"]);
+
+    project.configure(&[NO_RETRY]);
+    project.expect("replay findings/shop-one-charge", 0, &["now holds"]);
+    project.test("--json fixed.json", 0, &["one charge held in 8 runs"]);
+    project.expect("gate --baseline fixed.json --report bug.json", 1, &["one-charge"]);
+    project.expect("gate --baseline bug.json --report fixed.json", 0, &[]);
+
+    project.configure(&[NO_RETRY, ("one charge", "another")]);
+    project.test("--json other.json", 0, &[]);
+    let gate = "gate --baseline fixed.json --report other.json";
+    project.expect(gate, 1, &["one charge", "not exercised"]);
+}
+
+#[test]
+fn shards_are_merged() {
+    let project = Project::new(&[NO_RETRY]);
+    project.test("--shard 1/2 --json 1.json", 0, &[]);
+    project.test("--shard 2/2 --json 2.json", 0, &[]);
+    project.expect("merge 1.json 2.json --output all.json", 0, &["one charge held in 16 runs"]);
+}
+
+#[test]
+fn only_the_stated_faults_are_injected() {
+    let faults = "[faults]\ncrash = false\nreset = false\n";
+    let project = Project::new(&[("[[worker]]", &format!("{faults}[[worker]]"))]);
+    project.test("", 0, &["no crash faults"]);
+}
+
+#[test]
+fn a_check_that_cannot_run_is_inconclusive() {
+    for (check, why) in [
+        ("bash http.sh GET /_requests; kill -SEGV $$", "signal"),
+        ("bash http.sh GET /_requests | no-such-tool; true", "no-such-tool: not found"),
+        ("bash -c ': <> /dev/tcp/payments/81' 2> /dev/null", "no server answered it"),
+        ("! bash -c ': <> /dev/tcp/payments/81' 2> /dev/null", "no server answered it"),
+    ] {
+        Project::new(&[(CHECK, &format!("{check:?}"))]).test("", 3, &["cannot run", why]);
+    }
+    // This one breaks only when there is something to report.
+    let project = Project::new(&[(CHECK, r#""bash once.sh || exit 125""#)]);
+    project.test("", 3, &["could not run after a crash"]);
+}
+
+#[test]
+fn workers_that_do_nothing_are_inconclusive() {
+    Project::new(&[(WORK, r#""true""#)]).test("", 3, &["the workers sent nothing"]);
+    Project::new(&[(WORK, r#""echo oops; false""#)]).test(
+        "",
+        3,
+        &["fails without any fault", "oops"],
+    );
+}
+
+#[test]
+fn work_must_resume() {
+    let progress = r#"progress = "bash http.sh GET /_requests | grep -o /charge | wc -l"
+        [[endpoint]]"#;
+    let mut edits = vec![
+        ("[[endpoint]]", progress),
+        (CHECK, r#""bash http.sh GET /_requests""#),
+        (r#"restart = "on-failure""#, r#"every = "20s""#),
+    ];
+    Project::new(&edits).test("", 0, &["work resumes held"]);
+    // A crash leaves the lock file behind.
+    let locked =
+        r#""mkdir $SHARED_DIR/lock || exit 0; bash http.sh POST /charge; rmdir $SHARED_DIR/lock""#;
+    edits.push((WORK, locked));
+    Project::new(&edits).test("--first", 1, &["BUG work-resumes", "after a crash"]);
+}
+
+#[test]
+fn only_an_invariant_at_intervals_sees_a_passing_state() {
+    let work =
+        r#""touch $SHARED_DIR/busy; bash http.sh POST /a; mv $SHARED_DIR/busy $SHARED_DIR/done""#;
+    let check = r#""test ! -e $SHARED_DIR/busy""#;
+    Project::new(&[(WORK, work), (CHECK, check)]).test("", 0, &[]);
+    let periodic = format!("{check}\nevery = \"1s\"");
+    Project::new(&[(WORK, work), (CHECK, &periodic)]).test("", 1, &["after a pause of"]);
+}
+
+#[test]
+fn work_in_progress_is_no_violation() {
+    let work = r#""while :; do touch $SHARED_DIR/busy; bash http.sh POST /a; sleep 30; mv $SHARED_DIR/busy $SHARED_DIR/done; sleep 20; done""#;
+    Project::new(&[(WORK, work), (CHECK, r#""test ! -e $SHARED_DIR/busy""#)]).test("", 0, &[]);
+}
+
+#[test]
+fn assertions_of_workers_are_checked() {
+    let project = Project::new(&[]);
+    let assert = |kind: &str, condition: &str| {
+        let fields =
+            format!(r#"\"assert_type\":\"{kind}\",\"message\":\"paid\",\"condition\":$is"#);
+        let line = format!(r#"echo "{{\"antithesis_assert\":{{{fields}}}}}""#);
+        let script =
+            format!("is=true; {condition} || is=false\n{line} >> $ANTITHESIS_SDK_LOCAL_OUTPUT");
+        project.write("shop/assert.sh", &script);
+        project.configure(&[(WORK, r#""sh assert.sh""#), NO_RETRY]);
+    };
+    assert("always", "bash http.sh POST /charge");
+    project.test("--first", 1, &["BUG paid", "after a connection reset"]);
+    assert("sometimes", "bash http.sh POST /charge");
+    project.test("", 0, &["paid held"]);
+    assert("sometimes", "bash http.sh POST /charge; false");
+    project.test("", 3, &[r#""paid" was never reached or true"#]);
+}
+
+#[test]
+fn bad_configuration_names_the_place_and_the_fix() {
+    for (edit, message) in [
+        (("restart", "restrat"), "shop/app.toml:7: unknown key `restrat`; did you mean `restart`?"),
+        ((CHECK, "[]"), "shop/app.toml:11: expected a command"),
+        ((CHECK, r#"["no-such-tool"]"#), "install `no-such-tool`, or correct app.toml"),
+        (("\n", "setup = 'echo no; false'\n"), "`setup` in app.toml failed: exit code 1: no"),
+    ] {
+        let project = Project::new(&[edit]);
+        project.test("--junit error.xml", 2, &[message]);
+        assert!(project.read("error.xml").contains("<error "));
+    }
+    Project::new(&[]).expect("test .", 2, &["has no app.toml", "--new"]);
+}

@@ -1,0 +1,63 @@
+//! The checked run without faults, which shows whether a test can prove anything.
+
+use super::application::failure;
+use super::case::{Case, ticks};
+use super::config::PROGRESS;
+use super::driver::Mode;
+use super::outcome::Verdict;
+use super::runner::{Run, Runner};
+use super::survey::Survey;
+use crate::RealError;
+use locklab_protocols::time::Time;
+
+/// Checks a run without faults. If its invariants hold only late, all runs become that long.
+pub(super) fn baseline(runner: &mut Runner<'_>, survey: &mut Survey) -> Result<Run, RealError> {
+    let recovery_ms = survey.base.recovery_ms.max(ticks(survey.history.end.since(Time::ZERO)));
+    let run = runner.run(Case { recovery_ms, ..survey.base.clone() }, Mode::Full)?;
+    let late = run.history.checked_from.map(|from| run.history.held_at.since(from));
+    if late.is_some_and(|late| late.as_secs() > 0)
+        && run.history.verdicts.values().all(|it| !matches!(it.1, Verdict::Violated(_)))
+    {
+        survey.base.length_ms = ticks(run.history.held_at.since(Time::ZERO));
+    }
+    Ok(run)
+}
+
+/// Why a test would prove nothing, judging by the run without faults.
+pub(super) fn diagnose(
+    runner: &mut Runner<'_>,
+    survey: &Survey,
+    baseline: &Run,
+) -> Result<Option<String>, RealError> {
+    let (application, history) = (runner.application, &baseline.history);
+    for (name, (_, verdict)) in &history.verdicts {
+        if let Verdict::Failed(why) = verdict {
+            return Ok(Some(format!("the check {name:?} cannot run: {why}")));
+        }
+    }
+    if let Some(why) = survey.why_idle(application, history) {
+        return Ok(Some(why));
+    }
+    if let Some((_, why)) = history.violation(PROGRESS) {
+        return Ok(Some(format!("even without faults, {why}")));
+    }
+    if history.verdicts.is_empty() && survey.history.verdicts.is_empty() {
+        let why = "it has nothing to check; add an `[[invariant]]` with a `name` and a `command`";
+        return Err(failure("test the application", why.to_owned()));
+    }
+    for name in application.file.invariants.iter().map(|it| &it.name) {
+        if let Some((_, why)) = history.violation(name)
+            && application.file.warm_up.is_none()
+            && runner
+                .run(survey.base.clone(), Mode::BeforeWork)?
+                .history
+                .violation(name)
+                .is_some_and(|it| it.1 == why)
+        {
+            return Ok(Some(format!(
+                "the check {name:?} fails in the same way before any worker has run: {why}"
+            )));
+        }
+    }
+    Ok(None)
+}
