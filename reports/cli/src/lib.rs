@@ -140,7 +140,7 @@ enum Command {
     #[cfg(unix)]
     #[command(after_help = examples::LIVE, hide = true)]
     Live(Box<live::Live>),
-    /// Find bugs in a lock library in any language, with its real servers; start here
+    /// Find bugs in your application or lock library, on its real servers; start here
     #[cfg(unix)]
     #[command(after_help = examples::TEST)]
     Test(Box<test::Test>),

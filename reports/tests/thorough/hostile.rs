@@ -172,7 +172,7 @@ fn a_scenario_file_and_its_name_give_no_commands_to_a_terminal() {
     write("name = \"\\u001b[2J\\nfake\"\n");
     said(&run);
     said(&["report", name]);
-    said(&["compare", "--json", "none\u{1b}[2J/report.json"]);
+    said(&["compare", "--json", &format!("{name}/report.json")]);
     said(&["compare", "--protocol", "\u{1b}[2J\nfake"]);
     said(&["replay", "\u{1b}[2J\nfake"]);
     said(&["--wrong\u{1b}[2J\nfake"]);
