@@ -133,10 +133,12 @@ pub(crate) fn for_async_locks() -> Vec<Scenario> {
 pub fn all() -> Vec<Scenario> {
     let known = known();
     let read = |file: &CatalogueFile| match Scenario::from_toml_for(&file.path, file.text, &known) {
-        Ok(scenario) => restrict_to_compatible_locks(scenario),
+        Ok(scenario) => Some(restrict_to_compatible_locks(scenario)),
+        // It has settings that only a built-in lock has.
+        Err(_) if !cfg!(feature = "shelf") => None,
         Err(error) => panic!("{error}"),
     };
-    let mut scenarios: Vec<Scenario> = files().iter().map(read).collect();
+    let mut scenarios: Vec<Scenario> = files().iter().filter_map(read).collect();
     for (file, text) in exceptions() {
         if let Err(error) =
             add_exceptions(&mut scenarios, (&file, text), &KnownLocks::shelf().names())
