@@ -26,7 +26,9 @@ impl Recorder {
         result: i64,
         data: &[u8],
     ) {
-        for word in [time.0, u64::from(thread) << 32 ^ number, result as u64] {
+        // Real directories gain files, such as saved findings, that a program lists but never opens.
+        let hashed = if number == libc::SYS_getdents64 as u64 { result.min(1) } else { result };
+        for word in [time.0, u64::from(thread) << 32 ^ number, hashed as u64] {
             self.hasher.write_u64(word);
         }
         if !data.is_empty() {
@@ -51,5 +53,22 @@ pub(super) fn call_name(number: u64) -> &'static str {
         REQUEST_SIGNAL => "<signal>",
         REQUEST_WRITE => "<write>",
         _ => syscalls::Sysno::new(number as usize).map_or("<unknown>", |call| call.name()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_size_of_a_directory_listing_is_left_out() {
+        let hash = |call: i64, result| {
+            let mut recorder = Recorder::default();
+            recorder.record((Time::ZERO, NodeId(0), 1), call as u64, result, &[]);
+            recorder.hash()
+        };
+        assert_eq!(hash(libc::SYS_getdents64, 200), hash(libc::SYS_getdents64, 232));
+        assert_ne!(hash(libc::SYS_getdents64, 200), hash(libc::SYS_getdents64, 0));
+        assert_ne!(hash(libc::SYS_read, 200), hash(libc::SYS_read, 232));
     }
 }
