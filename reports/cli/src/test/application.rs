@@ -128,6 +128,13 @@ impl Observer for Saver<'_> {
         self.reporter.ran(report);
     }
 
+    fn shrinks(&self, check: &str) {
+        let Reporter { quiet, bar, .. } = &self.reporter;
+        let text =
+            format!("{check:?} is violated; looking for the smallest fault, even past --time");
+        bar.suspend(|| note(*quiet, &text));
+    }
+
     fn found(
         &self,
         report: &TestReport,

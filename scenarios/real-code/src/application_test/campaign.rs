@@ -36,6 +36,9 @@ pub trait Observer: Sync {
     /// A case has been run.
     fn ran(&self, report: &TestReport);
 
+    /// A check has been violated for the first time, and its run is about to be shrunk.
+    fn shrinks(&self, _check: &str) {}
+
     /// Saves a shrunk finding, and returns the command that replays it.
     fn found(
         &self,
@@ -256,10 +259,13 @@ impl Campaign<'_> {
 
     /// Shrinks a violation, checks that it replays, and adds it to the report.
     fn report(&self, runner: &mut Runner<'_>, (run, name): (&Run, &str), found_after: (f64, u64)) {
-        let mut runs = 0..MAX_SHRINK_RUNS;
+        self.observer.shrinks(name);
+        let (mut runs, mut is_cut_short) = (0..MAX_SHRINK_RUNS, false);
         let mut may_continue = || {
             let has_time = self.started.elapsed() < self.options.time;
-            runs.next().is_some_and(|it| has_time || it < MIN_SHRINK_RUNS) && !runs_are_stopped()
+            is_cut_short |= runs.next().is_none_or(|it| !has_time && it >= MIN_SHRINK_RUNS)
+                || runs_are_stopped();
+            !is_cut_short
         };
         let run = shrink(runner, (run, name), &self.standard, &mut may_continue);
         let Some(finding) = finding(self.application, &run, name) else { return };
@@ -272,6 +278,9 @@ impl Campaign<'_> {
             ..finding
         };
         let report = &mut self.state().report;
+        report.warnings.extend(is_cut_short.then(|| {
+            format!("shrinking was cut short, so a smaller fault may also violate {name:?}")
+        }));
         finding.replay =
             self.observer.found(report, &finding, &ApplicationArtifact::new(&run, name));
         report.findings.push(finding);
