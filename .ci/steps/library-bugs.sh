@@ -25,7 +25,7 @@ expect() {
 }
 export PYTHONPATH=$scratch/packages/redis_7.2.0 XDG_CACHE_HOME=$scratch/cache
 finding=$scratch/teamlock@redis-no-leak-crash
-expect 1 'SETNX lock:L1 .*\[teamlock.py:31 in _take' \
+expect 1 'SETNX lock:L1 .*\[teamlock.py:34 in _take' \
     test scenarios/library-bugs/teamlock --option variant=two-step --first --jobs 1 --time 10m --out "$scratch"
 expect 1 'its fault at request 2 instead of 1' replay "$finding" --option variant=ping,two-step
 expect 0 'nearby cases pass too' replay "$finding" --option variant=ping
