@@ -182,6 +182,8 @@ impl Client {
         let lease = match self.mistake.as_str() {
             "lease-in-seconds" => self.lease / 1000,
             "lease-in-microseconds" => self.lease * 1000,
+            "rounds-lease-down" => self.lease / 1000 * 1000,
+            "zero-is-for-ever" if self.lease < 1000 => u32::MAX.into(),
             "lease-twice-as-long" => self.lease * 2,
             _ => self.lease,
         };

@@ -242,6 +242,63 @@ fn test_names_the_guarantee_that_each_bug_violates() {
 }
 
 #[test]
+fn a_lease_of_under_a_second_must_exclude_and_expire() {
+    for (mistake, harm) in
+        [("rounds-lease-down", "lost the lock"), ("zero-is-for-ever", "could not acquire")]
+    {
+        let project = Project::new(&format!("exec $0 adapter --mistake {mistake}"));
+        let output = project.run("test small --first --runs 60 --time 10m --jobs 1 --quiet", 1);
+        assert_contains(&output, &["BUG short-lease-works", "with a lease of 700ms", harm]);
+    }
+}
+
+#[test]
+fn scripted_sessions_take_the_network_and_clock_faults_of_scenarios() {
+    let project = Project::plain();
+    for (fault, effect) in [
+        // The request is retransmitted only when the fault has ended.
+        (r#"loss = { percent = 100, for = "300ms" }"#, "delayed until 0.400 s"),
+        // The adapter waits for 400 ms of its own time.
+        (r#"clock-rate = { percent = 50, for = "3s" }"#, "0.901 s c1 acquire returns"),
+        (r#"clock-freeze = { for = "1s" }"#, "has its wall clock stopped for 1 s"),
+        (r#"clock-strobe = { by = "5s", for = "1s" }"#, "jumps by 5 s and back for 1 s"),
+        (r#"reorder = { for = "1s" }"#, "has its packets reordered for 1 s"),
+        ("crash = { power_loss = true }", "c1 ! loses power"),
+    ] {
+        let file = format!(
+            r#"lease = "2s"
+            [[session]]
+            client = 2
+            hold = "1400ms"
+            [[session]]
+            client = 1
+            start = "100ms"
+            wait = "400ms"
+            [[session.fault]]
+            when = {{ during = "acquire", after = "0s" }}
+            {fault}"#
+        );
+        project.write("case.toml", &file);
+        assert_contains(&project.run("run case.toml --adapter small", 0), &[effect]);
+    }
+}
+
+#[test]
+fn an_operator_command_that_fails_is_reported_and_excuses_nothing() {
+    let project = Project::plain();
+    project
+        .write("servers.toml", &(project.read("servers.toml") + "\nflush = { run = ['false'] }"));
+    let file = r#"lease = "2s"
+        [[session]]
+        hold = "1s"
+        [[session.fault]]
+        when = { during = "hold", after = "10ms" }
+        flush = { target = "leader" }"#;
+    project.write("case.toml", file);
+    assert_contains(&project.run("run case.toml --adapter small", 2), &["failed its `flush`"]);
+}
+
+#[test]
 fn test_does_not_blame_the_library_for_a_faulty_adapter() {
     for (mistake, message) in [
         ("lease-in-seconds", "right unit"),

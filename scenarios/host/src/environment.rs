@@ -15,6 +15,9 @@ use locklab_sim::outcome::TraceEntry;
 use locklab_sim::text::SignedDuration;
 use std::time::Duration;
 
+/// The fault in the [`Notice::Hits`] of an operator's command that belongs to no fault of a plan.
+pub const OPERATOR_FAULT: usize = usize::MAX;
+
 /// Runs adapters and servers. The servers are ready when the host takes over.
 pub trait Environment {
     /// The time since [`start_run`](Self::start_run).
@@ -79,7 +82,7 @@ pub trait Environment {
     /// Runs the `flush` command of a server. If it succeeds, a [`Notice::Hits`] follows.
     fn flush_server(&mut self, slot: usize, fault: usize);
 
-    /// Runs the `maintenance` command on a server. Only virtual time does.
+    /// Runs the `maintenance` command on a server, as [`OPERATOR_FAULT`]. Only virtual time does.
     fn maintain_server(&mut self, _slot: usize) {}
 
     /// The servers that last reported being the leader.

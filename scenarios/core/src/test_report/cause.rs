@@ -25,6 +25,7 @@ pub enum Cause {
     ClockIndependent,
     ServersKeepLocks,
     Invariant,
+    ShortLeaseWorks,
 }
 
 impl Cause {
@@ -43,6 +44,7 @@ impl Cause {
         Self::ClockIndependent,
         Self::ServersKeepLocks,
         Self::Invariant,
+        Self::ShortLeaseWorks,
     ];
 
     /// What the rule requires.
@@ -63,6 +65,7 @@ impl Cause {
                 "servers that promise it keep locks across a restart or failover"
             }
             Self::Invariant => "the application's invariant holds",
+            Self::ShortLeaseWorks => "a lease of under a second is kept, rounded up or rejected",
         }
     }
 

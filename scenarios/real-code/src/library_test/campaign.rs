@@ -206,6 +206,9 @@ fn schedule(
         Source::NameSweep,
         tally.own_shard(vec![follow_up::name_probe(tally.lease())]),
     );
+    let short = follow_up::short_leases(profile, tally.lease());
+    let short = tally.own_shard(short).into_iter().filter(|_| options.lease.is_none());
+    schedule.add_follow_ups(Source::ShortLease, short.collect());
     schedule
 }
 
@@ -269,6 +272,10 @@ impl Campaign<'_> {
         }
         self.schedule()
             .charge(source, run.as_ref().map_or(FAILED_RUN_STEPS, |it| it.history.steps));
+        if source == Source::ShortLease {
+            let broken = run.ok().filter(follow_up::breaks_short_lease);
+            return broken.map_or(Ok(()), |it| self.evaluate(runner, &it, source));
+        }
         let run = run?;
         let firsts = self.tally().record(&run);
         for violation in firsts {
@@ -322,7 +329,7 @@ impl Campaign<'_> {
             return Ok(());
         }
         let mut tally = self.tally();
-        if tally.unconfirmed(bug.property) {
+        if source != Source::ShortLease && tally.unconfirmed(bug.property) {
             let replay = self.note(&tally.report, run, bug);
             tally.report.warnings.last_mut().into_iter().for_each(|it| *it += &replay);
         }

@@ -31,6 +31,7 @@ pub(super) const SLOW_LATENCY: Ticks = 15;
 pub(super) const LOCKS: [&str; 2] = ["L1", "L2"];
 
 pub(super) const MAX_TICKS: Ticks = 100 * LEASE;
+pub(super) const MAX_PATIENCE: u32 = 10;
 const MAX_SESSIONS: usize = 1024;
 const MAX_HOLDERS: u32 = 32;
 
@@ -168,6 +169,11 @@ impl Case {
         Self { lease_ms: lease.as_millis() as u64, ..self.without_snapshot() }
     }
 
+    /// True if it has a lease of under a second, and the liveness bounds of a longer one.
+    pub(super) fn has_short_lease(&self) -> bool {
+        self.lease() < Duration::from_secs(1) && self.patience > 1
+    }
+
     pub(super) fn without_snapshot(self) -> Self {
         Self { start: if self.start == Start::Cold { Start::Cold } else { Start::Warm }, ..self }
     }
@@ -207,11 +213,17 @@ impl Case {
             Some(Server::Follower) => profile.servers == 1,
             Some(Server::Leader) | None => false,
         };
+        let has_wrong_percent = |fault: &Fault| match fault.action {
+            Action::Loss(percent, _) => !(1..=100).contains(&percent),
+            Action::ClockRate(percent, _) => !(1..=1000).contains(&percent),
+            _ => false,
+        };
         let has_own_names = self.locks().len() > LOCKS.len();
         let problems = [
             (self.sessions.len() > MAX_SESSIONS, "it has too many sessions"),
-            (!(1..=10).contains(&self.patience), "`patience` must be from 1 to 10"),
+            (!(1..=MAX_PATIENCE).contains(&self.patience), "`patience` must be from 1 to 10"),
             (any(&is_too_long) || any(&is_too_frequent), "a duration is out of range"),
+            (self.faults().any(has_wrong_percent), "a `percent` is out of range"),
             (any(&|it| it.client >= profile.contenders()), "it has too many clients"),
             (self.faults().any(lacks_server), "it needs more servers"),
             (any(&|it| it.holder >= MAX_HOLDERS), "it has too many holders"),

@@ -26,6 +26,8 @@ pub(super) enum Assumption {
     WorkEndsWithinLease,
     ShortInterruptions,
     ConnectionStaysUp,
+    ConnectionsClose,
+    ClockSpeed,
     ServersKeepData,
     LeaderStaysUp,
     LeaderStaysReachable,
@@ -52,6 +54,10 @@ impl Assumption {
                 "a holder has at most one pause, delay or error, of up to 15% of the lease"
             }
             Self::ConnectionStaysUp => "the holder's connection is not reset",
+            Self::ConnectionsClose => {
+                "a client that dies closes its connection, unlike in a power loss"
+            }
+            Self::ClockSpeed => "a client's clock runs at the right speed",
             Self::ServersKeepData => "no server restarts, because this deployment then loses locks",
             Self::LeaderStaysUp => {
                 "the leader does not crash, because a failover of this deployment loses locks"

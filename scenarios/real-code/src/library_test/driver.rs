@@ -1,6 +1,8 @@
 //! Runs one case in an environment and records its history.
 
 mod calls;
+mod clocks;
+mod descriptions;
 mod epilogue;
 mod faults;
 mod server_faults;
@@ -14,7 +16,9 @@ use super::history::{CallKind, Entry, History, Message, MessageKind, Record, Rol
 use super::profile::Profile;
 use crate::RealError;
 use faults::Timer;
-use locklab_host::environment::{AdapterFailure, AdapterOutput, Environment, Notice};
+use locklab_host::environment::{
+    AdapterFailure, AdapterOutput, Environment, Notice, OPERATOR_FAULT,
+};
 use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::time::Time;
 use locklab_sim::outcome::{TraceEntry, TraceEvent};
@@ -191,6 +195,7 @@ impl Driver<'_> {
                 Notice::Trace(entry) => self.observe(entry),
                 Notice::ServerReady(server) => self.server_ready(server),
                 Notice::Caught(fault) => caught.push(fault),
+                Notice::Hits { fault: OPERATOR_FAULT, count: 0 } => self.command_failed()?,
                 _ => {}
             }
         }

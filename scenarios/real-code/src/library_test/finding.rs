@@ -14,6 +14,11 @@ pub(super) fn finding(run: &Run, violation: &Violation) -> TestFinding {
             let names = Vec::from_iter(run.case.contended_locks()).join(" and ");
             cause.summary(&format!("with the names {names}, {}", violation.summary))
         }
+        Some(cause @ Cause::ShortLeaseWorks) => cause.summary(&format!(
+            "with a lease of {:?}, which the library or its adapter may round down, {}",
+            run.case.lease(),
+            violation.summary
+        )),
         Some(cause) => cause.summary(&violation.summary),
         None => violation.summary.clone(),
     };

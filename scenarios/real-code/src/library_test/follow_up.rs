@@ -1,16 +1,22 @@
 //! Cases that a run suggests: to settle a doubt about its verdict, or to find its bug again.
 
-use super::case::{Action, BRIEF, Case, LEASE, LOCKS, Session, Trigger};
-use super::checker::{TRANSIENT, USABLE_LEASE};
-use super::history::History;
+use super::case::{Action, BRIEF, Case, LEASE, LOCKS, Phase, Session, Trigger};
+use super::checker::{TRANSIENT, USABLE_LEASE, Violation};
+use super::history::{CallKind, History};
+use super::profile::Profile;
 use super::runner::Run;
-use super::suite::PROBE;
+use super::suite::{self, PROBE};
 use crate::virtual_time::scripted::sibling_seed;
+use locklab_host::declaration::LockClass;
+use locklab_scenarios_core::test_report::Property;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Enough names for a collision among 16-bit keys to be likely.
 const MANY_NAMES: usize = 600;
+
+/// Rounding to the nearest second makes it longer.
+const SHORT_LEASE: Duration = Duration::from_millis(700);
 
 /// How far past twice its position a message may have moved.
 const MAX_SHIFT: u32 = 8;
@@ -85,6 +91,31 @@ pub(super) fn nearby(case: &Case) -> Vec<Case> {
     all
 }
 
+/// Cases with a lease that is zero in whole seconds: the lock must still exclude, and still expire.
+/// They allow as much time as those with the test's `lease`, so that it may be rounded up.
+pub(super) fn short_leases(profile: &Profile, lease: Duration) -> Vec<Case> {
+    let patience = lease.div_duration_f64(SHORT_LEASE).ceil() as u32;
+    let holder = Session::new(0, 0, 100);
+    let crashes = holder.clone().with(Phase::Hold, Trigger::After(50), Action::Crash);
+    let workloads = [vec![holder, Session::new(1, 30, 10).waiting(BRIEF)], vec![crashes]];
+    let case = |sessions| Case { patience, ..suite::case(profile, SHORT_LEASE, sessions) };
+    // An adapter that asks for a long lease says that its library has a minimum.
+    let applies = profile.class() != LockClass::Connection && (2..=3).contains(&patience);
+    workloads.into_iter().filter(|_| applies).map(|it| case(it).without_snapshot()).collect()
+}
+
+/// True if such a lease had no effect, or no end. A library may reject it, and its fixed delays may be
+/// too long for anything else to work.
+pub(super) fn breaks_short_lease(Run { history, verdict, .. }: &Run) -> bool {
+    use Property::{MutualExclusion, NoLeak, UsableGrant};
+    let mut calls = history.records.iter().flat_map(|record| &record.calls);
+    let is_rejected = history.records[0].granted().is_none()
+        || !history.exits.is_empty()
+        || calls.any(|call| call.error.is_some() && call.kind != CallKind::Acquire);
+    let rule = verdict.bug().map(Violation::rule);
+    !is_rejected && matches!(rule, Some((MutualExclusion | UsableGrant | NoLeak, None)))
+}
+
 fn sweep(lease: Duration, names: impl Iterator<Item = usize>) -> Case {
     let session = |number| Session { lock: Some(format!("L{number}")), ..Session::new(0, 0, 0) };
     Case::new(lease, names.map(session).collect()).without_snapshot()
@@ -130,7 +161,7 @@ pub(super) fn name_collisions(Run { case, history, .. }: &Run) -> Vec<Case> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::library_test::case::{Phase, Server};
+    use crate::library_test::case::Server;
 
     fn case(trigger: Trigger, action: Action) -> Case {
         let session = Session::new(0, 0, 3000).with(Phase::Acquire, trigger, action);

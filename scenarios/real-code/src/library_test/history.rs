@@ -1,6 +1,6 @@
 //! The record of one run: calls and their outcomes, faults, and the traffic on the wire.
 
-use super::case::{Action, LEASE, Phase, RECOVERY, Ticks};
+use super::case::{Action, BRIEF, LEASE, Phase, RECOVERY, Ticks};
 use crate::line_protocol::ReleaseOutcome;
 use crate::line_protocol::v2::Mode;
 use locklab_host::environment::Transmission;
@@ -210,6 +210,7 @@ impl History {
     pub(super) fn healed(&self, fault: &Disturbance) -> Time {
         match self.backoff && fault.action.is_partition() {
             true => fault.to + fault.to.since(fault.from) + MIN_RETRANSMISSION_TIMEOUT,
+            false if matches!(fault.action, Action::Reorder(_)) => fault.to + self.ticks(BRIEF),
             false => fault.to,
         }
     }
@@ -247,8 +248,9 @@ impl Disturbance {
         self.client().is_none_or(|it| it == client)
     }
 
-    pub(super) fn is_clock_jump(&self) -> bool {
-        matches!(self.action, Action::JumpClock(_))
+    /// True if it affects only the clocks of a client.
+    pub(super) fn is_clock_fault(&self) -> bool {
+        self.action.kind() == "clock"
     }
 }
 

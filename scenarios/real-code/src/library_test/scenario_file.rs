@@ -17,16 +17,26 @@ const DURATIONS: [&str; 6] = ["quiet", "start", "wait", "hold", "check_every", "
 const NUMBERS: [(&str, &str); 2] = [("client", "client"), ("holder", "thread")];
 
 /// The actions that a file spells differently: the serialized name, the name in a file, the keys
-/// of its values, and a key that is `true`. Any other action has `for`, or `target` and `for`.
-const ACTIONS: [(&str, &str, &[&str], Option<&str>); 8] = [
+/// of its values, and a key that is `true`. Any other action has `for`, or no value.
+const ACTIONS: [(&str, &str, &[&str], Option<&str>); 18] = [
     ("delay", "delay", &["by"], None),
     ("slow", "delay", &["for"], None),
     ("cut-replies", "cut", &["for"], Some("one_way")),
+    ("power-off", "crash", &[], Some("power_loss")),
+    ("loss", "loss", &["percent", "for"], None),
+    ("strobe-clock", "clock-strobe", &["by", "for"], None),
+    ("freeze-clock", "clock-freeze", &["for"], None),
+    ("clock-rate", "clock-rate", &["percent", "for"], None),
     ("jump-clock", "clock-jump", &["by"], None),
     ("jump-server-clock", "clock-jump", &["target", "by"], None),
     ("restart-server", "crash", &["target", "for"], None),
     ("pause-server", "pause", &["target", "for"], None),
+    ("power-off-server", "crash", &["target", "for"], Some("power_loss")),
+    ("stall-disk", "disk-stall", &["target", "for"], None),
     ("isolate-server", "partition", &["target", "for"], None),
+    ("partition-server", "partition", &["target", "links", "for"], None),
+    ("flush", "flush", &["target"], None),
+    ("maintain", "maintenance", &["target"], None),
 ];
 
 /// Converts between ticks and durations.
@@ -119,22 +129,18 @@ fn write_fault(mut fault: Table, lease: Lease) -> Table {
         (take("phase"), variant(take("trigger")), variant(take("action")));
     let at = if trigger == "after" { lease.write(&at) } else { at };
     let list = values.as_array().cloned().unwrap_or_else(|| vec![values.clone()]);
-    let usual: &[&str] = if list.len() == 2 { &["target", "for"] } else { &["for"] };
     let spelling = ACTIONS.iter().find(|it| it.0 == action).map(|it| (it.1, it.2, it.3));
-    let (name, keys, flag) = spelling.unwrap_or((&action, usual, None));
+    let (name, keys, flag) = spelling.unwrap_or((&action, &["for"], None));
     let readable = |(&key, value): (&&str, &Value)| {
         let value = match (key, value.as_u64()) {
             ("target", Some(server)) => json!(format!("server {}", server + 1)),
-            ("target", None) => value.clone(),
+            ("target" | "percent" | "links", _) => value.clone(),
             _ => lease.write(value),
         };
         (key.to_owned(), value)
     };
     let mut settings: Table = keys.iter().zip(&list).map(readable).collect();
     settings.extend(flag.map(|flag| (flag.to_owned(), json!(true))));
-    if list.len() > keys.len() || list.last().is_some_and(|it| !it.is_i64()) {
-        settings = table(json!({ "value": values }));
-    }
     fault.insert("when".to_owned(), json!({ "during": phase, trigger: at }));
     fault.insert(name.to_owned(), settings.into());
     fault
@@ -226,7 +232,7 @@ fn read_fault(mut fault: Table, lease: Lease) -> Result<Value, String> {
             && all.into_iter().all(|key| settings.contains_key(key))
     };
     let spelling = ACTIONS.iter().find(|it| it.1 == name && is_spelled(it.2, it.3));
-    let usual: [&[&str]; 4] = [&[], &["for"], &["target", "for"], &["value"]];
+    let usual: [&[&str]; 2] = [&[], &["for"]];
     let usual = usual.into_iter().find(|keys| is_spelled(keys, None)).map(|keys| (&*name, keys));
     let wrong = || {
         let spellings = ACTIONS.iter().filter(|it| it.1 == name).map(|it| it.2.join("` and `"));
@@ -236,7 +242,7 @@ fn read_fault(mut fault: Table, lease: Lease) -> Result<Value, String> {
     let (action, keys) = spelling.map(|it| (it.0, it.2)).or(usual).ok_or_else(wrong)?;
     let values = keys.iter().map(|&key| match (key, &settings[key]) {
         ("target", target) => Ok(server(target).map_or_else(|| target.clone(), |it| json!(it))),
-        ("value", value) => Ok(value.clone()),
+        ("percent" | "links", value) => Ok(value.clone()),
         (_, duration) => lease.read(key, duration),
     });
     let action = match &values.collect::<Result<Vec<_>, _>>()?[..] {
@@ -293,12 +299,21 @@ pause = { for = "2400ms" }
             Action::Slow(7),
             Action::Cut(7),
             Action::CutReplies(7),
+            Action::PowerOff,
+            Action::Loss(30, 7),
+            Action::Reorder(7),
+            Action::StrobeClock(-3, 7),
+            Action::FreezeClock(7),
+            Action::ClockRate(50, 7),
             Action::JumpClock(-7),
             Action::RestartServer(Server::At(1), 7),
             Action::IsolateServer(Server::Leader, 7),
             Action::PartitionServer(Server::Follower, crate::library_test::case::Links::ToPeers, 7),
             Action::PowerOffServer(Server::Leader, 7),
             Action::JumpServerClock(Server::At(1), -7),
+            Action::StallDisk(Server::Follower, 7),
+            Action::PauseServer(Server::Leader, 7),
+            Action::Flush(Server::At(1)),
             Action::Maintain(Server::Leader),
         ];
         let session = |it| {

@@ -19,13 +19,15 @@ pub(super) enum Source {
     FollowUp,
     /// A follow-up that looks for names with the same key.
     NameSweep,
+    /// A follow-up with a lease of under a second.
+    ShortLease,
     Search(Twist),
 }
 
 impl Source {
     /// True if its cases do not depend on the seed.
     pub(super) fn is_systematic(self) -> bool {
-        matches!(self, Self::Suite | Self::Boundaries | Self::NameSweep)
+        matches!(self, Self::Suite | Self::Boundaries | Self::NameSweep | Self::ShortLease)
     }
 }
 
@@ -89,7 +91,7 @@ impl Schedule {
     pub(super) fn charge(&mut self, source: Source, steps: u64) {
         let work = steps + STEPS_PER_RUN;
         match source {
-            Source::Suite => self.suite.work += work / 16,
+            Source::Suite | Source::ShortLease => self.suite.work += work / 16,
             Source::Boundaries => self.boundaries.work += work / 4,
             Source::FollowUp | Source::NameSweep => self.follow_ups.work += work,
             Source::Search(twist) => {

@@ -1,6 +1,6 @@
 //! Confirms that a violation is a bug, and reduces its case.
 
-use super::case::{Case, LEASE, Session, Start};
+use super::case::{Case, LEASE, MAX_PATIENCE, Session, Start};
 use super::checker::Violation;
 use super::follow_up::nearby;
 use super::runner::{Run, Runner};
@@ -46,7 +46,8 @@ pub(super) fn confirm(
     let mut variants = vec![longer.clone()];
     // Another lease changes the schedule, and may miss a race. Waiting for longer does not.
     if matches!(bug.property, Property::NoLeak | Property::NoDeadlock | Property::NoLostWakeup) {
-        variants.push(Case { patience: CONFIRMATION_FACTOR, ..run.case.clone() });
+        let patience = MAX_PATIENCE.min(run.case.patience * CONFIRMATION_FACTOR);
+        variants.push(Case { patience, ..run.case.clone() });
     }
     if runner.is_deterministic() {
         variants.extend(nearby(&longer).into_iter().take(NEARBY_CONFIRMATIONS));
@@ -101,6 +102,9 @@ fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {
         for quarter in (0..4).rev() {
             add(&|it| _ = it.sessions.drain(count * quarter / 4..count * (quarter + 1) / 4));
         }
+    }
+    if case.has_short_lease() {
+        add(&|it| (it.lease_ms, it.patience) = (lease.as_millis() as u64, 1));
     }
     add(&|it| it.sessions.iter_mut().for_each(|session| session.lock = None));
     if case.sessions.iter().all(|session| session.lock.is_none()) && case.lease() == lease {

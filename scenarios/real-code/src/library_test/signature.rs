@@ -5,7 +5,7 @@
 //! follow from the late release of a former holder. That is a guess, so a case that differs in its
 //! rule or its request is kept as a variant of the finding.
 
-use super::case::{Action, BRIEF, Phase, Start};
+use super::case::{BRIEF, Phase, Start};
 use super::checker::Violation;
 use super::history::{CallKind, Disturbance, History, Message, Outcome};
 use super::runner::Run;
@@ -27,6 +27,7 @@ enum Condition {
     SeveralNames,
     ColdStart,
     SharedObject,
+    ShortLease,
 }
 
 /// The rule that a run violated, and the conditions under which it did.
@@ -93,7 +94,7 @@ impl Signature {
         let is_foreign = is_release || violation.property == Property::OwnerIsolation;
         let faults = run.history.disturbances.iter().filter(|it| it.from <= violation.evident_at);
         let phases = faults.clone().filter_map(|fault| match fault.action {
-            Action::JumpClock(_) => Some(Condition::WrongClock),
+            action if action.sets_wall_clock() => Some(Condition::WrongClock),
             _ => (!is_foreign).then_some(Condition::FaultIn(fault.phase)),
         });
         let others = [
@@ -102,6 +103,7 @@ impl Signature {
             (run.case.contended_locks().len() > 1, Condition::SeveralNames),
             (run.case.start == Start::Cold, Condition::ColdStart),
             (run.case.shared, Condition::SharedObject),
+            (run.case.has_short_lease(), Condition::ShortLease),
         ];
         let others = others.into_iter().filter_map(|(holds, condition)| holds.then_some(condition));
         let sites = faults.filter(|_| !is_foreign);
@@ -205,6 +207,7 @@ impl Signature {
         let needs = |condition| self.conditions.contains(&condition);
         match self.rule.1 {
             _ if needs(Condition::WrongClock) => Some(Cause::ClockIndependent),
+            _ if needs(Condition::ShortLease) => Some(Cause::ShortLeaseWorks),
             None if needs(Condition::SeveralNames) => Some(Cause::NamesIndependent),
             cause => cause,
         }

@@ -41,6 +41,10 @@ pub(super) fn cases(profile: &Profile, lease: Duration) -> Vec<Case> {
             );
             cases.push(threads);
         }
+        // Only another process shows what threads do to each other's lock on the servers.
+        let outsiders = contention().into_iter().filter(|it| it.iter().any(|it| it.client == 2));
+        let mixed = outsiders.map(|it| as_threads(case(profile, lease, it), 2));
+        cases.extend(mixed.map(|it| Case { shared: profile.features.shared_objects, ..it }));
     }
     if profile.features.shared_objects {
         let reused = basic.into_iter().map(|it| Case { shared: true, ..case(profile, lease, it) });
@@ -64,8 +68,13 @@ pub(super) fn case(profile: &Profile, lease: Duration, mut sessions: Workload) -
 }
 
 /// Turns the clients into threads of the first.
-pub(super) fn in_one_process(mut case: Case) -> Case {
-    for session in &mut case.sessions {
+pub(super) fn in_one_process(case: Case) -> Case {
+    as_threads(case, usize::MAX)
+}
+
+/// Turns this many clients into threads of the first.
+pub(super) fn as_threads(mut case: Case, clients: usize) -> Case {
+    for session in case.sessions.iter_mut().filter(|it| it.client < clients) {
         (session.client, session.holder) = (0, session.holder.max(session.client as u32));
     }
     case

@@ -103,7 +103,7 @@ impl Tally {
         *match source {
             Source::Suite => &mut self.report.suite.done,
             Source::Boundaries => &mut self.report.boundaries.done,
-            Source::FollowUp | Source::NameSweep | Source::Search(_) => {
+            Source::FollowUp | Source::NameSweep | Source::ShortLease | Source::Search(_) => {
                 &mut self.report.search_runs
             }
         } += 1;

@@ -10,7 +10,7 @@ use super::layout::Layout;
 use super::leader::Role;
 use super::output::Log;
 use crate::RealError;
-use locklab_host::environment::Notice;
+use locklab_host::environment::{Notice, OPERATOR_FAULT};
 use locklab_protocols::id::ServerId;
 use locklab_protocols::time::Time;
 use locklab_virtual_time::{Event, ExitStatus, NodeId, ProcessId, World};
@@ -234,7 +234,11 @@ impl Cluster {
 
     pub(super) fn maintain(&mut self, world: &mut World, slot: usize) -> Result<(), RealError> {
         let Some(command) = &self.layout.deployment.maintenance else { return Ok(()) };
-        self.checks.start((world, &self.layout), Check::new(slot, Purpose::Flush(0)), command)
+        self.checks.start(
+            (world, &self.layout),
+            Check::new(slot, Purpose::Flush(OPERATOR_FAULT)),
+            command,
+        )
     }
 
     /// The slot and the log of the server that a process belongs to.

@@ -38,6 +38,8 @@ pub(in super::super) enum Trigger {
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Action {
     Crash,
+    /// The client's machine dies, and its peers are not told.
+    PowerOff,
     /// The message is lost, and the client's connections are reset.
     Reset,
     /// The pending call is cancelled.
@@ -53,8 +55,19 @@ pub(crate) enum Action {
     Cut(Ticks),
     /// The client's packets reach the servers, but theirs do not reach it.
     CutReplies(Ticks),
+    /// This percentage of the packets between the client and the servers is lost.
+    Loss(u32, Ticks),
+    /// Half of those packets take up to [`BRIEF`](super::BRIEF) longer, so that connections
+    /// overtake each other.
+    Reorder(Ticks),
     /// The client's wall clock jumps by this much, and stays wrong.
     JumpClock(i32),
+    /// It jumps by this much and back, again and again.
+    StrobeClock(i32, Ticks),
+    /// It stands still.
+    FreezeClock(Ticks),
+    /// Both clocks of the client run at this percentage of their speed.
+    ClockRate(u32, Ticks),
     RestartServer(Server, Ticks),
     PauseServer(Server, Ticks),
     /// The server and the session's client are partitioned from all other nodes.
@@ -106,6 +119,7 @@ impl Action {
     pub(crate) fn duration_mut(&mut self) -> Option<&mut Ticks> {
         match self {
             Self::Crash
+            | Self::PowerOff
             | Self::Reset
             | Self::Cancel
             | Self::Release
@@ -118,6 +132,11 @@ impl Action {
             | Self::Slow(ticks)
             | Self::Cut(ticks)
             | Self::CutReplies(ticks)
+            | Self::Loss(_, ticks)
+            | Self::Reorder(ticks)
+            | Self::StrobeClock(_, ticks)
+            | Self::FreezeClock(ticks)
+            | Self::ClockRate(_, ticks)
             | Self::RestartServer(_, ticks)
             | Self::PauseServer(_, ticks)
             | Self::IsolateServer(_, ticks)
@@ -142,6 +161,16 @@ impl Action {
         }
     }
 
+    /// True if it ends the process of a client.
+    pub(crate) fn stops_client(self) -> bool {
+        matches!(self, Self::Crash | Self::PowerOff)
+    }
+
+    /// True if it makes a client's wall clock wrong, and leaves its monotonic clock alone.
+    pub(crate) fn sets_wall_clock(self) -> bool {
+        matches!(self, Self::JumpClock(_) | Self::StrobeClock(..) | Self::FreezeClock(_))
+    }
+
     /// True if it ends the processes of a server.
     pub(crate) fn stops_server(self) -> bool {
         matches!(self, Self::RestartServer(..) | Self::PowerOffServer(..))
@@ -153,6 +182,7 @@ impl Action {
             self,
             Self::Cut(_)
                 | Self::CutReplies(_)
+                | Self::Loss(..)
                 | Self::IsolateServer(..)
                 | Self::PartitionServer(..)
         )
@@ -161,14 +191,15 @@ impl Action {
     /// Faults of one kind tend to expose the same bugs.
     pub(crate) fn kind(self) -> &'static str {
         match self {
-            Self::Crash => "crash",
+            Self::Crash | Self::PowerOff => "crash",
             Self::Reset => "reset",
             Self::Cancel => "cancel",
             Self::Release => "release",
             Self::Pause(_) => "pause",
-            Self::Delay(_) | Self::Slow(_) => "delay",
-            Self::Cut(_) | Self::CutReplies(_) => "partition",
-            Self::JumpClock(_) => "clock",
+            Self::Delay(_) | Self::Slow(_) | Self::Reorder(_) => "delay",
+            Self::Cut(_) | Self::CutReplies(_) | Self::Loss(..) => "partition",
+            Self::ClockRate(..) => "clock",
+            _ if self.sets_wall_clock() => "clock",
             _ => "server",
         }
     }

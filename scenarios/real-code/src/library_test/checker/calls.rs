@@ -49,7 +49,7 @@ impl Checker<'_> {
         let mut deadline = call.asked + allowed;
         for fault in self.faults_of(record.client, returned) {
             // The adapter may time its wait by the wall clock, or never repair a broken connection.
-            if fault.is_clock_jump() || !self.profile.reconnects {
+            if fault.is_clock_fault() || !self.profile.reconnects {
                 return None;
             }
             // A call that is retried after a fault may start its wait again.
@@ -145,7 +145,7 @@ pub(super) fn check_processes(history: &History, profile: &Profile, verdict: &mu
     for exit in &history.exits {
         // An adapter that exits at any broken connection probably lacks an error handler.
         let may_break_connection =
-            |it: &Disturbance| !matches!(it.action, Action::Crash | Action::Cancel);
+            |it: &Disturbance| !it.action.stops_client() && it.action != Action::Cancel;
         if profile.survives_reset || !faults_before(exit).any(may_break_connection) {
             report(exit, (Property::HolderKeepsLock, Cause::ProcessSurvives), "ended");
         }

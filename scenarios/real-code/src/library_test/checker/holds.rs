@@ -68,11 +68,9 @@ impl<'a> Checker<'a> {
         let is_relevant = |it: &&Disturbance| {
             let is_recent = self.history.healed(it) + self.history.lease >= hold.granted;
             let matters = match it.action {
-                Action::Crash => false,
-                Action::Reset | Action::JumpClock(_) | Action::Maintain(_) | Action::Flush(_) => {
-                    true
-                }
-                _ if it.action.stops_server() => true,
+                Action::Reset | Action::Maintain(_) | Action::Flush(_) => true,
+                action if action.stops_client() => false,
+                action if action.stops_server() || action.sets_wall_clock() => true,
                 Action::Slow(_) if self.copes_with_latency(hold, it, at) => false,
                 _ if self.is_bystander(it) => false,
                 _ => is_recent,
@@ -115,12 +113,15 @@ impl<'a> Checker<'a> {
             matches!(it.action, Action::Reset | Action::Cancel | Action::Flush(_))
                 || it.action.stops_server()
         };
+        let has_wrong_speed =
+            interruptions.iter().any(|it| matches!(it.action, Action::ClockRate(..)));
         match self.profile.class() {
             LockClass::FixedLease => (at >= self.usable_until(hold, &interruptions, at))
                 .then_some(Assumption::WorkEndsWithinLease),
             LockClass::Connection if interruptions.iter().any(breaks_connection) => {
                 Some(Assumption::ConnectionStaysUp)
             }
+            _ if has_wrong_speed && !is_transient => Some(Assumption::ClockSpeed),
             LockClass::RenewedLease | LockClass::Connection => {
                 (!is_transient).then_some(Assumption::ShortInterruptions)
             }
@@ -132,13 +133,15 @@ impl<'a> Checker<'a> {
         let ticks = |ticks| self.history.ticks(ticks);
         // The server may have granted the lock just before an interruption of the acquire.
         let during_acquire =
-            interruptions.iter().filter(|it| it.from <= hold.granted && !it.is_clock_jump());
+            interruptions.iter().filter(|it| it.from <= hold.granted && !it.is_clock_fault());
         let first = during_acquire.clone().map(|it| it.from.max(hold.asked)).min();
         let extended = hold.extensions(at).next_back().map(|call| call.asked);
         let until = extended.or(first).unwrap_or(hold.granted) + ticks(USABLE_LEASE);
         // A library can account for a slow reply, but not for a pause after it has read its clock.
         let was_paused = during_acquire.clone().any(|it| matches!(it.action, Action::Pause(_)));
-        let valid = hold.valid.filter(|_| !was_paused).unwrap_or_default();
+        let has_wrong_speed =
+            interruptions.iter().any(|it| matches!(it.action, Action::ClockRate(..)));
+        let valid = hold.valid.filter(|_| !was_paused && !has_wrong_speed).unwrap_or_default();
         until.max(hold.granted + valid.saturating_sub(ticks(VALIDITY_MARGIN)))
     }
 

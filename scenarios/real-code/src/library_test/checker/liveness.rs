@@ -160,7 +160,8 @@ impl<'a> Checker<'a> {
         match fault.action {
             Action::Cancel | Action::Pause(..=BRIEF) | Action::Delay(..=BRIEF) => vec![(from, to)],
             // A lock that trusts a wrong clock is reported for its safety instead.
-            Action::JumpClock(_) | Action::JumpServerClock(..) => vec![(from, self.history.end)],
+            Action::JumpServerClock(..) => vec![(from, self.history.end)],
+            _ if fault.is_clock_fault() => vec![(from, self.history.end)],
             _ if fault.affects(waiter.client) => vec![(from, recovered)],
             // Nothing was in flight, so only the client itself is affected.
             Action::Reset if is_fixed && is_idle => vec![(from, to)],
@@ -208,12 +209,13 @@ impl<'a> Checker<'a> {
             let starts: Vec<Time> = waiters.map(|(start, _)| start).collect();
             let is_alone = from == asked && starts.len() <= self.profile.permits();
             let waited = from.since(starts.into_iter().min().unwrap_or(from).min(from));
+            let patient = |bound| ticks(bound) * self.history.patience;
             let bound = match is_alone {
-                true => ticks(ACQUIRE_BOUND),
-                false if waited > ticks(LONG_WAIT) => waited,
-                false => waited.clamp(ticks(WAKEUP_BOUND), ticks(MAX_BACKOFF)),
+                true => patient(ACQUIRE_BOUND),
+                false if waited > patient(LONG_WAIT) => waited,
+                false => waited.clamp(patient(WAKEUP_BOUND), patient(MAX_BACKOFF)),
             };
-            let is_stall = to.since(from) >= bound * self.history.patience
+            let is_stall = to.since(from) >= bound
                 || is_alone && is_refused && to == answered && self.profile.permits() == 1;
             is_stall.then_some(Stall { record, from, to, is_fresh: from == asked })
         })

@@ -96,7 +96,7 @@ impl Checker<'_> {
             // A cautious library gives up at the error. This one waited for the lease to expire.
             let is_late = self.profile.class() == LockClass::RenewedLease
                 && fault.hit_message
-                && !fault.is_clock_jump()
+                && !fault.is_clock_fault()
                 && !fault.during_call
                 && call.is_none()
                 && at > fault.to + self.history.ticks(REACTION);
@@ -172,7 +172,7 @@ impl Checker<'_> {
     /// fails to reach the servers still has its clock.
     fn prevents_noticing(&self, fault: &Disturbance) -> bool {
         self.profile.class() == LockClass::Connection
-            || matches!(fault.action, Action::Pause(_))
+            || matches!(fault.action, Action::Pause(_) | Action::ClockRate(..))
             || self.loss_of_data(fault).is_some()
     }
 

@@ -2,6 +2,7 @@
 
 use super::holds::Hold;
 use super::{Assumption, Checker, Violation};
+use crate::library_test::case::Action;
 use crate::library_test::history::{Call, CallKind, Outcome, Record, Role};
 use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
@@ -22,9 +23,12 @@ impl Checker<'_> {
     pub(super) fn diagnose(&self, stalls: &[Stall<'_>]) -> Option<Violation> {
         let first = stalls.first()?;
         let violation = self.blame_client(first).unwrap_or_else(|| {
-            let excuse = self.follows_failed_release(first.from);
-            self.classify(first, &stalls[1..])
-                .excused_by(excuse.then_some(Assumption::ReleaseSucceeds))
+            let excuses = [
+                (self.follows_failed_release(first.from), Assumption::ReleaseSucceeds),
+                (self.awaits_dead_connection(first.from), Assumption::ConnectionsClose),
+            ];
+            let excuse = excuses.into_iter().find_map(|(applies, it)| applies.then_some(it));
+            self.classify(first, &stalls[1..]).excused_by(excuse)
         });
         Some(Violation { evident_at: first.to, ..violation })
     }
@@ -61,10 +65,11 @@ impl Checker<'_> {
                 Some(Violation::new(Property::NoLeak, from, summary).because(Cause::RenewalStops))
             })
             .or_else(|| {
-                let former = self.holds.iter().find(|it| {
-                    it.believes_at(from) && it.believes_at(to) && self.superseded(it).is_some()
-                })?;
-                let requests = self.history.requests(former.record.client, (from, to));
+                let is_former =
+                    |it: &&Hold<'_>| it.believes_at(from) && self.superseded(it).is_some();
+                let former = self.holds.iter().find(is_former)?;
+                let period = (from, to.min(former.until));
+                let requests = self.history.requests(former.record.client, period);
                 let (_, request) = requests.filter(|(_, it)| it.names(&record.lock)).nth(1)?;
                 let (name, request) = (&former.record.name, &request.text);
                 let summary =
@@ -136,6 +141,13 @@ impl Checker<'_> {
             Some((when, format!("; {} {what} at {when}{error}", record.name)))
         });
         ends.max().map(|(_, text)| text).unwrap_or_default()
+    }
+
+    /// True if the lock is bound to a connection, and the servers cannot know that a client is gone.
+    fn awaits_dead_connection(&self, at: Time) -> bool {
+        let mut faults = self.history.disturbances.iter();
+        self.profile.class() == LockClass::Connection
+            && faults.any(|it| it.action == Action::PowerOff && it.from <= at)
     }
 
     /// True if a fault made a release fail before `at`, and a session or connection keeps that lock

@@ -1,18 +1,17 @@
 //! Arms, injects and heals the faults of a case.
 
 use super::start::with_stderr;
-use super::{Client, Driver, seconds};
+use super::{Client, Driver};
 use crate::RealError;
-use crate::library_test::case::{Action, Fault, Links, Phase, SLOW_LATENCY, Ticks, Trigger};
+use crate::library_test::case::{Action, BRIEF, Fault, Phase, SLOW_LATENCY, Ticks, Trigger};
 use crate::library_test::history::{Disturbance, Entry, Failure, Victim};
 use crate::line_protocol::v2::{Operation, Request};
-use locklab_host::environment::{ClockChange, Trap};
+use locklab_host::environment::Trap;
 use locklab_sim::aim::NodeSet;
 use locklab_sim::chance::Chance;
 use locklab_sim::fault::{LinkFault, ResetEnds};
 use locklab_sim::links::LinkRule;
 use locklab_sim::network::Delay;
-use locklab_sim::text::SignedDuration;
 use std::time::Duration;
 
 /// A caught message is held for this long, so that its fault is injected while it is in flight. The
@@ -28,6 +27,8 @@ pub(super) enum Timer {
     Heal(usize),
     /// The server of this disturbance should have become ready by now.
     ServerOverdue(usize),
+    /// Moves the wall clock in this slot.
+    JumpClock(usize, i32),
 }
 
 impl Driver<'_> {
@@ -70,6 +71,7 @@ impl Driver<'_> {
                 Timer::Inject(fault) => self.inject(fault),
                 Timer::Heal(index) => self.heal(index)?,
                 Timer::ServerOverdue(index) => self.server_overdue(index)?,
+                Timer::JumpClock(slot, by) => self.jump_clock(slot, by),
             }
         }
         for client in 0..self.clients.len() {
@@ -130,8 +132,13 @@ impl Driver<'_> {
         let slot = self.victim_slot(victim);
         let (own, servers) =
             (self.nodes(|it| it == slot), self.nodes(|it| it < self.profile.servers));
+        let both_ways = [(&own, &servers), (&servers, &own)];
         match action {
             Action::Crash => self.crash(client),
+            Action::PowerOff => {
+                self.environment.power_off(slot);
+                self.crash(client);
+            }
             Action::Reset => self.environment.reset_connections(0, &own, &servers, ResetEnds::Both),
             Action::Cancel => {
                 self.environment.send(client, &Request::new(pending, Operation::Cancel))
@@ -143,15 +150,17 @@ impl Driver<'_> {
             Action::Delay(_) | Action::Release => {}
             Action::Slow(_) => {
                 let latency = Delay::Constant(self.history.ticks(SLOW_LATENCY));
-                self.put_rules(&[(&own, &servers), (&servers, &own)], LinkFault::Delay(latency));
+                self.put_rules(&both_ways, LinkFault::Delay(latency));
             }
-            Action::Cut(_) => self.put_rules(&[(&own, &servers), (&servers, &own)], LinkFault::Cut),
+            Action::Reorder(_) => {
+                let by = self.history.ticks(BRIEF);
+                self.put_rules(&both_ways, LinkFault::Reorder { percent: 50, by });
+            }
+            Action::Loss(percent, _) => self.put_rules(&both_ways, LinkFault::Loss { percent }),
+            Action::Cut(_) => self.put_rules(&both_ways, LinkFault::Cut),
             Action::CutReplies(_) => self.put_rules(&[(&servers, &own)], LinkFault::Cut),
-            Action::JumpClock(by) | Action::JumpServerClock(_, by) => {
-                let by = SignedDuration { back: by < 0, by: self.history.ticks(by.unsigned_abs()) };
-                // Only virtual time runs such cases, and there every clock can be set.
-                let _always_succeeds = self.environment.change_clock(slot, ClockChange::Jump(by));
-            }
+            Action::JumpServerClock(..) => self.disturb_clock(action, slot),
+            _ if action.kind() == "clock" => self.disturb_clock(action, slot),
             _ => self.disturb_server(action, slot, client),
         }
     }
@@ -177,6 +186,8 @@ impl Driver<'_> {
         }
         let during_call =
             self.actors.iter().any(|it| it.session.client == client && it.pending.is_some());
+        // A wrong wall clock delays nothing, however long it lasts.
+        let to = if action.sets_wall_clock() { from } else { to };
         let fault = Disturbance { victim, action, phase, from, to, hit_message, during_call };
         self.history.disturbances.push(fault);
         self.extend_deadlines(fault);
@@ -196,7 +207,7 @@ impl Driver<'_> {
             Timer::Heal(index) | Timer::ServerOverdue(index) => {
                 self.history.disturbances.get(*index)
             }
-            Timer::Inject(_) => None,
+            Timer::Inject(_) | Timer::JumpClock(..) => None,
         })
     }
 
@@ -211,13 +222,17 @@ impl Driver<'_> {
                 self.environment.resume(slot);
                 "resumes"
             }
+            (Action::Slow(_) | Action::Reorder(_) | Action::Loss(..), _) => {
+                self.environment.lift_rules(index as u64);
+                "has a good network again"
+            }
             _ if action.is_partition() => {
                 self.environment.lift_rules(index as u64);
                 "is no longer partitioned"
             }
-            (Action::Slow(_), _) => {
-                self.environment.lift_rules(index as u64);
-                "has a fast network again"
+            _ if action.kind() == "clock" => {
+                self.heal_clock(action, slot);
+                "has a steady clock again"
             }
             (_, Victim::Server { .. }) => self.heal_server(index)?,
             _ => return Ok(()),
@@ -251,54 +266,6 @@ impl Driver<'_> {
                 self.enter(index, None);
             }
         }
-    }
-
-    /// `message` names the message that triggered the fault.
-    fn describe(&self, action: Action, client: usize, message: Option<&str>) -> String {
-        let duration = seconds(self.history.ticks(action.duration()));
-        let what = match (action, message) {
-            (Action::Reset, Some(message)) => {
-                return format!("loses a {message}: its connections are reset");
-            }
-            (Action::Delay(_), Some(message)) => {
-                return format!("has a {message} delayed by {duration}");
-            }
-            (Action::Reset, None) => "has its connections reset".to_owned(),
-            (Action::Crash, _) => "crashes".to_owned(),
-            (Action::Cancel, _) => "cancels its call".to_owned(),
-            (Action::Release, _) => "releases early".to_owned(),
-            (Action::Pause(_) | Action::PauseServer(..), _) => format!("is paused for {duration}"),
-            (Action::Delay(_) | Action::Cut(_), _) => format!("is partitioned for {duration}"),
-            (Action::CutReplies(_), _) => format!("receives no packets for {duration}"),
-            (Action::Slow(_), _) => {
-                let percent = f64::from(SLOW_LATENCY) / 10.0;
-                format!("has a latency of {percent}% of the lease for {duration}")
-            }
-            (Action::JumpClock(by) | Action::JumpServerClock(_, by), _) => {
-                let direction = if by < 0 { "back" } else { "forward" };
-                let by = seconds(self.history.ticks(by.unsigned_abs()));
-                format!("has its wall clock set {direction} by {by}")
-            }
-            (Action::RestartServer(..), _) => format!("crashes for {duration}"),
-            (Action::PowerOffServer(..), _) => format!("loses power for {duration}"),
-            (Action::StallDisk(..), _) => format!("has a stalled disk for {duration}"),
-            (Action::Flush(_), _) => "has its locks removed by an operator".to_owned(),
-            (Action::Maintain(_), _) => "runs its maintenance command".to_owned(),
-            (Action::PartitionServer(_, links, _), _) => {
-                let what = match links {
-                    Links::All => "is partitioned from all other nodes",
-                    Links::Peers => "is partitioned from the other servers",
-                    Links::ToPeers => "cannot send to the other servers",
-                    Links::FromPeers => "receives nothing from the other servers",
-                    Links::Bridge => "is partitioned from one other server",
-                };
-                format!("{what} for {duration}")
-            }
-            (Action::IsolateServer(..), _) => {
-                format!("and c{} are partitioned from all others for {duration}", client + 1)
-            }
-        };
-        what + &message.map(|message| format!(", with a {message} in flight")).unwrap_or_default()
     }
 }
 

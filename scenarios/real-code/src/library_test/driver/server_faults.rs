@@ -5,6 +5,7 @@ use super::faults::{Timer, node_name};
 use crate::RealError;
 use crate::library_test::case::{Action, Links, Server, Trigger};
 use crate::library_test::history::{Disturbance, Entry, Victim};
+use locklab_host::environment::OPERATOR_FAULT;
 use locklab_sim::fault::{DiskLoss, LinkFault, ResetEnds};
 use std::time::Duration;
 
@@ -34,7 +35,7 @@ impl Driver<'_> {
             Action::PowerOffServer(..) => self.environment.power_off(slot),
             Action::PauseServer(..) => self.environment.pause(slot),
             Action::StallDisk(..) => self.environment.stall_disk(slot, Some(0)),
-            Action::Flush(_) => self.environment.flush_server(slot, 0),
+            Action::Flush(_) => self.environment.flush_server(slot, OPERATOR_FAULT),
             Action::Maintain(_) => self.environment.maintain_server(slot),
             Action::PartitionServer(_, links, _) => self.partition(slot, links),
             Action::IsolateServer(..) => {
@@ -44,6 +45,18 @@ impl Driver<'_> {
             }
             _ => {}
         }
+    }
+
+    /// An operator's command that fails on healthy servers tests nothing, and must excuse nothing.
+    pub(super) fn command_failed(&self) -> Result<(), RealError> {
+        let is_command =
+            |it: &Disturbance| matches!(it.action, Action::Flush(_) | Action::Maintain(_));
+        let mut faults = self.history.disturbances.iter().filter(|it| it.client().is_none());
+        let are_healthy = faults.clone().all(is_command);
+        let Some(last) = faults.next_back().filter(|_| are_healthy) else { return Ok(()) };
+        let key = if matches!(last.action, Action::Flush(_)) { "flush" } else { "maintenance" };
+        let how = format!("failed its `{key}` command; correct it in the server configuration");
+        Err(RealError::Server { name: node_name(last.victim), how })
     }
 
     fn partition(&mut self, slot: usize, links: Links) {

@@ -91,14 +91,17 @@ impl Generator<'_> {
         let duration = self.ticks(longest / 2, longest);
         let server = self.any_server();
         let action = match self.rng.below(40) {
-            0..4 => Action::Crash,
+            0..3 => Action::Crash,
+            3 => Action::PowerOff,
             4..12 if self.profile.features.cancels => Action::Cancel,
             4..16 => Action::Reset,
             16..18 if self.profile.class() == LockClass::RenewedLease => Action::Release,
             16..18 => Action::Reset,
-            18..26 => Action::Delay(duration),
+            18..25 => Action::Delay(duration),
+            25 => Action::Reorder(duration),
             26..32 => Action::Pause(duration),
-            32..36 => Action::Cut(duration),
+            32..35 => Action::Cut(duration),
+            35 => Action::Loss(self.pick(&[10, 30, 60]), duration),
             36 => Action::CutReplies(duration),
             37..39 => Action::PauseServer(server, duration),
             _ => Action::RestartServer(server, duration),

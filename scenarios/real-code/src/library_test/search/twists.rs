@@ -12,8 +12,9 @@ use std::time::Duration;
 /// The longest hold or outage.
 const LONGEST: Ticks = 40 * LEASE;
 
-/// The range of other leases, as multiples of the test's own. Shorter ones are not tried, because
-/// many adapters and servers round a lease to whole seconds.
+const MAX_NAMES: u32 = 400;
+
+/// The range of longer leases, as multiples of the test's own.
 const LEASE_FACTORS: (u32, u32) = (5, 80);
 const MAX_LEASE: Duration = Duration::from_secs(300);
 
@@ -80,7 +81,7 @@ impl Twist {
             Self::Failover => "failovers",
             Self::Rolling => "faults of several servers",
             Self::Operator => "server maintenance",
-            Self::Clock => "clock jumps",
+            Self::Clock => "clock faults",
             Self::Reentry => "late reentry",
             Self::ShortWait => "zero waits",
             Self::Quiet => "idle clients",
@@ -108,13 +109,14 @@ impl Generator<'_> {
             Twist::Failover => return self.fail_over(case),
             Twist::Rolling => self.roll_through_servers(&mut case),
             Twist::Operator => self.add_operator(&mut case, focus),
-            Twist::Clock => self.add_clock_jump(&mut case, focus),
+            Twist::Clock => self.add_clock_fault(&mut case, focus),
             Twist::Reentry => self.reenter_late(&mut case, focus),
             Twist::ShortWait => {
                 case.sessions[count as usize - 1 - focus].wait = Some(self.pick(&[0, 0, 1, 5]));
             }
             Twist::Quiet => case.quiet = 6 * LEASE,
             Twist::Repetition => self.repeat(&mut case, any),
+            Twist::Names if self.rng.percent(20) => return self.use_many_names(case),
             Twist::Names => {
                 // The first name is a prefix of these, and each is a neighbour of the other.
                 let (client, name) = (case.sessions[any].client, self.pick(&["L10", "L11"]));
@@ -125,7 +127,7 @@ impl Generator<'_> {
             Twist::ColdStart => self.start_cold(&mut case),
             Twist::Threads => {
                 case.shared = self.profile.features.shared_objects && self.rng.percent(50);
-                return suite::in_one_process(case);
+                return suite::as_threads(case, self.pick(&[2, usize::MAX]));
             }
             Twist::EntryPoint => {
                 let all = &self.profile.other_entry_points;
@@ -164,7 +166,7 @@ impl Generator<'_> {
             let trigger = Trigger::After(hold - PROBE);
             session.faults = vec![Fault { phase: Phase::Hold, trigger, action: Action::Crash }];
         }
-        match self.rng.percent(30) {
+        match self.rng.percent(50) {
             true => self.add_rival(case, index, 50, None),
             false => self.add_rival(case, index, hold - 400, Some(PROBE)),
         }
@@ -200,14 +202,20 @@ impl Generator<'_> {
         self.add_rival(case, index, 50, None);
     }
 
-    /// A clock matters most while a client has nothing else to go by, so the jump often accompanies
+    /// A clock matters most while a client has nothing else to go by, so its fault often accompanies
     /// another fault.
-    fn add_clock_jump(&mut self, case: &mut Case, index: usize) {
+    fn add_clock_fault(&mut self, case: &mut Case, index: usize) {
         if self.rng.percent(30) {
             self.add_outage(case, index);
         }
         let by = self.size(LEASE / 2, 64 * LEASE) as i32;
-        let action = Action::JumpClock(self.pick(&[by, -by]));
+        let (by, ticks) = (self.pick(&[by, -by]), self.size(LEASE, 8 * LEASE));
+        let action = match self.rng.below(10) {
+            0 => Action::FreezeClock(ticks),
+            1 => Action::StrobeClock(by, ticks),
+            2 => Action::ClockRate(self.pick(&[50, 90, 110, 200]), ticks),
+            _ => Action::JumpClock(by),
+        };
         let session = &mut case.sessions[index];
         let fault = match session.faults.first() {
             Some(other) if self.rng.percent(70) => Fault { action, ..*other },
@@ -248,6 +256,23 @@ impl Generator<'_> {
         let sessions =
             clients.cycle().take(rounds).map(|client| Session { client, ..session.clone() });
         case.sessions.extend(sessions);
+    }
+
+    /// Caches evict, and tables of subscriptions fill, only after many names. Where it can, the client
+    /// holds a lock meanwhile.
+    fn use_many_names(&mut self, case: Case) -> Case {
+        let hold = suite::long_hold(self.profile);
+        let sessions =
+            vec![Session::new(0, 0, hold), Session::new(1, hold - 200, 10).waiting(PROBE)];
+        let mut many = suite::case(self.profile, case.lease(), sessions);
+        let holder = u32::from(self.profile.features.concurrent);
+        let named = |number| Session {
+            holder,
+            lock: Some(format!("L{number}")),
+            ..Session::new(0, BRIEF, 0)
+        };
+        many.sessions.extend((3..self.size(20, MAX_NAMES)).map(named));
+        many.without_snapshot()
     }
 
     /// All clients start together on empty servers.

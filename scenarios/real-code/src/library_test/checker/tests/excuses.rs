@@ -189,3 +189,41 @@ fn a_failed_release_excuses_a_live_session_but_not_a_renewal() {
     // The error may be that of the adapter's own query.
     assert_eq!(leak("touch L1", 24, Profile { release_requests: 2, ..pings() }), None);
 }
+
+#[test]
+fn a_silent_death_may_keep_a_connection_but_not_a_lease() {
+    let blocked = |action, profile: &Profile| {
+        let dead =
+            Record { crashed: Some(time(100)), ..record(&[(0, CallKind::Acquire, GRANTED)]) };
+        bug_of(vec![dead, waiter(1, 200, 12_000)], &[fault(100, action)], profile).is_some()
+    };
+    let mut connection = fixed_lease();
+    connection.description.leases = false;
+    assert!(!blocked(Action::PowerOff, &connection));
+    assert!(blocked(Action::Crash, &connection));
+    assert!(blocked(Action::PowerOff, &renewed_lease()));
+}
+
+#[test]
+fn a_slow_clock_excuses_a_lost_lease_but_a_wrong_wall_clock_does_not() {
+    let overlap = |fault| {
+        let records = vec![holder(0, (0, 0, 5000)), holder(1, (100, 2000, 2100))];
+        bug_of(records, &[fault], &renewed_lease())
+    };
+    assert_eq!(overlap(fault(100, Action::ClockRate(50, 4000))), None);
+    assert!(
+        overlap(Disturbance { to: time(100), ..fault(100, Action::FreezeClock(4000)) }).is_some()
+    );
+}
+
+#[test]
+fn a_leak_is_still_seen_with_more_patience() {
+    let leaks = |patience: u32| {
+        let dead =
+            Record { crashed: Some(time(100)), ..record(&[(0, CallKind::Acquire, GRANTED)]) };
+        let auditor = waiter(1, 200, 8000 * u64::from(patience));
+        let history = history(vec![dead, auditor], &[fault(100, Action::Crash)]);
+        rule(&History { patience, ..history }, &fixed_lease()).is_some()
+    };
+    assert_eq!([1, 3, 5].map(leaks), [true; 3]);
+}
