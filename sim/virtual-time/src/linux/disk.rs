@@ -74,10 +74,6 @@ pub(super) struct Disk {
 }
 
 impl Disk {
-    pub(super) fn is_clean(&self) -> bool {
-        self.unsynced.is_empty() && self.mapped.is_empty()
-    }
-
     pub(super) fn knows(&self, inode: Inode) -> bool {
         self.files.contains_key(&inode)
     }

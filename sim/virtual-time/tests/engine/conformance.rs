@@ -34,6 +34,6 @@ cases!(
     processes
 );
 
-cases!("files": file_times, socket_files, clock_reads, process_files, capabilities);
+cases!("files": file_times, socket_files, clock_reads, process_files, capabilities, syncs);
 
 cases!("sockets": loopback_addresses, port_conflicts, options, message_pairs);

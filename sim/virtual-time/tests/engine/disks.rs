@@ -2,6 +2,9 @@
 
 use crate::support::{Lab, guest, seeded, shell, two_nodes};
 use std::collections::BTreeSet;
+use std::io::Write;
+
+const SHOW: &str = "for f in *; do [ -d $f ] || echo -n $f= $(cat $f) ''; done";
 
 /// What the files contain, over many seeds, when the power fails `wait` seconds after `script`.
 fn survivors(script: &str, wait: f64) -> BTreeSet<String> {
@@ -12,23 +15,62 @@ fn survivors(script: &str, wait: f64) -> BTreeSet<String> {
         assert_eq!(lab.sh(node, script), "");
         lab.text(2.0 + wait);
         lab.world.power_off(node);
-        lab.sh(node, "for f in *; do [ -d $f ] || echo -n $f= $(cat $f) ''; done").trim().to_owned()
+        lab.sh(node, SHOW).trim().to_owned()
     };
     (0..12).map(survivor).collect()
 }
 
+/// Scripts, and what the files can contain after a power loss.
+const CASES: [(&str, &[&str]); 12] = [
+    ("echo a >> f; sync f; echo b >> f; echo c >> f", &["f= old a", "f= old a b"]),
+    ("echo a >> f; sync --data f; echo b >> f", &["f= old a"]),
+    ("printf N | dd of=f conv=notrunc status=none", &["f= old"]),
+    ("printf N | dd of=f conv=notrunc oflag=dsync status=none", &["f= Nld"]),
+    ("printf N | dd of=g oflag=sync status=none", &["f= old g= N"]),
+    ("echo a >> f; echo b > g; sync g", &["f= old g= b"]),
+    ("echo new > g; sync g; mv g f", &["f= old g= new"]),
+    ("echo new > g; sync g; mv g f; sync .", &["f= new"]),
+    ("echo new > g; mv g f; sync .", &["f="]),
+    ("mv f g; sync /dev/null 2>&-", &["f= old"]),
+    ("rm f", &["f= old"]),
+    ("echo a >> f; mv f g; sync --file-system .", &["g= old a"]),
+];
+
 #[test]
 fn a_power_loss_keeps_what_was_synced_and_a_prefix_of_the_rest() {
-    let cases: [(&str, &[&str]); 6] = [
-        ("echo a >> f; sync f; echo b >> f; echo c >> f", &["f= old a", "f= old a b"]),
-        ("printf N | dd of=f conv=notrunc status=none", &["f= old"]),
-        ("printf N | dd of=f conv=notrunc oflag=dsync status=none", &["f= Nld"]),
-        ("echo a >> f; echo b > g; sync g", &["f= old g= b"]),
-        ("echo new > g; sync g; mv g f", &["f= old g= new"]),
-        ("echo new > g; mv g f; sync .", &["f="]),
-    ];
-    for (script, expected) in cases {
+    for (script, expected) in CASES {
         assert_eq!(Vec::from_iter(survivors(script, 0.0)), expected, "{script}");
+    }
+}
+
+/// What a real ext4 keeps of `script`, or `None` if none can be mounted. A copy of its device is
+/// what a power loss would leave. The options turn off the writes that no program can rely on.
+fn real_survivor(script: &str) -> Option<String> {
+    let directory = tempfile::tempdir().unwrap();
+    let script = format!(
+        "PATH=$PATH:/usr/sbin:/sbin; mkdir m; truncate -s 16M disk; mkfs.ext4 -q -b 4096 disk &&
+        mount -o loop,commit=600,noauto_da_alloc disk m || exit
+        (cd m; echo old > f; sync --file-system .; {script})
+        cp disk copy; umount m; mount -o loop copy m && cd m && {SHOW}"
+    );
+    let mut command = std::process::Command::new("unshare");
+    let output = command.args(["--mount", "sh", "-c", &script]).current_dir(&directory).output();
+    let output = output.ok().filter(|it| it.status.success())?;
+    Some(String::from_utf8(output.stdout).unwrap().trim().to_owned())
+}
+
+#[test]
+fn a_real_file_system_keeps_the_same() {
+    if real_survivor(":").is_none() {
+        // The test harness would hide the output of `eprintln!`.
+        let needs = "root, `unshare`, `mkfs.ext4` and a loop device";
+        writeln!(std::io::stderr(), "SKIPPED on a real disk, which needs {needs}").ok();
+        return;
+    }
+    for (script, expected) in CASES {
+        // A `sync` by any other process would save everything.
+        let real = (0..3).map(|_| real_survivor(script).unwrap()).find(|it| it == expected[0]);
+        assert!(real.is_some(), "{script}: {:?}", real_survivor(script));
     }
 }
 

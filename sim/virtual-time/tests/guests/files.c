@@ -113,6 +113,24 @@ static void capabilities(char **) {
     }
 }
 
+static void syncs(char **) {
+    enter_directory();
+    int ends[2], fd = open("new", O_CREAT | O_RDWR | O_SYNC, 0600);
+    char text[4] = "";
+    SHOW(write(fd, "ab", 2));
+    SHOW(fsync(fd) || fdatasync(fd) || syncfs(fd));
+    SHOW(rename("new", "file") || fsync(open(".", O_RDONLY)));
+    SHOW(access("new", F_OK));
+    SHOW(pwrite(fd, "c", 1, 2));
+    SHOW(read(open("file", O_RDONLY), text, 3));
+    puts(text);
+    SHOW(unlink("file") || rmdir(directory) || fsync(fd) || close(fd) || pipe(ends));
+    SHOW(fsync(ends[1]));
+    SHOW(fdatasync(socket(AF_INET, SOCK_STREAM, 0)));
+    SHOW(fsync(open("/dev/null", O_WRONLY)));
+    SHOW(fsync(99));
+}
+
 /* Maps the two pages of the file `f`, and performs a step for each letter of the argument. */
 static void mapped_writes(char **argv) {
     int fd = open("f", O_RDWR), synchronous = open("f", O_RDWR | O_DSYNC);
@@ -133,6 +151,7 @@ static void mapped_writes(char **argv) {
 int main(int, char **argv) {
     RUN_CASE(capabilities);
     RUN_CASE(mapped_writes);
+    RUN_CASE(syncs);
     RUN_CASE(file_times);
     RUN_CASE(socket_files);
     RUN_CASE(clock_reads);

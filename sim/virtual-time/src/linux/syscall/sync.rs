@@ -14,7 +14,7 @@ use std::path::Path;
 impl Turn<'_> {
     pub(super) fn sync_call(&mut self, number: c_long) -> Option<Outcome> {
         Some(match number {
-            SYS_fsync | SYS_fdatasync => self.await_disk().and_then(|()| self.sync_file()),
+            SYS_fsync | SYS_fdatasync => self.sync_file(),
             SYS_sync | SYS_syncfs => self.await_disk().map(|()| {
                 self.disk().sync_all();
                 0
@@ -41,12 +41,17 @@ impl Turn<'_> {
     }
 
     fn sync_file(&mut self) -> Outcome {
-        if !self.disk().is_clean() {
-            self.execute(SYS_fstat, &[self.arg(0), self.guest.scratch(&[])])?;
-            let status = self.guest.read_scratch(16);
-            let [device, inode] = [0, 8].map(|offset| u64::from_le_bytes(field(&status, offset)));
-            self.disk().sync((device, inode));
+        if self.lookup(self.int(0)).is_some() {
+            return fail(EINVAL);
         }
+        self.execute(SYS_fstat, &[self.arg(0), self.guest.scratch(&[])])?;
+        let status = self.guest.read_scratch(32);
+        let [device, inode] = [0, 8].map(|offset| u64::from_le_bytes(field(&status, offset)));
+        if !matches!(u32::from_le_bytes(field(&status, 24)) & S_IFMT, S_IFREG | S_IFDIR) {
+            return fail(EINVAL);
+        }
+        self.await_disk()?;
+        self.disk().sync((device, inode));
         Ok(0)
     }
 
