@@ -123,6 +123,17 @@ fn only_the_stated_faults_are_injected() {
 }
 
 #[test]
+fn a_partition_can_last_until_the_next_retransmission() {
+    let others = ["pause", "crash", "reset", "delay", "clock"].map(|it| format!("{it} = false\n"));
+    let faults = format!("[faults]\npartition = '7s'\n{}[[worker]]", others.concat());
+    let work = r#""timeout 10 bash http.sh POST /charge || touch $SHARED_DIR/late""#;
+    let check = r#""bash once.sh && test ! -e $SHARED_DIR/late""#;
+    let project = Project::new(&[("[[worker]]", &faults), (WORK, work), (CHECK, check)]);
+    project.test("", 1, &["after a partition of 6.", "TCP resumes at its next retransmission"]);
+    project.expect("replay findings/shop-one-charge", 1, &["is still violated"]);
+}
+
+#[test]
 fn a_check_that_cannot_run_is_inconclusive() {
     for (check, why) in [
         ("bash http.sh GET /_requests; kill -SEGV $$", "signal"),

@@ -20,6 +20,10 @@ pub(super) const MAX_FAULTS: usize = 3;
 
 pub(super) const MAX_EXTRA_ATTEMPTS: u32 = 24;
 
+/// The bounds of TCP's retransmission timeout.
+const MIN_RETRANSMISSION: Ticks = 250;
+const MAX_RETRANSMISSION: Ticks = 120 * SECOND;
+
 pub(super) fn duration(ticks: Ticks) -> Duration {
     Duration::from_millis(ticks.into())
 }
@@ -65,6 +69,10 @@ pub(super) struct Fault {
     /// The shape of the message, by which it is found again if the run changes.
     pub(super) message: String,
     pub(super) action: Action,
+    /// Whether TCP resumes at its next retransmission after this partition, as Linux does, instead
+    /// of at once.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) backoff: bool,
 }
 
 /// How long a fault lasts, or how far it moves a clock.
@@ -81,9 +89,11 @@ pub(super) fn resized(mut action: Action, size: Ticks) -> Action {
 }
 
 impl Fault {
-    pub(super) fn at(message: &Message, action: Action) -> Self {
+    /// Only a partition can have `backoff`.
+    pub(super) fn at(message: &Message, action: Action, backoff: bool) -> Self {
         let Message { worker, peer, is_request, sent, .. } = *message;
-        Self { sent_ns: sent.0, worker, peer, is_request, message: message.shape.clone(), action }
+        let (message, backoff) = (message.shape.clone(), backoff && action.is_partition());
+        Self { sent_ns: sent.0, worker, peer, is_request, message, action, backoff }
     }
 
     /// A fault that holds back its message begins just before that is sent. Others let a reply
@@ -100,6 +110,14 @@ impl Fault {
 
     pub(super) fn end(&self) -> Time {
         self.start() + duration(size(self.action))
+    }
+
+    /// How long it can hold up a worker. TCP doubles its timeout with every loss.
+    pub(super) fn outage(&self) -> Duration {
+        let size = size(self.action);
+        let wait =
+            if self.backoff { (size + MIN_RETRANSMISSION).min(MAX_RETRANSMISSION) } else { 0 };
+        duration(size + wait)
     }
 
     /// Such as "a pause of 2 s".

@@ -76,14 +76,19 @@ fn boundaries<'a>(
 }
 
 /// The fault, if it applies to this message. It is shortened to what must be tolerated.
-fn fault(application: &Application, message: &Message, action: Action) -> Option<Fault> {
+fn fault(
+    application: &Application,
+    message: &Message,
+    action: Action,
+    backoff: bool,
+) -> Option<Fault> {
     let is_cluster = || application.topology.cluster_of(message.peer).len() > 1;
     let applies = match action {
         Action::IsolateServer(..) => application.is_fallible_server(message.peer) && is_cluster(),
         _ => action.server().is_none() || application.is_fallible_server(message.peer),
     };
     let limit = application.file.limit(action.kind()).filter(|_| applies)?;
-    Some(Fault::at(message, resized(action, size(action).min(limit))))
+    Some(Fault::at(message, resized(action, size(action).min(limit)), backoff))
 }
 
 /// The single faults in order of promise: the standard cases, and the others.
@@ -96,7 +101,7 @@ pub(super) fn single_faults(application: &Application, survey: &Survey) -> [Vec<
         for (size_rank, size) in sizes.into_iter().enumerate() {
             let messages = boundaries.iter().filter(|(_, it)| it.is_request == is_request);
             for (position, (message_rank, message)) in messages.enumerate() {
-                let fault = fault(application, message, resized(action, size));
+                let fault = fault(application, message, resized(action, size), position % 2 == 0);
                 let is_new = |it: &Fault| seen.insert((position, is_request, it.action));
                 let rank = rank + message_rank + 2 * size_rank;
                 ranked.extend(fault.filter(is_new).map(|fault| (rank, fault)));
@@ -197,7 +202,9 @@ impl Search {
             let cluster = Vec::from_iter(application.topology.cluster_of(message.peer));
             *server = Server::At(*Self::pick(chance, &cluster)?);
         }
-        let faults = case.faults.iter().cloned().chain([fault(application, message, action)?]);
+        let backoff = action.is_partition() && chance.percent(50);
+        let faults =
+            case.faults.iter().cloned().chain([fault(application, message, action, backoff)?]);
         Some(case.with_faults(faults.collect())).filter(|it| it.is_tolerated(application))
     }
 }

@@ -60,7 +60,7 @@ impl<'a> Runner<'a> {
         self.prepare()?;
         let clients = self.application.workers.len();
         let conditions =
-            Conditions { clients, seed: case.seed, jitter: case.jitter, backoff: false };
+            Conditions { clients, seed: case.seed, jitter: case.jitter, ..Conditions::default() };
         let mut driver = match &mut self.snapshot {
             Some((machines, history)) => {
                 Driver::new(self.application, machines.fork(conditions)?, history.clone())
@@ -109,7 +109,7 @@ impl<'a> Runner<'a> {
                 (it.shape != old.message, it.worker != old.worker, it.sent.0.abs_diff(old.sent_ns))
             });
             if let Some(message) = nearest {
-                case.faults[index] = Fault::at(message, old.action);
+                case.faults[index] = Fault::at(message, old.action, old.backoff);
             }
         }
         case.faults.sort_by_key(|fault| fault.sent_ns);

@@ -6,7 +6,7 @@
 use super::{Driver, Entry};
 use crate::RealError;
 use crate::application_test::application::SHARED_DIRECTORY;
-use crate::application_test::case::{Case, duration, seconds, size, ticks};
+use crate::application_test::case::{Case, Fault, duration, seconds, ticks};
 use crate::application_test::config::{Invariant, PROGRESS, Words};
 use crate::application_test::outcome::{Outcome, Verdict};
 use locklab_protocols::time::Time;
@@ -125,7 +125,7 @@ impl<'a> Driver<'a> {
             self.advance_with_checks(periodic, self.now() + Duration::from_millis(100))?;
         }
         let (healed, before) = (self.now(), self.count()?);
-        let lost: Duration = self.case.faults.iter().map(|it| duration(size(it.action))).sum();
+        let lost: Duration = self.case.faults.iter().map(Fault::outage).sum();
         let end = (healed + duration(self.case.settle_ms))
             .max(start + duration(self.case.length_ms) + lost);
         self.advance_with_checks(periodic, end)?;

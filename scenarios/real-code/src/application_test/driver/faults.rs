@@ -171,13 +171,15 @@ impl Driver<'_> {
     }
 
     fn heal(&mut self, index: usize, slot: usize) -> Result<(), RealError> {
-        self.machines.control().lift_rules(index as u64);
+        let backoff = self.case.faults[index].backoff;
+        self.machines.lift_rules(index as u64, backoff);
         let text = match self.case.faults[index].action {
             Action::Pause(_) | Action::PauseServer(..) => {
                 self.unavailable.remove(&slot);
                 self.machines.control().resume(slot);
                 "resumes"
             }
+            _ if backoff => "is no longer partitioned; TCP resumes at its next retransmission",
             Action::Cut(_) | Action::CutReplies(_) | Action::IsolateServer(..) => {
                 "is no longer partitioned"
             }
@@ -199,8 +201,8 @@ impl Driver<'_> {
         self.hurry_restarts();
     }
 
-    /// When the last fault ends, if every server restarts at once.
+    /// When packets flow again after the last fault, if every server restarts at once.
     pub(super) fn end_of_faults(&self) -> Time {
-        self.case.faults.iter().map(Fault::end).fold(self.now(), Time::max)
+        self.case.faults.iter().map(|it| it.start() + it.outage()).fold(self.now(), Time::max)
     }
 }

@@ -70,6 +70,13 @@ impl Machines {
         &mut self.environment
     }
 
+    /// Ends a link fault. With `backoff`, TCP waits for its next retransmission.
+    pub(crate) fn lift_rules(&mut self, strike: u64, backoff: bool) {
+        let usual = std::mem::replace(&mut self.environment.has_backoff, backoff);
+        self.environment.lift_rules(strike);
+        self.environment.has_backoff = usual;
+    }
+
     pub(crate) fn now(&self) -> Time {
         self.environment.now()
     }
