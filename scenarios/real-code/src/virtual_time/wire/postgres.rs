@@ -9,6 +9,9 @@ use std::collections::{BTreeMap, VecDeque};
 /// The microseconds from 1970 to 2000, from where timestamps count.
 const EPOCH: i64 = 946_684_800_000_000;
 
+/// The type ids of arrays of bool, int2, int4, text, varchar, int8 and uuid.
+const ARRAYS: [i32; 7] = [1000, 1005, 1007, 1009, 1015, 1016, 2951];
+
 #[derive(Clone, Debug, Default)]
 struct Statement {
     text: String,
@@ -146,13 +149,18 @@ fn values(body: &mut Reader<'_>, formats: &[i16], types: &[i32]) -> Option<Strin
         let is_binary = formats.get(index).or(formats.first()) == Some(&1);
         let kind = types.get(index).copied().unwrap_or(0);
         index += 1;
-        Some(match usize::try_from(body.int32()?) {
-            Err(_) => "NULL".to_owned(),
-            Ok(length) if is_binary => Reader(body.take(length)?).render(|it| binary(kind, it)),
-            Ok(length) => value(body.take(length)?),
-        })
+        field(body, is_binary.then_some(kind))
     })?;
     Some(if values.is_empty() { String::new() } else { format!("({})", values.join(", ")) })
+}
+
+/// Reads a value with its length. One that is not text has the id of its type.
+fn field(body: &mut Reader<'_>, kind: Option<i32>) -> Option<String> {
+    Some(match (usize::try_from(body.int32()?), kind) {
+        (Err(_), _) => "NULL".to_owned(),
+        (Ok(length), Some(kind)) => Reader(body.take(length)?).render(|it| binary(kind, it)),
+        (Ok(length), None) => value(body.take(length)?),
+    })
 }
 
 /// Renders a binary value by the id of its type, which is 0 if it is unknown.
@@ -164,6 +172,17 @@ fn binary(kind: i32, mut data: Reader<'_>) -> Option<String> {
         (0 | 20, 8) => data.int64()?.to_string(),
         (700, _) => f32::from_be_bytes(data.array()?).to_string(),
         (701, _) => f64::from_be_bytes(data.array()?).to_string(),
+        _ if ARRAYS.contains(&kind) => {
+            let (dimensions, _has_nulls, element) = (data.int32()?, data.int32()?, data.int32()?);
+            (dimensions <= 1 && !ARRAYS.contains(&element)).then_some(())?;
+            let count = if dimensions == 1 { Reader(data.take(8)?).int32()? } else { 0 };
+            let items = (0..count).map(|_| field(&mut data, Some(element)));
+            format!("[{}]", items.collect::<Option<Vec<_>>>()?.join(", "))
+        }
+        (1082, _) => {
+            let micros = i64::from(data.int32()?).saturating_mul(86_400_000_000);
+            timestamp(micros.saturating_add(EPOCH)).split('T').next()?.to_owned()
+        }
         (1114 | 1184, _) => timestamp(data.int64()?.saturating_add(EPOCH)),
         (1186, _) => {
             let (micros, days, months) = (data.int64()?, data.int32()?, data.int32()?);
@@ -178,6 +197,8 @@ fn binary(kind: i32, mut data: Reader<'_>) -> Option<String> {
             format!("{sign}0.{digits}0e{exponent}").parse::<f64>().ok()?.to_string()
         }
         (2950, _) => format!("{:032x}", u128::from_be_bytes(data.array()?)),
+        // `jsonb` begins with its version.
+        (3802, _) => value(data.0.strip_prefix(b"\x01")?),
         _ => value(data.0),
     })
 }

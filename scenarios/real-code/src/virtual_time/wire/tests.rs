@@ -18,8 +18,8 @@ fn check(writes: &[(Sender, &[u8], &str)]) {
 }
 
 /// Each capture is one connection between a real client and its server: etcdctl, PyMongo, MySQL
-/// Connector/Python, nats-py, pymemcache, python-binary-memcached, and an HTTP client of Consul. A
-/// line with the direction and the bytes of a write is followed by its text.
+/// Connector/Python, nats-py, pymemcache, python-binary-memcached, asyncpg, Psycopg, and an HTTP
+/// client of Consul. A line with the direction and the bytes of a write is followed by its text.
 #[test]
 fn captured_traffic_is_decoded() {
     for capture in [
@@ -30,6 +30,8 @@ fn captured_traffic_is_decoded() {
         include_str!("captures/mongodb.txt"),
         include_str!("captures/mysql.txt"),
         include_str!("captures/nats.txt"),
+        include_str!("captures/postgres-asyncpg.txt"),
+        include_str!("captures/postgres-psycopg.txt"),
     ] {
         let (mut decoder, mut scripts) = (Decoder::default(), Scripts::default());
         for write in Vec::from_iter(capture.lines()).chunks(2) {
