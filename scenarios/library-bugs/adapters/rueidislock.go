@@ -25,6 +25,8 @@ func (c *client) Init(settings adapter.Settings) (about adapter.About, err error
 	c.locker, err = rueidislock.NewLocker(rueidislock.LockerOption{
 		ClientOption: rueidis.ClientOption{InitAddress: settings.Endpoints},
 		KeyValidity:  settings.Lease,
+		// By default, each renewal notifies its own client, which renews again in a busy loop.
+		NoLoopTracking: true,
 	})
 	version := adapter.ModuleVersion("github.com/redis/rueidis")
 	return adapter.About{Name: "rueidislock", Version: version, Leases: true, Renews: true}, err
