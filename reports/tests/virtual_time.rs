@@ -145,6 +145,31 @@ fn a_server_that_fails_to_start_shows_its_first_error_and_its_log() {
 }
 
 #[test]
+fn the_setup_of_the_servers_precedes_the_clients_in_both_modes() {
+    let project = Project::plain();
+    let servers = project.read("servers.toml");
+    let setup = |end: &str| {
+        let take =
+            "exec 3<> /dev/tcp/127.0.0.1/{port}; echo take L1 setup 999999 >&3; head -n1 <&3";
+        let text = format!("setup = [['bash', '-c', '{take}; {end}']]\n{servers}");
+        project.write("servers.toml", &text);
+    };
+    project.write(
+        "calm.toml",
+        "name = 'quiet'\nheal_at = '1s'\nsettle = '2s'\nprogress_within = '1s'",
+    );
+    for (command, code, message) in [
+        ("run calm.toml --adapter small", 3, "no lock was granted"),
+        ("real small --scenario calm.toml", 0, "no client acquired the lock"),
+    ] {
+        setup("true");
+        assert_contains(&project.run(command, code), &[message]);
+        setup("echo no schema >&2; false");
+        assert_contains(&project.run(command, 2), &["setup", "no schema"]);
+    }
+}
+
+#[test]
 fn a_run_without_a_grant_is_not_a_pass() {
     let project = Project::new("exec $0 adapter --mistake says-nothing");
     project.write("calm.toml", "name = \"quiet\"\nheal_at = \"1s\"\n");
@@ -168,6 +193,17 @@ fn an_adapter_that_exits_or_floods_is_named() {
         let code = if mistake == "exits" { 3 } else { 2 };
         let output = project.run("run pause.toml --adapter small", code);
         assert_contains(&output, &["adapter `small`", message]);
+    }
+}
+
+#[test]
+fn a_missing_package_comes_with_its_fix() {
+    let project = Project::new("echo \"Error: Cannot find module 'redlock'\" >&2; exit 1");
+    for (arguments, code) in [("test small", 2), ("adapter check small", 1)] {
+        assert_contains(
+            &project.run(arguments, code),
+            &["'redlock' install the package", "NODE_PATH"],
+        );
     }
 }
 
@@ -317,7 +353,10 @@ fn a_test_finding_replays_until_the_library_is_fixed() {
     let output =
         project.run("test small --first --runs 30 --time 10m --jobs 1 --html test.html", 1);
     let finding = "findings/small@one-owner-isolation";
-    assert_contains(&output, &["-> s1 free L1 c2-1", &format!("replay {finding}")]);
+    assert_contains(
+        &output,
+        &["-> s1 free L1 c2-1 2.801 s (^ decisive: this release", &format!("replay {finding}")],
+    );
     assert_contains(&project.read("test.html"), &["-&gt; s1"]);
     project.run(&format!("shrink {finding}"), 0);
     let replay = project.run(&format!("replay {finding}"), 1);
@@ -384,6 +423,7 @@ fn the_shards_of_a_test_cover_the_suite_between_them() {
 #[test]
 fn a_story_does_not_attribute_an_inferred_expiry_to_the_server() {
     let story = Project::plain().run("run pause.toml --adapter small", 1);
+    assert!(story.contains("Locklab cannot see inside") && !story.contains("received a grant"));
     assert_contains(&story, &["has lost L1 by now (inferred)"]);
     assert!(!story.contains("s1 expires"), "{story}");
 }

@@ -122,6 +122,21 @@ pub(super) fn last_lines(output: &[u8]) -> Vec<String> {
     last
 }
 
+/// For Python and Node.js: the error for a missing package, the installer, and the search path.
+pub(super) const MISSING_PACKAGE: [(&str, &str, &str); 2] =
+    [("No module named", "pip", "PYTHONPATH"), ("Cannot find module", "npm", "NODE_PATH")];
+
+/// Adds the fix to the end of an adapter's log, if that reports a missing package.
+pub(super) fn with_install_hint(mut tail: Vec<String>) -> Vec<String> {
+    let missing = MISSING_PACKAGE.iter().find(|it| tail.iter().any(|line| line.contains(it.0)));
+    tail.extend(missing.map(|(_, installer, path)| {
+        format!(
+            "install the package of that module with {installer}, or add its directory to {path}"
+        )
+    }));
+    tail
+}
+
 /// Encodes a request as one line.
 pub(super) fn request_line(request: &impl serde::Serialize) -> String {
     serde_json::to_string(request).expect("a request is always JSON") + "\n"

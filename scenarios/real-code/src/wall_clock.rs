@@ -7,7 +7,9 @@ pub use library::WallClockLibrary;
 
 use super::RealError;
 use super::adapter::Adapter;
-use super::adapter_process::{AdapterProcess, ENDS_WITHIN, HeardLines, last_words};
+use super::adapter_process::{
+    AdapterProcess, ENDS_WITHIN, HeardLines, last_words, with_install_hint,
+};
 use super::clock::WallClock;
 use super::line_protocol::v2::{Features, Request};
 use super::proxy::Proxy;
@@ -210,7 +212,7 @@ impl Environment for WallClockEnvironment<'_> {
     }
 
     fn stderr_tail(&self, client: usize) -> Vec<String> {
-        last_words(&self.log(client))
+        with_install_hint(last_words(&self.log(client)))
     }
 
     fn pause(&mut self, slot: usize) {

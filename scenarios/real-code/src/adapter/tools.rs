@@ -2,6 +2,7 @@
 
 use super::{Adapter, AdapterFiles};
 use crate::RealError;
+use crate::adapter_process::MISSING_PACKAGE;
 use crate::commands::inherited_paths;
 use crate::supervision::clocks::Epoch;
 use crate::supervision::control::ProcessControl;
@@ -12,9 +13,6 @@ use std::time::Duration;
 
 /// The time that it may take to find out whether a library is installed.
 const PROBED_WITHIN: Duration = Duration::from_secs(30);
-
-/// What interpreters print for a missing package.
-const MISSING_PACKAGE: [&str; 2] = ["No module named", "Cannot find module"];
 
 /// The current script for each `kit/build.sh` that was released with a cache that could be stale,
 /// by the [`fingerprint`] of that script. Projects keep the copy that they were created with.
@@ -74,7 +72,7 @@ impl Adapter {
             Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
             Err(error) => error.to_string(),
         };
-        let is_missing = error.is_empty() || MISSING_PACKAGE.iter().any(|it| error.contains(it));
+        let is_missing = error.is_empty() || MISSING_PACKAGE.iter().any(|it| error.contains(it.0));
         let is_shipped = matches!(self.files, AdapterFiles::Shipped(_));
         Some(match (is_missing && !install.is_empty(), &*error) {
             (true, _) if is_shipped || error.is_empty() => format!("not installed: `{install}`"),

@@ -10,7 +10,7 @@ use super::scenario_file;
 use super::shrink::{CONFIRMATION_FACTOR, confirm, shrink};
 use super::signature::Signature;
 use super::sources::with_sources;
-use super::story::story;
+use super::story::{story, story_of};
 use crate::{Adapter, RealError, VirtualLibrary};
 use locklab_scenarios_core::input::read_input;
 use locklab_scenarios_core::test_report::{Property, StoryLine, TestFinding};
@@ -224,7 +224,8 @@ impl TestArtifact {
             )
         }));
         let bug = run.verdict.bug();
-        let story = story(&run, bug.or(limit).map_or(run.history.end, |it| it.evident_at));
+        let story =
+            bug.or(limit).map_or_else(|| story(&run, run.history.end), |it| story_of(&run, it));
         Ok((
             Replay { finding: bug.map(|bug| signed(&run, bug)), story, is_exercised, is_identical },
             notes,
@@ -319,7 +320,7 @@ impl TestArtifact {
                 it.summary
             )
         }));
-        let story = story(&run, bug.map_or(run.history.end, |it| it.evident_at));
+        let story = bug.map_or_else(|| story(&run, run.history.end), |it| story_of(&run, it));
         let (finding, is_exercised) =
             (bug.map(|it| finding(&run, it)), is_confirmed && injected >= planned);
         Ok((Replay { finding, story, is_exercised, is_identical: false }, notes))

@@ -3,7 +3,7 @@
 use super::checker::Violation;
 use super::runner::Run;
 use super::signature::{Signature, late_release};
-use super::story::{sharing, story};
+use super::story::{sharing, story_of};
 use locklab_scenarios_core::test_report::{Cause, TestFinding};
 use std::collections::BTreeSet;
 
@@ -44,7 +44,7 @@ pub(super) fn finding(run: &Run, violation: &Violation) -> TestFinding {
         found_after_runs: 0,
         occurrences: 1,
         reproducible: true,
-        story: story(run, violation.evident_at),
+        story: story_of(run, violation),
         replay: String::new(),
     }
 }

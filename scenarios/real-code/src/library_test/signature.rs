@@ -48,11 +48,16 @@ fn site<'a>(history: &'a History, fault: &Disturbance) -> Option<&'a Message> {
     prompt.map(|(_, it)| it).filter(|it| it.sent <= fault.from && it.text != CONTROL).last()
 }
 
-/// The first word of a request, unless it precedes the call that the fault interrupted.
-fn command(history: &History, fault: &Disturbance, request: &Message) -> Option<String> {
+/// False if a request precedes the call that the fault interrupted.
+fn is_of_call(history: &History, fault: &Disturbance, request: &Message) -> bool {
     let records = history.records.iter().filter(|it| it.client == request.client);
     let calls = records.flat_map(|it| &it.calls).map(|call| call.asked);
-    calls.filter(|asked| *asked <= fault.from).max().filter(|asked| *asked <= request.sent)?;
+    calls.filter(|asked| *asked <= fault.from).max().is_some_and(|asked| asked <= request.sent)
+}
+
+/// The first word of a request of the call that the fault interrupted.
+fn command(history: &History, fault: &Disturbance, request: &Message) -> Option<String> {
+    is_of_call(history, fault, request).then_some(())?;
     let word = request.text.split(' ').next()?.trim_matches(|it: char| !it.is_ascii_alphabetic());
     let is_name = !word.is_empty() && word.chars().all(|it| it.is_ascii_alphabetic() || it == '/');
     is_name.then(|| word.to_owned())
@@ -86,6 +91,20 @@ pub(super) fn late_release<'a>(
         requests.filter(|(_, it)| sent.contains(&it.sent) && it.text != CONTROL).last()
     });
     late.max_by_key(|(at, _)| *at)
+}
+
+/// The request that most likely decided a violation, when it arrived, and why it did.
+pub(super) fn decisive_request<'a>(
+    history: &'a History,
+    violation: &Violation,
+) -> Option<(Time, &'a Message, &'static str)> {
+    if let Some((at, request)) = late_release(history, violation) {
+        return Some((at, request, "this release arrives after the grant to another client"));
+    }
+    let fault = history.disturbances.iter().rfind(|it| it.from <= violation.at)?;
+    let request = site(history, fault).filter(|it| is_of_call(history, fault, it))?;
+    let (at, _) = history.messages().find(|(_, it)| std::ptr::eq(*it, request))?;
+    Some((at, request, "the fault interrupts the call after this request"))
 }
 
 impl Signature {

@@ -10,8 +10,10 @@ mod tests;
 
 pub(super) use exchanges::pattern;
 
+use super::checker::Violation;
 use super::history::{Entry, History, Role};
 use super::runner::Run;
+use super::signature::decisive_request;
 use crate::virtual_time::wire::abbreviate_scripts;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{StoryLine, StoryLineKind};
@@ -71,6 +73,28 @@ pub(super) fn story(run: &Run, until: Time) -> Vec<StoryLine> {
     steps.extend(exchanges.into_iter().chain(stderr::steps(history, log)));
     steps.sort_by_key(|step| (step.at, step.rank));
     lines(steps)
+}
+
+/// The events until a violation is evident, with a remark below the decisive step: a request if one
+/// can be blamed, or else the result with which the violation begins.
+pub(super) fn story_of(run: &Run, violation: &Violation) -> Vec<StoryLine> {
+    let mut lines = story(run, violation.evident_at);
+    let request = decisive_request(&run.history, violation).and_then(|(at, request, why)| {
+        let (node, arrow) = (client_name(request.client), format!("-> s{} ", request.server + 1));
+        let is_it =
+            |it: &StoryLine| it.at == at.0 && it.node == node && it.text.starts_with(&arrow);
+        Some((lines.iter().rposition(is_it)?, why))
+    });
+    let is_result = |it: &StoryLine| {
+        it.at == violation.at.0 && it.kind == StoryLineKind::Call && !it.text.starts_with("calls ")
+    };
+    let result = || Some((lines.iter().position(is_result)?, "the violation begins here"));
+    if let Some((index, why)) = request.or_else(result) {
+        let (at, text) = (lines[index].at, format!("(^ decisive: {why})"));
+        let remark = StoryLine { at, node: String::new(), kind: StoryLineKind::Detail, text };
+        lines.insert(index + 1, remark);
+    }
+    lines
 }
 
 /// When a client began to take part.

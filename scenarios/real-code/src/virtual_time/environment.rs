@@ -11,7 +11,7 @@ use super::layout::Layout;
 use super::network::ScenarioNetwork;
 use super::output::{Log, Tracer};
 use crate::RealError;
-use crate::adapter_process::{HeardLines, LineDecoder, request_line};
+use crate::adapter_process::{HeardLines, LineDecoder, request_line, with_install_hint};
 use crate::line_protocol::v2::{Features, Line, Request};
 use locklab_host::environment::{
     AdapterFailure, AdapterOutput, ClockChange, Environment, Notice, Transmission, Trap,
@@ -229,7 +229,7 @@ impl Environment for VirtualEnvironment {
     }
 
     fn stderr_tail(&self, client: usize) -> Vec<String> {
-        self.adapters[client].stderr.tail()
+        with_install_hint(self.adapters[client].stderr.tail())
     }
 
     fn pause(&mut self, slot: usize) {
