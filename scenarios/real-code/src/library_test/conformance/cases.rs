@@ -119,12 +119,14 @@ pub(super) const ALL: &[Check] = &[
 
 /// c1 is paused and loses the lock to c3. When it checks and releases, c2 has a fresh grant.
 fn displacement(profile: &Profile, skips_last_check: bool) -> Vec<Session> {
-    let mut holder = Session { skips_last_check, ..session(0, 0, PAUSE + 600) };
+    // A library that renews may take a lease to find out.
+    let notice = if profile.description.renews { LEASE + 200 } else { 600 };
+    let mut holder = Session { skips_last_check, ..session(0, 0, PAUSE + notice) };
     holder = holder.with(Phase::Hold, Trigger::After(100), Action::Pause(PAUSE));
     if !profile.description.leases {
         holder = holder.with(Phase::Hold, Trigger::After(110), Action::Reset);
     }
-    let next = Session { check_every: Some(450), ..session(1, PAUSE, 720) };
+    let next = Session { check_every: Some(450), ..session(1, PAUSE, notice + 120) };
     vec![holder, next.waiting(LEASE), session(2, 200, 10).waiting(PAUSE - 300)]
 }
 
