@@ -26,4 +26,9 @@ grep -q 'partition: no violation found' "$scratch/limits.txt"
 "$locklab" run redis-py-late-grant --adapter redis-py --option defaults=true --option plain=true --seed 2 > "$scratch/known.txt"
 grep -q 'mutual-exclusion violated' "$scratch/known.txt"
 
+# A random search refutes no advice on the real library, and does refute an overstated limit.
+cargo test --locked --test real_advice -- redis-py 16..24
+cargo test --locked --test real_advice -- redis-py 0..4 --overstate > "$scratch/overstated.txt" || true
+grep -q 'is violated' "$scratch/overstated.txt"
+
 check_gofmt scenarios/adapters scenarios/servers

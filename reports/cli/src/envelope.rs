@@ -239,7 +239,7 @@ impl Envelope {
             };
             let mut row = EnvelopeRow { yours, ..row };
             if *measure == Measure::Guarantee(Guarantee::MutualExclusion) {
-                worst_case::tighten(&mut row, entry, &numbers, self.first_seed)?;
+                worst_case::tighten(&mut row, entry, &numbers, self.first_seed, self.quiet)?;
             }
             rows.push(row);
         }

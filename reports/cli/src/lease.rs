@@ -14,6 +14,7 @@ use locklab_formats::html;
 use locklab_formats::terminal::Terminal;
 use locklab_protocols::profiles::TIMEOUTS;
 use locklab_scenarios::envelope::{LeaseTradeOff, MeasuredLease, ScalableFault};
+use locklab_scenarios::limits::Hazard;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::sim::text::parse_duration;
@@ -114,9 +115,12 @@ impl Lease {
     fn row(&self, lock: &str, found: &MeasuredLease) -> LeaseRow {
         let row = LeaseRow::with_evidence(lock, found);
         let numbers = self.system.with_lease(Some(found.trade_off.lease));
-        match LimitTable::lowered_pause_limit(lock, &numbers) {
-            Some((limit, replay)) if row.tolerates.millis().is_some_and(|own| limit < own) => {
-                LeaseRow { tolerates: LeaseTime::Millis(limit), replay: Some(replay), ..row }
+        match LimitTable::known_limit(lock, Hazard::Pause, &numbers) {
+            Some((limit, run)) if row.tolerates.millis().is_some_and(|own| limit < own) => {
+                let (lease, why) = (span(found.trade_off.lease), run.description);
+                let source = format!("{lock}, lease {lease}: the limit is not simulated: {why}");
+                super::note(self.quiet, &source);
+                LeaseRow { tolerates: LeaseTime::Millis(limit), replay: Some(run.replay), ..row }
             }
             _ => row,
         }

@@ -3,6 +3,7 @@
 mod attack;
 mod evidence;
 mod limits;
+mod random;
 
 use crate::program::{locklab, locklab_in, stderr, stdout};
 use locklab::advice::{FaultOutcome, LimitTable, Safety};

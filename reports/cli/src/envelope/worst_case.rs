@@ -4,8 +4,8 @@
 //! fault that begins at a chosen moment, the envelope also runs a [`LimitSearch`] and reports the
 //! lower of the two limits.
 
-use crate::output;
 use crate::own_numbers::conditions;
+use crate::{note, output};
 use locklab_formats::ReplayCommands;
 use locklab_formats::advice::LimitTable;
 use locklab_formats::envelope::EnvelopeRow;
@@ -39,6 +39,7 @@ pub(super) fn tighten(
     entry: &RegisteredLock,
     overrides: &OwnNumbers,
     seed: u64,
+    quiet: bool,
 ) -> Option<()> {
     let hazard = match row.fault()? {
         ScalableFault::Pause => Hazard::Pause,
@@ -65,33 +66,48 @@ pub(super) fn tighten(
     if runs_are_stopped() {
         return None;
     }
-    let Ok(Limit { tolerated: Some(tolerated), witness: Some(witness) }) = limit else {
-        if let Err(why) = limit {
+    let mut simulated = sampled;
+    match limit {
+        Ok(Limit { tolerated: Some(tolerated), witness: Some(witness) }) => {
+            let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+            let (tolerated, fails_at) = (millis(tolerated), millis(witness.trial.size()));
+            // Sampling brackets its threshold coarsely, so the search's limit can lie between its ends.
+            if row.breaks_at.is_none_or(|sampled| tolerated < sampled) {
+                let is_bracketed = hazard == Hazard::Pause && row.breaks_at.is_some();
+                simulated = if is_bracketed { tolerated } else { tolerated.min(sampled) };
+            }
+            if fails_at <= row.breaks_at.unwrap_or(row.most) {
+                let (calls, scenario) = (ReplayCommands::default(), witness.trial.name());
+                row.replay = Some(calls.replay(&scenario, entry.name(), witness.seed));
+                (row.breaks_at, row.broken_runs) = (Some(fails_at), 0);
+            }
+            reject_beyond(row, tolerated);
+        }
+        Ok(_) => {}
+        Err(why) => {
             let (lock, fault) = (entry.name(), &row.over);
             output::tell(&format!(
                 "warning: {lock}: the worst timing of a {fault} was not tested: {why}"
             ));
         }
-        return Some(());
-    };
-    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-    let (tolerated, fails_at) = (millis(tolerated), millis(witness.trial.size()));
+    }
+    row.tolerates = Some(simulated);
     let system = OwnNumbers { lease: overrides.lease.or(entry.default_lease()), ..*overrides };
-    let lowered =
-        (hazard == Hazard::Pause).then(|| LimitTable::lowered_pause_limit(entry.name(), &system));
-    let tolerated = lowered.flatten().map_or(tolerated, |(limit, _)| limit.min(tolerated));
-    // Sampling brackets its threshold only coarsely, so the search's limit can lie between its ends.
-    if row.breaks_at.is_none_or(|sampled| tolerated < sampled) {
-        let is_bracketed = hazard == Hazard::Pause && row.breaks_at.is_some();
-        row.tolerates = Some(if is_bracketed { tolerated } else { tolerated.min(sampled) });
+    let applies = matches!(hazard, Hazard::Pause | Hazard::Partition);
+    let known = applies.then(|| LimitTable::known_limit(entry.name(), hazard, &system)).flatten();
+    if let Some((limit, run)) = known.filter(|(limit, _)| *limit < simulated) {
+        let (lock, fault, why) = (entry.name(), &row.over, run.description);
+        note(quiet, &format!("{lock}: the {fault} limit is not simulated: {why}"));
+        row.tolerates = Some(limit);
+        row.replay.get_or_insert(run.replay);
+        reject_beyond(row, limit);
     }
-    if fails_at <= row.breaks_at.unwrap_or(row.most) {
-        let replay =
-            ReplayCommands::default().replay(&witness.trial.name(), entry.name(), witness.seed);
-        (row.breaks_at, row.broken_runs, row.replay) = (Some(fails_at), 0, Some(replay));
-    }
+    Some(())
+}
+
+/// Marks the user's own magnitude as not tolerated, if it exceeds a limit.
+fn reject_beyond(row: &mut EnvelopeRow, tolerated: u64) {
     if let Some(yours) = row.yours.as_mut().filter(|yours| yours.amount > tolerated) {
         yours.held = Some(false);
     }
-    Some(())
 }

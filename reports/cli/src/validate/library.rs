@@ -14,6 +14,8 @@ pub(super) struct Library {
     registry: Registry,
     library: String,
     server: String,
+    /// The number of servers, without those behind them, such as the etcd of an API server.
+    servers: usize,
 }
 
 impl Library {
@@ -22,13 +24,14 @@ impl Library {
         VirtualLibrary::check_platform()?;
         let (mut adapter, recipe) = (real::adapter(&pair.adapter)?, real::recipe(&pair.server)?);
         adapter.about.options.extend(pair.options.clone());
+        let servers = recipe.processes.iter().filter(|it| it.serves).map(|it| it.count).sum();
         let site = Site::new(&std::env::current_exe()?)?;
         let warn = |problem: &str| output::tell(&format!("warning: {problem}"));
         let opened = VirtualLibrary::open(site, (adapter, recipe), warn)?;
         let opened = opened.without_repetition();
         let opened = if has_backoff { opened } else { opened.without_backoff() };
         let (library, server) = opened.versions();
-        Ok(Self { registry: opened.add_to(Registry::empty()), library, server })
+        Ok(Self { registry: opened.add_to(Registry::empty()), library, server, servers })
     }
 
     /// Searches the library's limits.
@@ -38,7 +41,7 @@ impl Library {
         progress: impl Fn(&str),
     ) -> Result<Measurement, NotTested> {
         let versions = [self.library.clone(), self.server.clone()];
-        Measurement::of(pair, &self.registry.entries()[0], versions, progress)
+        Measurement::of(pair, &self.registry.entries()[0], versions, self.servers, progress)
     }
 
     pub(super) fn run(&self, pair: &Pair, case: &Case, seed: u64) -> Record {

@@ -46,8 +46,10 @@ pub(super) fn weaknesses(profile: &str, limits: &LockLimits) -> Vec<Weakness> {
     if let Some(&lease) = limits.timeouts_ms.get("lease").filter(|_| profile != "deployment") {
         let is_outlasted = job.saturating_add(longest_wait_for_a_grant(profile, lease)) >= lease;
         let late = "a partition holds back the grant while its lease runs";
+        // TCP doubles its retransmission timeout, so a partition can delay a packet twice as long.
+        let shortest = limits.tolerated_pause_ms().unwrap_or(0).min(lease).saturating_sub(200) / 2;
         // Curator suspends its holder a third of a session before the server can expire it.
-        add(is_outlasted && !is(&["curator", "curator-read-write"]), Partition, lease, late);
+        add(is_outlasted && !is(&["curator", "curator-read-write"]), Partition, shortest, late);
         let asleep = "the client is still backing off after an outage, and its lease expires";
         let works_on = !limits.lease_is_fixed && !is(&STOP_IN_AN_OUTAGE);
         add(works_on && job >= lease, Restart, lease, asleep);
@@ -66,8 +68,11 @@ pub(super) fn weaknesses(profile: &str, limits: &LockLimits) -> Vec<Weakness> {
         let first =
             "the holder pauses for over {} before its first keep-alive, which ends all renewals";
         add(is(&["etcd-mutex", "etcdctl"]), Pause, 4_400, first);
-        let lost = "an outage of a few seconds delays a session's first keep-alive, which ends all renewals";
-        add(is(&["etcd-mutex", "etcdctl"]), Restart, 4_400, lost);
+        // The backoff of gRPC or TCP can double a fault.
+        let lost =
+            "a fault of a few seconds delays a session's first keep-alive, which ends all renewals";
+        add(is(&["etcd-mutex", "etcdctl"]), Restart, 2_100, lost);
+        add(is(&["etcd-mutex", "etcdctl"]), Partition, 2_100, lost);
         // These share the watchdog of `RLock`, whose measured limit is this much below its closed form.
         let shares_watchdog = is(&["rfencedlock", "rreadwritelock"]) && job >= lease / 3;
         let renewal = "the holder pauses for over {} just before a renewal";

@@ -21,6 +21,16 @@ const BRIEF_MS: u64 = 1_000;
 
 static PAIRS: LazyLock<Vec<Pair>> = LazyLock::new(Pair::built_in);
 
+/// A violation that a product's simulation may not show.
+pub(super) struct Finding {
+    pub(super) hazard: Hazard,
+    /// The largest size that is tolerated at its timing.
+    pub(super) tolerated_ms: u64,
+    /// A size that is not.
+    fails_at_ms: u64,
+    pub(super) run: Counterexample,
+}
+
 /// Applies all evidence for a product to its simulated limits, and labels them.
 pub(super) fn apply(product: &Product, conditions: &Conditions, limits: &mut LockLimits) {
     if limits.fault_free != FaultOutcome::Safe {
@@ -31,23 +41,42 @@ pub(super) fn apply(product: &Product, conditions: &Conditions, limits: &mut Loc
     if limits.fenced {
         return;
     }
-    let lease = limits.timeouts_ms.get("lease").copied();
-    let has_lease = |measured: Option<u64>| lease.is_none() || lease == measured;
-    if let Some(measured) = measured::of(product.name()).filter(|it| has_lease(Some(it.lease_ms))) {
-        apply_measurement(measured, conditions, limits);
+    for finding in findings(product, limits) {
+        lower(limits, finding);
     }
-    let violations = known::VIOLATIONS.iter();
-    for known in violations.filter(|it| it.product == product.name() && has_lease(it.lease_ms)) {
+    if let Some(measured) = measurement(product, limits) {
+        label(measured, conditions, limits);
+    }
+}
+
+/// Returns the violations that apply to the lease and the job of these simulated limits.
+pub(super) fn findings(product: &Product, limits: &LockLimits) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let mut add_run = |hazard, tolerated_ms, violation: &Violation, arguments: &str| {
+        let Violation { scenario, seed, description, size_ms, job_ms, .. } = violation;
+        let run = Counterexample {
+            description: format!("in the real library, {description}"),
+            replay: format!("{} run {scenario} {arguments} --seed {seed}", program::call()),
+            scenario: scenario.clone(),
+        };
+        let finding = Finding { hazard, tolerated_ms, fails_at_ms: *size_ms, run };
+        found.extend((limits.job_ms >= *job_ms).then_some(finding));
+    };
+    if let Some(measured) = measurement(product, limits) {
+        for (name, hazard) in FAULTS {
+            if let Some(fault) = measured.faults.get(name)
+                && let Some(witness) = &fault.witness
+            {
+                add_run(hazard, fault.tolerated_ms, witness, &measured.arguments);
+            }
+        }
+    }
+    let violations = known::VIOLATIONS.iter().filter(|it| it.product == product.name());
+    for known in violations.filter(|it| has_lease(limits, it.lease_ms)) {
         let pair = PAIRS.iter().find(|pair| pair.product == known.product);
         let arguments = pair.map(measured::arguments).unwrap_or_default();
         let violation = known.violation();
-        lower_to_run(
-            limits,
-            known.hazard,
-            violation.size_ms - violation.size_ms / 100,
-            &violation,
-            &arguments,
-        );
+        add_run(known.hazard, violation.size_ms - violation.size_ms / 100, &violation, &arguments);
     }
     for Weakness { hazard, size_ms, fault } in design::weaknesses(&product.profile().name, limits) {
         let run = Counterexample {
@@ -55,17 +84,20 @@ pub(super) fn apply(product: &Product, conditions: &Conditions, limits: &mut Loc
             scenario: String::new(),
             replay: format!("{} about {} --details", program::call(), product.name()),
         };
-        lower(limits, hazard, [size_ms, size_ms], run);
+        found.push(Finding { hazard, tolerated_ms: size_ms, fails_at_ms: size_ms, run });
     }
+    found
 }
 
-fn apply_measurement(measured: &Measurement, conditions: &Conditions, limits: &mut LockLimits) {
-    for (name, hazard) in FAULTS {
-        let Some(fault) = measured.faults.get(name) else { continue };
-        if let Some(witness) = &fault.witness {
-            lower_to_run(limits, hazard, fault.tolerated_ms, witness, &measured.arguments);
-        }
-    }
+fn has_lease(limits: &LockLimits, lease_ms: Option<u64>) -> bool {
+    limits.timeouts_ms.get("lease").is_none_or(|lease| Some(*lease) == lease_ms)
+}
+
+fn measurement(product: &Product, limits: &LockLimits) -> Option<&'static Measurement> {
+    measured::of(product.name()).filter(|it| has_lease(limits, Some(it.lease_ms)))
+}
+
+fn label(measured: &Measurement, conditions: &Conditions, limits: &mut LockLimits) {
     limits.takeover_ms = limits.takeover_ms.map(|time| time.max(measured.takeover_ms.unwrap_or(0)));
     let is_complete = FAULTS[..3].iter().all(|(name, _)| measured.faults.contains_key(*name));
     let has_same_network = conditions.round_trip.is_none() && conditions.clock_rate.is_none();
@@ -81,33 +113,10 @@ fn apply_measurement(measured: &Measurement, conditions: &Conditions, limits: &m
     }
 }
 
-/// Lowers a limit to a run of the real library, if the job is as long as the one in that run.
-fn lower_to_run(
-    limits: &mut LockLimits,
-    hazard: Hazard,
-    tolerated_ms: u64,
-    violation: &Violation,
-    arguments: &str,
-) {
-    let Violation { scenario, seed, description, size_ms, job_ms, .. } = violation;
-    if limits.job_ms >= *job_ms {
-        let run = Counterexample {
-            description: format!("in the real library, {description}"),
-            replay: format!("{} run {scenario} {arguments} --seed {seed}", program::call()),
-            scenario: scenario.clone(),
-        };
-        lower(limits, hazard, [tolerated_ms, *size_ms], run);
-    }
-}
-
 /// Records a violation, unless the cell already has one that is as bad. Earlier evidence wins a tie,
 /// because it is easier to replay.
-fn lower(
-    limits: &mut LockLimits,
-    hazard: Hazard,
-    [tolerated, fails_at]: [u64; 2],
-    run: Counterexample,
-) {
+fn lower(limits: &mut LockLimits, finding: Finding) {
+    let Finding { hazard, tolerated_ms: tolerated, fails_at_ms: fails_at, run } = finding;
     let outcome = match hazard {
         Hazard::Pause => {
             let Some(limit) = limits.tolerated_pause_ms().filter(|limit| *limit > tolerated) else {
@@ -122,7 +131,7 @@ fn lower(
         Hazard::Failover => &mut limits.failover,
         _ => &mut limits.partition,
     };
-    let only_if_long = fails_at > BRIEF_MS;
+    let only_if_long = tolerated >= BRIEF_MS;
     let is_worse = match outcome {
         FaultOutcome::Safe | FaultOutcome::NotTested { .. } => true,
         FaultOutcome::Unsafe { only_if_long: was_long, .. } => *was_long && !only_if_long,

@@ -84,7 +84,8 @@ fn in_its_transaction(
     LockLimits { lock, about, runs_on, caveats: vec![caveat.to_owned()], ..row }
 }
 
-fn simulate(entry: &'static RegisteredLock, scope: &Scope) -> LockLimits {
+/// Returns the limits of the simulation alone.
+pub(super) fn simulate(entry: &'static RegisteredLock, scope: &Scope) -> LockLimits {
     let mut subject = match Subject::new(entry, scope) {
         Ok(subject) => subject,
         Err(why) => return not_tested(entry, scope, &why),

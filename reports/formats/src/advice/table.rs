@@ -1,10 +1,11 @@
 //! The limits of products and algorithms side by side.
 
-use super::lock_limits::{FaultOutcome, LockLimits, Safety, TokenKind};
-use super::measure::{Scope, measure};
+use super::evidence;
+use super::lock_limits::{Counterexample, FaultOutcome, LockLimits, Safety, TokenKind};
+use super::measure::{Scope, measure, simulate};
 use super::wording::{cells, duration, list};
 use crate::terminal::TextStyle;
-use locklab_scenarios::limits::{Conditions, LimitSearch};
+use locklab_scenarios::limits::{Conditions, Hazard, LimitSearch};
 use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
 use locklab_scenarios::scenario::{KnownLocks, OwnNumbers};
@@ -62,20 +63,24 @@ pub fn compared_locks() -> impl Iterator<Item = &'static RegisteredLock> {
 }
 
 impl LimitTable {
-    /// Returns a product's pause limit and the command that shows it, if evidence other than its
-    /// profile sets that limit.
+    /// Returns the lowest limit, in milliseconds, that a product's real library or its design sets
+    /// for a fault, and the violation beyond it.
     #[doc(hidden)]
-    pub fn lowered_pause_limit(lock: &str, overrides: &OwnNumbers) -> Option<(u64, String)> {
-        let entry = program::locks().entry(lock).ok().filter(|it| it.product().is_some())?;
+    pub fn known_limit(
+        lock: &str,
+        hazard: Hazard,
+        overrides: &OwnNumbers,
+    ) -> Option<(u64, Counterexample)> {
+        let entry = program::locks().entry(lock).ok()?;
+        let product = entry.product()?;
         let conditions = Conditions { product_timeouts: true, ..Conditions::from(overrides) };
         let (replicas, fencing) = (Some(false), Vec::new());
         let scope = Scope { conditions, replicas, fencing, with_fencing: false, seeds: 1..2 };
-        match measure(entry, &scope).pause {
-            Safety::SafeUpTo { pause_ms, beyond: Some(run) } => {
-                (!run.replay.contains(" --protocol ")).then_some((pause_ms, run.replay))
-            }
-            _ => None,
-        }
+        let limits =
+            Some(simulate(entry, &scope)).filter(|it| it.fault_free == FaultOutcome::Safe)?;
+        let findings = evidence::findings(product, &limits).into_iter();
+        let lowest = findings.filter(|it| it.hazard == hazard).min_by_key(|it| it.tolerated_ms)?;
+        Some((lowest.tolerated_ms, lowest.run))
     }
 
     /// Measures the named locks. If there are none, measures the main products on their stock

@@ -4,11 +4,10 @@
 //! in random scenarios within its stated conditions, and no run may have a violation.
 //! `LOCKLAB_ADVICE_CASES=2000` runs more cases, and `LOCKLAB_ADVICE_CASES=7..8` only case 7.
 
+use super::random::Random;
 use locklab::advice::{Candidate, Choice, FaultOutcome, Requirements, Safety, WorkloadKind};
 use locklab::advice::{Counterexample, LockLimits, TokenKind, compared_locks};
 use locklab::contract::Guarantee;
-use locklab::proptest::prelude::Rng;
-use locklab::proptest::test_runner::{RngAlgorithm, TestRng};
 use locklab::scenarios::limits::Trial;
 use locklab::scenarios::program;
 use locklab::scenarios::registry::RegisteredLock;
@@ -21,32 +20,6 @@ const DEFAULT_CASES: u64 = 36;
 
 /// The number of random runs against a pause limit. Other faults get a third as many.
 const RUNS: usize = 6;
-
-struct Random(TestRng);
-
-impl Random {
-    fn new(seed: u64) -> Self {
-        Self(TestRng::from_seed(RngAlgorithm::ChaCha, &seed.to_le_bytes().repeat(4)))
-    }
-
-    fn below(&mut self, bound: u64) -> u64 {
-        self.0.next_u64() % bound.max(1)
-    }
-
-    fn one_in(&mut self, count: u64) -> bool {
-        self.below(count) == 0
-    }
-
-    fn pick<T: Copy>(&mut self, options: &[T]) -> T {
-        options[self.below(options.len() as u64) as usize]
-    }
-
-    /// Returns a number between the bounds whose logarithm is uniform.
-    fn log_uniform(&mut self, min: u64, max: u64) -> u64 {
-        let share = self.below(1_000_001) as f64 / 1e6;
-        ((min as f64 * (max as f64 / min as f64).powf(share)) as u64).min(max)
-    }
-}
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Fault {

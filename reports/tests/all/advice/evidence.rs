@@ -60,6 +60,20 @@ fn a_mechanism_applies_to_other_products_leases_and_jobs() {
 }
 
 #[test]
+fn a_brief_partition_is_not_harmless_if_the_job_nearly_fills_the_lease() {
+    let is_long = |options| limits(options, "pottery")["partition"]["only_if_long"].clone();
+    assert_eq!([is_long("--hold 1s"), is_long("--hold 8500ms")], [true, false]);
+}
+
+#[test]
+fn lease_and_envelope_name_the_source_of_a_limit_that_is_not_simulated() {
+    assert_prints("lease consul --leases 60s", 0, &["60 s 15 s", "not simulated: by its design"]);
+    let options = "--over partition --guarantee mutual-exclusion --lease 60s --seeds 1";
+    let phrases = ["partition limit is not simulated: by its design"];
+    assert_prints(&format!("envelope etcd-mutex {options}"), 0, &phrases);
+}
+
+#[test]
 fn a_transaction_lock_is_recommended_with_its_deadlocks_and_its_failover_loss() {
     let file = format!("{COUNTEREXAMPLES}/advisory-locks-opposite-order.toml");
     let run = stdout(&locklab(&["run", &file, "pg-advisory-xact-lock"]));
@@ -86,7 +100,9 @@ fn a_leader_on_etcd_is_told_not_to_use_campaign() {
 #[test]
 fn a_measurement_is_current_and_covers_only_its_own_lease() {
     let pairs = Pair::built_in();
-    assert!(!measured::built_in().is_empty());
+    let required = "redis-py redisson redsync etcd curator kazoo consul client-go postgres";
+    assert!(required.split(' ').all(|product| measured::of(product).is_some()));
+    assert!(measured::built_in().len() >= 12);
     for one in measured::built_in() {
         let pair = pairs.iter().find(|pair| pair.product == one.product).expect("it has a pair");
         assert_eq!(one.arguments, measured::arguments(pair));

@@ -111,14 +111,12 @@ impl<'a> LibrarySearch<'a> {
 
     /// Adds the aims of a job of this length. Returns true if they include its release.
     fn observe(&mut self, job: Duration) -> Result<bool, NotTested> {
-        // A short job runs twice, so that the second acquire finds its connections open.
-        let idle = (job <= self.lease).then_some(SECOND);
-        let until = self.lease.min(job) * if idle.is_some() { 2 } else { 1 };
-        let until = until + self.conditions.recovery();
-        let timing = Timing { job, idle, until: Some(until), ..Timing::default() };
-        let mut section = Section::default();
-        let trial = self.trial(Injection::Nothing, Duration::ZERO, timing);
-        self.trace(&trial, |entry| section.record(entry))?;
+        // A short job runs twice, so that the second acquire finds its connections open. That takes
+        // too long if the library leaves its lock to expire.
+        let (mut timing, mut section) = self.section(job, (job <= self.lease).then_some(SECOND))?;
+        if section.granted.is_none() && timing.idle.is_some() {
+            (timing, section) = self.section(job, None)?;
+        }
         let granted = section.granted.ok_or(NotTested("the lock is never granted".to_owned()))?;
         let timing = Timing { rival: Some(whole_millis(granted)), ..timing };
         self.has_leader |= section.has_leader;
@@ -134,6 +132,21 @@ impl<'a> LibrarySearch<'a> {
             is_in_release: boundary.is_in_release,
         }));
         Ok(section.released.is_some())
+    }
+
+    /// Traces the holder's last critical section in a run without faults.
+    fn section(
+        &self,
+        job: Duration,
+        idle: Option<Duration>,
+    ) -> Result<(Timing, Section), NotTested> {
+        let until = self.lease.min(job) * if idle.is_some() { 2 } else { 1 };
+        let until = until + self.conditions.recovery();
+        let timing = Timing { job, idle, until: Some(until), ..Timing::default() };
+        let mut section = Section::default();
+        let trial = self.trial(Injection::Nothing, Duration::ZERO, timing);
+        self.trace(&trial, |entry| section.record(entry))?;
+        Ok((timing, section))
     }
 
     /// Cuts the power of the holder's machine just after its grant, and times the next grant.

@@ -53,7 +53,7 @@ pub struct Measurement {
     pub library: String,
     /// The server and its version.
     pub server: String,
-    /// The number of servers.
+    /// The number of servers that serve clients.
     pub servers: usize,
     /// The command-line options that select the library.
     pub arguments: String,
@@ -99,8 +99,8 @@ pub struct Violation {
 }
 
 impl Measurement {
-    /// Searches the limits of a pair's library, which is `entry`. `progress` receives the name of
-    /// each fault before it is searched, and why one has no result.
+    /// Searches the limits of a pair's library, which is `entry`, on this many servers. `progress`
+    /// receives the name of each fault before it is searched, and why one has no result.
     ///
     /// # Errors
     ///
@@ -109,11 +109,11 @@ impl Measurement {
         pair: &Pair,
         entry: &RegisteredLock,
         [library, server]: [String; 2],
+        servers: usize,
         progress: impl Fn(&str),
     ) -> Result<Self, NotTested> {
         let conditions = Conditions { lease: Some(pair.lease), ..Conditions::default() };
         let search = LibrarySearch::new(entry, &conditions, 1..2)?;
-        let servers = entry.build(&crate::scenario::Scenario::default()).servers();
         let mut faults = BTreeMap::new();
         for (name, hazard) in FAULTS {
             if hazard == Hazard::Failover && servers == 1 {
