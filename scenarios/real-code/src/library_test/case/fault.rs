@@ -64,7 +64,7 @@ pub(crate) enum Action {
     JumpClock(i32),
     /// It jumps by this much and back, again and again.
     StrobeClock(i32, Ticks),
-    /// It stands still.
+    /// It stops advancing.
     FreezeClock(Ticks),
     /// Both clocks of the client run at this percentage of their speed.
     ClockRate(u32, Ticks),
