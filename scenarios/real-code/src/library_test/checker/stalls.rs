@@ -3,7 +3,7 @@
 use super::holds::Hold;
 use super::{Assumption, Checker, Violation};
 use crate::library_test::case::Action;
-use crate::library_test::history::{Call, CallKind, Outcome, Record, Role};
+use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record, Role};
 use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
@@ -143,11 +143,15 @@ impl Checker<'_> {
         ends.max().map(|(_, text)| text).unwrap_or_default()
     }
 
-    /// True if the lock is bound to a connection, and the servers cannot know that a client is gone.
+    /// True if the lock is bound to a connection, and a client that was using it died silently.
     fn awaits_dead_connection(&self, at: Time) -> bool {
+        let ended_session = |fault: &Disturbance| {
+            let mut records = self.records.iter();
+            records.any(|it| fault.client() == Some(it.client) && it.crashed == Some(fault.from))
+        };
         let mut faults = self.history.disturbances.iter();
         self.profile.class() == LockClass::Connection
-            && faults.any(|it| it.action == Action::PowerOff && it.from <= at)
+            && faults.any(|it| it.action == Action::PowerOff && it.from <= at && ended_session(it))
     }
 
     /// True if a fault made a release fail before `at`, and a session or connection keeps that lock

@@ -227,3 +227,13 @@ fn a_leak_is_still_seen_with_more_patience() {
     };
     assert_eq!([1, 3, 5].map(leaks), [true; 3]);
 }
+
+#[test]
+fn a_silent_death_excuses_no_lock_that_the_client_was_not_using() {
+    let mut connection = fixed_lease();
+    connection.description.leases = false;
+    let granted = record(&[(0, CallKind::Acquire, GRANTED)]);
+    let dead = Record { lock: "L2".to_owned(), crashed: Some(time(100)), ..granted };
+    let records = vec![dead, waiter(1, 200, 12_000)];
+    assert!(bug_of(records, &[fault(100, Action::PowerOff)], &connection).is_some());
+}
