@@ -254,7 +254,7 @@ impl RaftClient {
             Some(PendingRequest::Cancel(acquire)) => RaftRequest::Cancel { acquire: *acquire },
             Some(PendingRequest::Waits(_) | PendingRequest::GivenUp(_)) | None => return,
         };
-        let first = self.asked.keys().next();
+        let first = self.asked.keys().take(1).chain(self.outage.stranded.keys()).min();
         let answered_below = first.copied().unwrap_or(sequence);
         let owner = self.me;
         let command = Operation::Command { owner, session, sequence, answered_below, request };

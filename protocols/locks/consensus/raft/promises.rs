@@ -5,7 +5,7 @@ use super::service::Belief;
 use super::settings::RaftSettings;
 use super::tolerances::CONTENDERS;
 use locklab_core::contract::{Assumption, Clock, Fencing, Guarantee, Pace, Promise};
-use locklab_core::margin::Margin;
+use locklab_core::margin::{Margin, percent};
 use std::time::Duration;
 
 impl RaftSettings {
@@ -177,8 +177,7 @@ impl RaftSettings {
             Belief::UntilTold | Belief::UntilUsed => self.held_while_renewed(),
         });
         promises.iter_mut().for_each(|promise| self.assume_that_sessions_last(promise));
-        if self.abandons_after().is_some_and(|silence| silence < self.lease) {
-            // Such a client may give up a healthy session between two renewals.
+        if self.drops_healthy_sessions() {
             let needs_session = |one: &_| matches!(one, &Assumption::ClockRateWithinPercent(_));
             promises.retain(|promise| !promise.assumes.iter().any(needs_session));
         }
@@ -189,6 +188,18 @@ impl RaftSettings {
             });
         }
         promises
+    }
+
+    /// Returns true if a client may lose its session between two renewals without any fault: it gives
+    /// the session up, or closes its idle connection and then sleeps for most of the session.
+    fn drops_healthy_sessions(&self) -> bool {
+        let read_timeout = percent(self.lease, self.read_timeout_percent, 100);
+        // A ping and its reply may take a twelfth of the lease each.
+        let closes_idle = self.handshakes
+            && !read_timeout.is_zero()
+            && read_timeout < self.renew_every() + self.lease / 6;
+        self.abandons_after().is_some_and(|silence| silence < self.lease)
+            || closes_idle && read_timeout + self.reconnect_delay > self.lease / 2
     }
 
     /// Narrows the promises that rest on tokens, where these are counters of the locks: none is left if the servers delete
@@ -344,45 +355,4 @@ impl RaftSettings {
 const MOST_LOSS: u32 = 20;
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn all_progress_assumes(settings: RaftSettings, is_it: impl Fn(&Assumption) -> bool) -> bool {
-        let promises = settings.progress(3);
-        !promises.is_empty() && promises.iter().all(|promise| promise.assumes.iter().any(&is_it))
-    }
-
-    #[test]
-    fn a_log_with_small_batches_tolerates_less_loss() {
-        for (append_limit, percent) in [(1, 5), (4, 20), (64, 20)] {
-            let settings = RaftSettings { append_limit, ..RaftSettings::default() };
-            let limit = Assumption::UsualLossAtMostPercent(percent);
-            assert!(all_progress_assumes(settings, |one| *one == limit), "{append_limit}");
-        }
-    }
-
-    #[test]
-    fn frequent_checkpoints_in_small_batches_need_fast_links() {
-        let checkpoint_every = Some(Duration::from_millis(500));
-        for (append_limit, millis) in [(4, 50), (64, 100)] {
-            let settings =
-                RaftSettings { append_limit, checkpoint_every, ..RaftSettings::default() };
-            let limit = Assumption::UsualDelayAtMost(Duration::from_millis(millis));
-            assert!(all_progress_assumes(settings, |one| *one == limit), "{append_limit}");
-        }
-    }
-
-    #[test]
-    fn waiters_lose_their_place_if_leader_changes_end_their_sessions() {
-        let every = Some(Duration::from_secs(3));
-        for (lease, transfer_every, keeps_place) in
-            [(1, None, true), (10, every, true), (1, every, false)]
-        {
-            let lease = Duration::from_secs(lease);
-            let settings = RaftSettings { lease, transfer_every, ..RaftSettings::default() };
-            let is_it =
-                |one: &_| matches!(one, Assumption::TimeFor(pace) if pace.line == keeps_place);
-            assert!(all_progress_assumes(settings, is_it), "{lease:?}, {transfer_every:?}");
-        }
-    }
-}
+mod tests;

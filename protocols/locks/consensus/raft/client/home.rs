@@ -64,18 +64,18 @@ impl RaftClient {
         }
     }
 
-    /// Returns true if such a release is pending for one of these locks. The application's thread
-    /// is blocked in it, so its next acquire cannot overtake it and count as reentrant.
+    /// Returns true if a release that the application did not request is pending for one of these
+    /// locks. The application's thread is blocked in it, so its next acquire cannot overtake it.
     pub(super) fn is_unlocking(&self, locks: &LockSet) -> bool {
         let mut pending = self.unreported.iter().filter_map(|sequence| self.asked.get(sequence));
-        self.settings.sticky_sessions
-            && pending
-                .any(|it| matches!(it, PendingRequest::Release(lock) if locks.iter().any(|it| it == *lock)))
+        pending.any(
+            |it| matches!(it, PendingRequest::Release(lock) if locks.iter().any(|it| it == *lock)),
+        )
     }
 
     /// Sends the acquires that have waited for the release of this lock.
     pub(super) fn resume_acquires(&self, lock: LockId, fx: &mut Fx) {
-        for (sequence, request) in self.asked.iter().filter(|_| self.settings.sticky_sessions) {
+        for (sequence, request) in &self.asked {
             if matches!(request, PendingRequest::Acquire(locks) if locks.iter().any(|it| it == lock))
             {
                 self.send(*sequence, fx);

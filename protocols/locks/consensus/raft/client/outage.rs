@@ -10,7 +10,7 @@ use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
 use crate::raft::lock_table::Sequence;
 use locklab_core::contract::{Clock, Completion, LockEvent, LockSet};
 use locklab_core::id::LockId;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The effects of an outage on the current session.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -19,8 +19,8 @@ pub(super) struct Outage {
     pub(super) is_unrenewed: bool,
     /// The releases whose timeout is running.
     pub(super) limited: BTreeSet<Sequence>,
-    /// The locks whose release failed, and which the session may still hold.
-    stranded: BTreeSet<LockId>,
+    /// The releases that failed. The session may still hold their locks, and a copy may be in flight.
+    pub(super) stranded: BTreeMap<Sequence, LockId>,
     /// The locks that are still to be released after `SUSPENDED`, once for each hold.
     pub(super) suspended: Vec<LockId>,
     /// The acquires that were in flight when the connection closed, and may have joined the queue.
@@ -82,24 +82,31 @@ impl RaftClient {
             // Each real lock has its own session. This one is shared, so the release is retried.
             return;
         }
-        self.over(sequence, fx);
-        self.outage.stranded.insert(lock);
-        if !self.unreported.remove(&sequence) {
-            fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
+        if self.unreported.contains(&sequence) {
+            // It is part of an acquire, which has its own timeout.
+            return;
         }
+        self.over(sequence, fx);
+        self.outage.stranded.insert(sequence, lock);
+        fx.notify(LockEvent::Released { lock, outcome: Completion::Unknown });
     }
 
     /// Prepares an acquire: replaces a session that is not renewed, and frees a stranded lock. A real
     /// `Lock` finds its own key and reuses it, so that the next `Unlock` deletes it.
+    ///
+    /// The release keeps its number, so it takes effect once. The acquire
+    /// [waits](Self::is_unlocking) for it, or the release could free the new grant.
     pub(super) fn recover(&mut self, locks: &LockSet, fx: &mut Fx) {
         if self.outage.is_unrenewed && self.held.is_empty() {
             self.lose_session(fx);
         }
         self.release_suspended(fx);
-        for lock in locks.iter() {
-            if self.outage.stranded.remove(&lock) {
-                let release = self.ask(PendingRequest::Release(lock), fx);
+        for (release, lock) in self.outage.stranded.clone() {
+            if locks.iter().any(|wanted| wanted == lock) {
+                self.outage.stranded.remove(&release);
+                self.asked.insert(release, PendingRequest::Release(lock));
                 self.unreported.insert(release);
+                self.send(release, fx);
             }
         }
     }

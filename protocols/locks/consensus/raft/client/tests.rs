@@ -72,6 +72,21 @@ fn an_answer_about_another_session_changes_nothing() {
     assert_eq!(harness.0.session(), None);
 }
 
+#[test]
+fn an_acquire_waits_for_the_release_that_timed_out() {
+    let mut harness = Harness::with_a_lock();
+    harness.0.settings.release_timeout = Some(Duration::from_secs(1));
+    let times_out = |harness: &mut Harness| {
+        harness.hears(1, RaftMessage::Redirect(None));
+        harness.step(Input::Fired(RaftClientTimer::GiveUp(Sequence(2))))
+    };
+    let release = harness.step(Input::Command(Command::Release { lock: LOCK }));
+    assert_eq!(times_out(&mut harness), ["Released { lock: LockId(1), outcome: Unknown }"]);
+    assert_eq!(harness.step(Input::Command(Command::Acquire { locks: LOCK.into() })), release);
+    assert_eq!(times_out(&mut harness), [""; 0]);
+    assert_eq!(harness.told(answer(7, 2, Answer::Released)), ["to s1: #7.3 acquire L1"]);
+}
+
 /// Each server names the next one: the client goes round once and no further, until it has waited.
 #[test]
 fn servers_that_know_no_better_do_not_send_it_in_a_circle() {
