@@ -30,15 +30,17 @@
 //! owner renews within half a lease. If the owner was affected by a fault, no remaining time is
 //! assumed.
 
+mod peers;
 mod troubled_nodes;
 
+use self::peers::dropped_by_peer;
 use self::troubled_nodes::TroubledNodes;
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
 use crate::contract::{
-    Event, HostEvent, LeaseEvent, LockEvent, Mode, Observation, ServerView, SessionEvent, WorkEvent,
+    Event, HostEvent, LeaseEvent, LockEvent, Observation, ServerView, SessionEvent, WorkEvent,
 };
 use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use crate::time::Time;
@@ -112,27 +114,6 @@ impl Missing {
             )
         })
     }
-}
-
-/// Returns the violation if a peer lists an exclusive owner and omits a client that holds the lock.
-///
-/// Without servers, a holder reports its own grant, which stays on record after the other peers have
-/// declared it dead. The loss is only visible in the table of the peer that manages the lock.
-fn dropped_by_peer(
-    peer: ClientId,
-    lock: LockId,
-    listed: &[(Owner, Mode)],
-    run: &RunState,
-) -> Option<String> {
-    let (successor, _) = listed.iter().find(|(_, mode)| *mode == Mode::Exclusive)?;
-    let (dropped, _) = run.owners(lock).iter().find(|(owner, _)| {
-        listed.iter().all(|(it, _)| it != owner)
-            && run.lives(*owner)
-            && run.holder(owner.client, lock).is_some()
-// A null lock excludes no other client, and peers do not list it.
-&& run.modes.held(owner.client, lock) != Mode::Null
-    })?;
-    Some(format!("{peer} reassigned {lock} from {dropped} to {successor}, {}", why_too_early(None)))
 }
 
 fn is_early(until: Option<Time>, at: Time, margin: Duration) -> bool {
@@ -218,8 +199,7 @@ impl LeaseKept {
     /// Judges a change of the servers' account of a lock.
     fn changed(&mut self, at: Time, node: NodeId, lock: LockId, owners: &[Owner], run: &RunState) {
         for (owner, _) in run.owners(lock) {
-            let believes = || run.lives(*owner) && run.holder(owner.client, lock).is_some();
-            if !owners.contains(owner) && believes() {
+            if !owners.contains(owner) && run.believes(*owner, lock) {
                 self.dropped(at, node, lock, *owner);
             }
         }
@@ -422,8 +402,12 @@ impl Monitor for LeaseKept {
                 }
             }
         }
-        let idle = (!self.granted).then_some("no client received a grant");
-        broken.verdict_unless(idle)
+        let is_reported = self.locks.iter().any(|(_, leases)| !leases.given.is_empty());
+        let idle = match is_reported {
+            true => "no client received a grant that the servers had recorded",
+            false => "no grant or lease was observed on the servers",
+        };
+        broken.verdict_unless((!self.granted).then_some(idle))
     }
 }
 

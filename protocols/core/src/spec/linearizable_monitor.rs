@@ -25,16 +25,19 @@
 //! A server that extends a lease after expiring it violates this guarantee even if no client
 //! notices, because the new hold is an operation that no client called.
 
+mod leaders;
 #[cfg(test)]
 mod tests;
 
+use self::leaders::Leaders;
 use super::linearizable::{self, Budget, HistoryVerdict, LockAction, OperationOutcome, Recorder};
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
 use crate::contract::{
-    Completion, Event, HostEvent, LeaseEvent, LockEvent, Observation, Semantics, Sharing, WorkEvent,
+    Completion, Event, HostEvent, LeaseEvent, LockEvent, Observation, Role, Semantics, ServerView,
+    Sharing, WorkEvent,
 };
 use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use crate::time::Time;
@@ -51,6 +54,7 @@ pub(super) struct Linearizable {
     /// The owner whose lease each server last changed for each lock, with true if the lease began
     /// and false if it ended. An end is forgotten once its owner asks again.
     leases: BTreeMap<(LockId, NodeId), (Owner, bool)>,
+    leaders: Leaders,
     /// The first change of a server's account that no process called for.
     unasked: FirstBreak,
     /// The first owner that was granted each lock.
@@ -76,6 +80,8 @@ enum LostLease {
     Regranted,
     /// A server has reported its end, which the account does not show.
     Expired,
+    /// Its owner has used the reentrant lock since, and some levels of the lost hold may be left.
+    Nested,
     /// The account has dropped it, or its end is in the history.
     Gone,
 }
@@ -101,6 +107,7 @@ impl Linearizable {
             recorder: Recorder::new(semantics, budget),
             reentrant,
             leases: BTreeMap::new(),
+            leaders: Leaders::default(),
             unasked: FirstBreak::default(),
             first: Table::default(),
             contended: false,
@@ -130,7 +137,7 @@ impl Linearizable {
         // A client that has lost a lock and asks for it again may still have a release of its own
         // in flight, which ends its old hold at the servers.
         if action == LockAction::Release {
-            self.lost.remove(&(process, lock));
+            self.take_lost(process, lock);
         } else {
             self.forget(lock, process, false);
         }
@@ -139,6 +146,16 @@ impl Linearizable {
             self.recorder.returned(process, lock, OperationOutcome::Unknown, at.0);
         }
         self.recorder.called(process, lock, action, at.0);
+    }
+
+    /// Takes the state of a lost lease whose owner is granted the lock or releases it. That concerns
+    /// only one level of a reentrant hold, and the client may still release the others on its own.
+    fn take_lost(&mut self, process: Owner, lock: LockId) -> Option<LostLease> {
+        let lost = self.lost.remove(&(process, lock))?;
+        if self.reentrant && lost != LostLease::Gone {
+            self.lost.insert((process, lock), LostLease::Nested);
+        }
+        Some(lost).filter(|lost| *lost != LostLease::Nested)
     }
 
     /// Forgets the servers that have ended a lease of this owner on this lock, or those that have not. Only
@@ -173,7 +190,7 @@ impl Linearizable {
     fn told(&mut self, at: Time, process: Owner, event: LockEvent, run: &RunState) {
         let (lock, outcome) = match event {
             LockEvent::Granted { lock, token } => {
-                let lost = self.lost.remove(&(process, lock));
+                let lost = self.take_lost(process, lock);
                 let first = self.first.at(lock.index());
                 if run.keeps_out(process.client, lock) {
                     first.get_or_insert(process);
@@ -212,7 +229,8 @@ impl Linearizable {
     fn crashed(&mut self, at: Time, client: ClientId, run: &RunState) {
         // A release that the client sent on its own may still be in flight.
         self.lost.retain(|(owner, _), lease| {
-            owner.client != client || matches!(lease, LostLease::Kept | LostLease::Regranted)
+            owner.client != client
+                || matches!(lease, LostLease::Kept | LostLease::Regranted | LostLease::Nested)
         });
         self.owed.retain(|(owner, _)| owner.client != client);
         self.open.retain(|(owner, _), _| owner.client != client);
@@ -238,7 +256,7 @@ impl Linearizable {
             Some(lease @ (LostLease::Kept | LostLease::Resumed | LostLease::Regranted)) => {
                 *lease = next;
             }
-            Some(LostLease::Expired | LostLease::Gone) | None => {}
+            Some(LostLease::Expired | LostLease::Nested | LostLease::Gone) | None => {}
         }
     }
 
@@ -249,6 +267,7 @@ impl Linearizable {
         let lock = event.lock();
         let before = self.leases.get(&(lock, server)).copied();
         self.follow_lost_lease(event, run);
+        self.leaders.reported(server);
         let (owner, owns) = match event {
             LeaseEvent::Granted { owner, .. } => {
                 let has = before == Some((owner, true)) && run.owns(owner, lock);
@@ -305,6 +324,12 @@ impl Watches for Linearizable {
     fn new(settings: MonitorSettings) -> Self {
         Self::of(settings.semantics)
     }
+
+    fn look(&mut self, _: Time, servers: &dyn ServerView, stepped: ServerId) {
+        if self.leaders.takes_office(stepped, || servers.in_role(Role::Leader).contains(&stepped)) {
+            self.leases.retain(|(_, at), _| *at != NodeId::Server(stepped));
+        }
+    }
 }
 
 impl Monitor for Linearizable {
@@ -330,7 +355,7 @@ impl Monitor for Linearizable {
                 // A server that has not led since has not said so, and may grant the lock to that owner again.
                 self.forget(*lock, *owner, true);
                 // Only an owner that knows nothing of it may still give the lock back.
-                let holds = run.lives(*owner) && run.holder(owner.client, *lock).is_some();
+                let holds = run.believes(*owner, *lock);
                 if holds || self.open.get(&(*owner, *lock)) == Some(&LockAction::Release) {
                     self.recorder.lease_ran_out(*owner, *lock, at.0);
                 } else {
@@ -339,7 +364,9 @@ impl Monitor for Linearizable {
             }
             (Event::Owners { lock, owners }, _) => self.disowned(*lock, owners),
             (Event::Lease(LeaseEvent::Released { lock, owner, by }), _)
-                if owner == by && self.lost.contains_key(&(*owner, *lock)) =>
+                if owner == by
+                    && self.lost.contains_key(&(*owner, *lock))
+                    && !run.believes(*owner, *lock) =>
             {
                 self.ended(at, *owner, *lock);
             }

@@ -183,6 +183,11 @@ impl RunState {
         holders.find(|holder| holder.client == client)
     }
 
+    /// Returns true if this life of a client believes that it holds a lock.
+    pub(super) fn believes(&self, owner: Owner, lock: LockId) -> bool {
+        self.lives(owner) && self.holder(owner.client, lock).is_some()
+    }
+
     /// Returns a holder beside which a lock must not be granted to a client, in the mode that it asks for.
     pub(super) fn in_the_way(&self, client: ClientId, lock: LockId) -> Option<&Holder> {
         let others = || self.holders(lock).iter().filter(|holder| holder.client != client);

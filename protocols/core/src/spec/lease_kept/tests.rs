@@ -2,7 +2,7 @@
 
 use super::super::testing::{History, is_idle};
 use super::*;
-use crate::contract::Sharing;
+use crate::contract::{Mode, Sharing};
 use crate::id::{Incarnation, ServerId};
 
 fn renewing() -> LeaseKept {
@@ -345,4 +345,24 @@ fn a_peer_that_reassigns_a_held_lock_breaks_it() {
     assert_eq!(lists(holds_in(Mode::Null), 2).judge(plain()), Verdict::Held);
     assert_eq!(lists(holds().releases(1, 1), 2).judge(plain()), Verdict::Held);
     assert_eq!(lists(holds().crashes(1), 2).judge(plain()), Verdict::Held);
+}
+
+#[test]
+fn a_peer_reassigns_a_lock_if_the_modes_conflict() {
+    for held in Mode::ALL {
+        for next in Mode::ALL {
+            let history = History::shared(Sharing::Modes).chooses(1, 1, held).acquires(1, 1);
+            let history = history.leased(1, 1, None).owners(1, [1]).granted(1, 1, None).at(5000);
+            let owners = vec![(history.owner(2), next)];
+            let history = history.see(ClientId(3), Event::Modes { lock: LockId(1), owners });
+            let is_broken = history.judge(plain()).is_broken();
+            assert_eq!(is_broken, !held.goes_with(next), "{held}, then {next}");
+        }
+    }
+}
+
+#[test]
+fn grants_from_servers_that_report_nothing_are_not_denied() {
+    let verdict = History::new().takes(1, 1, None).judge(plain());
+    assert_eq!(verdict, Verdict::not_exercised("no grant or lease was observed on the servers"));
 }

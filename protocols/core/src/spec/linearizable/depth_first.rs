@@ -119,7 +119,7 @@ impl<'a> DepthFirst<'a> {
                     _ if before.granted(self.semantics, process, mode, None).is_some() => {
                         Cause::Token
                     }
-                    _ => Cause::HeldItself,
+                    _ => before.own_hold(self.semantics, process),
                 }
             }
             (LockAction::Release, _) if !granted => Cause::StillHeld,

@@ -1,6 +1,8 @@
 //! Explains why a history is not linearizable.
 
 use super::history::{LockAction, OperationOutcome};
+use super::mutex::MutexSemantics;
+use crate::contract::Sharing;
 use crate::id::{LockId, Owner, Token};
 use crate::time::Time;
 use std::collections::BTreeMap;
@@ -12,6 +14,10 @@ pub(super) enum Cause {
     Held { by: Owner },
     /// A grant to the holder of a lock that is not reentrant.
     HeldItself,
+    /// A grant to the holder of a reentrant lock, in a mode other than that of its hold.
+    HeldInAnotherMode,
+    /// A grant to the holder of a reentrant lock, beyond the greatest depth.
+    HeldTooOften(u32),
     /// A grant whose token is not larger than those before it.
     Token,
     /// A release that took effect, by a process that did not hold the lock.
@@ -26,6 +32,17 @@ pub(super) enum Cause {
     NotBusy,
     /// Anything else.
     Other,
+}
+
+impl Cause {
+    /// Returns the rule that a grant breaks if only the process's own hold is in its way.
+    pub(super) fn own_hold(semantics: MutexSemantics) -> Self {
+        match (semantics.reentrant, semantics.sharing) {
+            (false, _) => Self::HeldItself,
+            (true, Sharing::Modes) => Self::HeldInAnotherMode,
+            (true, Sharing::Alone | Sharing::Permits(_)) => Self::Other,
+        }
+    }
 }
 
 /// The operation whose return breaks the history.
@@ -109,16 +126,23 @@ impl Facts {
     pub(super) fn reason(&self, culprit: &FailingOperation, cause: Cause) -> String {
         let FailingOperation { process, lock, called, .. } = *culprit;
         let at = Time(culprit.returned);
+        let held_itself = |how: &str| {
+            let since = self.since(process);
+            format!(
+                "{process}'s acquire of {lock} returned at {at} although it had held the lock \
+                 itself{since}{how}"
+            )
+        };
         match cause {
             Cause::Held { by } => {
                 let hold = self.hold_of(by);
                 format!("{process}'s acquire of {lock} returned at {at} although {hold}")
             }
-            Cause::HeldItself => format!(
-                "{process}'s acquire of {lock} returned at {at} although it had held the lock \
-                 itself{}, and the lock is not reentrant",
-                self.since(process),
-            ),
+            Cause::HeldItself => held_itself(", and the lock is not reentrant"),
+            Cause::HeldInAnotherMode => held_itself(" in another mode"),
+            Cause::HeldTooOften(most) => {
+                held_itself(&format!(", and had reached the reentrancy limit of {most}"))
+            }
             Cause::Token => self.token_reason(culprit),
             Cause::NotHolder { holder } => {
                 let why = self.not_holding(process);
@@ -235,155 +259,4 @@ impl Facts {
 }
 
 #[cfg(test)]
-mod tests {
-    use crate::spec::linearizable::MutexSemantics;
-    use crate::spec::linearizable::cases::broken;
-
-    fn reason(text: &str, semantics: MutexSemantics) -> String {
-        broken(text, semantics).1
-    }
-
-    #[test]
-    fn a_second_holder() {
-        let text = "c1 acquire 0..3 ok
-                    c2 acquire 1..11000 ok";
-        assert_eq!(
-            reason(text, MutexSemantics::PLAIN),
-            "c2's acquire of L1 returned at 11.000 s although c1, which acquired it at 0.003 s, \
-             had not released it, and no lease had expired"
-        );
-    }
-
-    #[test]
-    fn a_second_holder_while_the_first_holds_twice() {
-        let text = "c1 acquire 0..3 ok
-                    c1 acquire 4..5 ok
-                    c1 release 6..7 ok
-                    c2 acquire 1..11 ok";
-        assert_eq!(
-            reason(text, MutexSemantics::REENTRANT),
-            "c2's acquire of L1 returned at 0.011 s although c1, which acquired it at 0.003 s, had \
-             not released it as often as it had acquired it"
-        );
-    }
-
-    #[test]
-    fn a_release_that_rests_on_a_grant_that_never_can_have_been() {
-        let text = "c1 acquire 0..3 unknown
-                    c1 release 5..7 ok
-                    c2 acquire 0..1 ok
-                    c2 release 8..9 ok";
-        assert_eq!(
-            reason(text, MutexSemantics::PLAIN),
-            "c1's release of L1 succeeded at 0.007 s although it had never been granted it; \
-             c2 held it"
-        );
-    }
-
-    #[test]
-    fn a_holder_that_acquires_again() {
-        let text = "c1 acquire 0..3 ok
-                    c1 acquire 4..5 ok";
-        assert_eq!(
-            reason(text, MutexSemantics::PLAIN),
-            "c1's acquire of L1 returned at 0.005 s although it had held the lock itself since \
-             0.003 s, and the lock is not reentrant"
-        );
-    }
-
-    #[test]
-    fn a_token_that_does_not_grow() {
-        let text = "c1 acquire 0..3 ok 5
-                    c1 release 4..5 ok
-                    c2 acquire 6..7 ok 5";
-        assert_eq!(
-            reason(text, MutexSemantics::FENCED),
-            "c2's acquire of L1 returned at 0.007 s with token 5, which is not larger than token \
-             5, granted to c1 at 0.003 s"
-        );
-        let text = "c1 acquire 0..9 ok 9
-                    c1 lease-ended 1..1 ok
-                    c2 acquire 2..3 ok 8
-                    c1 release 10..11 fail";
-        assert_eq!(
-            reason(text, MutexSemantics::FENCED),
-            "c1's acquire of L1 returned at 0.009 s with token 9, which does not lie between the \
-             tokens of the grants before and after it"
-        );
-    }
-
-    #[test]
-    fn a_release_by_another_client() {
-        let hold = "c1 acquire 0..3 ok\n";
-        assert_eq!(
-            reason(&format!("{hold} c2 release 4..5 ok"), MutexSemantics::PLAIN),
-            "c2's release of L1 succeeded at 0.005 s although it had never been granted it; \
-             c1 held it"
-        );
-        assert_eq!(
-            reason(
-                &format!("{hold} c1 release 4..5 ok\n c1 release 6..7 ok"),
-                MutexSemantics::PLAIN
-            ),
-            "c1's release of L1 succeeded at 0.007 s although it had already released it at \
-             0.005 s"
-        );
-        assert_eq!(
-            reason(
-                &format!("{hold} c1 lease-ended 4..4 ok\n c1 release 6..7 ok"),
-                MutexSemantics::PLAIN
-            ),
-            "c1's release of L1 succeeded at 0.007 s although it had lost the lock at 0.004 s"
-        );
-    }
-
-    #[test]
-    fn a_release_that_fails_the_holder() {
-        let text = "c1 acquire 0..3 ok
-                    c1 release 4..5 fail";
-        assert_eq!(
-            reason(text, MutexSemantics::PLAIN),
-            "c1's release of L1 failed at 0.005 s although it had been the holder since 0.003 s, \
-             and no lease had expired"
-        );
-    }
-
-    #[test]
-    fn a_second_holder_while_the_first_was_never_seen_to_hold() {
-        let strict = MutexSemantics { busy_means_held: true, ..MutexSemantics::PLAIN };
-        let text = "c1 acquire 0..1 unknown
-                    c2 acquire 5..6 fail
-                    c3 acquire 7..8 ok";
-        assert_eq!(
-            reason(text, strict),
-            "c3's acquire of L1 returned at 0.008 s although it was held in every possible order of \
-             the earlier operations (in one, by c1)"
-        );
-    }
-
-    #[test]
-    fn a_refusal_without_a_holder() {
-        let strict = MutexSemantics { busy_means_held: true, ..MutexSemantics::PLAIN };
-        let text = "c1 acquire 0..3 ok
-                    c1 release 4..5 ok
-                    c2 acquire 6..7 fail";
-        assert_eq!(
-            reason(text, strict),
-            "c2's acquire of L1, called at 0.006 s, was refused at 0.007 s although no other \
-             process held it at any moment between"
-        );
-    }
-
-    #[test]
-    fn a_writer_beside_a_reader() {
-        let text = "c1 read 0..3 ok
-                    c2 read 4..5 ok
-                    c1 release 6..7 ok
-                    c3 acquire 8..9 ok";
-        assert_eq!(
-            reason(text, MutexSemantics::READ_WRITE),
-            "c3's acquire of L1 returned at 0.009 s although c2, which acquired it at 0.005 s, had \
-             not released it, and no lease had expired"
-        );
-    }
-}
+mod tests;

@@ -292,7 +292,7 @@ impl Search {
                     _ if token => Cause::Token,
                     (Sharing::Permits(permits), _) => Cause::NoneLeft(permits),
                     (Sharing::Alone | Sharing::Modes, Some(by)) => Cause::Held { by },
-                    (Sharing::Alone | Sharing::Modes, None) => Cause::HeldItself,
+                    (Sharing::Alone | Sharing::Modes, None) => Cause::own_hold(self.semantics),
                 }
             }
             (LockAction::Acquire | LockAction::AcquireIn(_), _) => Cause::NotBusy,

@@ -3,6 +3,7 @@
 //! The names and the accepted histories match the models in Jepsen's Hazelcast tests and in
 //! Knossos, except for the read-write locks, which those do not have.
 
+use super::explain::Cause;
 use super::mutex::{Mutex, MutexSemantics};
 use crate::contract::{Mode, Sharing};
 use crate::id::{Owner, Token};
@@ -134,6 +135,16 @@ impl LockState {
         }
         let mutex = self.mutex.granted(semantics.mutex(), process, mode, token)?;
         Some(Self { mutex })
+    }
+
+    /// Returns the rule that a grant to `process` breaks if only its own hold is in the way.
+    pub(super) fn own_hold(&self, semantics: LockSemantics, process: Owner) -> Cause {
+        match semantics {
+            LockSemantics::Reentrant { times, .. } if self.mutex.depth(process) >= times => {
+                Cause::HeldTooOften(times)
+            }
+            _ => Cause::own_hold(semantics.mutex()),
+        }
     }
 
     /// Returns the state after a release by `process`, or `None` if it has nothing to release.

@@ -122,6 +122,24 @@ fn a_client_that_lost_its_lock_and_asks_again_may_still_give_back_what_it_had() 
     assert!(again(false).is_broken());
 }
 
+/// The loss is followed by the grant of a nested acquire, or by the release of one level.
+#[test]
+fn a_client_may_give_back_the_remaining_levels_of_a_lost_hold() {
+    let nested = || held().owners(1, [1]).at(3).acquires(1, 1).lost(1, 1).at(4).granted(1, 1, None);
+    let frees = |history: History| {
+        let (lock, owner) = (LockId(1), history.owner(1));
+        history.at(8).see(ServerId(1), LeaseEvent::Released { lock, owner, by: owner })
+    };
+    let done = |history: History| history.at(9).released(1, 1, Completion::Done);
+    let verdict = |history| then_granted_to_2(history).judge(of(true, false));
+    assert_eq!(verdict(done(frees(nested().at(5).releases(1, 1)))), Verdict::Held);
+    assert!(verdict(done(nested().at(5).releases(1, 1))).is_broken(), "one hold is left");
+    assert!(verdict(frees(nested())).is_broken(), "the application still holds the lock");
+    let twice = held().owners(1, [1]).at(3).acquires(1, 1).at(4).granted(1, 1, None);
+    let once = twice.at(5).lost(1, 1).releases(1, 1).released(1, 1, Completion::Unknown);
+    assert_eq!(verdict(frees(once)), Verdict::Held);
+}
+
 #[test]
 fn a_lease_that_ended_is_not_prolonged() {
     let lock = LockId(1);

@@ -102,7 +102,7 @@ impl Cores for SharedCores {
             **owner != process && !held.goes_with(mode)
         };
         let other = self.of.iter().find(blocks);
-        Some(other.map_or(Cause::HeldItself, |(by, _)| Cause::Held { by: *by }))
+        Some(other.map_or(Cause::own_hold(semantics), |(by, _)| Cause::Held { by: *by }))
     }
 
     fn grant(&mut self, process: Owner, mode: Mode) {
