@@ -12,7 +12,9 @@
 //! Liveness violations are an exception: without randomness, clients that poll in lockstep can
 //! starve. These runs keep their full schedule.
 //!
-//! The number of runs is limited, and the best result so far is returned at the limit.
+//! The number of runs is limited, and the best result so far is returned at the limit. A long run
+//! counts as several. Trials of a long safety violation end soon after it is due, because nothing
+//! later can undo it.
 
 use locklab_protocols::text::UsageError;
 mod edits;
@@ -28,16 +30,24 @@ use crate::registry::RegisteredLock;
 use crate::scenario::Scenario;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::spec::Verdict;
+use locklab_protocols::time::Time;
 use locklab_sim::schedule::Schedule;
 use locklab_sim::{Recording, RunOutcome};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
+use std::time::Duration;
 
 /// The default run limit; more runs rarely help.
 pub const USUAL_RUNS: u64 = 4_000;
 
 /// The number of seeds that are tried in addition to the failure's own.
 const OTHER_SEEDS: u64 = 3;
+
+/// A run counts against the limit once for each so many steps.
+const STEPS_PER_RUN: u64 = 2_000;
+
+/// A trial that ends early lasts twice as long as the last violation took, and this much longer.
+const GRACE: Duration = Duration::from_secs(10);
 
 /// The source of a run's random decisions.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -91,7 +101,8 @@ pub struct ShrinkProgress {
     pub size: FailureSize,
 }
 
-/// Minimizes a failing run. It stops after about `most_runs` runs, or when `on_progress` breaks.
+/// Minimizes a failing run. It stops after about `most_runs` runs, or fewer if they are long, or when
+/// `on_progress` breaks.
 ///
 /// # Errors
 ///
@@ -129,25 +140,36 @@ pub fn shrink(
     };
     let before = FailureSize { decisions, ..size(entry, scenario, &first) };
     let must_be_promised = promised(lock.as_ref(), scenario).contains(&guarantee);
-    let mut shrinker = Shrinker {
-        entry,
-        guarantee,
-        must_be_promised,
-        scenario: scenario.clone(),
-        source: source.clone(),
-        origin: source.clone(),
-        size: before,
-        runs: 2,
-        most_runs,
-        on_progress,
-    };
-    shrinker.pass_until_nothing_helps();
-    let schedule = shrinker.least_schedule();
-    let Shrinker { scenario, runs, .. } = shrinker;
-    let source = ChanceSource::Schedule(schedule.clone());
-    let outcome = run(entry, &scenario, &source, Recording::Nothing);
-    let after = FailureSize { decisions: schedule.len(), ..size(entry, &scenario, &outcome) };
-    Ok(ShrinkResult { scenario, schedule, outcome, before, after, runs: runs + 1 })
+    let is_safety = !matches!(guarantee, Guarantee::Progress | Guarantee::DeadlockFree);
+    let mut due =
+        violated_at(&first, guarantee).filter(|_| is_safety && first.steps > STEPS_PER_RUN);
+    loop {
+        let mut shrinker = Shrinker {
+            entry,
+            guarantee,
+            must_be_promised,
+            scenario: scenario.clone(),
+            source: source.clone(),
+            origin: source.clone(),
+            size: before,
+            due,
+            runs: 2,
+            spent: 2,
+            most_runs,
+            on_progress: &mut *on_progress,
+        };
+        shrinker.pass_until_nothing_helps();
+        let schedule = shrinker.least_schedule();
+        let Shrinker { scenario, runs, .. } = shrinker;
+        let source = ChanceSource::Schedule(schedule.clone());
+        let outcome = run(entry, &scenario, &source, Recording::Nothing);
+        // If the violation depends on where a trial ends, only whole runs will do.
+        if breaks(&outcome, guarantee) || due.take().is_none() {
+            let after =
+                FailureSize { decisions: schedule.len(), ..size(entry, &scenario, &outcome) };
+            return Ok(ShrinkResult { scenario, schedule, outcome, before, after, runs: runs + 1 });
+        }
+    }
 }
 
 /// Runs a scenario with these random decisions.
@@ -167,6 +189,13 @@ pub fn run(
 /// Returns true if a run violated a guarantee.
 pub fn breaks(outcome: &RunOutcome, guarantee: Guarantee) -> bool {
     outcome.verdicts.get(&guarantee).is_some_and(Verdict::is_broken)
+}
+
+fn violated_at(outcome: &RunOutcome, guarantee: Guarantee) -> Option<Time> {
+    match outcome.verdicts.get(&guarantee)? {
+        Verdict::Broken { at, .. } => Some(*at),
+        _ => None,
+    }
 }
 
 fn size(entry: &RegisteredLock, scenario: &Scenario, outcome: &RunOutcome) -> FailureSize {
@@ -191,14 +220,41 @@ struct Shrinker<'a> {
     /// The chance with which it failed at first.
     origin: ChanceSource,
     size: FailureSize,
+    /// The time of the last violation, if trials end early.
+    due: Option<Time>,
     runs: u64,
+    /// The runs so far, weighted by their length.
+    spent: u64,
     most_runs: u64,
     on_progress: &'a mut dyn FnMut(ShrinkProgress) -> ControlFlow<()>,
 }
 
 impl Shrinker<'_> {
     fn is_over(&self) -> bool {
-        self.runs >= self.most_runs
+        self.spent >= self.most_runs
+    }
+
+    /// Returns the scenario without the part that comes long after the violation is due.
+    fn trial_of(&self, scenario: &Scenario) -> Scenario {
+        let end = self.due.map_or(Duration::MAX, |due| due.since(Time::ZERO) * 2 + GRACE);
+        let settle = scenario.settle.min(end.saturating_sub(scenario.heal_at));
+        Scenario { settle, ..scenario.clone() }
+    }
+
+    /// Runs a trial of a scenario, and returns true if it violates the guarantee.
+    fn attempt(&mut self, scenario: &Scenario, source: &ChanceSource) -> bool {
+        let outcome = run(self.entry, &self.trial_of(scenario), source, Recording::Nothing);
+        self.runs += 1;
+        self.spent += (outcome.steps / STEPS_PER_RUN).max(1);
+        let violated = violated_at(&outcome, self.guarantee);
+        if violated.is_some() {
+            self.size = size(self.entry, scenario, &outcome);
+            self.due = self.due.and(violated);
+        }
+        if (self.on_progress)(ShrinkProgress { runs: self.runs, size: self.size }).is_break() {
+            self.most_runs = 0;
+        }
+        violated.is_some()
     }
 
     fn pass_until_nothing_helps(&mut self) {
@@ -227,16 +283,7 @@ impl Shrinker<'_> {
             return false;
         }
         for source in self.sources() {
-            self.runs += 1;
-            let outcome = run(self.entry, &scenario, &source, Recording::Nothing);
-            let is_smaller = breaks(&outcome, self.guarantee);
-            if is_smaller {
-                self.size = size(self.entry, &scenario, &outcome);
-            }
-            if (self.on_progress)(ShrinkProgress { runs: self.runs, size: self.size }).is_break() {
-                self.most_runs = self.runs;
-            }
-            if is_smaller {
+            if self.attempt(&scenario, &source) {
                 (self.scenario, self.source) = (scenario, source);
                 return true;
             }

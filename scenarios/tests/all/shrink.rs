@@ -7,7 +7,9 @@ use locklab_protocols::contract::Guarantee;
 use locklab_scenarios::artifact::{Artifact, story};
 use locklab_scenarios::catalogue;
 use locklab_scenarios::registry::Registry;
+use locklab_scenarios::scenario::Scenario;
 use locklab_scenarios::shrink::{ChanceSource, ShrinkResult, USUAL_RUNS, shrink};
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::Duration;
@@ -55,6 +57,41 @@ fn shrinking_is_deterministic_and_bounded() {
     assert_eq!(gc_pause(40), gc_pause(40));
     // Each proposal may take some runs, and the schedule has a share of its own.
     assert!(gc_pause(40).runs <= 40 * 2);
+}
+
+/// A run whose clients keep working for ten minutes after the heal.
+fn with_long_tail() -> Scenario {
+    let scenario = catalogue::find("gc-pause-past-lease-unfenced").expect("it is in the catalogue");
+    let minute = Duration::from_secs(60);
+    Scenario { settle: 10 * minute, progress_within: 9 * minute, ..scenario }
+}
+
+#[test]
+fn trials_end_soon_after_a_safety_violation() {
+    let shelf = Registry::shelf();
+    let ttl = shelf.entry("ttl").expect("it is on the shelf");
+    let (source, guarantee) = (ChanceSource::Seed(1), Guarantee::MutualExclusion);
+    let mut steps = BTreeSet::new();
+    let shrunk = shrink(ttl, &with_long_tail(), &source, guarantee, 100, &mut |progress| {
+        steps.insert(progress.size.steps);
+        ControlFlow::Continue(())
+    })
+    .expect("it breaks");
+    steps.remove(&shrunk.before.steps);
+    assert!(steps.last().is_some_and(|most| *most < shrunk.before.steps / 5), "{steps:?}");
+    assert!(shrunk.outcome.verdicts[&guarantee].is_broken());
+    assert_eq!(shrunk.scenario.progress_within, with_long_tail().progress_within);
+}
+
+#[test]
+fn long_runs_count_as_several() {
+    let shelf = Registry::shelf();
+    let ttl = shelf.entry("ttl").expect("it is on the shelf");
+    let scenario = Scenario { heal_at: Duration::from_secs(600), ..with_long_tail() };
+    let (source, guarantee) = (ChanceSource::Seed(1), Guarantee::MutualExclusion);
+    let shrunk = shrink(ttl, &scenario, &source, guarantee, 20, &mut |_| ControlFlow::Continue(()));
+    let runs = shrunk.expect("it breaks").runs;
+    assert!(runs < 15, "{runs} runs");
 }
 
 #[test]

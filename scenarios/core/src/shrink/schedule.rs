@@ -1,6 +1,6 @@
 //! Shrinks a schedule by replacing irrelevant decisions with their defaults.
 
-use super::{ChanceSource, Shrinker, breaks, run};
+use super::{ChanceSource, Shrinker};
 use locklab_protocols::id::NodeId;
 use locklab_sim::Recording;
 use locklab_sim::schedule::Schedule;
@@ -45,13 +45,13 @@ impl Shrinker<'_> {
     /// The schedule with which the smallest scenario fails, without what does not matter. At
     /// least half as many runs as scenarios may take are kept for it.
     pub(super) fn least_schedule(&mut self) -> Schedule {
-        self.most_runs = self.most_runs.max(self.runs + self.most_runs / 2);
+        self.most_runs = self.most_runs.max(self.spent + self.most_runs / 2);
         let whole = match &self.source {
             ChanceSource::Schedule(schedule) => schedule.clone(),
             ChanceSource::Seed(seed) => {
                 self.runs += 1;
                 let lock = self.entry.build(&self.scenario);
-                lock.write_down(&self.scenario, *seed, Recording::Nothing).1
+                lock.write_down(&self.trial_of(&self.scenario), *seed, Recording::Nothing).1
             }
         };
         if !self.may_lack_chance() {
@@ -96,10 +96,7 @@ impl Shrinker<'_> {
     }
 
     fn fails(&mut self, decisions: &[Decision]) -> bool {
-        self.runs += 1;
-        let source = ChanceSource::Schedule(schedule(decisions));
-        let outcome = run(self.entry, &self.scenario, &source, Recording::Nothing);
-        breaks(&outcome, self.guarantee)
+        self.attempt(&self.scenario.clone(), &ChanceSource::Schedule(schedule(decisions)))
     }
 }
 
