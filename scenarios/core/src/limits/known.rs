@@ -1,9 +1,11 @@
 //! Runs in which a real library violates a guarantee that its profile keeps.
 //!
-//! Each is a scenario in `validation/counterexamples/`, which `run` accepts by its name.
+//! Each is a scenario in `validation/counterexamples/`, or a trial that needs a rare seed. `run`
+//! accepts both by name.
 
 use super::Hazard;
 use super::measured::Violation;
+use super::trial::Trial;
 use crate::scenario::Scenario;
 
 /// A known violation of a product's library.
@@ -16,7 +18,7 @@ pub struct KnownViolation {
     pub hazard: Hazard,
     /// The lease in milliseconds, if the product has one.
     pub lease_ms: Option<u64>,
-    /// The name and the text of the scenario.
+    /// The name of the scenario, and its text unless it is a trial.
     file: (&'static str, &'static str),
     seed: u64,
     fault: &'static str,
@@ -31,7 +33,7 @@ macro_rules! embed {
 }
 
 /// All known violations.
-pub const VIOLATIONS: [KnownViolation; 7] = [
+pub const VIOLATIONS: [KnownViolation; 8] = [
     KnownViolation {
         product: "postgres",
         hazard: Hazard::Partition,
@@ -102,6 +104,19 @@ pub const VIOLATIONS: [KnownViolation; 7] = [
         size_ms: 0,
         job_ms: 4_000,
     },
+    KnownViolation {
+        product: "redisson",
+        hazard: Hazard::Pause,
+        lease_ms: Some(30_000),
+        file: (
+            "limit-pause-19249-job-3600000-request-10063-late-34299-rival-5060-until-69519-lease-30000",
+            "",
+        ),
+        seed: 6,
+        fault: "the holder pauses for 19.2 s during its first renewal",
+        size_ms: 19_249,
+        job_ms: 69_519,
+    },
 ];
 
 impl KnownViolation {
@@ -120,5 +135,5 @@ impl KnownViolation {
 /// Returns the scenario of the known violation with this name.
 pub fn scenario(name: &str) -> Option<Scenario> {
     let (name, text) = VIOLATIONS.iter().find(|known| known.file.0 == name)?.file;
-    Scenario::from_toml(name, text).ok()
+    Trial::find(name).map(|trial| trial.scenario()).or_else(|| Scenario::from_toml(name, text).ok())
 }

@@ -203,8 +203,7 @@ impl<'a> LibrarySearch<'a> {
         is_fixed.then(|| self.lease.saturating_sub(self.job))
     }
 
-    /// Finds the shortest pause that causes a violation at any boundary. For another hazard, finds
-    /// the first boundary with a violation, and the smallest fault there. Without a witness, the
+    /// Finds the smallest fault that causes a violation at any boundary. Without a witness, the
     /// result is the largest size that was tried.
     ///
     /// # Errors
@@ -215,7 +214,7 @@ impl<'a> LibrarySearch<'a> {
         let (runs, open) = self.runs.get();
         let limit = match hazard {
             Hazard::Pause => self.pause_limit()?,
-            _ => self.first_violation(hazard)?,
+            _ => self.outage_limit(hazard)?,
         };
         let (runs, open) = (self.runs.get().0 - runs, self.runs.get().1 - open);
         if limit.witness.is_none() && open * 4 > runs {
@@ -225,19 +224,12 @@ impl<'a> LibrarySearch<'a> {
     }
 
     fn pause_limit(&self) -> Result<Limit, NotTested> {
-        let mut limit = Limit { tolerated: Some(self.horizon()), witness: None };
         // A client that waits for a reply does the same whichever message is on the wire.
         let aims = self.aims.iter().filter(|aim| aim.kind != BoundaryKind::Reply);
         let (idle, busy): (Vec<&Aim>, _) = aims.partition(|aim| aim.kind == BoundaryKind::Idle);
-        for aim in idle.into_iter().chain(busy) {
-            let held = limit.tolerated.unwrap_or_default();
-            let attempt = |size| self.attempt(Injection::Pause, size, aim, self.seeds.clone());
-            if held > Duration::ZERO
-                && let Some(witness) = attempt(held)?
-            {
-                limit = bisect(witness, 100, attempt)?;
-            }
-        }
+        let mut limit = smallest(self.horizon(), 100, &[idle, busy].concat(), |aim, size| {
+            self.attempt(Injection::Pause, size, aim, self.seeds.clone())
+        })?;
         if limit.witness.is_none() && !self.semantics.keeps_until_released {
             return Err(NotTested("no trial made its lease expire".to_owned()));
         }
@@ -245,7 +237,7 @@ impl<'a> LibrarySearch<'a> {
         Ok(limit)
     }
 
-    fn first_violation(&self, hazard: Hazard) -> Result<Limit, NotTested> {
+    fn outage_limit(&self, hazard: Hazard) -> Result<Limit, NotTested> {
         let horizon = self.horizon();
         let window = if self.semantics.keeps_until_released { SECOND * 30 } else { horizon };
         let faults: Vec<(Injection, Duration)> = match hazard {
@@ -275,17 +267,13 @@ impl<'a> LibrarySearch<'a> {
         let mut aims: Vec<&Aim> = self.aims.iter().filter(fits).collect();
         aims.sort_by_key(|aim| aim.at.abs_diff(aim.timing.rival.unwrap_or_default()));
         for &(injection, size) in &faults {
-            for aim in &aims {
-                let Some(witness) = self.attempt(injection, size, aim, seeds.clone())? else {
-                    continue;
-                };
-                if hazard == Hazard::Failover || size <= SECOND {
-                    return Ok(Limit { tolerated: Some(Duration::ZERO), witness: Some(witness) });
-                }
-                let seed = witness.seed;
-                return bisect(witness, 8, |size| {
-                    self.attempt(injection, size, aim, seed..seed + 1)
-                });
+            // Of a failover or a brief outage, it only matters whether it is safe.
+            let parts = if hazard == Hazard::Failover || size <= SECOND { 0 } else { 8 };
+            let limit = smallest(size, parts, &aims, |aim, size| {
+                self.attempt(injection, size, aim, seeds.clone())
+            })?;
+            if limit.witness.is_some() {
+                return Ok(limit);
             }
         }
         Ok(Limit { tolerated: faults.iter().map(|(_, size)| *size).max(), witness: None })
@@ -362,6 +350,26 @@ impl<'a> LibrarySearch<'a> {
     }
 }
 
+/// Finds the smallest violation of at most this size among all aims, to one part in `parts`. With
+/// no parts, any violation makes the limit zero.
+fn smallest<A>(
+    size: Duration,
+    parts: u32,
+    aims: &[A],
+    attempt: impl Fn(&A, Duration) -> Result<Option<Witness>, NotTested>,
+) -> Result<Limit, NotTested> {
+    let mut limit = Limit { tolerated: Some(size), witness: None };
+    for aim in aims {
+        let Some(held) = limit.tolerated.filter(|held| !held.is_zero()) else { break };
+        limit = match attempt(aim, held)? {
+            None => limit,
+            witness if parts == 0 => Limit { tolerated: Some(Duration::ZERO), witness },
+            Some(witness) => bisect(witness, parts, |size| attempt(aim, size))?,
+        };
+    }
+    Ok(limit)
+}
+
 /// Narrows a violation down to one part in `parts` of its size.
 fn bisect(
     mut smallest: Witness,
@@ -377,4 +385,29 @@ fn bisect(
         }
     }
     Ok(Limit { tolerated: Some(held), witness: Some(smallest) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// An aim is the smallest number of seconds at which its fault causes a violation.
+    fn tolerated(parts: u32, aims: &[u64]) -> u64 {
+        let attempt = |least: &u64, size| {
+            let (timing, conditions) = Default::default();
+            let trial = Trial { injection: Injection::HolderCut, size, timing, conditions };
+            let witness = Witness { trial, seed: 1, guarantee: Guarantee::MutualExclusion };
+            Ok(Some(witness).filter(|_| size.as_secs() >= *least))
+        };
+        smallest(SECOND * 64, parts, aims, attempt).unwrap().tolerated.unwrap().as_secs()
+    }
+
+    #[test]
+    fn the_limit_is_that_of_the_worst_aim() {
+        assert_eq!(
+            [[60, 5, 30], [5, 60, 30], [99, 99, 99]].map(|it| tolerated(8, &it)),
+            [4, 4, 64]
+        );
+        assert_eq!(tolerated(0, &[99, 60]), 0);
+    }
 }
