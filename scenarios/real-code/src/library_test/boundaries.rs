@@ -1,6 +1,7 @@
 //! Enumerates single faults at the message boundaries of a few fault-free workloads.
 
 use super::case::{Action, BRIEF, Case, LEASE, Phase, RECOVERY, Server, Session, Ticks, Trigger};
+use super::checker::TRANSIENT;
 use super::history::{History, MessageKind};
 use super::profile::Profile;
 use super::suite::{self, PROBE, Workload};
@@ -13,7 +14,7 @@ use std::time::Duration;
 const STALL: Ticks = RECOVERY + 3 * LEASE;
 
 /// The faults, most likely to find a bug first. Each has whether it applies to a request or a reply.
-const FAULTS: [(bool, Action); 15] = [
+const FAULTS: [(bool, Action); 17] = [
     (true, Action::Release),
     (false, Action::Release),
     (true, Action::Crash),
@@ -26,6 +27,8 @@ const FAULTS: [(bool, Action); 15] = [
     (false, Action::Cancel),
     (true, Action::Delay(1200)),
     (true, Action::Cut(100)),
+    (true, Action::Maintain(Server::Leader)),
+    (true, Action::PauseServer(Server::Follower, TRANSIENT)),
     (false, Action::Delay(1200)),
     (true, Action::Pause(STALL)),
     (true, Action::RestartServer(Server::Leader, 100)),
@@ -102,6 +105,8 @@ pub(super) fn cases(profile: &Profile, baselines: &[(Baseline, History)]) -> Vec
                     Action::Release => {
                         profile.class() == LockClass::RenewedLease && phase == Phase::Hold
                     }
+                    Action::Maintain(_) => profile.can_maintain,
+                    Action::PauseServer(Server::Follower, _) => profile.servers > 1,
                     _ => true,
                 };
                 if !applies {

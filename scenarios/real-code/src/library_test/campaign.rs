@@ -311,10 +311,7 @@ impl Campaign<'_> {
     ) -> Result<(), RealError> {
         let Some(bug) = run.verdict.bug() else {
             let behaviours = behaviours(&run.history);
-            self.schedule()
-                .search
-                .iter_mut()
-                .for_each(|it| it.observe(&run.case, behaviours.clone()));
+            self.schedule().search.iter_mut().for_each(|it| it.observe(run, behaviours.clone()));
             return Ok(());
         };
         let mut tally = self.tally();

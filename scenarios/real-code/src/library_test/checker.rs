@@ -11,7 +11,7 @@ mod stalls;
 mod tests;
 mod traffic;
 
-pub(super) use holds::{TRANSIENT, USABLE_LEASE};
+pub(super) use holds::{TRANSIENT, TRANSIENT_GAP, USABLE_LEASE};
 
 use super::history::{History, Record};
 use super::profile::Profile;
@@ -51,7 +51,7 @@ impl Assumption {
                 "a holder finishes within 75% of its lease, including pauses and delays"
             }
             Self::ShortInterruptions => {
-                "a holder has at most one pause, delay or error, of up to 15% of the lease"
+                "a holder's pauses, delays and errors are rare, and last up to 15% of the lease"
             }
             Self::ConnectionStaysUp => "the holder's connection is not reset",
             Self::ConnectionsClose => {

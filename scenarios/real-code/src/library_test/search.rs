@@ -4,6 +4,7 @@
 //! gets the twist that has had the least work so far, so every kind of case is reached early, and an
 //! expensive kind cannot crowd out the others.
 
+mod cost;
 mod random;
 mod servers;
 mod twists;
@@ -13,7 +14,9 @@ pub(super) use twists::Twist;
 use super::case::{Case, LEASE, Start};
 use super::history::{Entry, History, Outcome, error_shape};
 use super::profile::Profile;
+use super::runner::Run;
 use crate::virtual_time::scripted::search_seed;
+use cost::Cost;
 use locklab_protocols::stable_hash::StableHasher;
 use locklab_sim::chance::Chance;
 use random::Generator;
@@ -30,6 +33,9 @@ const MAX_CORPUS_HOLD: u32 = 10 * LEASE;
 /// The chance of each twist besides the main one.
 const EXTRA_TWIST_PERCENT: u32 = 6;
 
+/// How often a case is drawn again because it would cost too much. The cheapest one is then run.
+const REDRAWS: usize = 4;
+
 pub(super) struct Search {
     rng: Chance,
     /// The number of cases that it has generated.
@@ -37,6 +43,7 @@ pub(super) struct Search {
     standard: Vec<Case>,
     corpus: Vec<Case>,
     behaviours: BTreeSet<u64>,
+    cost: Cost,
     /// The work that each applicable twist has had.
     work: BTreeMap<Twist, u64>,
 }
@@ -49,12 +56,14 @@ impl Search {
             standard,
             corpus: Vec::new(),
             behaviours: BTreeSet::new(),
+            cost: Cost::default(),
             work: twists.into_iter().map(|twist| (twist, 0)).collect(),
         }
     }
 
     /// Keeps a case for mutation if its run showed new behaviour.
-    pub(super) fn observe(&mut self, case: &Case, behaviours: BTreeSet<u64>) {
+    pub(super) fn observe(&mut self, Run { case, history, .. }: &Run, behaviours: BTreeSet<u64>) {
+        self.cost.record(history);
         let known = self.behaviours.len();
         if known < MAX_BEHAVIOURS {
             self.behaviours.extend(behaviours);
@@ -81,6 +90,22 @@ impl Search {
     pub(super) fn next_case(&mut self, profile: &Profile, lease: Duration) -> (Twist, Case) {
         let main =
             self.work.iter().min_by_key(|(_, work)| **work).map_or(Twist::Faults, |it| *it.0);
+        let mut case = self.draw(main, profile, lease);
+        for _ in 0..REDRAWS {
+            if self.cost.excess(&case) > 0 {
+                let other = self.draw(main, profile, lease);
+                case = std::cmp::min_by_key(case, other, |it| self.cost.excess(it));
+            }
+        }
+        case.sessions.sort_by_key(|session| session.start);
+        let (seed, jitter) =
+            (search_seed(self.rng.below(1 << 32), self.cases), self.rng.percent(50));
+        self.cases += 1;
+        let backoff = case.faults().any(|it| it.action.is_partition()) && self.rng.percent(40);
+        (main, Case { seed, jitter, backoff, ..case })
+    }
+
+    fn draw(&mut self, main: Twist, profile: &Profile, lease: Duration) -> Case {
         let mut generator = Generator { rng: &mut self.rng, profile };
         let pool = match generator.rng.below(10) {
             0..3 => &[][..],
@@ -97,15 +122,7 @@ impl Search {
         }
         let extras = self.work.keys().filter(|_| generator.rng.percent(EXTRA_TWIST_PERCENT));
         let twists: BTreeSet<Twist> = extras.copied().chain([main]).collect();
-        for twist in twists {
-            case = generator.twist(twist, case, lease);
-        }
-        case.sessions.sort_by_key(|session| session.start);
-        let (seed, jitter) =
-            (search_seed(self.rng.below(1 << 32), self.cases), self.rng.percent(50));
-        self.cases += 1;
-        let backoff = case.faults().any(|it| it.action.is_partition()) && self.rng.percent(40);
-        (main, Case { seed, jitter, backoff, ..case })
+        twists.into_iter().fold(case, |case, twist| generator.twist(twist, case, lease))
     }
 }
 

@@ -10,6 +10,9 @@ use std::time::Duration;
 pub(in super::super) const USABLE_LEASE: Ticks = USABLE_LEASE_PERCENT * LEASE / 100;
 pub(in super::super) const TRANSIENT: Ticks = INTERRUPTION_PERCENT * LEASE / 100;
 
+/// Interruptions that are this far apart are independent: the lease was renewed in between.
+pub(in super::super) const TRANSIENT_GAP: Ticks = 2 * LEASE;
+
 /// A holder that lasts this long on a slow network has no timeout that the latency exceeds.
 const PROVEN_RENEWAL: Ticks = 3 * LEASE;
 
@@ -101,14 +104,7 @@ impl<'a> Checker<'a> {
         }
         let mut interruptions = self.interruptions(hold, at);
         interruptions.retain(|it| !self.was_served_through(hold, it, at));
-        let is_transient = match interruptions[..] {
-            [] => true,
-            [one] => {
-                self.history.healed(one).since(one.from) <= self.history.ticks(TRANSIENT)
-                    && !self.may_cause_election(one)
-            }
-            _ => false,
-        };
+        let is_transient = self.are_transient(&interruptions);
         let breaks_connection = |it: &&Disturbance| {
             matches!(it.action, Action::Reset | Action::Cancel | Action::Flush(_))
                 || it.action.stops_server()
@@ -126,6 +122,22 @@ impl<'a> Checker<'a> {
                 (!is_transient).then_some(Assumption::ShortInterruptions)
             }
         }
+    }
+
+    /// True if each interruption is short, and the holder has had time to recover from the last.
+    fn are_transient(&self, interruptions: &[&Disturbance]) -> bool {
+        let (history, gap) = (self.history, self.history.ticks(TRANSIENT_GAP));
+        let is_short = |it: &&Disturbance| {
+            history.healed(it).since(it.from) <= history.ticks(TRANSIENT)
+                && !self.may_cause_election(it)
+        };
+        // The effect of a clock fault or of a server's fault may outlast it.
+        let is_over = |pair: &[&Disturbance]| {
+            pair[0].client().is_some()
+                && !pair[0].is_clock_fault()
+                && history.healed(pair[0]) + gap <= pair[1].from
+        };
+        interruptions.iter().all(is_short) && interruptions.windows(2).all(is_over)
     }
 
     /// The time until which a fixed lease certainly lasts.

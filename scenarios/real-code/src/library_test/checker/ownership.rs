@@ -92,7 +92,7 @@ impl Checker<'_> {
             format!("{name} lost the lock {age:.3?} after its grant, according to {source}");
         let violation =
             |property, cause: &str| Violation::new(property, at, format!("{summary}, {cause}"));
-        if let Some(fault) = self.interruptions(hold, at).first() {
+        if let Some(fault) = self.interruptions(hold, at).last() {
             // A cautious library gives up at the error. This one waited for the lease to expire.
             let is_late = self.profile.class() == LockClass::RenewedLease
                 && fault.hit_message

@@ -4,6 +4,7 @@ use super::random::Generator;
 use crate::library_test::case::{
     Action, BRIEF, Case, Fault, LEASE, Nested, Phase, Server, Session, Start, Ticks, Trigger,
 };
+use crate::library_test::checker::{TRANSIENT, TRANSIENT_GAP};
 use crate::library_test::profile::Profile;
 use crate::library_test::suite::{self, EXPIRY, PROBE};
 use locklab_host::declaration::LockClass;
@@ -23,6 +24,7 @@ const MAX_LEASE: Duration = Duration::from_secs(300);
 pub(in super::super) enum Twist {
     Faults,
     LongHold,
+    Recurring,
     Outage,
     ServerFault,
     Failover,
@@ -47,6 +49,7 @@ impl Twist {
         let is_fixed = profile.class() == LockClass::FixedLease;
         let optional = [
             (LongHold, !is_fixed || profile.features.extends),
+            (Recurring, profile.class() == LockClass::RenewedLease),
             (Reentry, profile.description.reentrant),
             (Threads, profile.features.concurrent),
             (EntryPoint, !profile.other_entry_points.is_empty()),
@@ -76,6 +79,7 @@ impl Twist {
         match self {
             Self::Faults => "combined faults",
             Self::LongHold => "long holds",
+            Self::Recurring => "recurring faults",
             Self::Outage => "long outages",
             Self::ServerFault => "server faults",
             Self::Failover => "failovers",
@@ -104,6 +108,7 @@ impl Generator<'_> {
         match twist {
             Twist::Faults => (0..self.rng.between(1, 2)).for_each(|_| self.mutate(&mut case)),
             Twist::LongHold => self.lengthen_hold(&mut case, focus),
+            Twist::Recurring => self.add_recurring_fault(&mut case, focus),
             Twist::Outage => self.add_outage(&mut case, focus),
             Twist::ServerFault => self.add_server_fault(&mut case, any),
             Twist::Failover => return self.fail_over(case),
@@ -170,6 +175,19 @@ impl Generator<'_> {
             true => self.add_rival(case, index, 50, None),
             false => self.add_rival(case, index, hold - 400, Some(PROBE)),
         }
+    }
+
+    /// A count of errors that a success does not reset reaches its limit only after several faults.
+    fn add_recurring_fault(&mut self, case: &mut Case, index: usize) {
+        let (count, ticks) = (self.size(2, 12), self.ticks(BRIEF, TRANSIENT));
+        let action = self.pick(&[Action::Reset, Action::Reset, Action::Cut(ticks)]);
+        let period = TRANSIENT_GAP + self.ticks(2 * TRANSIENT, LEASE);
+        let fault =
+            |nth| Fault { phase: Phase::Hold, trigger: Trigger::After(nth * period), action };
+        let session = &mut case.sessions[index];
+        (session.hold, session.check_every) = ((count + 1) * period, None);
+        session.faults = (1..=count).map(fault).collect();
+        self.add_rival(case, index, count * period + LEASE + 2 * TRANSIENT, Some(PROBE));
     }
 
     /// Retry limits and circuit breakers are reached only by outages of many leases.

@@ -59,6 +59,13 @@ fn renewal_must_survive_a_short_interruption_only() {
 }
 
 #[test]
+fn renewal_must_survive_each_of_several_interruptions_that_are_far_apart() {
+    let overlap = || vec![holder(0, (0, 0, 6000)), holder(1, (4500, 4500, 4510))];
+    let second_at = |at| bug_of(overlap(), &[pause(300, 100), pause(at, 100)], &renewed_lease());
+    assert_eq!((second_at(2400), second_at(2300)), (Some(Property::RenewalSurvivesErrors), None));
+}
+
+#[test]
 fn a_former_holder_must_learn_of_its_loss_and_reentry_must_not_hide_it() {
     let told = |calls: &[(u64, CallKind, Outcome)]| {
         let calls = [&[(0, CallKind::Acquire, GRANTED)], calls, &[(2100, CallKind::Release, DONE)]]
