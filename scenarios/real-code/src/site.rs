@@ -3,6 +3,7 @@
 use super::RealError;
 use super::adapter::{Adapter, AdapterFiles};
 use super::clock::ClockLibrary;
+use super::server_version;
 use super::servers::RunFolders;
 use crate::supervision::control::end_orphans;
 use crate::supervision::folder::Folder;
@@ -23,6 +24,13 @@ const KITS: &[(&str, &str)] = &[
     ("locklab_sources.py", include_str!("../adapters/locklab_sources.py")),
     ("locklab-adapter.js", include_str!("../adapters/locklab-adapter.js")),
 ];
+
+/// Locklab's directory in the user's cache.
+pub(crate) fn cache_directory() -> Option<PathBuf> {
+    let variable = |name| std::env::var_os(name).map(PathBuf::from).filter(|it| it.is_absolute());
+    let cache = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")?.join(".cache")))?;
+    Some(cache.join("locklab"))
+}
 
 type PreparedFolder = Arc<Mutex<Option<PathBuf>>>;
 
@@ -123,6 +131,7 @@ impl Site {
         if let Some(how) = self.why_not(adapter) {
             return Err(RealError::Adapter { name: adapter.about.name.clone(), how });
         }
+        server_version::install(recipe)?;
         if let Some(how) = recipe.why_not() {
             return Err(RealError::Server { name: recipe.name.clone(), how: format!("is {how}") });
         }

@@ -8,6 +8,7 @@ use super::layout::Layout;
 use crate::{RealError, ServerCheck};
 use locklab_protocols::time::Time;
 use locklab_virtual_time::{Event, NodeId, ProcessId, RequestId, World};
+use memchr::memmem;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -57,8 +58,19 @@ struct OpenRequest {
     check: Check,
     /// The text that the reply must contain. `None` if connecting is enough.
     expected: Option<String>,
-    reply: String,
+    reply: Vec<u8>,
     deadline: Time,
+}
+
+impl OpenRequest {
+    /// Returns true if these bytes complete the expected text. A reply can be a long page of metrics.
+    fn receive(&mut self, bytes: &[u8]) -> bool {
+        let searched =
+            self.reply.len().saturating_sub(self.expected.as_ref().map_or(0, String::len));
+        self.reply.extend_from_slice(bytes);
+        let rest = &self.reply[searched..];
+        self.expected.as_ref().is_some_and(|text| memmem::find(rest, text.as_bytes()).is_some())
+    }
 }
 
 /// The checks in progress.
@@ -93,8 +105,7 @@ impl Checks {
         let request = world.request_to(self.operator, address, text.as_bytes());
         let expected = Some(definition.hears.clone()).filter(|text| !text.is_empty());
         let deadline = world.now() + REPLY_TIMEOUT;
-        self.requests
-            .insert(request, OpenRequest { check, expected, reply: String::new(), deadline });
+        self.requests.insert(request, OpenRequest { check, expected, reply: Vec::new(), deadline });
         Ok(())
     }
 
@@ -128,8 +139,7 @@ impl Checks {
             }
             Event::Reply { request, bytes } => {
                 let Some(open) = self.requests.get_mut(request) else { return };
-                open.reply += &String::from_utf8_lossy(bytes);
-                if open.expected.as_ref().is_some_and(|text| open.reply.contains(text)) {
+                if open.receive(bytes) {
                     self.finish(world, *request, true);
                 }
             }
@@ -163,5 +173,18 @@ impl Checks {
             let failure = if open.reply.is_empty() { Answer::Silence } else { Answer::No };
             self.finished.push_back((open.check, if passed { Answer::Yes } else { failure }));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_expected_text_may_arrive_in_pieces() {
+        let (check, expected) = (Check::new(0, Purpose::Leads), Some("leader 1".to_owned()));
+        let mut open = OpenRequest { check, expected, reply: Vec::new(), deadline: Time::ZERO };
+        let pieces = ["leader 0, is_le", "a", "der ", "1, more"];
+        assert_eq!(pieces.map(|it| open.receive(it.as_bytes())), [false, false, false, true]);
     }
 }

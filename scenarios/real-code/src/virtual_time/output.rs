@@ -2,6 +2,7 @@
 
 use super::wire::{Decoder, Scripts, Sender, brief, single_line};
 use crate::adapter_process::last_lines;
+use crate::site::cache_directory;
 use locklab_host::environment::Transmission;
 use locklab_protocols::id::NodeId;
 use locklab_protocols::time::Time;
@@ -9,9 +10,9 @@ use locklab_sim::outcome::TraceEvent;
 use locklab_sim::trace::{STDERR_PREFIX, wire_message};
 use locklab_virtual_time::{ConnectionId, Delivery};
 use std::collections::{BTreeMap, VecDeque};
+use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
-use std::{env, fs};
 
 /// The number of bytes that are kept from the end of a log.
 const TAIL_SIZE: usize = 2_000;
@@ -75,9 +76,7 @@ impl Log {
 
     /// Writes the log to the user's cache directory, unless it is empty or that fails.
     pub(super) fn save(&self, name: &str) -> Option<PathBuf> {
-        let variable = |name| env::var_os(name).map(PathBuf::from).filter(|it| it.is_absolute());
-        let cache = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")?.join(".cache")));
-        let directory = cache.filter(|_| self.length > 0)?.join("locklab/logs");
+        let directory = cache_directory().filter(|_| self.length > 0)?.join("logs");
         let path = directory.join(format!("{}.log", name.replace('/', "-")));
         let rest = self.length - self.head.len();
         let gap: &[u8] = if rest > self.end.len() { b"\n[...]\n" } else { b"" };
