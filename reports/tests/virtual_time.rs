@@ -160,7 +160,7 @@ fn the_setup_of_the_servers_precedes_the_clients_in_both_modes() {
     );
     for (command, code, message) in [
         ("run calm.toml --adapter small", 3, "no lock was granted"),
-        ("real small --scenario calm.toml", 0, "no client acquired the lock"),
+        ("real small --scenario calm.toml", 3, "no client acquired the lock"),
     ] {
         setup("true");
         assert_contains(&project.run(command, code), &[message]);

@@ -37,6 +37,8 @@ pub(super) struct Results {
     pub(super) failed: Vec<String>,
     /// True if an adapter has promises, and ran on other servers than they are for.
     is_elsewhere: bool,
+    /// By lock, whether any client was granted it.
+    was_granted: BTreeMap<String, bool>,
 }
 
 impl Results {
@@ -56,6 +58,7 @@ impl Results {
             notes: BTreeSet::new(),
             failed: Vec::new(),
             is_elsewhere: false,
+            was_granted: BTreeMap::new(),
             report: report.clone(),
         };
         let mut told = BTreeSet::new();
@@ -79,7 +82,9 @@ impl Results {
                     let served = |(_, outcome): &(Scenario, RunOutcome)| {
                         outcome.goals.contains(&Goal::Granted)
                     };
-                    if !run.interrupted && !run.outcomes.iter().any(served) {
+                    let is_served = run.outcomes.iter().any(served);
+                    *all.was_granted.entry(name.to_owned()).or_default() |= is_served;
+                    if !run.interrupted && !is_served {
                         all.notes.insert(format!(
                             "{name}: no client acquired the lock in {}; check that the adapter \
                              supports these servers",
@@ -236,7 +241,8 @@ impl Results {
     /// The exit of the command.
     pub(super) fn exit(&self) -> Exit {
         let failed = match (self.failed.is_empty(), self.report.runs()) {
-            (true, _) => Exit::Fine,
+            (true, _) if self.was_granted.values().all(|it| *it) => Exit::Fine,
+            (true, _) => Exit::Undecided,
             // No lock was put to the test: its adapter, or its servers, are no input to work with.
             (false, 0) => Exit::BadInput,
             (false, _) => Exit::Undecided,
