@@ -17,7 +17,7 @@ fi
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-cp --recursive reports/tests/machines/. "$scratch"
+cp --recursive reports/tests/machines/. scenarios/servers/postgres.toml "$scratch"
 cd "$scratch"
 
 # expect CODE PATTERN COMMAND...: the command exits with this code, and a line of its output matches.
@@ -39,6 +39,13 @@ done
 for scenario in holder-loses-power server-loses-power; do
     expect 0 '^progress +broken' "$locklab" run $scenario.toml --adapter postgres-advisory --quiet
 done
+
+# Clients that start together race to create their table, unless the server's `setup` has done it.
+race=(run schema-race/together.toml --adapter ./schema-race --quiet)
+expect 1 'failed to start on empty servers' "$locklab" "${race[@]}"
+create='"psql", "-h", "127.0.0.1", "-p", "{port}", "-U", "postgres", "-c", "CREATE TABLE jobs (name text PRIMARY KEY)"'
+sed "1a setup = [[$create]]" postgres.toml > with-schema.toml
+expect 0 '^mutual-exclusion +held' "$locklab" "${race[@]}" --server with-schema.toml
 
 two_holders='^mutual-exclusion +broken'
 redis=(--adapter redis-py --quiet --server)
