@@ -28,7 +28,12 @@ check_python() {
     (cd "$kits/python" && mypy --cache-dir "$scratch/mypy")
     (cd scenarios/library-bugs && ruff check --no-cache && ruff format --no-cache --check)
     ruff check --no-cache --config scenarios/library-bugs/ruff.toml reports/tests/machines
-    mypy --strict --cache-dir "$scratch/mypy" scenarios/library-bugs/run.py scenarios/adapters/locklab_{adapter,sources}.py
+    ruff check --no-cache --line-length 120 --select ANN,B,E,F,I,UP scenarios/adapters/{nats-kv,pymongo,tooz}
+    mypy --strict --cache-dir "$scratch/mypy" scenarios/library-bugs/{run,clusters}.py scenarios/adapters/locklab_{adapter,sources}.py
+    pip install --quiet nats-py==2.17.0 pymongo==4.20.3
+    for adapter in nats-kv pymongo tooz; do
+        MYPYPATH=scenarios/adapters mypy --strict --ignore-missing-imports --cache-dir "$scratch/mypy" "scenarios/adapters/$adapter/adapter.py"
+    done
     reports/ci/package-kit.sh python
 
     # From here on: an empty directory, a fresh environment, and a path with only Redis on it.

@@ -24,18 +24,22 @@ declare -A pins=(
     [kazoo]='kazoo==2.11.0'
     [boto3]='boto3==1.45.8'
     ['moto[server]']='moto[server]==5.2.7'
+    [tooz]='tooz==9.2.0'
+    [pymemcache]='pymemcache==4.0.0'
+    [pymongo]='pymongo==4.20.3'
+    [nats-py]='nats-py==2.17.0'
     [redlock]='redlock@5.0.0-beta.2'
     [ioredis]='ioredis@6.2.0'
 )
 
 missing() { printf 'NOT installed: %s\n' "$*" >&2; }
 
-# from_conda PACKAGE=VERSION PROGRAM
-from_conda() {
-    command -v micromamba > /dev/null || { echo "micromamba is needed for $1" >&2 && return 1; }
-    micromamba create --quiet --yes --prefix "$clients/conda-$2" --override-channels --channel conda-forge "$1" &&
-        ln -sf "$clients/conda-$2/bin/$2" "$clients/bin/"
-}
+# pinned PACKAGE VERSION PROGRAM
+pinned() (
+    script=$PWD/scenarios/servers/install.sh
+    rm -rf "${clients:?}/$1" && mkdir "$clients/$1" && cd "$clients/$1" &&
+        sh "$script" "$1" "$2" && ln -sf "$PWD/bin/$3" "$clients/bin/"
+)
 
 is_apt_ready=
 from_debian() {
@@ -63,17 +67,15 @@ while [ $# -gt 0 ] && [ "$1" != -- ]; do
 done
 libraries=("${@:2}")
 [ ${#servers[@]} -gt 0 ] ||
-    servers=(redis-server postgresql pgbouncer mariadb-server etcd-server zookeeper etcd-current consul kubernetes-server)
+    servers=(redis-server postgresql pgbouncer mariadb-server memcached etcd-server zookeeper etcd-current consul kubernetes-server)
 [ ${#libraries[@]} -gt 0 ] || libraries=("${!pins[@]}")
 
 mkdir -p "$clients/bin"
 for server in "${servers[@]}"; do
     case $server in
-        consul) from_conda consul=1.7.3 consul ;;
-        kubernetes-server) from_conda kubernetes-server=1.34.3 kube-apiserver ;;
-        etcd-current)
-            CGO_ENABLED=0 go build -C scenarios/servers/etcd-current -trimpath -ldflags='-s -w' -o "$clients/bin/etcd"
-            ;;
+        consul) pinned consul 1.7.3 consul ;;
+        kubernetes-server) pinned kubernetes-server 1.34.3 kube-apiserver ;;
+        etcd-current) pinned etcd-server 3.7.5 etcd ;;
         *) from_debian "$server" ;;
     esac || missing "$server"
 done

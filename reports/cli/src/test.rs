@@ -46,8 +46,8 @@ pub(super) struct Test {
     /// Create an example application in that directory, instead of testing
     #[arg(long)]
     new: bool,
-    /// Server configuration: a built-in name (see `locklab real --list`) or a path [default: the
-    /// first that the adapter lists]
+    /// Server configuration: a built-in name (see `locklab real --list`) or a path, optionally with
+    /// @VERSION [default: the first that the adapter lists]
     #[arg(long, value_name = "CONFIG")]
     server: Option<String>,
     /// How long to test, such as `60s` or `5m`

@@ -123,7 +123,7 @@ impl Deployment {
     /// Reads the configuration that a recipe is `called`. A recipe that a program has built has
     /// none, and gets the defaults.
     pub(crate) fn of(recipe: &Recipe) -> Result<Self, RealError> {
-        let file = Path::new(&recipe.called);
+        let file = Path::new(recipe.source());
         let read = match recipe_text(&recipe.called) {
             Ok(text) => toml::from_str(text).map(RecipeFile::split).map_err(|it| it.to_string()),
             Err(_) if file.is_file() => Recipe::read(file).map_err(|it| it.to_string()),

@@ -41,6 +41,7 @@ mod recipe;
 mod results;
 mod scaled;
 pub mod series;
+mod server_version;
 mod servers;
 mod shipped;
 mod shipped_adapters;

@@ -1,6 +1,7 @@
 //! Paths in saved findings. They are relative to the project, so that each checkout replays its
 //! own code.
 
+use crate::server_version;
 use std::path::Path;
 
 /// The path of a file within its project: its repository, or else the working directory. Other
@@ -21,6 +22,11 @@ pub(crate) fn relative(path: &str) -> String {
 pub fn locate(recorded: &str, finding: &Path) -> Option<String> {
     if !recorded.contains('/') || Path::new(recorded).is_absolute() {
         return Some(recorded.to_owned());
+    }
+    if let (file, Some(version)) = server_version::split(recorded)
+        && let Some(file) = locate(file, finding)
+    {
+        return Some(format!("{file}@{version}"));
     }
     let starts = [Path::new("."), finding].map(|start| start.canonicalize().ok());
     let file = starts.iter().flatten().find_map(|start| {

@@ -28,6 +28,7 @@
 use super::commands::first_line;
 use super::deployment::{Deployment, RecipeFile};
 use super::placeholder::first_invalid;
+use super::server_version;
 use super::shipped::recipe_text;
 use locklab_scenarios_core::input::read_input;
 use locklab_scenarios_core::scenario::ScenarioError;
@@ -99,7 +100,7 @@ pub struct ProcessRecipe {
     /// True if they only get ready together: then all are started before any is waited for.
     #[serde(default)]
     pub together: bool,
-    /// The package that brings its program.
+    /// The package that contains its program, or `PACKAGE@VERSION` to have it installed.
     #[serde(default)]
     pub package: String,
     /// A command that prints its version, and fails where it is not installed.
@@ -245,7 +246,8 @@ impl Recipe {
         let checked = recipe.check().and_then(|()| deployment.check(&recipe));
         checked
             .map_err(|(words, why)| ScenarioError::of_words((&called, &text), &words, why, help))?;
-        Ok((Self { called: file.display().to_string(), ..recipe }, deployment))
+        let recipe = Self { called: file.display().to_string(), ..recipe };
+        Ok((server_version::with_search_paths(recipe), deployment))
     }
 
     /// Checks what its types cannot: that commands are there, and every place stands for something. An error is the
@@ -285,10 +287,12 @@ impl Recipe {
         Ok(())
     }
 
-    /// The reason why it cannot be used here: the first program that is not installed.
+    /// The reason why it cannot be used here: the first program that is not installed. A package
+    /// with a version is installed when it is needed.
     pub fn why_not(&self) -> Option<String> {
         let is_missing = |process: &&ProcessRecipe| {
-            first_line(&process.version, &process.path, &std::env::temp_dir()).is_none()
+            server_version::directory(process).is_none()
+                && first_line(&process.version, &process.path, &std::env::temp_dir()).is_none()
         };
         let missing = self.processes.iter().find(is_missing)?;
         Some(format!("not installed: the package `{}`", missing.package))
@@ -320,7 +324,14 @@ impl Recipe {
     pub(super) fn is_called(&self, name: &str) -> bool {
         let file =
             |name| Path::new(name).canonicalize().ok().filter(|_| recipe_text(name).is_err());
-        self.called == name || file(name).is_some_and(|it| Some(it) == file(&self.called))
+        let (called, name) = (self.source(), server_version::split(name).0);
+        called == name || file(name).is_some_and(|it| Some(it) == file(called))
+    }
+
+    /// The name or the file that it was read from.
+    pub(super) fn source(&self) -> &str {
+        let is_file = Path::new(&self.called).exists();
+        if is_file { &self.called } else { server_version::split(&self.called).0 }
     }
 
     /// The slots of the processes whose addresses a client is given.

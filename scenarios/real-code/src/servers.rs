@@ -133,6 +133,7 @@ impl Servers {
         folders: &RunFolders,
         proxy: &Arc<Proxy>,
     ) -> Result<Self, RealError> {
+        crate::server_version::install(recipe)?;
         let deployment = Deployment::of(recipe)?;
         let is_fixed = |it: &&ProcessRecipe| {
             deployment.port(it).is_some() && it.templates().all(|text| !text.contains("{port}"))

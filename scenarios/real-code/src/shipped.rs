@@ -1,6 +1,7 @@
 //! The shipped server recipes, and the scenarios that apply only to real servers.
 
 use super::recipe::Recipe;
+use super::server_version;
 use locklab_protocols::text::UsageError;
 use locklab_scenarios_core::scenario::{KnownLocks, Scenario};
 use locklab_sim::names::unknown;
@@ -30,6 +31,7 @@ files! {
     "pgbouncer"
     "mariadb"
     "mongodb"
+    "mongodb-three"
     "etcd"
     "etcd-three"
     "zookeeper"
@@ -37,6 +39,8 @@ files! {
     "zookeeper-stock"
     "consul"
     "consul-three"
+    "hazelcast"
+    "nats-three"
     "kubernetes"
     "moto"
 }
@@ -58,7 +62,7 @@ files! {
 ///
 /// If there is none of this name.
 pub fn recipe_text(name: &str) -> Result<&'static str, String> {
-    let known = RECIPES.iter().find(|(known, _)| *known == name);
+    let known = RECIPES.iter().find(|(known, _)| *known == server_version::split(name).0);
     let names = || RECIPES.iter().map(|(name, _)| *name);
     known.map(|(_, text)| *text).ok_or_else(|| unknown("server configuration", name, names()))
 }
@@ -69,15 +73,20 @@ pub fn recipes() -> Vec<Recipe> {
         called: name.to_owned(),
         ..toml::from_str(text).expect("what comes with the program is tested")
     };
-    RECIPES.iter().map(read).collect()
+    RECIPES.iter().map(read).map(server_version::with_search_paths).collect()
 }
 
-/// The recipe of this name, or at this path.
+/// The recipe of this name, or at this path. `NAME@VERSION` selects a version of its servers.
 ///
 /// # Errors
 ///
 /// One message, if there is none, or anything about its file is wrong.
 pub fn recipe(name: &str) -> Result<Recipe, String> {
+    if let (base, Some(version)) = server_version::split(name)
+        && !Path::new(name).exists()
+    {
+        return server_version::select(recipe(base)?, version);
+    }
     if let Some(known) = recipes().into_iter().find(|recipe| recipe.name == name) {
         return Ok(known);
     }

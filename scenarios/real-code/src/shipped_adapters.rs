@@ -53,11 +53,15 @@ adapters! {
     "etcd": "adapter.py";
     "kazoo": "adapter.py";
     "dynamodb": "adapter.py";
+    "tooz": "adapter.py";
+    "pymongo": "adapter.py";
+    "nats-kv": "adapter.py";
     "ioredis": "adapter.js";
     "redisson": "RedissonAdapter.java" + java;
     "curator": "CuratorAdapter.java" + java;
     "shedlock": "ShedLockAdapter.java" + java;
     "dynamodb-lock-client": "DynamoDbAdapter.java" + java;
+    "hazelcast": "HazelcastAdapter.java" + java;
     "redsync": "main.go" + go;
     "etcd-go": "main.go" + go;
     "consul": "main.go" + go;

@@ -53,8 +53,8 @@ pub(crate) struct LibraryOptions {
     /// network. Takes the name of a shipped adapter (see `locklab real --list`) or a path
     #[arg(long, value_name = "NAME_OR_PATH")]
     adapter: Vec<String>,
-    /// Server configuration for --adapter: a built-in name (see `locklab real --list`) or a path
-    /// [default: the first that the adapter lists]
+    /// Server configuration for --adapter: a built-in name (see `locklab real --list`) or a path,
+    /// optionally with @VERSION [default: the first that the adapter lists]
     #[arg(long, value_name = "CONFIG", requires = "adapter")]
     server: Option<String>,
     #[command(flatten)]

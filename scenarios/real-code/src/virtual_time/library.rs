@@ -8,7 +8,7 @@ use crate::adapter::AdapterFiles;
 use crate::commands::first_line;
 use crate::line_protocol::AdapterDescription;
 use crate::line_protocol::v2::Features;
-use crate::{Adapter, RealError, RealLock, Recipe, Site, known_name, recipe_text};
+use crate::{Adapter, RealError, RealLock, Recipe, Site, known_name, recipe_text, server_version};
 use locklab_host::DEFAULT_LEASE;
 use locklab_host::declaration::Declaration;
 use locklab_host::environment::Environment;
@@ -191,7 +191,10 @@ impl VirtualLibrary {
         };
         let server = match recipe_text(&recipe.called) {
             Ok(_) => recipe.called.clone(),
-            Err(_) => absolute(Path::new(&recipe.called)).display().to_string(),
+            Err(_) => {
+                let version = &recipe.called[recipe.source().len()..];
+                format!("{}{version}", absolute(Path::new(recipe.source())).display())
+            }
         };
         (adapter, server)
     }
@@ -200,7 +203,7 @@ impl VirtualLibrary {
     pub fn programs(&self) -> &Programs {
         self.programs.get_or_init(|| {
             let (adapter, server) = self.sources();
-            let definitions = [&adapter, &server].map(PathBuf::from);
+            let definitions = [&adapter, server_version::split(&server).0].map(PathBuf::from);
             let mut files = self.files.clone();
             files.extend(definitions.into_iter().filter(|path| path.is_absolute()));
             // It contains the engine, the adapter kits, and the shipped adapters and recipes.
