@@ -297,8 +297,12 @@ impl Turn<'_> {
             None => {
                 let copy =
                     self.open_for_real(&Path::new(GUEST_ROOT).join("tmp"), O_TMPFILE | O_RDWR)?;
-                let position = self.guest.scratch(&[0; 8]);
-                while self.execute(SYS_sendfile, &[copy, file.fd, position, 1 << 30])? > 0 {}
+                // The guest's own descriptor may be only for writing.
+                let original = format!("/proc/self/fd/{}", file.fd);
+                let original = self.open_for_real(Path::new(&original), O_RDONLY)?;
+                while self.execute(SYS_sendfile, &[copy, original, 0, 1 << 30])? > 0 {}
+                self.execute(SYS_close, &[original])?;
+                self.execute(SYS_fcntl, &[copy, F_SETFL as u64, (file.flags & O_APPEND) as u64])?;
                 copy
             }
         };

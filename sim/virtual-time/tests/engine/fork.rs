@@ -74,6 +74,15 @@ fn a_fork_does_not_see_what_earlier_forks_did_to_its_files() {
 }
 
 #[test]
+fn a_fork_copies_a_deleted_file_that_is_open_for_writing() {
+    let (mut lab, ..) =
+        lab_with(&shell("exec 3> f; echo a >&3; rm f; sleep 2; echo b >&3 && echo done"));
+    lab.text(1.0);
+    let mut snapshot = lab.world.snapshot().unwrap();
+    assert!(Lab::from(snapshot.fork(seeded(1)).unwrap()).text(3.0).contains("done"));
+}
+
+#[test]
 fn a_fork_can_leave_out_a_node() {
     let (mut lab, server, _) = lab_with(&guest("network echo 7000"));
     let client = lab.world.add_node("client");
