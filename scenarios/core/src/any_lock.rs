@@ -13,7 +13,7 @@ pub(crate) use rechecked::RecheckedLock;
 pub(crate) use simulated::SimulatedLock;
 
 use crate::artifact::Programs;
-use crate::scenario::Scenario;
+use crate::scenario::{LEASE, Scenario};
 use locklab_protocols::contract::{Promise, Protocol, Semantics, Sharing};
 use locklab_protocols::profiles::Product;
 use locklab_protocols::time::Time;
@@ -78,6 +78,12 @@ pub trait AnyLock: Debug + Send + Sync {
         None
     }
 
+    /// Returns the name of the built-in lock that imitates this real one.
+    #[doc(hidden)]
+    fn simulated_as(&self) -> Option<&str> {
+        None
+    }
+
     /// Returns the external programs that the lock's runs depend on, to be recorded in artifacts.
     fn programs(&self) -> Option<Programs> {
         None
@@ -135,7 +141,10 @@ impl Scenario {
     /// can group locks by it.
     pub fn why_not_for(&self, lock: &dyn AnyLock) -> Option<String> {
         let names = lock.product().map_or_else(|| vec![lock.name()], Product::names);
-        if !names.into_iter().any(|name| self.lists(name)) {
+        // A real lock has no setting besides its lease, and the scenario may depend on the others.
+        let mut keys = self.lock.keys_for_all().chain(self.lock.keys_for_some().map(|it| it.1));
+        let imitation = lock.simulated_as().filter(|_| keys.all(|key| key == LEASE));
+        if !names.into_iter().chain(imitation).any(|name| self.lists(name)) {
             let names = Vec::from_iter(self.protocols.iter().map(|name| format!("`{name}`")));
             return Some(format!("the scenario runs only with {}", names.join(", ")));
         }

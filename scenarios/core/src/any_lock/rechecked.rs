@@ -129,6 +129,10 @@ impl AnyLock for RecheckedLock {
         self.lock.has_cancellable_calls()
     }
 
+    fn simulated_as(&self) -> Option<&str> {
+        self.lock.simulated_as()
+    }
+
     fn programs(&self) -> Option<Programs> {
         self.lock.programs()
     }

@@ -264,6 +264,11 @@ impl AnyLock for LibraryLock {
         Some(format!("it {reason}"))
     }
 
+    fn simulated_as(&self) -> Option<&str> {
+        let of_adapter = self.library.adapter().about.simulated_as.as_deref()?;
+        Some(self.library.recipe().simulated_as.as_deref().unwrap_or(of_adapter))
+    }
+
     fn programs(&self) -> Option<Programs> {
         Some(self.library.programs().clone())
     }
