@@ -13,6 +13,15 @@ trap 'rm -rf "$scratch"' EXIT
 python3 scenarios/library-bugs/run.py --locklab "$PWD/target/debug/locklab" --work "$scratch" --runs 80 --first \
     redis-py-setnx-expire redis-py-async-cancel redis-py-async-cancel-fixed
 
+# The cheapest published result on a cluster, with a server version that Locklab installs.
+need micromamba
+(
+    # shellcheck disable=SC1091
+    . target/clients/activate
+    XDG_CACHE_HOME=$scratch/cache python3 scenarios/library-bugs/clusters.py --locklab "$PWD/target/debug/locklab" \
+        --work "$scratch" --jobs 1 redis-sentinel
+)
+
 # A finding names the faulty line, survives a harmless change to the library, and passes once it is fixed.
 expect() {
     local code=0

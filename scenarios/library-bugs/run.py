@@ -170,13 +170,19 @@ def check_replays(case: Case, report: Case, arguments: argparse.Namespace) -> st
     return None
 
 
+def rule(finding: Case) -> str:
+    """The narrower rule with which a finding's summary begins, if it has one."""
+    return str(finding["summary"]).partition(": ")[0]
+
+
 def evaluate(case: Case, report: Case) -> tuple[bool, str]:
     """Returns whether the report is as expected, and its columns of the table."""
     findings = {"-".join([it["guarantee"], *it["faults"]]): it for it in report["findings"]}
     runs = report["suite"]["done"] + report["boundaries"]["done"] + report["search_runs"]
     expected = case.get("expect", [])
     found = [it for it in findings.values() if it["guarantee"] in expected]
-    others = {it["guarantee"] for it in findings.values()} - {*case.get("tolerate", [])}
+    tolerated = {*case.get("tolerate", [])}
+    others = [it for it in findings.values() if not tolerated & {it["guarantee"], rule(it)}]
     is_complete = report["suite"]["done"] == report["suite"]["planned"]
     is_expected = bool(found) if expected else is_complete and not others
     first = "-"

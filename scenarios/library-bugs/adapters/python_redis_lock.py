@@ -13,7 +13,7 @@ class RetryingLock(redis_lock.Lock):
         while True:
             try:
                 return super().extend(expire)
-            except (redis.ConnectionError, redis.TimeoutError):
+            except redis.RedisError:
                 if time.monotonic() > deadline:
                     raise
                 time.sleep(0.02)
