@@ -165,6 +165,8 @@ pub(super) const LIVE: &str = "Examples:
       Measure grants per second on this machine";
 
 pub(super) const TEST: &str = "Examples:
+  locklab test my-app
+      Test the application that my-app/app.toml describes (--new writes an example)
   locklab test redis-py
       Test redis-py's Lock on Redis for one minute
   locklab test ./my-lock --time 5m --junit locklab.xml
@@ -172,7 +174,7 @@ pub(super) const TEST: &str = "Examples:
   locklab test kazoo --server zookeeper-three --first
       Stop at the first bug
 
-Exit codes: 1 for a bug in the library, 2 for a problem with the adapter, 3 if the test is incomplete.";
+Exit codes: 1 for a bug, 2 for a problem with the adapter or app.toml, 3 if the test is incomplete.";
 
 pub(super) const REAL: &str = "Examples:
   locklab real --list
