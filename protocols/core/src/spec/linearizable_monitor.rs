@@ -26,18 +26,20 @@
 //! notices, because the new hold is an operation that no client called.
 
 mod leaders;
+mod lost_lease;
 #[cfg(test)]
 mod tests;
 
 use self::leaders::Leaders;
+use self::lost_lease::LostLease;
 use super::linearizable::{self, Budget, HistoryVerdict, LockAction, OperationOutcome, Recorder};
 use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
 use crate::contract::{
-    Completion, Event, HostEvent, LeaseEvent, LockEvent, Observation, Role, Semantics, ServerView,
-    Sharing, WorkEvent,
+    Completion, Event, HostEvent, LeaseEvent, LockEvent, Mode, Observation, Role, Semantics,
+    ServerView, Sharing, WorkEvent,
 };
 use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use crate::time::Time;
@@ -67,23 +69,6 @@ pub(super) struct Linearizable {
     open: BTreeMap<(Owner, LockId), LockAction>,
     /// Processes that are owed an answer for which their application no longer waits.
     owed: BTreeSet<(Owner, LockId)>,
-}
-
-/// The state at the servers of a lease that its owner takes for lost.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-enum LostLease {
-    /// Their account has it, or the disk of a server that is down may.
-    Kept,
-    /// A server has renewed it while its owner was acquiring the lock again.
-    Resumed,
-    /// A server has granted the lock to its owner again, so renewals extend a new hold.
-    Regranted,
-    /// A server has reported its end, which the account does not show.
-    Expired,
-    /// Its owner has used the reentrant lock since, and some levels of the lost hold may be left.
-    Nested,
-    /// The account has dropped it, or its end is in the history.
-    Gone,
 }
 
 impl Linearizable {
@@ -209,7 +194,11 @@ impl Linearizable {
             },
             LockEvent::Lost { lock } => {
                 let is_kept = run.owns(process, lock) || run.a_server_is_down();
-                let lease = if is_kept { LostLease::Kept } else { LostLease::Gone };
+                let lease = match is_kept {
+                    true if run.nests_read(process.client, lock) => LostLease::Downgrading,
+                    true => LostLease::Kept,
+                    false => LostLease::Gone,
+                };
                 self.lost.insert((process, lock), lease);
                 self.recorder.lease_is_over(process, lock, at.0);
                 return;
@@ -230,7 +219,7 @@ impl Linearizable {
         // A release that the client sent on its own may still be in flight.
         self.lost.retain(|(owner, _), lease| {
             owner.client != client
-                || matches!(lease, LostLease::Kept | LostLease::Regranted | LostLease::Nested)
+                || !matches!(lease, LostLease::Resumed | LostLease::Expired | LostLease::Gone)
         });
         self.owed.retain(|(owner, _)| owner.client != client);
         self.open.retain(|(owner, _), _| owner.client != client);
@@ -253,10 +242,9 @@ impl Linearizable {
         };
         match self.lost.get_mut(&key) {
             Some(LostLease::Regranted) if next == LostLease::Resumed => {}
-            Some(lease @ (LostLease::Kept | LostLease::Resumed | LostLease::Regranted)) => {
-                *lease = next;
-            }
             Some(LostLease::Expired | LostLease::Nested | LostLease::Gone) | None => {}
+            Some(LostLease::Downgrading) if next != LostLease::Expired => {}
+            Some(lease) => *lease = next,
         }
     }
 
@@ -363,6 +351,13 @@ impl Monitor for Linearizable {
                 }
             }
             (Event::Owners { lock, owners }, _) => self.disowned(*lock, owners),
+            (Event::Modes { lock, owners }, _) => {
+                for (owner, _) in owners.iter().filter(|(_, mode)| *mode == Mode::READ) {
+                    if self.lost.get(&(*owner, *lock)) == Some(&LostLease::Downgrading) {
+                        self.ended(at, *owner, *lock);
+                    }
+                }
+            }
             (Event::Lease(LeaseEvent::Released { lock, owner, by }), _)
                 if owner == by
                     && self.lost.contains_key(&(*owner, *lock))

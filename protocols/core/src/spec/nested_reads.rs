@@ -48,6 +48,11 @@ impl NestedReads {
         matches!(stage, Some(Stage::Requested | Stage::ReadOnly))
     }
 
+    /// Returns true if a writer has requested read mode and has no answer yet.
+    pub(super) fn is_requested(&self, client: ClientId, lock: LockId) -> bool {
+        self.0.get(&(client, lock)) == Some(&Stage::Requested)
+    }
+
     /// Handles one event; `downgrades` is as for [`includes`](Self::includes).
     pub(super) fn observe(&mut self, seen: &Observation, downgrades: bool) {
         if let (Event::Host(HostEvent::Crashed), NodeId::Client(client)) = (&seen.event, seen.node)

@@ -119,6 +119,11 @@ impl RunState {
         self.nested_reads.as_ref().is_some_and(|all| all.includes(seen, self.downgrades(seen)))
     }
 
+    /// Returns true if a writer waits for the grant of a nested read hold.
+    pub(super) fn nests_read(&self, client: ClientId, lock: LockId) -> bool {
+        self.nested_reads.as_ref().is_some_and(|all| all.is_requested(client, lock))
+    }
+
     /// Returns true if the client of an operation holds the lock in write mode and has chosen read
     /// mode.
     fn downgrades(&self, seen: &Observation) -> bool {

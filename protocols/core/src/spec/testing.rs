@@ -40,6 +40,11 @@ impl History {
         Self { start: RunState::new(sharing), ..Self::new() }
     }
 
+    /// A history of locks with these semantics.
+    pub(super) fn of(semantics: crate::contract::Semantics) -> Self {
+        Self { start: RunState::of(semantics), ..Self::new() }
+    }
+
     /// A history of a leader election.
     pub(super) fn election() -> Self {
         let mut history = Self::new();
@@ -245,7 +250,9 @@ impl History {
     fn show(&self, monitor: &mut impl Monitor) -> RunState {
         let mut run = self.start.clone();
         for (at, seen) in &self.seen {
-            monitor.observe(*at, seen, &run);
+            if !run.is_nested_read(seen) {
+                monitor.observe(*at, seen, &run);
+            }
             run.observe(*at, seen);
             monitor.settle(*at, seen, &run);
         }

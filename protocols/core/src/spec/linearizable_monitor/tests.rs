@@ -2,7 +2,7 @@
 
 use super::super::testing::{History, is_idle};
 use super::*;
-use crate::contract::{Mode, Sharing};
+use crate::contract::Sharing;
 
 fn plain() -> Linearizable {
     Linearizable::of(Semantics::default())
@@ -138,6 +138,21 @@ fn a_client_may_give_back_the_remaining_levels_of_a_lost_hold() {
     let twice = held().owners(1, [1]).at(3).acquires(1, 1).at(4).granted(1, 1, None);
     let once = twice.at(5).lost(1, 1).releases(1, 1).released(1, 1, Completion::Unknown);
     assert_eq!(verdict(frees(once)), Verdict::Held);
+}
+
+#[test]
+fn a_write_hold_that_is_lost_during_a_downgrade_ends_when_the_servers_list_a_reader() {
+    let semantics = Semantics { reentrant: true, sharing: Sharing::Modes, ..Semantics::default() };
+    let verdict = |listed| {
+        let writes = History::of(semantics).at(1).takes(1, 1, None).owners(1, [1]);
+        let lost = writes.at(3).chooses(1, 1, Mode::READ).acquires(1, 1).at(4).lost(1, 1);
+        let gives_back = lost.at(5).granted(1, 1, None).releases(1, 1).at(6);
+        let owners = vec![(gives_back.owner(1), listed)];
+        let history = gives_back.see(ServerId(1), Event::Modes { lock: LockId(1), owners });
+        then_granted_to_2(history.chooses(2, 1, Mode::READ)).judge(Linearizable::of(semantics))
+    };
+    assert_eq!(verdict(Mode::READ), Verdict::Held);
+    assert!(verdict(Mode::Exclusive).is_broken());
 }
 
 #[test]
