@@ -253,6 +253,12 @@ impl Protocol for SingleReplica {
                 line: true,
                 poll: None,
             };
+            // With slower responses, a pod starts its next job before it learns that it must move. A
+            // Deployment also evicts every pod whose first heartbeat takes longer than the lease.
+            let delay = match self.kind {
+                ReplicaKind::Deployment => (client::REPEAT * 4).min(self.lease * 2 / 5),
+                ReplicaKind::StatefulSet => client::REPEAT * 4,
+            };
             let served = [
                 disks,
                 Assumption::ClientsStayUp,
@@ -260,8 +266,7 @@ impl Protocol for SingleReplica {
                 Assumption::ServersGoneAtMost(0),
                 Assumption::StorageComesBack,
                 Assumption::HoldAtMost(Duration::from_secs(60)),
-                // With slower responses, a pod starts its next job before it learns that it must move.
-                Assumption::UsualDelayAtMost(client::REPEAT * 4),
+                Assumption::UsualDelayAtMost(delay),
                 Assumption::TimeFor(pace),
             ];
             promises.push(Promise::of(Guarantee::Progress, served));
