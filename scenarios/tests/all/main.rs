@@ -17,6 +17,7 @@ mod field_reports;
 mod finite_work;
 #[cfg(madsim)]
 mod impure_lock;
+mod interrupted_syncs;
 mod load;
 mod lock_settings;
 mod own_lock;

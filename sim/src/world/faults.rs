@@ -10,7 +10,7 @@ use crate::node_set::NodeSet;
 use crate::outcome::TraceEvent;
 use crate::target::Target;
 use crate::text::SignedDuration;
-use locklab_core::contract::{Clock, Event, HostEvent, OperatorAct, Trigger};
+use locklab_core::contract::{Clock, Event, HostEvent, LeaseEvent, OperatorAct, Trigger};
 use locklab_core::id::NodeId;
 use locklab_core::time::Time;
 use std::cmp::Reverse;
@@ -77,6 +77,11 @@ impl World {
     }
 
     fn crash(&mut self, slot: usize, fault: usize, disk: DiskLoss) {
+        // An expiry can survive on the disk although the crash discards its report.
+        let is_expiry = |event: &Event| matches!(event, Event::Lease(LeaseEvent::Expired { .. }));
+        if self.is_server(slot) && self.nodes[slot].pending.events.iter().any(is_expiry) {
+            self.sweep(slot);
+        }
         let node = &self.nodes[slot];
         let (id, up) = (node.id, node.up);
         let mut closed = Vec::new();

@@ -214,6 +214,10 @@ impl Node for DatabaseServer {
         match input {
             Input::Started(life) => {
                 self.life = life;
+                // The previous process may have crashed before it synced its new role.
+                if life > Incarnation(1) && self.settings.is_pair() {
+                    fx.sync();
+                }
                 self.take_part(fx);
             }
             Input::Message { from, body } => match body {

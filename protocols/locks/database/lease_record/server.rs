@@ -232,6 +232,10 @@ impl Node for RecordServer {
     type Disk = LeaseRecords;
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        // The previous process may have crashed between a write and its sync.
+        if matches!(input, Input::Started(Incarnation(2..))) {
+            fx.sync();
+        }
         if let Input::Fired(ReadLagTimer(lock, record)) = input
             && record.version > self.read(lock).version
         {

@@ -126,6 +126,10 @@ impl Node for SemaphoreServer {
     type Disk = Members;
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
+        // The previous process may have crashed between a write and its sync.
+        if matches!(input, Input::Started(Incarnation(2..))) {
+            fx.sync();
+        }
         let Input::Message { from, body } = input else { return };
         let (request, answer) = match body {
             SemaphoreMessage::Take(request, now) => (request, self.take(request, now, fx)),
