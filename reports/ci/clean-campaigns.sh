@@ -7,7 +7,7 @@
 #   LOCKLAB       the program; by default, it is built from this tree
 #   CAMPAIGN_DIR  the directory for counts and findings (target/campaigns)
 #   FIRST_SEED    the first seed of a lock that has no count yet (10000000)
-#   BATCH         the number of runs after which a count is saved (500)
+#   BATCH         the number of runs after which a count is saved (1024, which share an archive)
 #   RUNS          one target for all locks
 #   JOBS          the number of threads (all cores)
 #
@@ -64,7 +64,7 @@ while ((${#pending[@]})); do
     for lock in "${pending[@]}"; do
         load "$lock"
         ((clean < target)) || continue
-        runs=$((target - clean < ${BATCH:-500} ? target - clean : ${BATCH:-500}))
+        runs=$((target - clean < ${BATCH:-1024} ? target - clean : ${BATCH:-1024}))
         code=0
         "$program" search "$lock" --first-seed "$seed" --runs "$runs" ${JOBS:+--jobs "$JOBS"} \
             --out "$dir/findings/$lock" --json "$dir/$lock.json" >"$dir/$lock.txt" || code=$?

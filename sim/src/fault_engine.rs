@@ -190,6 +190,17 @@ impl Engine {
         }
     }
 
+    /// Continues with a plan that has more faults. The host schedules them.
+    pub(crate) fn extend(&mut self, plan: Arc<Plan>) {
+        let count = plan.faults.len();
+        self.struck.resize(count, None);
+        self.ended.resize(count, None);
+        self.again.resize(count, 0);
+        self.cut_short.resize(count, None);
+        self.felt.resize(count, [0; 3]);
+        self.plan = plan;
+    }
+
     /// Returns true if some fault waits for an event.
     #[inline]
     pub fn waits_for_events(&self) -> bool {

@@ -26,6 +26,8 @@ mod budget;
 pub mod chance;
 pub mod clock;
 mod coverage;
+#[doc(hidden)]
+pub mod explore;
 pub mod fault;
 pub mod fault_engine;
 pub mod links;

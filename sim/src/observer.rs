@@ -16,6 +16,7 @@ use locklab_core::contract::{
     WorkEvent,
 };
 use locklab_core::id::{ClientId, LockId, NodeId, ServerId};
+use locklab_core::spec::linearizable::Budget;
 use locklab_core::spec::{Goals, MonitorSettings, Monitors, Verdict};
 use locklab_core::stable_hash::StableHasher;
 use locklab_core::time::Time;
@@ -45,6 +46,11 @@ impl Roles {
     /// Returns the client that has waited longest.
     pub fn next_waiter(&self) -> Option<ClientId> {
         self.waits.iter().min_by_key(|(client, since)| (**since, **client)).map(|(id, _)| *id)
+    }
+
+    /// Returns each client with each lock that it believes it holds, ordered by client.
+    pub(crate) fn beliefs(&self) -> impl Iterator<Item = (ClientId, LockId)> {
+        self.held.keys().copied()
     }
 
     /// Tells if any client holds, and if any client waits.
@@ -102,6 +108,7 @@ pub struct Observer {
     goals: Goals,
     hash: StableHasher,
     waiting: Vec<Option<Time>>,
+    last_grants: Vec<Time>,
     sections: Vec<SectionState>,
     /// The arrivals of the sections that have not begun, for each client of an open workload.
     arrivals: Vec<VecDeque<Time>>,
@@ -134,6 +141,7 @@ impl Observer {
             goals: Goals::default(),
             hash: StableHasher::default(),
             waiting: vec![None; plan.clients],
+            last_grants: vec![Time::ZERO; plan.clients],
             sections: vec![SectionState::Idle; plan.clients],
             arrivals: arrivals(plan),
             settled: arrivals(plan).iter().map(|_| false).collect(),
@@ -151,6 +159,21 @@ impl Observer {
     pub fn without_history(mut self) -> Self {
         self.monitors = self.monitors.without_history();
         self
+    }
+
+    /// Prepares an [exploration](crate::explore::Exploration), in which faults may be added.
+    pub(crate) fn exploring(mut self, semantics: Semantics, history: Option<Budget>) -> Self {
+        self.follow_roles = true;
+        self.monitors = match history {
+            Some(budget) => self.monitors.with_budget(semantics, budget),
+            None => self.monitors.without_history(),
+        };
+        self
+    }
+
+    /// Returns the time of a client's latest grant, or zero.
+    pub(crate) fn last_grant(&self, client: ClientId) -> Time {
+        self.last_grants[client.index()]
     }
 
     /// Adds the start of a node's step to the trace hash, and returns the hasher for the step's
@@ -271,6 +294,7 @@ impl Observer {
                 waiting.get_or_insert(at);
             }
             Event::Lock(LockEvent::Granted { .. }) => {
+                self.last_grants[client.index()] = at;
                 if let Some(since) = waiting.take() {
                     self.measures.wait_ended(since, at, true, self.bound);
                     if let Some(settled) = self.settled.get_mut(client.index())

@@ -3,6 +3,7 @@
 //! Each run uses a fresh OS thread, so thread-local state such as hash map ordering cannot leak
 //! from an earlier run. With `--cfg madsim` it also gets its own runtime (see `runtime`).
 
+use crate::explore::{Exploration, Explored};
 use crate::outcome::{RunOutcome, TraceEntry};
 use crate::plan::Plan;
 use crate::runtime;
@@ -121,6 +122,15 @@ impl Simulator {
         let survey =
             move |mut follower| World::new(&*lock, plan, seed, None).survey(period, &mut follower);
         ended(std::thread::spawn(move || runtime::enter(survey)))
+    }
+
+    /// Like [`run`](Self::run), and [explores](crate::explore) the run.
+    #[doc(hidden)]
+    pub fn explore(&self, plan: &Plan, seed: u64, exploration: Exploration) -> Explored {
+        let (lock, plan) = (self.0.clone(), Arc::new(plan.clone()));
+        let explore =
+            move |follower| World::new(&*lock, plan, seed, None).explore(exploration, follower);
+        ended(std::thread::spawn(move || runtime::enter(explore)))
     }
 
     /// Plays a run, and hands on what is told of it.

@@ -13,11 +13,13 @@
 //! code.
 
 use crate::chance::Chance;
+use crate::world::Explorer;
 use locklab_core::id::NodeId;
 use locklab_core::time::Time;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::Hasher;
+use std::ops::{Range, RangeInclusive};
 
 /// The steps in a period of a run, by an opaque number that identifies their kind.
 pub type Survey = BTreeMap<u64, StepKind>;
@@ -47,10 +49,13 @@ pub struct Step {
 }
 
 /// Collects a survey.
-#[derive(Debug)]
 pub(crate) struct Surveyor {
-    /// Earlier steps are ignored.
-    pub(crate) from: Time,
+    /// Steps outside this period are ignored.
+    pub(crate) period: RangeInclusive<Time>,
+    /// The time at which the latest delivered message was sent.
+    pub(crate) sent: Time,
+    /// If set, it receives the steps instead of the survey.
+    pub(crate) explorer: Option<Explorer>,
     /// The size of each server's state after its latest write; zero if unknown.
     pub(crate) sizes: Vec<u64>,
     pub(crate) survey: Survey,
@@ -58,9 +63,10 @@ pub(crate) struct Surveyor {
 }
 
 impl Surveyor {
-    pub(crate) fn new(from: Time, servers: usize, seed: u64) -> Self {
-        let chance = Chance::new(seed, &("survey", from.0));
-        Self { from, sizes: vec![0; servers], survey: Survey::new(), chance }
+    pub(crate) fn new(period: Range<Time>, servers: usize, seed: u64) -> Self {
+        let chance = Chance::new(seed, &("survey", period.start.0));
+        let (period, sizes) = (period.start..=period.end, vec![0; servers]);
+        Self { period, sent: Time::ZERO, explorer: None, sizes, survey: Survey::new(), chance }
     }
 
     pub(crate) fn add(&mut self, kind: u64, step: Step) {

@@ -9,6 +9,7 @@
 //! the world passes handles to them.
 
 mod connections;
+mod explore;
 mod faults;
 mod group_commit;
 mod node;
@@ -20,13 +21,15 @@ mod step;
 mod survey;
 mod timers;
 
+pub(crate) use explore::Explorer;
+
 use crate::aim::{AimContext, slot_of};
 use crate::budget::{Budget, EarlyEnd, frame, memory_fed, spent_at_start};
 use crate::fault_engine::{Engine, ScheduledAction};
 use crate::links::Links;
 use crate::load::Station;
 use crate::observer::Observer;
-use crate::outcome::{RunOutcome, TraceEvent};
+use crate::outcome::{Bites, RunOutcome, TraceEvent};
 use crate::owners::OwnerTracker;
 use crate::plan::Plan;
 use crate::queue::Queue;
@@ -58,6 +61,8 @@ enum Next {
     Wake { slot: usize, generation: u64 },
     /// Something that has to do with faults is due.
     Fault(ScheduledAction),
+    /// An explored run checks whether it has recovered since this time.
+    Recovery { since: Time },
 }
 
 /// The world of one run.
@@ -71,6 +76,8 @@ pub(crate) struct World {
     stations: Vec<Station>,
     queue: Queue<Next>,
     now: Time,
+    /// Later events are not handled.
+    end: Time,
     links: Links,
     /// Cached, so that other locks pay for no call per message.
     uses_connections: bool,
@@ -104,6 +111,7 @@ impl World {
             faults: Engine::new(plan.clone(), nodes.len(), seed),
             stations: serve::stations(&plan, &ids, seed),
             observer: Observer::new(system.semantics(), &plan, trace),
+            end: Time::ZERO + plan.heal_at + plan.settle,
             plan,
             seed,
             servers: system.servers(),
@@ -142,23 +150,29 @@ impl World {
     /// Plays the run to its end, and gives back the schedule that was written or read, if any.
     /// The clock of the runtime is told of every moment before it happens.
     pub(crate) fn play(mut self, mut follower: Follower) -> (RunOutcome, Schedule) {
-        let heal = Time::ZERO + self.plan.heal_at;
-        let end = heal + self.plan.settle;
-        if let Some(spent) = self.run_until(end, &mut follower) {
-            return self.give_up(spent, end);
-        }
-        assert_eq!(self.system.kept(), self.handles(), "a message or a write was not discarded");
-        self.finish(end)
+        let spent = self.run_until(&mut follower);
+        let bites = self.faults.bites();
+        self.conclude(spent, bites)
     }
 
-    /// Starts the nodes and handles all events up to `end`. Returns the reason if it stops earlier.
-    fn run_until(&mut self, end: Time, follower: &mut Follower) -> Option<EarlyEnd> {
+    /// Judges a run that has reached its end, or has stopped earlier for this reason.
+    fn conclude(self, spent: Option<EarlyEnd>, bites: Vec<Bites>) -> (RunOutcome, Schedule) {
+        if let Some(spent) = spent {
+            return self.give_up(spent, bites);
+        }
+        assert_eq!(self.system.kept(), self.handles(), "a message or a write was not discarded");
+        let end = self.end;
+        self.finish(end, bites)
+    }
+
+    /// Starts the nodes and handles all events up to the end. Returns the reason if it stops earlier.
+    fn run_until(&mut self, follower: &mut Follower) -> Option<EarlyEnd> {
         if let Some(spent) = self.begin() {
             return Some(spent);
         }
         let mut budget = Budget::new(&self.plan, self.nodes.len());
         while let Some((at, next)) = self.queue.pop() {
-            if at > end {
+            if at > self.end {
                 self.discard(next);
                 break;
             }
@@ -203,7 +217,7 @@ impl World {
     fn messages(&self) -> impl Iterator<Item = &MessageHandle> {
         let travelling = self.queue.iter().filter_map(|next| match next {
             Next::Arrival { body, .. } => Some(body),
-            Next::Due { .. } | Next::Wake { .. } | Next::Fault(_) => None,
+            Next::Due { .. } | Next::Wake { .. } | Next::Fault(_) | Next::Recovery { .. } => None,
         });
         let withheld = self.nodes.iter().flat_map(|node| &node.withheld_messages);
         travelling.chain(withheld.map(|withheld| &withheld.body))
@@ -226,9 +240,9 @@ impl World {
     }
 
     /// Ends the run before its end: of what has not broken so far, nothing is known.
-    fn give_up(self, spent: EarlyEnd, end: Time) -> (RunOutcome, Schedule) {
-        let now = self.now;
-        let (mut outcome, schedule) = self.finish(now);
+    fn give_up(self, spent: EarlyEnd, bites: Vec<Bites>) -> (RunOutcome, Schedule) {
+        let (now, end) = (self.now, self.end);
+        let (mut outcome, schedule) = self.finish(now, bites);
         for verdict in outcome.verdicts.values_mut().filter(|verdict| !verdict.is_broken()) {
             *verdict = Verdict::Unknown { reason: spent.reason(now, end) };
         }
@@ -252,13 +266,13 @@ impl World {
             Next::Due { slot, timer, generation } => self.due(slot, timer, generation),
             Next::Wake { slot, generation } => self.wake(slot, generation),
             Next::Fault(due) => self.fault_is_due(due),
+            Next::Recovery { since } => self.check_recovery(since),
         }
     }
 
-    fn finish(mut self, end: Time) -> (RunOutcome, Schedule) {
+    fn finish(mut self, end: Time, bites: Vec<Bites>) -> (RunOutcome, Schedule) {
         self.observer.measures.servers = self.loads(end);
         let schedule = self.script.take().map(|script| script.into_schedule());
-        let bites = self.faults.bites();
         let outcome = self.observer.finish(self.seed, self.steps, end, bites);
         (outcome, schedule.unwrap_or_default())
     }

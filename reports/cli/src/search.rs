@@ -258,7 +258,11 @@ impl Search {
             let mut folder = self.out.join(format!("{}-{}", finding.protocol, finding.guarantee));
             if all.iter().any(|saved| saved.folder == folder) {
                 let name = format!("{}-{}-{}", finding.protocol, finding.guarantee, finding.seed);
-                folder = self.out.join(name);
+                folder = self.out.join(&name);
+                // Runs that continue the same run share its seed.
+                if all.iter().any(|saved| saved.folder == folder) {
+                    folder = self.out.join(format!("{name}-{}", finding.run));
+                }
             }
             let runs = found.coverage.runs.get(&finding.protocol).copied().unwrap_or_default();
             let without_faults = self.save(registry, finding, runs, &folder, stop)?;

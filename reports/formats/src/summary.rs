@@ -74,7 +74,7 @@ pub struct FindingRow {
     pub guarantee: String,
     /// The reason for the violation, without run-specific names and numbers.
     pub shape: String,
-    /// The seed of the first run that showed it, which also generates its scenario.
+    /// The seed of the first run that showed it.
     pub seed: u64,
     /// The index of that run in the full search, starting at 1.
     pub run: u64,

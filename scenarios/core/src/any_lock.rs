@@ -17,6 +17,7 @@ use crate::scenario::Scenario;
 use locklab_protocols::contract::{Promise, Protocol, Semantics, Sharing};
 use locklab_protocols::profiles::Product;
 use locklab_protocols::time::Time;
+use locklab_sim::explore::{Exploration, Explored};
 use locklab_sim::fault::Fault;
 use locklab_sim::survey::Survey;
 use locklab_sim::{Recording, RunOutcome, Schedule, Simulator};
@@ -55,6 +56,12 @@ pub trait AnyLock: Debug + Send + Sync {
     /// host cannot observe them. A search aims faults at these steps.
     fn survey(&self, _scenario: &Scenario, _seed: u64, _period: Range<Time>) -> Option<Survey> {
         None
+    }
+
+    /// As [`run`](Self::run), and explores the run if the host can observe its steps.
+    #[doc(hidden)]
+    fn explore(&self, scenario: &Scenario, seed: u64, _: Exploration) -> Explored {
+        self.run(scenario, seed, Recording::Nothing).into()
     }
 
     /// Returns why this fault cannot be injected into the lock, if it cannot. Scenarios with such
@@ -120,6 +127,10 @@ impl<P: Protocol> AnyLock for P {
 
     fn survey(&self, scenario: &Scenario, seed: u64, period: Range<Time>) -> Option<Survey> {
         Some(Simulator::new(self.clone()).survey(&scenario.plan(), seed, period))
+    }
+
+    fn explore(&self, scenario: &Scenario, seed: u64, exploration: Exploration) -> Explored {
+        Simulator::new(self.clone()).explore(&scenario.plan(), seed, exploration)
     }
 }
 

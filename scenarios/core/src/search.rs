@@ -11,6 +11,9 @@
 //! Runs are numbered and distributed to threads in whole blocks, so the first N runs give the same
 //! result on any number of threads. Every sixteenth scenario of a lock is a fault-free control.
 //!
+//! The search archives the abstract states that its runs visit, and aims faults at the rare ones. Half
+//! of the runs return to a rare state of an earlier run, and continue from there with new faults.
+//!
 //! With a [`Corpus`], scenarios that reach new coverage are saved, and later mutated or continued.
 //!
 //! # Design
@@ -22,10 +25,13 @@
 //! Findings are kept as artifacts and not in proptest's regression files. Those store the
 //! generator's input, which yields a different scenario as soon as the generator changes.
 
+mod attempt;
 mod corpus;
 mod coverage;
 mod draw;
+mod explorer;
 mod first;
+mod order;
 mod sure;
 
 pub use corpus::{Corpus, CorpusPlan, Feature};
@@ -34,19 +40,19 @@ pub use draw::{PlanTree, Plans, draw, draw_anything, draw_directed, generate, mu
 pub use first::first_finding;
 pub use sure::{chance_still_there, failure_rate_at_most};
 
-use crate::promise::finite_work::promised;
 use crate::registry::{RegisteredLock, Registry};
 use crate::scenario::Scenario;
+use attempt::Attempt;
+use explorer::Explorer;
 use locklab_protocols::contract::Guarantee;
 use locklab_protocols::id::NodeId;
 use locklab_protocols::spec::Verdict;
 use locklab_protocols::time::Time;
-use locklab_sim::{Recording, RunOutcome, runs_are_stopped};
+use locklab_sim::RunOutcome;
+use locklab_sim::explore::Visits;
+use order::{BLOCK, next_block, runs_to_make, turn};
 use rayon::prelude::*;
 use std::sync::atomic::{AtomicU64, Ordering};
-
-/// The number of runs that are distributed to the threads at once.
-const BLOCK: u64 = 64;
 
 /// A violated promise.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -59,7 +65,7 @@ pub struct BrokenPromise {
     pub shape: String,
     /// The reason in the first run that showed the violation.
     pub reason: String,
-    /// The seed of that run, which is also the number of its scenario.
+    /// The seed of that run. A continuation has the seed of the run that it continues.
     pub seed: u64,
     /// Its scenario.
     pub scenario: Scenario,
@@ -89,7 +95,8 @@ pub struct SearchTask<'a> {
     pub registry: &'a Registry,
     /// The number of each lock's first scenario.
     pub first_seed: u64,
-    /// The number of initial runs to skip, because other shards execute them.
+    /// The number of initial runs to skip, because other shards execute them. Those whose states the
+    /// later runs may continue are repeated, and not counted.
     pub skip: u64,
     /// The number of runs after which the search ends, including the skipped ones.
     pub runs: u64,
@@ -135,29 +142,32 @@ fn search_blocks(
     if let Some(corpus) = &mut corpus {
         replay(corpus, registry, &mut found, go_on, on_block);
     }
-    let mut next = skip;
+    let mut explorers = Vec::from_iter(entries.iter().map(|_| Explorer::default()));
+    let mut order = runs_to_make(entries, skip..runs).peekable();
     let is_done = |found: &SearchFindings| stops_at_first && !found.findings.is_empty();
     let last_needed = AtomicU64::new(u64::MAX);
-    while next < runs && !entries.is_empty() && go_on() && !is_done(&found) {
-        let end = (next + BLOCK).min(runs);
+    while order.peek().is_some() && go_on() && !is_done(&found) {
+        let block = next_block(&mut order, entries, &mut explorers);
         let one = |run: u64| {
             let (place, number) = turn(entries, run);
-            let (entry, seed) = (&entries[place], first_seed + number);
-            let kept = || corpus.as_ref().and_then(|corpus| corpus.mutation(entry, seed));
-            let new = || (seed, generate(entry, seed));
+            let entry = &entries[place];
             let is_needed = go_on() && run <= last_needed.load(Ordering::Relaxed);
-            let (seed, scenario) = is_needed.then(|| kept().unwrap_or_else(new))?;
-            let result = look(entry, seed, registry.budget().given_to(scenario))?;
-            if stops_at_first && result.violates_promise() {
+            let make =
+                || explorers[place].run((registry, entry), first_seed + number, corpus.as_ref());
+            let result = is_needed.then(make)??;
+            if stops_at_first && run >= skip && result.violates_promise() {
                 last_needed.fetch_min(run, Ordering::Relaxed);
             }
-            Some(if corpus.is_some() { result.surveyed(entry) } else { result })
+            Some((run, if corpus.is_some() { result.surveyed(entry) } else { result }))
         };
         // Runs differ widely in cost, so an idle thread must be able to take any one of them.
-        let numbers = Vec::from_iter(next..end).into_par_iter().with_max_len(1);
-        let block: Vec<Option<SearchedRun>> = numbers.map(one).collect();
+        let block: Vec<_> = block.into_par_iter().with_max_len(1).map(one).collect();
         let mut added = Vec::new();
-        for look in block.into_iter().flatten() {
+        for (run, mut look) in block.into_iter().flatten() {
+            explorers[turn(entries, run).0].record(&mut look);
+            if run < skip {
+                continue;
+            }
             let kept = corpus.as_mut().and_then(|corpus| corpus.consider(&look));
             added.extend(kept);
             found.take(look);
@@ -166,7 +176,6 @@ fn search_blocks(
             }
         }
         on_block(&found, &added);
-        next = end;
     }
     if found.runs > 0 {
         // A lock whose turn never came has no run, and that is said.
@@ -175,26 +184,6 @@ fn search_blocks(
         }
     }
     found
-}
-
-/// The number of turns that a lock has in each round: one whose runs take long would leave the
-/// others little of the time.
-fn turns(entry: &RegisteredLock) -> u64 {
-    entry.description().turns as u64
-}
-
-/// The lock whose turn a run is, and the number of turns that it had before.
-fn turn(entries: &[RegisteredLock], run: u64) -> (usize, u64) {
-    let round: u64 = entries.iter().map(turns).sum();
-    let mut left = run % round;
-    for (place, entry) in entries.iter().enumerate() {
-        let turns = turns(entry);
-        if left < turns {
-            return (place, run / round * turns + left);
-        }
-        left -= turns;
-    }
-    unreachable!("a round is made of turns")
 }
 
 /// Plays the plans of a corpus, to know what they reach today.
@@ -206,10 +195,12 @@ fn replay(
     on_block: &mut dyn FnMut(&SearchFindings, &[CorpusPlan]),
 ) {
     let plans: Vec<CorpusPlan> = corpus.plans().cloned().collect();
-    for block in plans.chunks(BLOCK as usize) {
+    for block in plans.chunks(BLOCK) {
         let one = |kept: &CorpusPlan| {
             let entry = registry.entry(&kept.protocol).ok().filter(|_| go_on())?;
-            Some(look(entry, kept.seed, kept.scenario.clone())?.surveyed(entry))
+            let attempt =
+                Attempt { from: None, ..Attempt::recorded(kept.scenario.clone(), kept.seed) };
+            Some(attempt.run(entry, Default::default())?.surveyed(entry))
         };
         let block: Vec<Option<SearchedRun>> = block.par_iter().with_max_len(1).map(one).collect();
         for look in block.into_iter().flatten() {
@@ -229,6 +220,8 @@ struct SearchedRun {
     promised: Vec<Guarantee>,
     /// The kinds of steps that servers took while writing to disk, if the run was surveyed.
     server_steps: Vec<u64>,
+    /// The states that it visited, if they were recorded.
+    visits: Visits,
 }
 
 impl SearchedRun {
@@ -244,17 +237,6 @@ impl SearchedRun {
             .retain(|_, kind| kind.sample.writes && matches!(kind.sample.node, NodeId::Server(_)));
         Self { server_steps: survey.into_keys().collect(), ..self }
     }
-}
-
-/// Makes a run; `None` if it was stopped in its middle.
-fn look(entry: &RegisteredLock, seed: u64, mut scenario: Scenario) -> Option<SearchedRun> {
-    let lock = entry.build(&scenario);
-    scenario.faults.retain(|fault| lock.unsupported_fault(fault).is_none());
-    let outcome = lock.run(&scenario, seed, Recording::Nothing);
-    let promised = promised(lock.as_ref(), &scenario);
-    let protocol = entry.name().to_owned();
-    let run = SearchedRun { protocol, seed, scenario, outcome, promised, server_steps: Vec::new() };
-    (!runs_are_stopped()).then_some(run)
 }
 
 impl SearchFindings {
@@ -312,31 +294,6 @@ pub fn shape(reason: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_protocols::family::Description;
-    use locklab_protocols::locks::ttl::Ttl;
-
-    /// Every lock meets its scenarios in order, none twice and none left out, a log a quarter as
-    /// often.
-    #[test]
-    fn each_lock_has_its_turns() {
-        // Nobody plays here, so their names are enough.
-        let locks = [("ttl", 4), ("redlock", 4), ("raft", 1)].into_iter();
-        let named = locks.fold(Registry::empty(), |all, (name, turns)| {
-            let usual = Description::of_one(&Ttl::default(), "a name");
-            let description = Description { name, turns, ..usual };
-            all.with_setup(description, |_| Ttl::default())
-        });
-        let entries = named.entries();
-        let mut met = vec![0; entries.len()];
-        for run in 0..90 {
-            let (place, number) = turn(entries, run);
-            assert_eq!(number, met[place], "run {run}");
-            met[place] += 1;
-        }
-        let of = |name: &str| entries.iter().position(|entry| entry.name() == name);
-        assert_eq!(met[of("raft").expect("it is there")], 10);
-        assert_eq!(met[of("ttl").expect("it is there")], 40);
-    }
 
     #[test]
     fn a_shape_has_no_numbers() {

@@ -21,10 +21,13 @@ fn search(bug: Option<Bug>, runs: u64) -> Option<BrokenPromise> {
     first_finding(&Registry::empty().with(Journal { bug }), 1, runs, &mut || true)
 }
 
-fn assert_found(bug: Bug, guarantee: Guarantee) {
-    let finding = search(Some(bug), 300).expect("the search finds the bug");
+fn assert_found(bug: Bug, guarantee: Guarantee, runs: u64) {
+    let finding = search(Some(bug), runs).expect("the search finds the bug");
     assert_eq!(finding.guarantee, guarantee, "{}", finding.reason);
-    assert!(finding.scenario.name.starts_with("directed-"), "{}", finding.scenario.name);
+    let (lock, name) = (Journal { bug: Some(bug) }, &finding.scenario.name);
+    assert!(name.starts_with("directed-") || name.starts_with("continued-"), "{name}");
+    let alone = AnyLock::run(&lock, &finding.scenario, finding.seed, Recording::Nothing);
+    assert!(alone.verdicts[&guarantee].is_broken(), "{name} does not replay");
 }
 
 #[test]
@@ -34,12 +37,17 @@ fn the_correct_lock_has_no_findings() {
 
 #[test]
 fn a_missing_sync_in_a_rare_step_is_found() {
-    assert_found(Bug::CompactionIsNotSynced, Guarantee::TokenOrder);
+    assert_found(Bug::CompactionIsNotSynced, Guarantee::TokenOrder, 300);
+}
+
+#[test]
+fn a_missing_sync_that_needs_two_crashes_in_short_windows_is_found() {
+    assert_found(Bug::RepeatedCompactionIsNotSynced, Guarantee::TokenOrder, 2_000);
 }
 
 #[test]
 fn a_hang_outside_the_fairness_assumptions_is_found() {
-    assert_found(Bug::DropsRequestsOfThirdClient, Guarantee::Progress);
+    assert_found(Bug::DropsRequestsOfThirdClient, Guarantee::Progress, 300);
 }
 
 #[test]

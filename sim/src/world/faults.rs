@@ -97,6 +97,7 @@ impl World {
             self.faults.bite(fault);
         }
         self.nodes[slot].has_power &= disk == DiskLoss::Kept;
+        self.nodes[slot].has_unsynced_writes &= disk == DiskLoss::Kept;
         match disk {
             DiskLoss::Kept => {}
             DiskLoss::UnsyncedLost => self.system.lose_unsynced(id),

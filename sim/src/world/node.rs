@@ -6,7 +6,7 @@ use crate::chance::Chance;
 use crate::clock::Clocks;
 use crate::fault::NodeFaults;
 use locklab_core::contract::Clock;
-use locklab_core::id::NodeId;
+use locklab_core::id::{Incarnation, NodeId};
 use locklab_core::system::{AnySystem, MessageHandle, PendingEffect, PendingEffects, TimerHandle};
 use locklab_core::time::Time;
 use std::collections::VecDeque;
@@ -50,6 +50,13 @@ pub(super) enum Busy {
 pub(super) struct NodeState {
     pub(super) id: NodeId,
     pub(super) up: bool,
+    /// The time of its latest start.
+    pub(super) started: Time,
+    pub(super) incarnation: Incarnation,
+    /// The time of its latest message.
+    pub(super) last_sent: Time,
+    /// Whether a power failure would lose some of its writes.
+    pub(super) has_unsynced_writes: bool,
     /// Whether its machine is running. It is after a crash that keeps the disk intact.
     pub(super) has_power: bool,
     /// The faults that are upon it.
@@ -82,6 +89,10 @@ impl NodeState {
         Self {
             id,
             up: false,
+            started: Time::ZERO,
+            incarnation: Incarnation::default(),
+            last_sent: Time::ZERO,
+            has_unsynced_writes: false,
             has_power: false,
             faults: NodeFaults::default(),
             busy: None,

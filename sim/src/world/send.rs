@@ -11,6 +11,7 @@ use locklab_core::time::Time;
 impl World {
     /// Hands a message to the network.
     pub(super) fn send(&mut self, from: usize, to: NodeId, body: MessageHandle) {
+        self.nodes[from].last_sent = self.now;
         self.observer.measures.messages += u64::from(body.is_of_lock());
         if matches!(to, NodeId::Server(_))
             && self.is_server(from)

@@ -18,6 +18,8 @@ impl World {
         let id = self.nodes[slot].id;
         let incarnation = self.system.start(id);
         self.nodes[slot].up = true;
+        self.nodes[slot].started = self.now;
+        self.nodes[slot].incarnation = incarnation;
         self.nodes[slot].has_power = true;
         self.observe(slot, Event::Host(HostEvent::Started(incarnation)));
         // Nobody owns anything before all servers have started.
@@ -55,6 +57,9 @@ impl World {
             message: format!("{:?}", self.system.message(&body)),
             sent,
         });
+        if let Some(surveyor) = &mut self.surveyor {
+            surveyor.sent = sent;
+        }
         self.step(to, HostInput::Message(from, body));
     }
 
@@ -331,6 +336,7 @@ impl World {
         let in_group = self.plan.group_commit && matches!(id, NodeId::Server(_));
         match effect {
             PendingEffect::Write(change) => {
+                node.has_unsynced_writes = true;
                 self.system.write(id, change);
                 self.observer.disk_write(id);
             }
@@ -347,6 +353,7 @@ impl World {
                     self.observer.sync(id);
                 }
                 if node.faults.lying.is_empty() {
+                    node.has_unsynced_writes = false;
                     self.system.sync(id);
                 } else {
                     self.faults.bite_all(&node.faults.lying);

@@ -24,8 +24,9 @@ impl World {
     /// Runs until the end of the period and returns its steps. Also stops at the plan's limits.
     pub(crate) fn survey(mut self, period: Range<Time>, follower: &mut Follower) -> Survey {
         self.observer = self.observer.without_history();
-        self.surveyor = Some(Box::new(Surveyor::new(period.start, self.servers, self.seed)));
-        self.run_until(period.end, follower);
+        self.surveyor = Some(Box::new(Surveyor::new(period.clone(), self.servers, self.seed)));
+        self.end = period.end;
+        self.run_until(follower);
         self.surveyor.map(|surveyor| surveyor.survey).unwrap_or_default()
     }
 
@@ -33,7 +34,7 @@ impl World {
     #[inline(always)]
     pub(super) fn survey_input(&self, slot: usize, input: &HostInput) -> Option<SurveyedInput> {
         let surveyor = self.surveyor.as_ref()?;
-        (self.now >= surveyor.from).then(|| self.classify_input(slot, input))
+        surveyor.period.contains(&self.now).then(|| self.classify_input(slot, input))
     }
 
     #[inline(never)]
@@ -79,9 +80,12 @@ impl World {
             _ => 0,
         };
         let kind = StableHasher::hash_of(&(discriminant(&node), input.shape, effects, state));
-        if let Some(surveyor) = &mut self.surveyor {
-            surveyor.add(kind, step);
+        let Some(mut surveyor) = self.surveyor.take() else { return };
+        match &mut surveyor.explorer {
+            Some(explorer) => self.visit(explorer, kind, step, surveyor.sent),
+            None => surveyor.add(kind, step),
         }
+        self.surveyor = Some(surveyor);
     }
 
     /// Classifies a server's state by its role and by its size, relative to its previous size and

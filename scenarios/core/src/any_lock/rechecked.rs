@@ -8,6 +8,7 @@ use locklab_protocols::profiles::Product;
 use locklab_protocols::spec::linearizable::Budget;
 use locklab_protocols::spec::{MonitorSettings, Monitors, Verdict};
 use locklab_protocols::time::Time;
+use locklab_sim::explore::{Exploration, Explored};
 use locklab_sim::fault::Fault;
 use locklab_sim::outcome::{TraceEntry, TraceEvent, never_felt};
 use locklab_sim::survey::Survey;
@@ -115,6 +116,19 @@ impl AnyLock for RecheckedLock {
 
     fn survey(&self, scenario: &Scenario, seed: u64, period: Range<Time>) -> Option<Survey> {
         self.lock.survey(scenario, seed, period)
+    }
+
+    fn explore(&self, scenario: &Scenario, seed: u64, mut exploration: Exploration) -> Explored {
+        if let Some(budget) = &mut exploration.history {
+            budget.steps = Budget::OF_A_RUN.steps * u64::from(self.times);
+        }
+        let mut explored = self.lock.explore(scenario, seed, exploration);
+        if self.lock.survey(scenario, seed, Time::ZERO..Time::ZERO).is_none() {
+            // Such a host ignores the exploration, and with it the budget.
+            let again = |record: Recording<'_>| self.lock.run(scenario, seed, record);
+            explored.outcome = self.decided(explored.outcome, scenario, again);
+        }
+        explored
     }
 
     fn unsupported_fault(&self, fault: &Fault) -> Option<String> {

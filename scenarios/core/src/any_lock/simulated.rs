@@ -5,6 +5,7 @@ use crate::scenario::Scenario;
 use locklab_protocols::contract::{Erased, Promise, Protocol, Semantics};
 use locklab_protocols::profiles::Product;
 use locklab_protocols::time::Time;
+use locklab_sim::explore::{Exploration, Explored};
 use locklab_sim::survey::Survey;
 use locklab_sim::{Recording, RunOutcome, Schedule, Simulator};
 use std::fmt;
@@ -53,6 +54,10 @@ impl AnyLock for SimulatedLock {
 
     fn survey(&self, scenario: &Scenario, seed: u64, period: Range<Time>) -> Option<Survey> {
         Some(self.simulator.survey(&scenario.plan(), seed, period))
+    }
+
+    fn explore(&self, scenario: &Scenario, seed: u64, exploration: Exploration) -> Explored {
+        self.simulator.explore(&scenario.plan(), seed, exploration)
     }
 
     fn unsupported_setting(&self, scenario: &Scenario) -> Option<String> {

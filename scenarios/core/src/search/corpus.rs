@@ -7,11 +7,13 @@
 //!
 //! A scenario is also kept if a server's state changed in a new way, according to a
 //! [survey](locklab_sim::survey). Half of the scenarios that derive from the corpus continue a kept
-//! run from one of its faults, and the others are mutations.
+//! run from one of its states, and the others are mutations.
 //!
 //! Each entry is stored as a scenario file whose name ends with the seed of its run.
 
-use super::draw::continue_run;
+use super::attempt::Attempt;
+use super::draw::can_be_explored;
+use super::explorer::Explorer;
 use super::{SearchedRun, mutate};
 use crate::registry::RegisteredLock;
 use crate::scenario::{KnownLocks, Scenario};
@@ -75,6 +77,18 @@ impl CorpusPlan {
     /// The name of its file.
     fn file(&self) -> String {
         format!("{}-{}.toml", self.protocol, self.scenario.name)
+    }
+
+    /// Returns an attempt that continues its run from a random state.
+    fn continued(&self, entry: &RegisteredLock, number: u64) -> Option<Attempt> {
+        if !can_be_explored(entry) {
+            return None;
+        }
+        let attempt = Attempt::recorded(self.scenario.clone(), self.seed);
+        let mut explorer = Explorer::default();
+        explorer.record(&mut attempt.explore(entry, Default::default()));
+        explorer.end_wave();
+        explorer.continued(entry, number)
     }
 
     /// Writes it into a folder, whole or not at all.
@@ -165,8 +179,8 @@ impl Corpus {
         Some(kept)
     }
 
-    /// Returns a scenario derived from the corpus, with the seed for its run, for half of the seeds.
-    pub(super) fn mutation(&self, entry: &RegisteredLock, seed: u64) -> Option<(u64, Scenario)> {
+    /// Returns an attempt derived from the corpus, for half of the seeds.
+    pub(super) fn mutation(&self, entry: &RegisteredLock, seed: u64) -> Option<Attempt> {
         let of_it: Vec<&CorpusPlan> =
             self.plans.iter().filter(|kept| kept.protocol == entry.name()).collect();
         let mut chance = Chance::new(seed, &("mutation", entry.name()));
@@ -176,10 +190,10 @@ impl Corpus {
         let mut pick = || of_it[chance.below(of_it.len() as u64) as usize];
         let (parent, other) = (pick(), pick());
         if chance.percent(50)
-            && let Some(scenario) = continue_run(entry, &parent.scenario, parent.seed, seed)
+            && let Some(attempt) = parent.continued(entry, seed)
         {
-            return Some((parent.seed, scenario));
+            return Some(attempt);
         }
-        Some((seed, mutate(entry, &parent.scenario, &other.scenario, seed)))
+        Some(Attempt::recorded(mutate(entry, &parent.scenario, &other.scenario, seed), seed))
     }
 }

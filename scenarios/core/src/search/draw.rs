@@ -31,11 +31,12 @@ mod mutation;
 mod plans;
 
 pub use anything::draw_anything;
-pub(super) use directed::continue_run;
 pub use directed::draw_directed;
+pub(super) use directed::{Director, can_be_explored, continue_from, time_scale};
 pub use mutation::mutate;
 pub use plans::{PlanTree, Plans, plans};
 
+use super::attempt::Attempt;
 use crate::any_lock::AnyLock;
 use crate::any_lock::applicability::why_inapplicable;
 use crate::judge::exercise::can_strike;
@@ -121,17 +122,29 @@ const RARE: [RareFaults; 4] = [
     },
 ];
 
-/// Returns the scenario that a search runs with this seed. Where the lock allows it, one in eight
-/// is a schedule of changing partitions, and two in three of the rest are
+/// Returns the scenario of a search's first run, if that has this seed. Where the lock allows it, one
+/// in eight is a schedule of changing partitions, and two in three of the rest are
 /// [directed](draw_directed). The others are [random](draw).
 pub fn generate(entry: &RegisteredLock, seed: u64) -> Scenario {
+    directed::completed(entry, first_attempt(entry, seed))
+}
+
+/// Returns the attempt with this seed that continues no earlier run.
+pub(super) fn first_attempt(entry: &RegisteredLock, seed: u64) -> Attempt {
     if seed % PARTITIONS == PARTITIONS - 1
         && let Some(scenario) = directed::draw_partitions(entry, seed)
     {
-        return scenario;
+        return Attempt::recorded(scenario, seed);
     }
-    let is_directed = !seed.is_multiple_of(3) && !seed.is_multiple_of(CONTROLS);
-    is_directed.then(|| draw_directed(entry, seed)).flatten().unwrap_or_else(|| draw(entry, seed))
+    let is_directed = !seed.is_multiple_of(3) && !is_control(seed);
+    // The extreme settings of a random scenario would make states rare for no reason.
+    let random = || Attempt { from: None, ..Attempt::recorded(draw(entry, seed), seed) };
+    is_directed.then(|| directed::attempt(entry, seed)).flatten().unwrap_or_else(random)
+}
+
+/// Returns true if this seed is reserved for a scenario without faults.
+pub(super) fn is_control(seed: u64) -> bool {
+    seed.is_multiple_of(CONTROLS)
 }
 
 /// The scenario of this number for this lock.
@@ -181,7 +194,7 @@ pub fn draw(entry: &RegisteredLock, number: u64) -> Scenario {
             let arrivals = every.map(|every| Arrivals::Scheduled(Duration::from_secs(every)));
             scenario.workload.arrivals = arrivals.unwrap_or_default();
         }
-        if number.is_multiple_of(CONTROLS) {
+        if is_control(number) {
             return scenario;
         }
         let aim = draw.aim(&promises);

@@ -1,6 +1,7 @@
 //! The number of runs until a search's first finding.
 
-use super::{BrokenPromise, SearchFindings, generate, look, turn};
+use super::explorer::Explorer;
+use super::{BrokenPromise, SearchFindings, turn};
 use crate::registry::Registry;
 
 /// Searches until the first finding, one run after the other on this thread: the runs are those of
@@ -16,13 +17,19 @@ pub fn first_finding(
 ) -> Option<BrokenPromise> {
     let entries = registry.entries();
     let mut found = SearchFindings::default();
+    let mut explorers = Vec::from_iter(entries.iter().map(|_| Explorer::default()));
     for run in 0..if entries.is_empty() { 0 } else { runs } {
         if !go_on() {
             break;
         }
         let (place, number) = turn(entries, run);
-        let (entry, seed) = (&entries[place], first_seed + number);
-        look(entry, seed, generate(entry, seed)).into_iter().for_each(|run| found.take(run));
+        let explorer = &mut explorers[place];
+        explorer.prepare(number);
+        if let Some(mut run) = explorer.run((registry, &entries[place]), first_seed + number, None)
+        {
+            explorer.record(&mut run);
+            found.take(run);
+        }
         if !found.findings.is_empty() {
             return found.findings.into_iter().next();
         }

@@ -12,6 +12,8 @@ const COMPACT_EVERY: u64 = 25;
 pub(super) enum Bug {
     /// Compaction syncs the deletion of the old counter, but not the new one. The next sync hides it.
     CompactionIsNotSynced,
+    /// The same mistake, but only in a compaction that is repeated because a crash interrupted it.
+    RepeatedCompactionIsNotSynced,
     /// After a restart, the server never serves client 3.
     DropsRequestsOfThirdClient,
 }
@@ -37,6 +39,7 @@ pub(super) struct Table {
     holds: BTreeMap<LockId, (Request, Token)>,
     released: BTreeMap<(LockId, Owner), u64>,
     counter: Token,
+    is_compacting: bool,
 }
 
 impl Disk for Table {
@@ -58,6 +61,19 @@ pub(super) struct Server {
 }
 
 impl Server {
+    fn compact(&mut self, fx: &mut Effects<Self>) {
+        let is_repeated = std::mem::take(&mut self.table.is_compacting);
+        let is_buggy = self.bug == Some(Bug::CompactionIsNotSynced)
+            || self.bug == Some(Bug::RepeatedCompactionIsNotSynced) && is_repeated;
+        let counter = if is_buggy { Token::default() } else { self.table.counter };
+        fx.write(Table { counter, is_compacting: true, ..self.table.clone() });
+        fx.sync();
+        fx.write(self.table.clone());
+        if !is_buggy {
+            fx.sync();
+        }
+    }
+
     fn acquire(&mut self, lock: LockId, request: Request, fx: &mut Effects<Self>) {
         let (owner, number) = request;
         let drops = self.bug == Some(Bug::DropsRequestsOfThirdClient) && self.has_restarted;
@@ -91,6 +107,9 @@ impl Node for Server {
             Input::Started(incarnation) => {
                 self.has_restarted = incarnation.0 > 1;
                 fx.sync();
+                if self.table.is_compacting {
+                    fx.arm(Compact, Clock::Monotonic, POLL * 3);
+                }
             }
             Input::Message { body: Message::Acquire(lock, request), .. } => {
                 self.acquire(lock, request, fx);
@@ -104,11 +123,7 @@ impl Node for Server {
                 }
                 fx.send(request.0.client, Message::Released(lock, request));
             }
-            Input::Fired(Compact) if self.bug == Some(Bug::CompactionIsNotSynced) => {
-                fx.write(Table { counter: Token::default(), ..self.table.clone() });
-                fx.sync();
-                fx.write(self.table.clone());
-            }
+            Input::Fired(Compact) => self.compact(fx),
             _ => {}
         }
     }

@@ -6,34 +6,33 @@
 //! 1. Enable the next [setting or pair of settings](settings).
 //! 2. Generate a [workload](workload) with high contention and every operation that the lock has.
 //! 3. Choose a promise, and [adapt the scenario](assumptions) to its assumptions.
-//! 4. Add background faults: duplicates and delays up to the promised bound, or a few kinds of
-//!    faults repeated many times.
-//! 5. [Survey](locklab_sim::survey) the run, inject a fault at an unusual step, and repeat from that
-//!    point. End with faults that expose hidden state, such as a leader change or a power failure.
+//! 4. Add background faults, such as duplicates and delays up to the promised bound.
+//! 5. Run it, while a [director] adds faults at rare steps.
+//!
+//! A [continuation] replaces the first four steps with the start of an earlier run. Either way, the
+//! result is an ordinary scenario with fixed times.
 //!
 //! A [partition schedule](partitions) replaces the last two steps with partitions that change in
 //! rounds.
-//!
-//! # Design
-//!
-//! Adding a fault changes nothing before it, so a run can be continued from any state by running it
-//! again with the same seed. The result is an ordinary scenario with fixed times, and depends only
-//! on the lock and the number. A search can therefore still be sharded.
 
 mod assumptions;
+mod continuation;
+mod director;
 mod partitions;
 mod planner;
 mod settings;
 mod strikes;
 mod workload;
 
+pub(in crate::search) use continuation::continue_from;
+pub(in crate::search) use director::Director;
 pub(super) use partitions::draw_partitions;
 
 use super::{AT_THE_BORDER, Draw, TRIES, millis};
 use crate::any_lock::AnyLock;
-use crate::promise;
 use crate::registry::RegisteredLock;
 use crate::scenario::{KnownLocks, Scenario};
+use crate::search::attempt::Attempt;
 use locklab_protocols::contract::{Fencing, Promise};
 use locklab_protocols::time::Time;
 use locklab_sim::chance::Chance;
@@ -51,52 +50,36 @@ const DEFAULT_SCALE: Duration = Duration::from_secs(2);
 /// Returns `None` if the lock's runs cannot be [surveyed](AnyLock::survey), or if no valid scenario
 /// was found.
 pub fn draw_directed(entry: &RegisteredLock, number: u64) -> Option<Scenario> {
+    attempt(entry, number).map(|attempt| completed(entry, attempt))
+}
+
+/// Returns the scenario of an attempt, with the faults that its director adds if the archive is empty.
+pub(super) fn completed(entry: &RegisteredLock, attempt: Attempt) -> Scenario {
+    match attempt.director {
+        Some(_) => attempt.explore(entry, Default::default()).scenario,
+        None => attempt.scenario,
+    }
+}
+
+/// Returns the directed attempt with this number.
+pub(super) fn attempt(entry: &RegisteredLock, number: u64) -> Option<Attempt> {
     let mut draw = Draw { chance: Chance::new(number, &("directed", entry.name())) };
     let (scenario, lock) = draw.configured(entry, number)?;
     let lock = lock.as_ref();
     let (scenario, aim) = draw.within_a_promise(scenario, &lock.promises());
-    let scenario = draw.sometimes_at_the_border(scenario, &aim);
-    let mut planner = Planner::new(&mut draw, scenario, lock, &aim, number);
-    planner.add_background();
-    if planner.draw.chance.percent(70) {
-        // Steps that the default settings never take belong to the optional mechanisms.
-        let scenario = &planner.scenario;
-        let default = Scenario { lock: scenario.lock.lease_alone(), ..scenario.clone() };
-        if default.lock != scenario.lock {
-            let period = Time::ZERO..Time::ZERO + scenario.heal_at / 4;
-            planner.ignore(entry.build(&default).survey(&default, number, period));
-        }
-        planner.aim_from(Duration::ZERO);
-    }
-    if planner.scenario.faults.len() < 4 || planner.draw.chance.percent(25) {
-        planner.add_storm();
-    }
-    Some(assumptions::with_progress_bound(planner.scenario, lock))
+    let mut scenario = draw.sometimes_at_the_border(scenario, &aim);
+    Planner::new(&mut draw, &mut scenario, lock, &aim).add_background(number);
+    let scenario = assumptions::with_progress_bound(scenario, lock);
+    Some(Attempt {
+        director: Some(Director::new(draw, aim)),
+        ..Attempt::recorded(scenario, number)
+    })
 }
 
-/// Continues the run of `parent` with `seed`: keeps its faults up to a random one, and aims new
-/// faults at the states that follow. The result must be run with the same seed.
-pub(in crate::search) fn continue_run(
-    entry: &RegisteredLock,
-    parent: &Scenario,
-    seed: u64,
-    number: u64,
-) -> Option<Scenario> {
-    let mut draw = Draw { chance: Chance::new(number, &("continue", entry.name())) };
-    let lock = entry.build(parent);
-    let mut promises = lock.promises();
-    promises.retain(|promise| promise::inside(promise, parent).is_ok());
-    let times: Vec<Duration> = parent.faults.iter().filter_map(|one| one.when.moment()).collect();
-    if promises.is_empty() || times.is_empty() || !can_be_surveyed(lock.as_ref(), parent) {
-        return None;
-    }
-    let aim = promises.swap_remove(draw.chance.below(promises.len() as u64) as usize);
-    let from = draw.one_of(&times);
-    let mut scenario = Scenario { name: format!("continued-{number}-{seed}"), ..parent.clone() };
-    scenario.faults.retain(|fault| fault.when.moment().is_none_or(|at| at <= from));
-    let mut planner = Planner::new(&mut draw, scenario, lock.as_ref(), &aim, seed);
-    planner.aim_from(from);
-    Some(assumptions::with_progress_bound(planner.scenario, lock.as_ref()))
+/// Returns true if the host of this lock can observe its steps.
+pub(in crate::search) fn can_be_explored(entry: &RegisteredLock) -> bool {
+    let scenario = super::fallback(entry, 0);
+    can_be_surveyed(entry.build(&scenario).as_ref(), &scenario)
 }
 
 fn can_be_surveyed(lock: &dyn AnyLock, scenario: &Scenario) -> bool {
@@ -104,7 +87,7 @@ fn can_be_surveyed(lock: &dyn AnyLock, scenario: &Scenario) -> bool {
 }
 
 /// Returns the time scale of a scenario's faults.
-fn time_scale(scenario: &Scenario) -> Duration {
+pub(in crate::search) fn time_scale(scenario: &Scenario) -> Duration {
     scenario.lock.lease().unwrap_or(DEFAULT_SCALE)
 }
 

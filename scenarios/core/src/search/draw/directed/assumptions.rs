@@ -17,7 +17,7 @@ use std::time::Duration;
 const SHORTEST_BOUND: Duration = Duration::from_secs(30);
 
 /// The longest progress bound that is worth simulating.
-const LONGEST_BOUND: Duration = Duration::from_secs(600);
+pub(super) const LONGEST_BOUND: Duration = Duration::from_secs(600);
 
 impl Draw {
     /// Chooses one of the promises and adapts the scenario to it. Returns the scenario, and the

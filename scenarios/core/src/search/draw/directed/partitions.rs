@@ -120,11 +120,11 @@ impl Draw {
         scenario.workload.hold = (period * min / 10..=period * max / 10).into();
         let promises = self.partition_tolerant(lock.promises())?;
         let (scenario, aim) = self.within_a_promise(scenario, &promises);
-        let scenario = self.sometimes_at_the_border(scenario, &aim);
+        let mut scenario = self.sometimes_at_the_border(scenario, &aim);
         let faults = Episodes::new(self, subject, period, &scenario, lock.servers()).generate();
-        let mut planner = Planner::new(self, scenario, lock, &aim, seed);
+        let mut planner = Planner::new(self, &mut scenario, lock, &aim);
         faults.into_iter().for_each(|fault| _ = planner.add(fault));
-        let scenario = without_idle_faults(planner.scenario, lock, seed);
+        let scenario = without_idle_faults(scenario, lock, seed);
         let is_partitioned = scenario.faults.iter().any(episodes::is_partition);
         is_partitioned.then(|| assumptions::with_progress_bound(scenario, lock))
     }

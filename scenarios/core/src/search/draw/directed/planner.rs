@@ -1,22 +1,21 @@
 //! Adds faults to a scenario, within the assumptions of a promise.
 
 use super::super::faults::FaultDraw;
-use super::super::{Draw, millis, with_rare_faults};
-use super::strikes::{Site, Strike};
+use super::super::{Draw, with_rare_faults};
+use super::strikes::{Lengths, Moment, Site, Strike};
 use super::time_scale;
 use crate::any_lock::AnyLock;
 use crate::any_lock::applicability::why_inapplicable;
 use crate::promise;
 use crate::scenario::Scenario;
 use locklab_protocols::contract::{Assumption, Promise};
-use locklab_protocols::id::{ClientId, NodeId, ServerId};
+use locklab_protocols::id::NodeId;
 use locklab_protocols::time::Time;
+use locklab_sim::explore::Opening;
 use locklab_sim::fault::{
     Duplicate, Fault, FaultDuration, Reorder, SlowLinks, StrikeTime, Target, Targets,
 };
 use locklab_sim::network::Delay;
-use locklab_sim::survey::{Step, StepKind, Survey};
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The number of strikes that are tried at a step until one satisfies the assumptions.
@@ -24,29 +23,21 @@ const ATTEMPTS: usize = 8;
 
 /// A scenario whose faults are being planned.
 pub(super) struct Planner<'a> {
-    pub(super) draw: &'a mut Draw,
-    pub(super) scenario: Scenario,
+    draw: &'a mut Draw,
+    scenario: &'a mut Scenario,
     lock: &'a dyn AnyLock,
     aim: &'a Promise,
-    seed: u64,
-    /// The kinds of steps that earlier surveys have seen.
-    seen: BTreeSet<u64>,
+    pub(super) lengths: Lengths,
 }
 
 impl<'a> Planner<'a> {
     pub(super) fn new(
         draw: &'a mut Draw,
-        scenario: Scenario,
+        scenario: &'a mut Scenario,
         lock: &'a dyn AnyLock,
         aim: &'a Promise,
-        seed: u64,
     ) -> Self {
-        Self { draw, scenario, lock, aim, seed, seen: BTreeSet::new() }
-    }
-
-    /// Treats the kinds of steps in this survey as already seen.
-    pub(super) fn ignore(&mut self, survey: Option<Survey>) {
-        self.seen.extend(survey.into_iter().flat_map(Survey::into_keys));
+        Self { draw, scenario, lock, aim, lengths: Lengths::Any }
     }
 
     /// Adds a fault, shortened to end by the heal. Returns false if the lock does not support it
@@ -61,7 +52,7 @@ impl<'a> Planner<'a> {
             return false;
         }
         self.scenario.faults.push(fault);
-        let is_allowed = promise::inside(self.aim, &self.scenario).is_ok();
+        let is_allowed = promise::inside(self.aim, self.scenario).is_ok();
         if !is_allowed {
             self.scenario.faults.pop();
         }
@@ -69,18 +60,18 @@ impl<'a> Planner<'a> {
     }
 
     /// Adds faults that do not depend on the course of the run.
-    pub(super) fn add_background(&mut self) {
+    pub(super) fn add_background(&mut self, seed: u64) {
         let is_narrow = |one: &Assumption| matches!(one, Assumption::DelayAtMost(_));
         if self.draw.chance.percent(if self.aim.assumes.iter().any(is_narrow) { 60 } else { 35 }) {
             self.add_late_messages();
         }
         if self.draw.chance.percent(40) {
-            let mut faults = FaultDraw::new(&mut self.draw.chance, &self.scenario, self.lock, 30);
+            let mut faults = FaultDraw::new(&mut self.draw.chance, self.scenario, self.lock, 30);
             let drawn: Vec<Fault> = (0..3).filter_map(|_| faults.draw(&[])).collect();
             drawn.into_iter().for_each(|fault| _ = self.add(fault));
         }
-        let scenario = std::mem::take(&mut self.scenario);
-        self.scenario = with_rare_faults(scenario, self.lock, Some(self.aim), self.seed);
+        let scenario = std::mem::take(self.scenario);
+        *self.scenario = with_rare_faults(scenario, self.lock, Some(self.aim), seed);
     }
 
     /// Delays and duplicates messages throughout the run, by up to the promised bound.
@@ -90,8 +81,8 @@ impl<'a> Planner<'a> {
             _ => None,
         });
         let by = match bounds.min() {
-            Some(most) => most.saturating_sub(promise::delay(&self.scenario)),
-            None => self.draw.fault_length(time_scale(&self.scenario)),
+            Some(most) => most.saturating_sub(promise::delay(self.scenario)),
+            None => self.draw.fault_length(time_scale(self.scenario)),
         };
         let (all, clients, servers) = (Target::All, Target::Clients, Target::Servers);
         let links = [(all, all), (all, all), (clients, all), (servers, all), (servers, servers)];
@@ -116,99 +107,77 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Repeats a few kinds of strikes at random nodes, from the latest timed fault to the heal.
-    pub(super) fn add_storm(&mut self) {
-        let kinds: Vec<Strike> =
-            (0..self.draw.chance.between(1, 4)).map(|_| self.draw.one_of(Strike::AIMED)).collect();
-        let times = self.scenario.faults.iter().filter_map(|fault| fault.when.moment());
-        let (from, until) = (times.max().unwrap_or_default(), self.scenario.heal_at);
-        let count = self.draw.one_of(&[6, 12, 24]);
-        // Longer faults would overlap until nothing else happens.
-        let longest = until / count * 2;
-        let (servers, clients) = (self.lock.servers() as u64, self.scenario.clients as u64);
-        let server_percent = if servers == 0 { 0 } else { self.draw.one_of(&[30, 70, 100]) };
-        for _ in 0..count {
-            let chance = &mut self.draw.chance;
-            let node = match chance.percent(server_percent) {
-                true => NodeId::Server(ServerId::at(chance.below(servers) as usize)),
-                false => NodeId::Client(ClientId::at(chance.below(clients) as usize)),
-            };
-            let at = Time::ZERO + chance.duration(from, until);
-            let step = Step { at, node, from: None, to: None, writes: false };
-            let length = self.draw.fault_length(time_scale(&self.scenario)).min(longest);
-            let strike = self.draw.one_of(&kinds);
-            self.try_strike(strike, step, length);
-        }
+    /// Disturbs a step: usually with one of these strikes, and otherwise with a crash that the state of
+    /// its disk suggests, or with a fault of any kind. Returns the time at which that ends.
+    pub(super) fn strike_at(&mut self, strikes: &[Strike], moment: Moment) -> Option<Duration> {
+        let Opening { step, is_exposed, .. } = moment.opening;
+        let special = match self.draw.chance.below(10) {
+            0 => self.any_fault_at(moment.start),
+            1..=5 if is_exposed => self.strike_with(&[Strike::LoseUnsynced], moment),
+            1 | 2 if step.writes => self.strike_with(&[Strike::InterruptSync], moment),
+            _ => None,
+        };
+        let end = special.or_else(|| self.strike_with(strikes, moment))?;
+        let second = self.draw.chance.percent(15).then(|| self.strike_with(strikes, moment));
+        Some(end.max(second.flatten().unwrap_or(end)))
     }
 
-    /// Aims a sequence of faults at unusual steps after `from`. Each is chosen in the run that the
-    /// earlier ones produce.
-    pub(super) fn aim_from(&mut self, mut from: Duration) {
-        let heal_at = self.scenario.heal_at;
-        let mut last = None;
-        let mut until = from + heal_at / 3;
-        for _ in 0..self.draw.one_of(&[1, 2, 3, 3, 4]) {
-            let period = Time::ZERO + from..Time::ZERO + until.min(heal_at);
-            let survey = self.lock.survey(&self.scenario, self.seed, period).unwrap_or_default();
-            let Some(step) = self.unusual_step(&survey) else { break };
-            self.seen.extend(survey.into_keys());
-            let Some(end) = self.strike_with(Strike::AIMED, step) else { continue };
-            // The next period covers this fault and the recovery from it.
-            from = Duration::from_nanos(step.at.0) + millis(1);
-            until = end + (heal_at / 8).max(millis(2_000));
-            last = Some((step, end));
-        }
-        let Some((mut step, mut end)) = last else { return };
-        for _ in 0..self.draw.one_of(&[0, 1, 2, 3]) {
-            let pause = self.draw.fault_length(time_scale(&self.scenario) / 2);
-            step.at = Time::ZERO + end + pause;
-            end = self.strike_with(Strike::EXPOSING, step).unwrap_or(end);
-        }
+    fn any_fault_at(&mut self, at: Duration) -> Option<Duration> {
+        (0..ATTEMPTS).find_map(|_| {
+            let mut faults = FaultDraw::new(&mut self.draw.chance, self.scenario, self.lock, 100);
+            // The targets of a fault that waits for an event can depend on that event.
+            let mut fault = faults.draw(&[]).filter(|fault| fault.when.moment().is_some())?;
+            let length = self.draw.fault_length(time_scale(self.scenario));
+            fault.when = StrikeTime::At(at);
+            self.add(fault.lasting(length)).then_some(at + length)
+        })
     }
 
-    /// Chooses a step. Prefers kinds that no earlier survey has seen, because an optional setting
-    /// or the previous fault has caused them, and among those the rare ones and those that write.
-    fn unusual_step(&mut self, survey: &Survey) -> Option<Step> {
-        let is_new = |(kind, _): &(&u64, &StepKind)| !self.seen.contains(kind);
-        let mut kinds: Vec<&StepKind> = survey.iter().filter(is_new).map(|(_, one)| one).collect();
-        if kinds.is_empty() || self.draw.chance.percent(25) {
-            kinds = survey.values().collect();
+    /// May add faults after `end` that expose the hidden state which a strike at this step has left.
+    /// Returns the time at which they end.
+    pub(super) fn expose(&mut self, mut opening: Opening, mut end: Duration) -> Duration {
+        for _ in 0..self.draw.one_of(&[0, 0, 1, 1, 2]) {
+            let pause = self.draw.fault_length(time_scale(self.scenario) / 2);
+            opening.step.at = Time::ZERO + end + pause;
+            end = self.strike_with(Strike::EXPOSING, Moment::at(opening)).unwrap_or(end);
         }
-        if kinds.is_empty() {
-            return None;
-        }
-        let candidates = [(); 2].map(|()| self.draw.one_of(&kinds));
-        let best = candidates.into_iter().min_by_key(|kind| (!kind.sample.writes, kind.count));
-        best.map(|kind| kind.sample)
+        end
     }
 
     /// Adds one of these strikes at a step, and returns the time at which it ends.
-    fn strike_with(&mut self, strikes: &[Strike], step: Step) -> Option<Duration> {
+    fn strike_with(&mut self, strikes: &[Strike], moment: Moment) -> Option<Duration> {
         (0..ATTEMPTS).find_map(|_| {
             let strike = self.draw.one_of(strikes);
-            let length = self.draw.fault_length(time_scale(&self.scenario));
-            self.try_strike(strike, step, length)
+            let length = self.draw.length(self.lengths, time_scale(self.scenario));
+            let applies = strike.applies(moment.opening, self.lock.servers());
+            applies.then(|| self.try_strike(strike, moment, length))?
         })
     }
 
     /// Adds a strike, and returns the time at which it ends. A pause that is longer than the promise
     /// allows is shortened to the bound.
-    fn try_strike(&mut self, strike: Strike, step: Step, length: Duration) -> Option<Duration> {
-        let bounds = self.aim.assumes.iter().filter_map(|one| match (one, step.node) {
-            (Assumption::ClientPauseAtMost(most), NodeId::Client(_))
-            | (Assumption::ServerPauseAtMost(most), NodeId::Server(_)) => Some(*most),
-            _ => None,
-        });
+    fn try_strike(&mut self, strike: Strike, moment: Moment, length: Duration) -> Option<Duration> {
+        let bounds =
+            self.aim.assumes.iter().filter_map(|one| match (one, moment.opening.step.node) {
+                (Assumption::ClientPauseAtMost(most), NodeId::Client(_))
+                | (Assumption::ServerPauseAtMost(most), NodeId::Server(_)) => Some(*most),
+                _ => None,
+            });
         let pauses = matches!(strike, Strike::Pause | Strike::StallDisk);
         let length = bounds.filter(|_| pauses).fold(length, Duration::min);
         if length.is_zero() {
             return None;
         }
-        let site = Site { step, sync_time: self.scenario.sync_time, length };
+        let site = Site {
+            moment,
+            servers: self.lock.servers(),
+            sync_time: self.scenario.sync_time,
+            length,
+        };
         let mut faults = self.draw.strike(strike, site).into_iter();
         self.add(faults.next()?).then(|| {
             faults.for_each(|fault| _ = self.add(fault));
-            Duration::from_nanos(step.at.0) + length
+            moment.start + length
         })
     }
 }

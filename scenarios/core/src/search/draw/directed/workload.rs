@@ -20,6 +20,9 @@ impl Draw {
         // From no work at all to work that needs several renewals.
         let hold = self.one_of(&[5, 50, lease / 10, lease / 10, lease * 6 / 10, lease * 25 / 10]);
         workload.hold = (millis(1)..=millis(hold.max(1))).into();
+        if lock.semantics().renews && self.chance.percent(25) {
+            workload.hold = (millis(lease)..=millis(lease * 4)).into();
+        }
         if self.chance.percent(40) {
             workload.retry = (millis(5)..=millis(30)).into();
         }
