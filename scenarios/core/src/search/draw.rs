@@ -40,6 +40,7 @@ use super::attempt::Attempt;
 use crate::any_lock::AnyLock;
 use crate::any_lock::applicability::why_inapplicable;
 use crate::judge::exercise::can_strike;
+use crate::limits::LibrarySearch;
 use crate::promise;
 use crate::registry::RegisteredLock;
 use crate::scenario::{KnownLocks, LEASE, LockSettings, OwnNumbers, Scenario};
@@ -131,7 +132,9 @@ pub fn generate(entry: &RegisteredLock, seed: u64) -> Scenario {
 
 /// Returns the attempt with this seed that continues no earlier run.
 pub(super) fn first_attempt(entry: &RegisteredLock, seed: u64) -> Attempt {
-    if seed % PARTITIONS == PARTITIONS - 1
+    let is_real_cluster = || is_real(entry) && entry.build(&Scenario::default()).servers() > 1;
+    if (seed % PARTITIONS == PARTITIONS - 1 && !is_real(entry)
+        || seed % 2 == 1 && is_real_cluster())
         && let Some(scenario) = directed::draw_partitions(entry, seed)
     {
         return Attempt::recorded(scenario, seed);
@@ -140,6 +143,11 @@ pub(super) fn first_attempt(entry: &RegisteredLock, seed: u64) -> Attempt {
     // The extreme settings of a random scenario would make states rare for no reason.
     let random = || Attempt { from: None, ..Attempt::recorded(draw(entry, seed), seed) };
     is_directed.then(|| directed::attempt(entry, seed)).flatten().unwrap_or_else(random)
+}
+
+/// A real library cannot be surveyed. On a cluster, half of its runs are partition schedules instead.
+fn is_real(entry: &RegisteredLock) -> bool {
+    LibrarySearch::applies_to(entry)
 }
 
 /// Returns true if this seed is reserved for a scenario without faults.

@@ -297,7 +297,12 @@ impl Campaign<'_> {
             self.evaluate(runner, &run, Source::Boundaries)?;
             baselines.push((baseline, run.history));
         }
-        let cases = self.tally().own_shard(boundaries::cases(&runner.profile, &baselines));
+        let mut cases = boundaries::cases(&runner.profile, &baselines);
+        // These are expensive, so the first faults at messages alternate with them.
+        for (nth, case) in failover::single_faults(&runner.profile, lease).into_iter().enumerate() {
+            cases.insert(cases.len().min(nth * 8), case);
+        }
+        let cases = self.tally().own_shard(cases);
         self.tally().report.boundaries.planned = cases.len() as u64;
         self.schedule().add_boundaries(cases);
         Ok(())

@@ -76,6 +76,32 @@ pub(super) fn cases(profile: &Profile, lease: Duration) -> Vec<Case> {
     workloads.map(|it| with_long_lease(case(it), profile)).into()
 }
 
+/// Every fault that can make a cluster do without this server.
+pub(super) fn outages(server: Server, ticks: Ticks) -> Vec<Action> {
+    use Action::{IsolateServer, PauseServer, PowerOffServer, RestartServer, StallDisk};
+    let kinds = [PauseServer, StallDisk, IsolateServer, RestartServer, PowerOffServer];
+    let links = [Links::Peers, Links::ToPeers, Links::FromPeers, Links::Bridge, Links::All];
+    let partitions = links.map(|links| Action::PartitionServer(server, links, ticks));
+    kinds.map(|kind| kind(server, ticks)).into_iter().chain(partitions).collect()
+}
+
+/// When a fault of the leader begins. A renewed lease first shows how it is normally renewed.
+pub(super) fn fault_times(profile: &Profile) -> (Ticks, Ticks) {
+    if profile.class() == LockClass::RenewedLease { (550, 900) } else { (2, 100) }
+}
+
+/// One case for each outage of the leader. It outlasts the lease, and the holder outlasts it.
+pub(super) fn single_faults(profile: &Profile, lease: Duration) -> Vec<Case> {
+    let ((holder, waiter), (_, begins)) =
+        (holder_and_waiter(profile, 3 * LEASE), fault_times(profile));
+    let case = |action| {
+        let holder = holder.clone().with(Phase::Hold, Trigger::After(begins), action);
+        with_long_lease(suite::case(profile, lease, vec![holder, waiter.clone()]), profile)
+    };
+    let outages = outages(Server::Leader, LEASE + 2 * FAILOVER).into_iter();
+    outages.filter(|_| profile.failover.is_some()).map(case).collect()
+}
+
 /// Starts each client only when it is due. A waiter that is already connected to the failed leader
 /// may wait for it instead of finding the new one. The holder connects before the fault.
 pub(super) fn with_new_waiter(mut case: Case) -> Case {

@@ -63,6 +63,9 @@ pub(super) fn completed(entry: &RegisteredLock, attempt: Attempt) -> Scenario {
 
 /// Returns the directed attempt with this number.
 pub(super) fn attempt(entry: &RegisteredLock, number: u64) -> Option<Attempt> {
+    if super::is_real(entry) {
+        return None;
+    }
     let mut draw = Draw { chance: Chance::new(number, &("directed", entry.name())) };
     let (scenario, lock) = draw.configured(entry, number)?;
     let lock = lock.as_ref();
@@ -115,7 +118,7 @@ impl Draw {
             }
             let Ok(mut scenario) = scenario.checked(&known) else { continue };
             let lock = entry.build(&scenario);
-            if !can_be_surveyed(lock.as_ref(), &scenario) {
+            if !super::is_real(entry) && !can_be_surveyed(lock.as_ref(), &scenario) {
                 return None;
             }
             self.environment(&mut scenario, super::stretch(entry));

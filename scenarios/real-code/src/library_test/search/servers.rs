@@ -6,7 +6,6 @@ use crate::library_test::case::{
 };
 use crate::library_test::failover::{self, FAILOVER};
 use crate::library_test::suite;
-use locklab_host::declaration::LockClass;
 
 impl Generator<'_> {
     /// One fault of one server, too short for most failovers.
@@ -32,17 +31,7 @@ impl Generator<'_> {
 
     /// A fault that makes a cluster do without this server.
     fn outage_of(&mut self, server: Server, ticks: Ticks) -> Action {
-        let links =
-            self.pick(&[Links::All, Links::Peers, Links::ToPeers, Links::FromPeers, Links::Bridge]);
-        self.pick(&[
-            Action::RestartServer(server, ticks),
-            Action::PowerOffServer(server, ticks),
-            Action::PauseServer(server, ticks),
-            Action::StallDisk(server, ticks),
-            Action::IsolateServer(server, ticks),
-            Action::PartitionServer(server, links, ticks),
-            Action::PartitionServer(server, links, ticks),
-        ])
+        self.pick(&failover::outages(server, ticks))
     }
 
     /// The leader fails under a holder, possibly after a lag, and possibly with a second fault
@@ -50,9 +39,8 @@ impl Generator<'_> {
     pub(super) fn fail_over(&mut self, mut case: Case) -> Case {
         let ticks = self.size(2 * FAILOVER, 3 * LEASE);
         let (mut holder, mut waiter) = failover::holder_and_waiter(self.profile, ticks + LEASE);
-        // A renewed lease shows how it is normally renewed before the fault.
-        let is_renewed = self.profile.class() == LockClass::RenewedLease;
-        let begins = if is_renewed { self.ticks(550, 900) } else { self.ticks(2, 100) };
+        let (earliest, latest) = failover::fault_times(self.profile);
+        let begins = self.ticks(earliest, latest);
         let action = self.outage_of(Server::Leader, ticks);
         let during =
             |ticks, action| Fault { phase: Phase::Hold, trigger: Trigger::After(ticks), action };
