@@ -92,8 +92,10 @@ pub(super) fn fault_times(profile: &Profile) -> (Ticks, Ticks) {
 
 /// One case for each outage of the leader. It outlasts the lease, and the holder outlasts it.
 pub(super) fn single_faults(profile: &Profile, lease: Duration) -> Vec<Case> {
-    let ((holder, waiter), (_, begins)) =
-        (holder_and_waiter(profile, 3 * LEASE), fault_times(profile));
+    let (holder, waiter) = holder_and_waiter(profile, 3 * LEASE);
+    // It begins before the waiter does, because an idle server may not notice a fault.
+    let (earliest, latest) = fault_times(profile);
+    let begins = earliest.midpoint(latest);
     let case = |action| {
         let holder = holder.clone().with(Phase::Hold, Trigger::After(begins), action);
         with_long_lease(suite::case(profile, lease, vec![holder, waiter.clone()]), profile)

@@ -237,7 +237,8 @@ impl Checker<'_> {
             };
             let violation =
                 Violation { cause, ..Violation::new(Property::LossReported, period.1, summary) };
-            Some(violation.excused_by(is_early.then_some(Assumption::TimeToNotice)))
+            let excuse = is_early.then_some(Assumption::TimeToNotice);
+            Some(violation.excused_by(excuse.or(self.removal(hold, since))))
         });
         violations.min_by_key(|it| it.excuse)
     }
@@ -251,6 +252,7 @@ impl Checker<'_> {
             "{} had not been notified by {deadline} that its lock passed to {} at {}",
             hold.record.name, successor.record.name, successor.granted,
         );
-        (hold.until > deadline).then(|| Violation::new(Property::LossReported, deadline, summary))
+        let violation = Violation::new(Property::LossReported, deadline, summary);
+        (hold.until > deadline).then(|| violation.excused_by(self.removal(hold, since)))
     }
 }

@@ -68,6 +68,17 @@ impl Checker<'_> {
         faults.filter_map(|it| self.loss_of_data(it)).min()
     }
 
+    /// The excuse for not noticing a loss, if an operator has removed the lock. The session that
+    /// held it may live on, and then its renewals show nothing.
+    pub(super) fn removal(&self, hold: &Hold<'_>, lost: Time) -> Option<Assumption> {
+        let is_removal = |it: &Disturbance| {
+            matches!(it.action, Action::Flush(_)) && (hold.asked..=lost).contains(&it.from)
+        };
+        let is_renewed = self.profile.class() == LockClass::RenewedLease;
+        (is_renewed && self.history.disturbances.iter().any(is_removal))
+            .then_some(Assumption::NoOperator)
+    }
+
     /// True if a fault of the servers was no interruption for this holder: they kept giving it the
     /// replies that it had received before, in time for every renewal.
     pub(super) fn was_served_through(

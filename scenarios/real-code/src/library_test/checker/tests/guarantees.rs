@@ -1,6 +1,7 @@
 //! The basic rule of each guarantee.
 
 use super::*;
+use crate::library_test::case::Server;
 use crate::library_test::history::Role;
 use crate::line_protocol::v2::Mode;
 
@@ -78,6 +79,16 @@ fn a_former_holder_must_learn_of_its_loss_and_reentry_must_not_hide_it() {
     assert_eq!(told(&[check(2000, Outcome::Lost)]), None);
     let reentry = told(&[(1990, CallKind::NestedAcquire, GRANTED), check(2000, Outcome::Held)]);
     assert_eq!(reentry, Some((Property::LossReported, Some(Cause::ReentryReportsLoss))));
+}
+
+#[test]
+fn a_session_need_not_notice_that_an_operator_has_removed_its_lock() {
+    let held = (8000, CallKind::Check, Outcome::Held);
+    let calls = [(0, CallKind::Acquire, GRANTED), held, (8100, CallKind::Release, DONE)];
+    let after =
+        |it| bug_of(vec![record(&calls), holder(1, (50, 1200, 1300))], &[it], &renewed_lease());
+    assert_eq!(after(fault(100, Action::Flush(Server::Leader))), None);
+    assert_eq!(after(pause(100, 2600)), Some(Property::LossReported));
 }
 
 #[test]
