@@ -45,7 +45,7 @@ race=(run schema-race/together.toml --adapter ./schema-race --quiet)
 expect 1 'failed to start on empty servers' "$locklab" "${race[@]}"
 create='"psql", "-h", "127.0.0.1", "-p", "{port}", "-U", "postgres", "-c", "CREATE TABLE jobs (name text PRIMARY KEY)"'
 sed "1a setup = [[$create]]" postgres.toml > with-schema.toml
-expect 0 '^mutual-exclusion +held' "$locklab" "${race[@]}" --server with-schema.toml
+expect 0 'no bug' "$locklab" "${race[@]}" --server with-schema.toml
 
 two_holders='^mutual-exclusion +broken'
 redis=(--adapter redis-py --quiet --server)
