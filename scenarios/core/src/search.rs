@@ -158,7 +158,10 @@ fn search_blocks(
             if stops_at_first && run >= skip && result.violates_promise() {
                 last_needed.fetch_min(run, Ordering::Relaxed);
             }
-            Some((run, if corpus.is_some() { result.surveyed(entry) } else { result }))
+            Some(match &corpus {
+                Some(corpus) => (run, corpus.as_replayed(result, entry)?.surveyed(entry)),
+                None => (run, result),
+            })
         };
         // Runs differ widely in cost, so an idle thread must be able to take any one of them.
         let block: Vec<_> = block.into_par_iter().with_max_len(1).map(one).collect();
@@ -198,9 +201,7 @@ fn replay(
     for block in plans.chunks(BLOCK) {
         let one = |kept: &CorpusPlan| {
             let entry = registry.entry(&kept.protocol).ok().filter(|_| go_on())?;
-            let attempt =
-                Attempt { from: None, ..Attempt::recorded(kept.scenario.clone(), kept.seed) };
-            Some(attempt.run(entry, Default::default())?.surveyed(entry))
+            Some(replayed(entry, kept.scenario.clone(), kept.seed)?.surveyed(entry))
         };
         let block: Vec<Option<SearchedRun>> = block.par_iter().with_max_len(1).map(one).collect();
         for look in block.into_iter().flatten() {
@@ -209,6 +210,11 @@ fn replay(
         }
         on_block(found, &[]);
     }
+}
+
+/// Runs a scenario as it is; `None` if the run was interrupted.
+fn replayed(entry: &RegisteredLock, scenario: Scenario, seed: u64) -> Option<SearchedRun> {
+    Attempt { from: None, ..Attempt::recorded(scenario, seed) }.run(entry, Default::default())
 }
 
 /// One run.

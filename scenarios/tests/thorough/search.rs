@@ -136,14 +136,14 @@ fn a_corpus_grows_and_is_gone_on_from() {
         let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build().expect("threads");
         let mut kept: Vec<CorpusPlan> = Vec::new();
         let corpus = Some(corpus.clone());
-        let task = SearchTask { registry: &registry, first_seed, skip: 0, runs: 128, corpus };
+        let task = SearchTask { registry: &registry, first_seed, skip: 0, runs: 256, corpus };
         let found =
             pool.install(|| search(task, &|| true, &mut |_, new| kept.extend_from_slice(new)));
         (found, kept)
     };
     let (found, kept) = with(&Corpus::default(), 1, 1);
     assert_eq!((found.clone(), kept.clone()), with(&Corpus::default(), 1, 3));
-    assert!(kept.len() > 5 && kept.len() < 100, "{}", kept.len());
+    assert!(kept.len() > 5 && kept.len() < 192, "{}", kept.len());
     assert!(kept.iter().any(|kept| kept.scenario.name.starts_with("mutated-")));
 
     let folder = tempfile::tempdir().expect("a folder");
@@ -153,7 +153,7 @@ fn a_corpus_grows_and_is_gone_on_from() {
     let none = Corpus::load(folder.path(), &["raft"]).expect("it can be read");
     assert_eq!(none.plans().count(), 0);
     let (again, new) = with(&corpus, 1_001, 2);
-    assert_eq!(again.runs, 128 + kept.len() as u64, "what is kept is played, too");
+    assert_eq!(again.runs, 256 + kept.len() as u64, "what is kept is played, too");
     assert!(again.coverage.features.is_superset(&found.coverage.features));
     assert!(new.len() < kept.len(), "{} and then {}", kept.len(), new.len());
 }

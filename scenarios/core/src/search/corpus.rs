@@ -14,7 +14,7 @@
 use super::attempt::Attempt;
 use super::draw::can_be_explored;
 use super::explorer::Explorer;
-use super::{SearchedRun, mutate};
+use super::{SearchedRun, mutate, replayed};
 use crate::registry::RegisteredLock;
 use crate::scenario::{KnownLocks, Scenario};
 use locklab_protocols::contract::Trigger;
@@ -165,6 +165,20 @@ impl Corpus {
         self.reached.extend(Feature::of(look));
         steps.extend(&look.server_steps);
         self.reached.len() + steps.len() > before
+    }
+
+    /// Returns a run with the coverage that its stored scenario would have, if some of it looks new.
+    /// That scenario lacks the added faults that had no effect. `None` if interrupted.
+    pub(super) fn as_replayed(
+        &self,
+        mut run: SearchedRun,
+        entry: &RegisteredLock,
+    ) -> Option<SearchedRun> {
+        if !run.visits.is_empty() && !Feature::of(&run).is_subset(&self.reached) {
+            let outcome = replayed(entry, run.scenario.clone(), run.seed)?.outcome;
+            (run.outcome.coverage, run.outcome.goals) = (outcome.coverage, outcome.goals);
+        }
+        Some(run)
     }
 
     /// Keeps the plan of a run that reached something new.
