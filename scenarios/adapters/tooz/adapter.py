@@ -19,7 +19,8 @@ class Tooz(Adapter):
 
     def acquire(self, lock: str, wait: float) -> bool:
         self.locks[lock] = self.coordinator.get_lock(lock.encode())
-        return bool(self.locks[lock].acquire(blocking=wait or False))
+        # tooz documents a number of seconds here, but its annotation allows only a boolean.
+        return bool(self.locks[lock].acquire(blocking=wait or False))  # type: ignore[arg-type]
 
     def check(self, lock: str) -> bool:
         return bool(self.locks[lock].is_still_owner())
