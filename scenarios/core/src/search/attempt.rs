@@ -90,7 +90,7 @@ pub(super) struct Origin {
     pub(super) scenario: Scenario,
     pub(super) seed: u64,
     /// The time at which each of those faults was injected.
-    pub(super) struck: Vec<Time>,
+    pub(super) injected: Vec<Time>,
 }
 
 impl Origin {
@@ -101,8 +101,8 @@ impl Origin {
             return None;
         }
         let felt = scenario.faults.iter().zip(&outcome.bites).filter(|(_, it)| had_effect(it));
-        let (faults, struck) =
+        let (faults, injected) =
             felt.filter_map(|(fault, effect)| Some((fault.clone(), effect.struck?))).unzip();
-        Some(Self { scenario: Scenario { faults, ..scenario.clone() }, seed: *seed, struck })
+        Some(Self { scenario: Scenario { faults, ..scenario.clone() }, seed: *seed, injected })
     }
 }

@@ -34,10 +34,10 @@ pub(in crate::search) fn continue_from(
     let window = (time_scale(&origin.scenario) * 2).max(SHORTEST_WINDOW) * draw.one_of(&[1, 1, 2]);
     // The later faults of the origin may be what exposes the effect of a new one.
     let keeps_later = draw.chance.percent(20);
-    let kept = origin.scenario.faults.iter().zip(&origin.struck);
+    let kept = origin.scenario.faults.iter().zip(&origin.injected);
     let (faults, starts): (Vec<Fault>, Vec<Duration>) = kept
-        .filter(|(_, struck)| keeps_later || **struck <= step.at)
-        .map(|(fault, struck)| (fault.clone(), struck.since(Time::ZERO)))
+        .filter(|(_, injected)| keeps_later || **injected <= step.at)
+        .map(|(fault, injected)| (fault.clone(), injected.since(Time::ZERO)))
         .unzip();
     let mut scenario = Scenario {
         name: format!("continued-{number}-{}", origin.seed),
