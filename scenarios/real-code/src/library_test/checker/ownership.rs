@@ -238,7 +238,10 @@ impl Checker<'_> {
             let violation =
                 Violation { cause, ..Violation::new(Property::LossReported, period.1, summary) };
             let excuse = is_early.then_some(Assumption::TimeToNotice);
-            Some(violation.excused_by(excuse.or(self.removal(hold, since))))
+            // A call that asks the servers can see that the lock was removed.
+            let mut requests = self.history.requests(hold.record.client, (call.asked, period.1));
+            let has_asked = has_reentered || requests.any(|(_, it)| it.sent >= call.asked);
+            Some(violation.excused_by(excuse.or(self.removal(hold, since).filter(|_| !has_asked))))
         });
         violations.min_by_key(|it| it.excuse)
     }

@@ -83,12 +83,17 @@ fn a_former_holder_must_learn_of_its_loss_and_reentry_must_not_hide_it() {
 
 #[test]
 fn a_session_need_not_notice_that_an_operator_has_removed_its_lock() {
-    let held = (8000, CallKind::Check, Outcome::Held);
-    let calls = [(0, CallKind::Acquire, GRANTED), held, (8100, CallKind::Release, DONE)];
+    let held = (9000, CallKind::Check, Outcome::Held);
+    let calls = [(0, CallKind::Acquire, GRANTED), held, (9100, CallKind::Release, DONE)];
     let after =
-        |it| bug_of(vec![record(&calls), holder(1, (50, 1200, 1300))], &[it], &renewed_lease());
+        |it| bug_of(vec![record(&calls), holder(1, (6999, 7000, 7010))], &[it], &renewed_lease());
     assert_eq!(after(fault(100, Action::Flush(Server::Leader))), None);
     assert_eq!(after(pause(100, 2600)), Some(Property::LossReported));
+
+    let records = vec![record(&calls), holder(1, (6999, 7000, 7010))];
+    let mut asks = history(records, &[fault(100, Action::Flush(Server::Leader))]);
+    asks.log.push(request(9000, "GET L1"));
+    assert_eq!(rule(&asks, &renewed_lease()), Some((Property::LossReported, None)));
 }
 
 #[test]
