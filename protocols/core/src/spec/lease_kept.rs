@@ -231,7 +231,8 @@ impl LeaseKept {
         }
         let life = run.life(client);
         let leases = self.locks.at(lock.index());
-        let lease = leases.longest;
+        // The grant can reach the client before any server has reported a lease.
+        let lease = leases.longest.max(self.configured.unwrap_or_default());
         let mut missing = leases.missing.iter();
         if let Some(missing) = missing.find(|missing| missing.owner == life).copied() {
             self.ends(client, lock);

@@ -66,6 +66,18 @@ fn a_renewed_lease_counts_from_the_renewal() {
     assert_eq!(history.judge(plain()), Verdict::Held);
 }
 
+/// A client can receive its grant before any server has reported a lease.
+#[test]
+fn a_fault_excuses_a_loss_before_the_first_report_of_a_lease() {
+    let configured = || LeaseKept { configured: Some(Duration::from_secs(10)), ..renewing() };
+    let lost_at = |at| {
+        let paused = server(History::new().takes(1, 1, None).owners(1, [1]), HostEvent::Paused);
+        server(paused.at(4000), HostEvent::Resumed).at(at).lost(1, 1)
+    };
+    assert!(!lost_at(8000).judge(configured()).is_broken());
+    assert!(lost_at(9500).break_of(configured()).ends_with("renewing its 10s lease"));
+}
+
 #[test]
 fn a_lock_that_renews_must_not_run_out_under_an_owner_left_alone() {
     let history = holds().at(10_000).expired(1, 1).owners(1, []);
