@@ -56,12 +56,13 @@ pub(crate) struct Interface {
     lacks: Vec<Lack>,
 }
 
-/// A call that the library does not have.
+/// A call or setting that the library does not have.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum Lack {
     Check,
     TimedAcquire,
+    LeaseSetting,
 }
 
 impl WrittenAdapter {
@@ -124,5 +125,10 @@ impl Adapter {
     /// the call at its deadline. The call keeps waiting, and a late grant is released at once.
     pub(crate) fn lacks_timed_acquire(&self) -> bool {
         self.interface.lacks.contains(&Lack::TimedAcquire)
+    }
+
+    /// Returns true if the adapter cannot set the lease, because the library or the servers fix it.
+    pub(crate) fn lacks_lease_setting(&self) -> bool {
+        self.interface.lacks.contains(&Lack::LeaseSetting)
     }
 }

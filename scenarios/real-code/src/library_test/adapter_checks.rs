@@ -9,7 +9,6 @@ use super::case::{Action, LEASE, Nested, Phase, Session, Trigger};
 use super::history::{CallKind, History, Outcome, Record, Role, error_shape};
 use super::profile::Profile;
 use super::runner::{Run, Runner};
-use super::shrink::CONFIRMATION_FACTOR;
 use super::story::story;
 use super::suite;
 use crate::RealError;
@@ -135,7 +134,7 @@ pub(super) fn run_confirmed<P>(
     let run = runner.run(suite::case(&runner.profile, lease, sessions))?;
     let mut problem = evaluate(&run, &runner.profile);
     if problem.is_some() {
-        let longer = runner.run(run.case.clone().with_lease(lease * CONFIRMATION_FACTOR))?;
+        let longer = runner.run(run.case.clone().with_lease(runner.profile.long_lease(lease)))?;
         problem = problem.filter(|_| evaluate(&longer, &runner.profile).is_some());
     }
     Ok((run, problem))

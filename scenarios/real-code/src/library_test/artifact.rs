@@ -7,7 +7,7 @@ use super::finding::finding;
 use super::follow_up::nearby;
 use super::runner::{Run, Runner, Subject};
 use super::scenario_file;
-use super::shrink::{CONFIRMATION_FACTOR, confirm, shrink};
+use super::shrink::{confirm, shrink};
 use super::signature::Signature;
 use super::sources::with_sources;
 use super::story::{story, story_of};
@@ -255,7 +255,7 @@ impl TestArtifact {
             let run = runner.run(case)?;
             *is_exercised |= run.verdict.exercised.contains(&self.guarantee);
             if run.verdict.bug().is_some_and(|bug| bug.property == guarantee)
-                && confirm(runner, &run, self.test_lease() * CONFIRMATION_FACTOR)?
+                && confirm(runner, &run, runner.profile.long_lease(self.test_lease()))?
             {
                 notes.push(match is_nearby {
                     true => format!(
@@ -312,8 +312,8 @@ impl TestArtifact {
             format!("only {injected} of {planned} faults were injected; a fault is skipped if its phase ends first")
         }));
         let mut bug = run.verdict.bug();
-        let is_confirmed =
-            bug.is_none() || confirm(&mut runner, &run, self.test_lease() * CONFIRMATION_FACTOR)?;
+        let long_lease = runner.profile.long_lease(self.test_lease());
+        let is_confirmed = bug.is_none() || confirm(&mut runner, &run, long_lease)?;
         notes.extend(bug.take_if(|_| !is_confirmed).map(|it| {
             format!(
                 "{}. This did not recur with a longer lease, so it is not counted as a bug",

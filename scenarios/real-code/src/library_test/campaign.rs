@@ -137,7 +137,9 @@ fn run(
     progress: &dyn Progress,
 ) -> Result<TestReport, RealError> {
     let started = Epoch::now();
-    let lease = options.lease.unwrap_or(subject.adapter().about.lease.max(MIN_DEFAULT_LEASE));
+    let adapter = subject.adapter();
+    let least = if adapter.lacks_lease_setting() { Duration::ZERO } else { MIN_DEFAULT_LEASE };
+    let lease = options.lease.unwrap_or(adapter.about.lease.max(least));
     let mut runner = Runner::new(subject, subject.profile(lease)?);
     let adapter_checks = adapter_checks::run(&mut runner, lease)?;
     let is_testable = adapter_checks.iter().all(|check| !check.is_fatal);
@@ -183,10 +185,11 @@ fn schedule(
     options: &TestOptions,
     tally: &mut Tally,
 ) -> Schedule {
+    let varies_lease = options.lease.is_none() && !profile.lacks_lease_setting;
     let mut standard = suite::cases(profile, tally.lease());
     let search = match subject {
         Subject::Virtual(_) => {
-            let twists = Twist::all(profile, options.lease.is_none());
+            let twists = Twist::all(profile, varies_lease);
             let search = Search::new((options.seed, options.shard.0), standard.clone(), twists);
             // They follow the cheapest cases, so that even a short test has a failover.
             let place = standard.len().min(3);
@@ -207,7 +210,7 @@ fn schedule(
         tally.own_shard(vec![follow_up::name_probe(tally.lease())]),
     );
     let short = follow_up::short_leases(profile, tally.lease());
-    let short = tally.own_shard(short).into_iter().filter(|_| options.lease.is_none());
+    let short = tally.own_shard(short).into_iter().filter(|_| varies_lease);
     schedule.add_follow_ups(Source::ShortLease, short.collect());
     schedule
 }

@@ -45,7 +45,8 @@ pub(super) fn measure(
 pub(super) fn with_long_lease(case: Case, profile: &Profile) -> Case {
     let needed = profile.failover.unwrap_or_default() * (LEASE / FAILOVER);
     let needed = Duration::from_secs(needed.as_secs() + 1);
-    if needed > case.lease() { case.with_lease(needed) } else { case }
+    let can_lengthen = needed > case.lease() && !profile.lacks_lease_setting;
+    if can_lengthen { case.with_lease(needed) } else { case }
 }
 
 /// A holder that keeps its lock for as long as its class allows, at most `hold`, and a waiter.

@@ -1,5 +1,6 @@
 //! What is known about the library under test.
 
+use super::shrink::CONFIRMATION_FACTOR;
 use crate::deployment::KeepsLocks;
 use crate::line_protocol::AdapterDescription;
 use crate::line_protocol::v2::Features;
@@ -21,6 +22,8 @@ pub(super) struct Profile {
     pub(super) lacks_check: bool,
     /// True if the adapter ends a wait, and not the library.
     pub(super) lacks_timed_acquire: bool,
+    /// True if the lease is the same whatever a case asks for.
+    pub(super) lacks_lease_setting: bool,
     pub(super) servers: usize,
     /// True if the servers have a leader that can change.
     pub(super) elects: bool,
@@ -60,6 +63,11 @@ impl Profile {
 
     pub(super) fn class(&self) -> LockClass {
         self.declaration().class()
+    }
+
+    /// The lease with which a violation must recur: one for which a library's fixed delays do not matter.
+    pub(super) fn long_lease(&self, lease: Duration) -> Duration {
+        if self.lacks_lease_setting { lease } else { lease * CONFIRMATION_FACTOR }
     }
 
     /// The number of writers that may hold the lock at once.

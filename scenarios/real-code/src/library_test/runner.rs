@@ -72,6 +72,7 @@ impl<'a> Subject<'a> {
             other_entry_points: others.cloned().collect(),
             lacks_check: adapter.lacks_check(),
             lacks_timed_acquire: adapter.lacks_timed_acquire(),
+            lacks_lease_setting: adapter.lacks_lease_setting(),
             description,
             features,
             servers,

@@ -5,7 +5,6 @@ use super::checker::Violation;
 use super::profile::Profile;
 use super::runner::Run;
 use super::schedule::Source;
-use super::shrink::CONFIRMATION_FACTOR;
 use super::signature::Signature;
 use locklab_host::declaration::LockClass;
 use locklab_scenarios_core::search::shape;
@@ -43,6 +42,7 @@ pub(super) struct Tally {
     /// The kinds of excused violation that have been followed up.
     questioned: BTreeSet<(Signature, Vec<&'static str>)>,
     unconfirmed: u32,
+    long_lease: Duration,
     warned: BTreeSet<String>,
     pub(super) leader_changes: u64,
 }
@@ -69,6 +69,7 @@ fn guarantees(profile: &Profile) -> Vec<GuaranteeRow> {
 impl Tally {
     pub(super) fn new(report: TestReport, profile: &Profile) -> Self {
         Self {
+            long_lease: profile.long_lease(Duration::from_millis(report.lease_ms)),
             report: TestReport { guarantees: guarantees(profile), ..report },
             groups: Vec::new(),
             doubted: BTreeSet::new(),
@@ -88,7 +89,7 @@ impl Tally {
     }
 
     pub(super) fn long_lease(&self) -> Duration {
-        Duration::from_millis(self.report.lease_ms) * CONFIRMATION_FACTOR
+        self.long_lease
     }
 
     /// The lease of the cases that do not choose their own.
