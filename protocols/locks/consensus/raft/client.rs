@@ -23,6 +23,7 @@ use self::session::{Attempts, Standing};
 use self::watch::Watch;
 use super::lock_table::{Answer, Operation, RaftRequest, Reply, Sequence, SessionId};
 use super::message::{Holder, Query, RaftMessage};
+use super::node_settings::NodeSettings;
 use super::settings::RaftSettings;
 use locklab_core::contract::{
     Clock, Command, Completion, Effects, Input, InputOf, LockEvent, LockSet, Mode, Node,
@@ -93,7 +94,7 @@ enum Retry {
 /// A client of the lock service.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct RaftClient {
-    settings: RaftSettings,
+    settings: NodeSettings,
     servers: usize,
     me: Owner,
     /// The server that it asks.
@@ -138,7 +139,7 @@ type Fx = Effects<RaftClient>;
 impl RaftClient {
     pub(super) fn new(id: ClientId, servers: usize, settings: RaftSettings) -> Self {
         Self {
-            settings,
+            settings: NodeSettings::new(settings),
             servers,
             me: Owner::first(id),
             leader: ServerId::at(id.index() % servers),

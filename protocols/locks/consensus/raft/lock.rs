@@ -71,6 +71,7 @@ pub mod log;
 mod membership;
 pub mod message;
 pub mod models;
+mod node_settings;
 mod promises;
 mod read;
 mod replication;

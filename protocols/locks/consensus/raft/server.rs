@@ -9,13 +9,13 @@ use super::forwarding::Routes;
 use super::lock_table::{LeaseCheckpoint, LockTable, SessionId};
 use super::log::{Configuration, Index, Log, Term};
 use super::message::RaftMessage;
+use super::node_settings::NodeSettings;
 use super::settings::RaftSettings;
 use super::state::{AnswerRecord, IncomingSnapshot, State};
 use locklab_core::contract::{Clock, Disk, Effects, Event, Span};
 use locklab_core::id::{ClientId, Incarnation, LockId, NodeId, ServerId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 /// The timers of a server, all on its monotonic clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -51,8 +51,7 @@ pub enum RaftTimer {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct RaftServer {
     pub(super) id: ServerId,
-    /// Shared, because the model checker keeps millions of copies of a server.
-    pub(super) settings: Arc<RaftSettings>,
+    pub(super) settings: NodeSettings,
     /// All servers, voters or not.
     pub(super) everybody: Configuration,
     pub(super) life: Incarnation,
@@ -145,7 +144,7 @@ impl RaftServer {
         let applied = snapshot.map_or_else(Index::default, |snapshot| snapshot.last.index);
         let mut server = Self {
             id,
-            settings: Arc::new(settings),
+            settings: NodeSettings::new(settings),
             configuration: (Index::default(), everybody.clone()),
             everybody,
             life: Incarnation::default(),

@@ -75,7 +75,7 @@ fn an_answer_about_another_session_changes_nothing() {
 #[test]
 fn an_acquire_waits_for_the_release_that_timed_out() {
     let mut harness = Harness::with_a_lock();
-    harness.0.settings.release_timeout = Some(Duration::from_secs(1));
+    harness.0.settings.edit().release_timeout = Some(Duration::from_secs(1));
     let times_out = |harness: &mut Harness| {
         harness.hears(1, RaftMessage::Redirect(None));
         harness.step(Input::Fired(RaftClientTimer::GiveUp(Sequence(2))))

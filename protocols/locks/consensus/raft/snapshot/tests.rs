@@ -30,7 +30,7 @@ fn snapshot() -> Snapshot {
 /// Returns a leader that sends a snapshot to the second server, which has two rows, two at a time.
 fn sends() -> RaftServer {
     let mut leader = leader();
-    Arc::make_mut(&mut leader.settings).snapshot_chunk = 2;
+    leader.settings.edit().snapshot_chunk = 2;
     let snapshot = Arc::new(snapshot());
     leader.kept.log.begin_after(snapshot.last);
     leader.kept.snapshot = Some(snapshot.clone());
