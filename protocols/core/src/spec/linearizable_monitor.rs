@@ -218,8 +218,7 @@ impl Linearizable {
     fn crashed(&mut self, at: Time, client: ClientId, run: &RunState) {
         // A release that the client sent on its own may still be in flight.
         self.lost.retain(|(owner, _), lease| {
-            owner.client != client
-                || !matches!(lease, LostLease::Resumed | LostLease::Expired | LostLease::Gone)
+            owner.client != client || !matches!(lease, LostLease::Expired | LostLease::Gone)
         });
         self.owed.retain(|(owner, _)| owner.client != client);
         self.open.retain(|(owner, _), _| owner.client != client);

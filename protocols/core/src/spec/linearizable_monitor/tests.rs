@@ -351,11 +351,14 @@ fn a_client_may_resume_a_lease_that_the_servers_never_ended() {
 
 #[test]
 fn the_release_of_a_lost_lock_may_arrive_after_its_client_has_crashed() {
-    let history = History::new().owners(1, [1]).takes(1, 1, None).at(5).lost(1, 1);
-    let (lock, owner) = (LockId(1), history.owner(1));
-    let released = LeaseEvent::Released { lock, owner, by: owner };
-    let history = history.crashes(1).at(6).see(ServerId(1), released);
-    assert_eq!(then_granted_to_2(history).judge(plain()), Verdict::Held);
+    let lost = || History::new().owners(1, [1]).takes(1, 1, None).at(3).lost(1, 1);
+    let renewed_late = lost().at(4).acquires(1, 1).at(5).renewed(1, 1, 1000);
+    for history in [lost(), renewed_late] {
+        let (lock, owner) = (LockId(1), history.owner(1));
+        let released = LeaseEvent::Released { lock, owner, by: owner };
+        let history = history.crashes(1).at(6).see(ServerId(1), released);
+        assert_eq!(then_granted_to_2(history).judge(plain()), Verdict::Held);
+    }
 }
 
 /// While a server is down, its disk may still have a lease that the others have expired.
