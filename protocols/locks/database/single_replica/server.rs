@@ -102,7 +102,11 @@ impl ControlPlane {
         }
     }
 
-    fn start(&mut self, fx: &mut Effects<Self>) {
+    fn start(&mut self, incarnation: Incarnation, fx: &mut Effects<Self>) {
+        // The previous process may have crashed between a write and its sync.
+        if incarnation > Incarnation(1) {
+            fx.sync();
+        }
         for offer in self.replicas.0.values().flat_map(|replica| &replica.line) {
             self.watch_idle(*offer, fx);
         }
@@ -294,7 +298,7 @@ impl Node for ControlPlane {
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
         match input {
-            Input::Started(_) => self.start(fx),
+            Input::Started(incarnation) => self.start(incarnation, fx),
             Input::Message { body: PodMessage::Ready(pod), .. } => self.ready(pod, fx),
             Input::Message { body: PodMessage::Runs(pod), .. } => self.heartbeat(pod, false, fx),
             Input::Message { body: PodMessage::Idle(pod), .. } => self.heartbeat(pod, true, fx),

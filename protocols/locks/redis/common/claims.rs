@@ -301,7 +301,7 @@ impl Claims {
             }
             (RedisClientTimer::Retry(..), Phase::Waiting) if current => self.ask(lock, fx),
             (RedisClientTimer::GiveUp(..), Phase::Asking)
-                if claim.first == serial && self.settings.awaits_reply(claim.copies) =>
+                if claim.first == serial && self.outlasts_acquire(&claim) =>
             {
                 self.claims.insert(lock, Claim { is_overdue: true, ..claim });
                 fx.arm(timer, Clock::Monotonic, self.settings.request_timeout);
@@ -326,6 +326,14 @@ impl Claims {
     /// Returns true if the client stops relying on a lease when its validity ends.
     fn has_deadline(&self) -> bool {
         self.settings.reports_loss && !self.settings.never_expires
+    }
+
+    /// Returns true if a driver still waits for its reply when the acquire times out. A request that
+    /// was just sent gets that time even if `reply_timeout` is less than one retransmission.
+    fn outlasts_acquire(&self, claim: &Claim) -> bool {
+        let is_fresh = claim.copies == 1 && !claim.is_overdue;
+        self.settings.awaits_reply(claim.copies)
+            || is_fresh && self.settings.reply_timeout.is_some()
     }
 
     /// Returns true if a request has timed out. Without a `reply_timeout`, a renewing client waits
