@@ -80,6 +80,9 @@ struct Leases {
     given: Vec<GrantedLease>,
     /// Owners that dropped out of the account while a server was down.
     missing: Vec<Missing>,
+    /// Owners that still believe in a lease that has expired. They cannot renew it, even if a
+    /// delayed request makes them the owner again.
+    lapsed: Vec<Owner>,
 }
 
 /// A lease that a server granted.
@@ -181,16 +184,16 @@ impl LeaseKept {
         }
         let why = if too_early {
             why_too_early(until)
-        } else if self.renewals != Renewals::Never
-            && self.troubled.of(owner.client, at) >= leases.longest / 2
-        {
+        } else if self.renewals == Renewals::Never || leases.lapsed.contains(&owner) {
+            return;
+        } else if self.troubled.of(owner.client, at) >= leases.longest / 2 {
             let lease = leases.longest;
             match self.troubled.of_all(at) >= lease / 2 {
                 true => format!("although nothing prevented it from renewing its {lease:?} lease"),
                 false => format!("although no recent fault had affected {}", owner.client),
             }
         } else {
-            return;
+            return leases.lapsed.push(owner);
         };
         let reason = format!("the servers revoked {lock} from {owner} at {at}, {why}");
         self.broken.set(at, reason);
@@ -233,6 +236,7 @@ impl LeaseKept {
         let leases = self.locks.at(lock.index());
         // The grant can reach the client before any server has reported a lease.
         let lease = leases.longest.max(self.configured.unwrap_or_default());
+        let has_lapsed = leases.lapsed.contains(&life);
         let mut missing = leases.missing.iter();
         if let Some(missing) = missing.find(|missing| missing.owner == life).copied() {
             self.ends(client, lock);
@@ -242,6 +246,7 @@ impl LeaseKept {
             }
         } else if self.renewals != Renewals::Never
             && run.owns(life, lock)
+            && !has_lapsed
             && self.troubled.of_all(at) >= lease / 2
         {
             self.broken.set(
@@ -320,6 +325,7 @@ impl LeaseKept {
     }
 
     fn granted(&mut self, client: ClientId, lock: LockId, run: &RunState) {
+        self.locks.at(lock.index()).lapsed.retain(|owner| owner.client != client);
         if !self.granted {
             let life = run.life(client);
             let leases = self.locks.at(lock.index());

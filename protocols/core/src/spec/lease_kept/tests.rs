@@ -201,6 +201,15 @@ fn hearing_late_of_a_lease_that_ended_rightly_is_no_second_break() {
 }
 
 #[test]
+fn a_delayed_acquire_does_not_make_an_expired_lease_renewable() {
+    let expired = || holds().at(1000).pauses(1).at(10_000).owners(1, []).at(11_000).resumes(1);
+    let regranted = |history: History| history.at(30_000).leased(1, 1, 10_000).owners(1, [1]);
+    assert_eq!(regranted(expired()).at(40_000).owners(1, []).judge(renewing()), Verdict::Held);
+    let told = regranted(expired().lost(1, 1).acquires(1, 1)).granted(1, 1, None);
+    assert!(told.at(40_000).owners(1, []).judge(renewing()).is_broken());
+}
+
+#[test]
 fn a_server_that_comes_back_with_its_leases_took_nothing() {
     let down = server(holds().at(2000), HostEvent::Crashed).owners(1, []);
     assert_eq!(down.judge(renewing()), Verdict::Held);

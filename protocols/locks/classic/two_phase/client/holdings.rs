@@ -32,6 +32,13 @@ pub struct HeldLock {
     copies: u32,
 }
 
+impl HeldLock {
+    /// The renewal before the newest one, if it has no answer either.
+    fn previous(&self) -> Option<u32> {
+        Some(self.renewal.saturating_sub(1)).filter(|it| self.pending && *it > self.counted)
+    }
+}
+
 impl Client {
     /// Begins to hold a lock that was granted to a claim. Its validity has been counting since this
     /// copy of the request was sent.
@@ -52,8 +59,8 @@ impl Client {
         self.holdings.get_mut(&lock).filter(|holding| holding.number == number)
     }
 
-    /// Sends a new renewal, whose validity counts from now. The one before is given up if it still
-    /// has no answer.
+    /// Sends a new renewal, whose validity counts from now. The answer to the previous one may be in
+    /// flight, and still counts. The one before that is given up.
     pub(super) fn renew(&mut self, lock: LockId, number: u32, fx: &mut Fx) {
         let (Some(lease), Some(validity)) = (self.settings.lease, self.settings.validity()) else {
             return;
@@ -61,8 +68,8 @@ impl Client {
         let Some(holding) = self.holding(lock, number).filter(|holding| !holding.releasing) else {
             return;
         };
-        if holding.pending {
-            fx.disarm(TwoPhaseClientTimer::Validity(lock, number, holding.renewal));
+        if let Some(previous) = holding.previous() {
+            fx.disarm(TwoPhaseClientTimer::Validity(lock, number, previous));
         }
         holding.renewal += 1;
         holding.pending = true;
@@ -116,13 +123,19 @@ impl Client {
         }
         let number = request.number;
         let Some(holding) = self.holding(lock, number) else { return };
-        if holding.releasing || !holding.pending || holding.renewal != renewal {
+        let is_newest = holding.pending && holding.renewal == renewal;
+        if holding.releasing || !(is_newest || kept && holding.previous() == Some(renewal)) {
             return;
         }
         if kept {
-            holding.pending = false;
-            fx.disarm(TwoPhaseClientTimer::Again(lock, number));
-            fx.disarm(TwoPhaseClientTimer::Validity(lock, number, holding.counted));
+            let skipped = holding.previous().filter(|_| is_newest);
+            if is_newest {
+                holding.pending = false;
+                fx.disarm(TwoPhaseClientTimer::Again(lock, number));
+            }
+            for older in [holding.counted].into_iter().chain(skipped) {
+                fx.disarm(TwoPhaseClientTimer::Validity(lock, number, older));
+            }
             holding.counted = renewal;
         } else {
             holding.missing.insert(from);
@@ -133,12 +146,12 @@ impl Client {
     }
 
     /// Handles the end of the validity that counts from this renewal. The lock is lost, or, if the
-    /// renewal has no answer yet, its answer comes too late from now on.
+    /// renewal is the newest and has no answer yet, its answer comes too late from now on.
     pub(super) fn outdated(&mut self, lock: LockId, number: u32, renewal: u32, fx: &mut Fx) {
         let Some(holding) = self.holding(lock, number).filter(|holding| !holding.releasing) else {
             return;
         };
-        if holding.counted == renewal {
+        if holding.counted == renewal || holding.previous() == Some(renewal) {
             self.lose(lock, fx);
         } else if holding.renewal == renewal {
             holding.pending = false;
@@ -168,6 +181,9 @@ impl Client {
             fx.disarm(TwoPhaseClientTimer::Validity(lock, number, counted));
             if renewal != counted {
                 fx.disarm(TwoPhaseClientTimer::Validity(lock, number, renewal));
+            }
+            if let Some(previous) = holding.previous() {
+                fx.disarm(TwoPhaseClientTimer::Validity(lock, number, previous));
             }
         }
         if self.settings.conflict.has_timeouts() {
@@ -229,7 +245,7 @@ impl Client {
             return;
         }
         fx.disarm(TwoPhaseClientTimer::Renew(lock, number));
-        for renewal in [holding.counted, holding.renewal] {
+        for renewal in [holding.counted, holding.renewal].into_iter().chain(holding.previous()) {
             fx.disarm(TwoPhaseClientTimer::Validity(lock, number, renewal));
         }
     }
