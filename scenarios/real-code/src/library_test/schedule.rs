@@ -93,7 +93,9 @@ impl Schedule {
         match source {
             Source::Suite | Source::ShortLease => self.suite.work += work / 16,
             Source::Boundaries => self.boundaries.work += work / 4,
-            Source::FollowUp | Source::NameSweep => self.follow_ups.work += work,
+            Source::FollowUp => self.follow_ups.work += work,
+            // It happens once, and its cost would hold back the case that checks its result.
+            Source::NameSweep => {}
             Source::Search(twist) => {
                 self.search_work += work / 4;
                 self.search.iter_mut().for_each(|search| search.charge(twist, work));
@@ -131,5 +133,23 @@ impl Schedule {
         }
         self.issued += 1;
         Some(Job::Run(source, case))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_expensive_sweep_of_names_does_not_delay_its_follow_up() {
+        let (profile, lease) =
+            (Profile { servers: 1, ..Profile::default() }, Duration::from_secs(2));
+        let search = Search::new((1, 1), Vec::new(), vec![Twist::Quiet]);
+        let mut schedule =
+            Schedule { is_enumerated: true, ..Schedule::new(Vec::new(), Some(search)) };
+        schedule.charge(Source::NameSweep, 1_000_000);
+        schedule.add_follow_ups(Source::NameSweep, vec![Case::new(lease, Vec::new())]);
+        let next = schedule.next(&profile, lease, false);
+        assert!(matches!(next, Some(Job::Run(Source::NameSweep, _))));
     }
 }

@@ -65,8 +65,8 @@ impl<'a> Checker<'a> {
         self.records.iter().copied().filter(move |it| self.waiting(it).is_some_and(overlaps))
     }
 
-    /// The period in which a holder may keep others waiting.
-    fn occupation(&self, hold: &Hold<'_>) -> (Time, Time) {
+    /// The period in which a holder may keep a waiter waiting.
+    fn occupation(&self, hold: &Hold<'_>, waiter: &Record) -> (Time, Time) {
         let recovery = self.history.recovery();
         let release = hold.record.calls_of(CallKind::Release).next_back();
         let released = release.map(|call| call.answered.unwrap_or(call.asked + recovery));
@@ -83,8 +83,11 @@ impl<'a> Checker<'a> {
         let silences = self.history.disturbances.iter().filter(|it| self.is_long_silence(it));
         let mut silences = silences.filter(|it| it.client() == Some(hold.record.client));
         let lapsed = silences.find(|it| it.from >= hold.granted).map(|it| it.from + recovery);
-        let ends = [released, expired, superseded, lapsed, hold.record.crashed];
-        (hold.granted, ends.into_iter().flatten().min().unwrap_or(self.history.end))
+        // Threads of one process may also exclude each other with a local mutex, which has no lease.
+        let is_local = hold.record.client == waiter.client;
+        let remote = [expired, superseded, lapsed].into_iter().filter(|_| !is_local);
+        let ends = remote.chain([released, hold.record.crashed]);
+        (hold.granted, ends.flatten().min().unwrap_or(self.history.end))
     }
 
     /// True if the lock may stay taken after this call, until its lease expires.
@@ -113,7 +116,7 @@ impl<'a> Checker<'a> {
         let (recovery, all) = (self.history.recovery(), self.profile.permits());
         let mut obstacles = Vec::new();
         for hold in &self.holds {
-            let (from, to) = self.occupation(hold);
+            let (from, to) = self.occupation(hold, waiter);
             // A reader may have to queue behind a writer that waits for other readers.
             let blocks = hold.record.conflicts_with(waiter)
                 || self.waiters(from, to).any(|it| it.mode == Mode::Write);

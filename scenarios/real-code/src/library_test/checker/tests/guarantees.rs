@@ -121,6 +121,14 @@ fn who_stalls_tells_a_leak_from_a_deadlock_and_a_lost_wakeup() {
 }
 
 #[test]
+fn an_expired_holder_may_block_only_the_threads_of_its_own_process() {
+    let behind_holder = |client| {
+        bug_of(vec![holder(0, (0, 0, 9000)), waiter(client, 6000, 8000)], &[], &fixed_lease())
+    };
+    assert_eq!([0, 1].map(behind_holder), [None, Some(Property::NoLeak)]);
+}
+
+#[test]
 fn only_a_fair_lock_must_serve_waiters_in_order() {
     let records =
         || vec![holder(0, (0, 0, 200)), holder(1, (50, 400, 410)), holder(2, (100, 210, 390))];
