@@ -99,9 +99,18 @@ impl<'a> Checker<'a> {
 
     /// The reason why even a correct lock could have been lost by `at`, if there is one.
     pub(super) fn excuse(&self, hold: &Hold<'_>, at: Time) -> Option<Assumption> {
-        if let Some(excuse) = self.server_excuse(hold.asked, at) {
-            return Some(excuse);
-        }
+        let Some(of_servers) = self.server_excuse(hold.asked, at) else {
+            return self.own_excuse(hold, at);
+        };
+        // A lock that could have been lost before the first fault of a server says nothing about them.
+        let first = self.history.disturbances.iter().find(|it| it.action.server().is_some());
+        let before = first.map(|it| Time(it.from.0.saturating_sub(1)));
+        let before = before.filter(|it| *it > hold.granted);
+        before.and_then(|it| self.own_excuse(hold, it)).or(Some(of_servers))
+    }
+
+    /// Such a reason, if the servers have forgotten nothing.
+    fn own_excuse(&self, hold: &Hold<'_>, at: Time) -> Option<Assumption> {
         let mut interruptions = self.interruptions(hold, at);
         interruptions.retain(|it| !self.was_served_through(hold, it, at));
         let is_transient = self.are_transient(&interruptions);

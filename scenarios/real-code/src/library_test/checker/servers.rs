@@ -50,11 +50,23 @@ impl Checker<'_> {
             action if !action.stops_server() => {
                 fails_over.then_some(Assumption::LeaderStaysReachable)
             }
+            _ if keeps.failover && self.spares_majority(fault) => None,
             _ if !(keeps.restart || fails_over && has_election) => {
                 Some(Assumption::ServersKeepData)
             }
             _ => fails_over.then_some(Assumption::LeaderStaysUp),
         }
+    }
+
+    /// True if most servers have never stopped, up to and including this fault.
+    fn spares_majority(&self, fault: &Disturbance) -> bool {
+        let faults = self.history.disturbances.iter();
+        let stops = faults.filter(|it| it.from <= fault.from && it.action.stops_server());
+        let stopped = stops.filter_map(|it| match it.victim {
+            Victim::Server { index, .. } => Some(index),
+            Victim::Client(_) => None,
+        });
+        stopped.collect::<BTreeSet<_>>().len() * 2 < self.profile.servers
     }
 
     /// Why the servers may have forgotten something that they did between these times.

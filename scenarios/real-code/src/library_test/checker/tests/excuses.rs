@@ -117,6 +117,31 @@ fn a_deployment_that_promises_to_keep_locks_is_blamed_for_losing_one() {
 }
 
 #[test]
+fn servers_without_disks_must_keep_a_lock_while_most_of_them_stay_up() {
+    let crash = |index, at| Disturbance {
+        victim: Victim::Server { index, was_leader: index == 0 },
+        ..fault(at, Action::RestartServer(Server::At(index), 50))
+    };
+    let mut cluster = Profile { servers: 3, ..fixed_lease() };
+    cluster.keeps_locks.failover = true;
+    let overlap = || vec![holder(0, (0, 0, 700)), holder(1, (300, 500, 600))];
+    let bug = |faults: &[Disturbance]| bug_of(overlap(), faults, &cluster);
+    assert_eq!(bug(&[crash(0, 20), crash(0, 200)]), Some(Property::MutualExclusion));
+    assert_eq!(bug(&[crash(0, 20), crash(1, 200)]), None);
+}
+
+#[test]
+fn a_restart_is_not_blamed_for_a_lock_that_had_expired() {
+    use super::super::Assumption::{ServersKeepData, WorkEndsWithinLease};
+    let excuse = |at| {
+        let overlap = vec![holder(0, (0, 0, 3000)), holder(1, (2000, 2000, 2100))];
+        let restart = fault(at, Action::RestartServer(Server::Leader, 100));
+        check(&history(overlap, &[restart]), &fixed_lease()).violations[0].excuse
+    };
+    assert_eq!([200, 1500].map(excuse), [ServersKeepData, WorkEndsWithinLease].map(Some));
+}
+
+#[test]
 fn a_failover_excuses_a_renewed_lease_only_if_the_renewals_went_unanswered() {
     let cause_with = |later_reply| {
         let mut victim = holder(0, (0, 0, 3000));
