@@ -11,7 +11,9 @@
 //! that renews an expired lease, or that grants a non-reentrant lock to its current owner again.
 //!
 //! An application may request a lock again while an abandoned request is still outstanding. The
-//! outcome of the older operation is then unknown, and the second response is ignored.
+//! outcome of the older operation is then unknown, and the second response is ignored. A request
+//! that a client has resent may also take effect again after its lease has expired. A release that
+//! then succeeds says nothing about the expired hold, so its outcome is unknown too.
 //!
 //! # Design
 //!
@@ -69,6 +71,9 @@ pub(super) struct Linearizable {
     open: BTreeMap<(Owner, LockId), LockAction>,
     /// Processes that are owed an answer for which their application no longer waits.
     owed: BTreeSet<(Owner, LockId)>,
+    /// Processes whose lease expired without their knowledge, with true once a server has granted
+    /// them the lock again.
+    lapsed: BTreeMap<(Owner, LockId), bool>,
 }
 
 impl Linearizable {
@@ -99,6 +104,7 @@ impl Linearizable {
             lost: BTreeMap::new(),
             open: BTreeMap::new(),
             owed: BTreeSet::new(),
+            lapsed: BTreeMap::new(),
         }
     }
 
@@ -125,6 +131,7 @@ impl Linearizable {
             self.take_lost(process, lock);
         } else {
             self.forget(lock, process, false);
+            self.lapsed.remove(&(process, lock));
         }
         if self.open.insert((process, lock), action).is_some() {
             self.owed.insert((process, lock));
@@ -188,6 +195,9 @@ impl Linearizable {
             LockEvent::Refused { lock, definite } if definite => (lock, OperationOutcome::Fail),
             LockEvent::Refused { lock, .. } => (lock, OperationOutcome::Unknown),
             LockEvent::Released { lock, outcome } => match outcome {
+                Completion::Done if self.lapsed.remove(&(process, lock)) == Some(true) => {
+                    (lock, OperationOutcome::Unknown)
+                }
                 Completion::Done => (lock, OperationOutcome::Ok(None)),
                 Completion::Failed => (lock, OperationOutcome::Fail),
                 Completion::Unknown => (lock, OperationOutcome::Unknown),
@@ -221,6 +231,7 @@ impl Linearizable {
             owner.client != client || !matches!(lease, LostLease::Expired | LostLease::Gone)
         });
         self.owed.retain(|(owner, _)| owner.client != client);
+        self.lapsed.retain(|(owner, _), _| owner.client != client);
         self.open.retain(|(owner, _), _| owner.client != client);
         self.recorder.crashed(run.life(client), at.0);
     }
@@ -257,6 +268,7 @@ impl Linearizable {
         self.leaders.reported(server);
         let (owner, owns) = match event {
             LeaseEvent::Granted { owner, .. } => {
+                self.lapsed.entry((owner, lock)).and_modify(|is_regranted| *is_regranted = true);
                 let has = before == Some((owner, true)) && run.owns(owner, lock);
                 if has && !self.reentrant {
                     let reason =
@@ -345,6 +357,7 @@ impl Monitor for Linearizable {
                 let holds = run.believes(*owner, *lock);
                 if holds || self.open.get(&(*owner, *lock)) == Some(&LockAction::Release) {
                     self.recorder.lease_ran_out(*owner, *lock, at.0);
+                    self.lapsed.entry((*owner, *lock)).or_default();
                 } else {
                     self.ended(at, *owner, *lock);
                 }

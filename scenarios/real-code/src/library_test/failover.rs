@@ -112,3 +112,21 @@ pub(super) fn with_new_waiter(mut case: Case) -> Case {
     case.sessions.splice(0..0, first);
     Case { start: Start::Cold, ..case }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_outage_gets_a_lease_that_outlasts_a_failover_unless_the_lease_is_fixed() {
+        let leases = |seconds: Option<u64>, lacks_lease_setting| {
+            let failover = seconds.map(Duration::from_secs);
+            let profile = Profile { failover, lacks_lease_setting, ..Profile::default() };
+            let cases = single_faults(&profile, Duration::from_secs(2));
+            Vec::from_iter(cases.iter().map(|it| it.lease().as_secs()))
+        };
+        assert_eq!(leases(Some(3), false), [16; 10]);
+        assert_eq!(leases(Some(3), true), [2; 10]);
+        assert_eq!(leases(None, false), [0; 0]);
+    }
+}

@@ -361,6 +361,19 @@ fn the_release_of_a_lost_lock_may_arrive_after_its_client_has_crashed() {
     }
 }
 
+#[test]
+fn an_expired_holder_releases_successfully_only_after_a_late_copy_of_its_acquire() {
+    let passed_on = || {
+        let expired = lease_ended(held().owners(1, [1]).at(5).expired(1, 1), 1).owners(1, []);
+        expired.at(6).takes(2, 1, None).at(7).releases(2, 1).released(2, 1, Completion::Done).at(8)
+    };
+    let verdict = |history: History| {
+        history.at(9).releases(1, 1).at(10).released(1, 1, Completion::Done).judge(plain())
+    };
+    assert_eq!(verdict(passed_on().leased(1, 1, 1000).owners(1, [1])), Verdict::Held);
+    assert!(verdict(passed_on()).is_broken());
+}
+
 /// While a server is down, its disk may still have a lease that the others have expired.
 #[test]
 fn the_renewal_of_a_new_grant_does_not_resume_a_lost_lease() {
