@@ -13,7 +13,8 @@
 //! An application may request a lock again while an abandoned request is still outstanding. The
 //! outcome of the older operation is then unknown, and the second response is ignored. A request
 //! that a client has resent may also take effect again after its lease has expired. A release that
-//! then succeeds says nothing about the expired hold, so its outcome is unknown too.
+//! then succeeds says nothing about the expired hold, so its outcome is unknown too. This does not
+//! apply to a lock that renews, because a renewal that takes the lock again conceals a loss.
 //!
 //! # Design
 //!
@@ -55,6 +56,7 @@ const FIRST: NodeId = NodeId::Server(ServerId(0));
 pub(super) struct Linearizable {
     recorder: Recorder,
     reentrant: bool,
+    renews: bool,
     /// The owner whose lease each server last changed for each lock, with true if the lease began
     /// and false if it ended. An end is forgotten once its owner asks again.
     leases: BTreeMap<(LockId, NodeId), (Owner, bool)>,
@@ -84,7 +86,7 @@ impl Linearizable {
 
     /// Creates a monitor that may search within this budget.
     pub(super) fn within(semantics: Semantics, budget: Budget) -> Self {
-        let reentrant = semantics.reentrant;
+        let Semantics { reentrant, renews, .. } = semantics;
         let semantics = linearizable::MutexSemantics {
             reentrant,
             // Who shares a lock may have no token: readers of a lock manager have none.
@@ -96,6 +98,7 @@ impl Linearizable {
         Self {
             recorder: Recorder::new(semantics, budget),
             reentrant,
+            renews,
             leases: BTreeMap::new(),
             leaders: Leaders::default(),
             unasked: FirstBreak::default(),
@@ -357,7 +360,9 @@ impl Monitor for Linearizable {
                 let holds = run.believes(*owner, *lock);
                 if holds || self.open.get(&(*owner, *lock)) == Some(&LockAction::Release) {
                     self.recorder.lease_ran_out(*owner, *lock, at.0);
-                    self.lapsed.entry((*owner, *lock)).or_default();
+                    if !self.renews {
+                        self.lapsed.entry((*owner, *lock)).or_default();
+                    }
                 } else {
                     self.ended(at, *owner, *lock);
                 }
