@@ -24,8 +24,8 @@ pub(super) struct NoLostUpdate {
     resources: Table<Head>,
     /// Set once two owners wrote one resource.
     contended: bool,
-    /// Set while a write may be missing from the observations, because the storage crashed.
-    untold: bool,
+    /// The number of writes that may be missing from the observations, because the storage crashed.
+    untold: u8,
 }
 
 /// The newest write of a resource.
@@ -37,12 +37,20 @@ struct Head {
 }
 
 impl NoLostUpdate {
-    fn written(&mut self, at: Time, lock: LockId, owner: Owner, based_on: Version, made: Version) {
+    /// Advances a resource to this version, if crashes can have hidden the writes up to it.
+    fn allow_untold(&mut self, lock: LockId, version: Version) {
         let head = self.resources.at(lock.index());
-        let mut before = *head;
-        if made.0 == before.version.0 + 2 && std::mem::take(&mut self.untold) {
-            before = Head { version: Version(made.0 - 1), by: None };
+        let missing = u8::try_from(version.0.saturating_sub(head.version.0)).ok();
+        if let Some(missing) = missing.filter(|missing| (1..=self.untold).contains(missing)) {
+            self.untold -= missing;
+            *head = Head { version, by: None };
         }
+    }
+
+    fn written(&mut self, at: Time, lock: LockId, owner: Owner, based_on: Version, made: Version) {
+        self.allow_untold(lock, Version(made.0.saturating_sub(1)));
+        let head = self.resources.at(lock.index());
+        let before = *head;
         *head = Head { version: made, by: Some((owner, at)) };
         self.contended |= before.by.is_some_and(|(writer, _)| writer != owner);
         if self.broken.is_set() {
@@ -76,10 +84,8 @@ impl NoLostUpdate {
     }
 
     fn acknowledged(&mut self, at: Time, seen: &Observation, lock: LockId, version: Version) {
+        self.allow_untold(lock, version);
         let head = self.resources.at(lock.index());
-        if version.0 == head.version.0 + 1 && std::mem::take(&mut self.untold) {
-            *head = Head { version, by: None };
-        }
         if version > head.version && !self.broken.is_set() {
             let (client, made, known) = (seen.node, version.0, head.version.0);
             self.broken.set(
@@ -117,7 +123,9 @@ impl Watches for NoLostUpdate {
 impl Monitor for NoLostUpdate {
     fn observe(&mut self, at: Time, seen: &Observation, _: &RunState) {
         match seen.event {
-            Event::Host(HostEvent::Crashed) if seen.node == NodeId::Storage => self.untold = true,
+            Event::Host(HostEvent::Crashed) if seen.node == NodeId::Storage => {
+                self.untold = self.untold.saturating_add(1);
+            }
             Event::Storage(StorageEvent::Written { lock, owner, based_on, version, .. }) => {
                 self.written(at, lock, owner, based_on, version)
             }
@@ -163,6 +171,17 @@ mod tests {
         assert!(crashed().writes(2, 1, 2, (3, 4)).judge(NoLostUpdate::default()).is_broken());
         let again = crashed().writes(2, 1, 2, (2, 3)).writes(2, 1, 2, (4, 5));
         assert!(again.judge(NoLostUpdate::default()).is_broken());
+    }
+
+    #[test]
+    fn each_crash_may_hide_a_write() {
+        let crash = |history: History| history.host(NodeId::Storage, HostEvent::Crashed);
+        let twice = || crash(crash(History::new()));
+        let is_broken = |history: History| history.judge(NoLostUpdate::default()).is_broken();
+        assert!(!is_broken(twice().writes(1, 1, 1, (2, 3))));
+        assert!(!is_broken(twice().writes(1, 1, 1, (1, 2)).writes(1, 2, 1, (1, 2))));
+        assert!(is_broken(twice().writes(1, 1, 1, (3, 4))));
+        assert!(is_broken(twice().writes(1, 1, 1, (2, 3)).writes(1, 2, 1, (1, 2))));
     }
 
     #[test]

@@ -72,6 +72,7 @@ mod membership;
 pub mod message;
 pub mod models;
 mod node_settings;
+mod overload;
 mod promises;
 mod read;
 mod replication;

@@ -83,7 +83,8 @@ impl RaftServer {
 
     pub(super) fn append_proposals(&mut self, out: &mut Outbox) {
         let Some(leader) = self.leader() else { return };
-        let proposals = std::mem::take(&mut leader.proposals);
+        let mut proposals = std::mem::take(&mut leader.proposals);
+        self.shed_repeats(&mut proposals);
         if !proposals.is_empty() {
             self.append(proposals, out);
             self.broadcast(out);

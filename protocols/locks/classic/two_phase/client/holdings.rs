@@ -145,16 +145,15 @@ impl Client {
         }
     }
 
-    /// Handles the end of the validity that counts from this renewal. The lock is lost, or, if the
-    /// renewal is the newest and has no answer yet, its answer comes too late from now on.
+    /// Handles the end of the validity that counts from this renewal. The lock is lost even if the
+    /// renewal has no answer yet: an earlier validity is over too, although after a pause its timer
+    /// may fire later.
     pub(super) fn outdated(&mut self, lock: LockId, number: u32, renewal: u32, fx: &mut Fx) {
         let Some(holding) = self.holding(lock, number).filter(|holding| !holding.releasing) else {
             return;
         };
-        if holding.counted == renewal || holding.previous() == Some(renewal) {
+        if (holding.counted..=holding.renewal).contains(&renewal) {
             self.lose(lock, fx);
-        } else if holding.renewal == renewal {
-            holding.pending = false;
         }
     }
 

@@ -68,16 +68,15 @@ fn a_lock_is_lost_when_the_time_of_what_was_answered_last_is_over() {
 }
 
 #[test]
-fn an_answer_to_a_renewal_whose_time_is_over_counts_for_nothing() {
-    let mut harness = Harness::holding();
-    harness.fires(TwoPhaseClientTimer::Renew(LOCK, 1));
-    assert_eq!(harness.fires(TwoPhaseClientTimer::Validity(LOCK, 1, 2)), NOTHING);
-    harness.renewed(2, 2, true);
-    assert_eq!(
-        harness.fires(TwoPhaseClientTimer::Validity(LOCK, 1, 1)),
-        LOST,
-        "it was not prolonged"
-    );
+fn a_lock_is_lost_when_the_time_of_an_unanswered_renewal_is_over() {
+    for renewal in [2, 3] {
+        let mut harness = Harness::holding();
+        harness.fires(TwoPhaseClientTimer::Renew(LOCK, 1));
+        harness.fires(TwoPhaseClientTimer::Renew(LOCK, 1));
+        assert_eq!(harness.fires(TwoPhaseClientTimer::Validity(LOCK, 1, renewal)), LOST);
+        harness.renewed(2, renewal, true);
+        assert!(harness.0.holdings().is_empty(), "a late answer does not bring it back");
+    }
 
     let mut harness = Harness::holding();
     harness.fires(TwoPhaseClientTimer::Renew(LOCK, 1));
