@@ -1,6 +1,7 @@
-"""tooz on memcached: heartbeats keep a dead owner's lock, and one whose release has failed.
+"""tooz 9.2.0 on memcached: heartbeats keep a dead owner's lock, and one whose release has failed.
+A slow release deletes the next owner's key.
 
-Usage: tooz_heartbeat.py PORT, with a disposable memcached on 127.0.0.1:PORT.
+Usage: tooz_memcached.py PORT, with a disposable memcached on 127.0.0.1:PORT.
 """
 
 import sys
@@ -36,3 +37,17 @@ time.sleep(12)
 for name in (b"taken-over", b"released"):
     is_free = late.get_lock(name).acquire(blocking=False)
     print(f"three leases later, {name.decode()} is", "free" if is_free else "still taken: BUG")
+
+
+def delete_after_a_pause(key: bytes, noreply: bool) -> bool:
+    time.sleep(5)
+    assert unlucky.get_lock(b"slow").acquire(blocking=False)
+    return delete(key, noreply=noreply)
+
+
+slow, delete = dead.get_lock(b"slow"), dead.client.delete
+slow.acquire()
+with patch.object(dead.client, "delete", delete_after_a_pause):
+    slow.release()
+is_free = late.get_lock(b"slow").acquire(blocking=False)
+print("BUG: a slow release deleted the next owner's key" if is_free else "ok")

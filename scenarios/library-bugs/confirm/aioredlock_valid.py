@@ -1,6 +1,7 @@
-"""aioredlock: the watchdog acquires an expired lock again, even if another client held it since.
+"""aioredlock 0.7.3: the watchdog acquires an expired lock again, even if another client held it
+since. A lock also stays valid for as long as its renewal gets no reply.
 
-Usage: aioredlock_silent_regain.py PORT, with a disposable Redis on 127.0.0.1:PORT.
+Usage: aioredlock_valid.py PORT, with a disposable Redis 6.2 or later on 127.0.0.1:PORT.
 """
 
 import asyncio
@@ -34,6 +35,11 @@ async def main() -> None:
     await asyncio.sleep(2)
     has_regained = lock.valid and lock.id.encode() in command(f"GET {KEY}")
     print("BUG: the lock is valid again, and no loss was reported" if has_regained else "ok")
+
+    command("CLIENT PAUSE 6000 WRITE")
+    await asyncio.sleep(5)
+    is_stale = lock.valid and command(f"EXISTS {KEY}") == b":0\r\n"
+    print("BUG: after five leases without a reply, the expired lock is valid" if is_stale else "ok")
     await manager.destroy()
 
 
