@@ -104,6 +104,8 @@ pub(super) struct Thread {
     pub(super) is_woken: bool,
     /// How often it has yielded since it last waited for something.
     pub(super) yields: u64,
+    /// How many calls it has made since then.
+    pub(super) streak: u64,
     pub(super) signal_mask: SignalSet,
     pub(super) pending_signals: SignalSet,
     /// The futex that is cleared and woken when it exits, or 0.
@@ -125,6 +127,7 @@ impl Thread {
             token: 0,
             is_woken: false,
             yields: 0,
+            streak: 0,
             signal_mask: 0,
             pending_signals: 0,
             exit_futex: 0,

@@ -19,6 +19,12 @@ const CALLS_PER_TURN: u32 = 100;
 const YIELD_STEP: u64 = 5_000;
 const YIELD_LIMIT: u64 = 5_000_000;
 
+/// A thread that has made this many calls without waiting is in a busy loop. Preemption ends most
+/// of its turns before it must yield, so its yields then follow from its calls: their interval halves
+/// with every [`BUSY_STEP`] further ones.
+const BUSY_STREAK: u64 = 100_000;
+const BUSY_STEP: u64 = 10_000;
+
 /// One thread's turn to run. The modules in `syscall` add a method for each system call.
 pub(super) struct Turn<'a> {
     pub(super) kernel: &'a mut Kernel,
@@ -83,6 +89,16 @@ impl<'a> Turn<'a> {
         self.calls >= CALLS_PER_TURN
     }
 
+    /// Counts a finished call. Returns true if it is one at which a busy loop yields.
+    fn extend_streak(&mut self) -> bool {
+        let thread = self.kernel.thread(self.tid);
+        thread.streak += 1;
+        thread.streak.checked_sub(BUSY_STREAK).is_some_and(|excess| {
+            let interval = u64::from(CALLS_PER_TURN) >> (excess / BUSY_STEP).min(63);
+            excess % interval.max(1) == 0
+        })
+    }
+
     /// Tries the current call. Returns `None` if a new program has replaced it with its first.
     fn attempt(&mut self) -> Outcome<Option<Reply>> {
         let outcome = self.dispatch();
@@ -113,7 +129,7 @@ impl<'a> Turn<'a> {
     fn preempt(&mut self, reply: Reply) -> Outcome<()> {
         if self.request.is_atomic {
             return Ok(());
-        } else if self.must_yield() {
+        } else if self.extend_streak() || self.must_yield() {
             return Err(Stop::Yield);
         }
         let percent = self.kernel.config.preempt_percent;
@@ -230,7 +246,7 @@ impl<'a> Turn<'a> {
         match stop {
             Stop::Block(wait) => {
                 let thread = self.kernel.thread(tid);
-                (thread.state, thread.yields) = (ThreadState::Blocked(wait), 0);
+                (thread.state, thread.yields, thread.streak) = (ThreadState::Blocked(wait), 0, 0);
                 if let Some(at) =
                     self.request.deadline.and_then(|it| self.kernel.due(self.node, it))
                 {

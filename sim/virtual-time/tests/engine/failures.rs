@@ -20,6 +20,15 @@ fn a_spin_loop_ends_the_run() {
     assert!(matches!(error_of("spin"), Error::Spin { .. }));
 }
 
+/// Preemption must not keep such a loop from yielding.
+#[test]
+fn a_loop_of_calls_lets_time_pass_in_few_steps() {
+    let mut lab = Lab::new(Config { preempt_percent: 30, ..seeded(1) });
+    lab.start("culprit", &guest("behavior busy"));
+    lab.try_run(60.0).unwrap();
+    assert!((10_000..100_000).contains(&lab.world.steps()), "{}", lab.world.steps());
+}
+
 #[test]
 fn a_flood_ends_the_run() {
     assert!(matches!(error_of("flood"), Error::Flood { limit: 1000, .. }));

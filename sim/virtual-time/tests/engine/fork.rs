@@ -1,7 +1,8 @@
 //! Snapshots and their forks.
 
 use crate::support::{Lab, guest, lab_with, seeded, shell};
-use locklab_virtual_time::{Error, NodeId};
+use locklab_sim::chance::Chance;
+use locklab_virtual_time::{Config, Error, NodeId};
 use nix::sys::statfs::{TMPFS_MAGIC, statfs};
 use std::os::unix::fs::MetadataExt;
 
@@ -19,6 +20,38 @@ fn forks_have_their_own_threads_files_and_shared_memory() {
     assert!(first.0.starts_with("7 7 ") && other.0.starts_with("7 7 "), "{first:?} {other:?}");
     assert_ne!(first.0, other.0);
     assert_eq!(first, again);
+}
+
+/// A fork draws new random numbers, so these runs use none: no preemption, and no loss.
+#[test]
+fn a_run_has_the_same_trace_wherever_it_is_forked() {
+    let mut chance = Chance::new(1, &"fork");
+    for seed in 0..8 {
+        let config = || Config { preempt_percent: 0, ..seeded(seed) };
+        let steps: Vec<_> =
+            (0..3).map(|_| format!("sleep={} send read", chance.below(3))).collect();
+        let fork_at = 1.0 + chance.below(4000) as f64 / 1000.0;
+        let run = |is_forked: bool| {
+            let mut lab = Lab::new(config());
+            lab.start("server", &guest("network echo 7000"));
+            lab.text(1.0);
+            lab.start("client", &guest(&format!("network client 7000 {}", steps.join(" "))));
+            let mut output = lab.try_run(fork_at).unwrap();
+            let mut snapshot;
+            let mut lab = match is_forked {
+                true => {
+                    snapshot = lab.world.snapshot().unwrap();
+                    Lab::from(snapshot.fork(config()).unwrap())
+                }
+                false => lab,
+            };
+            output.extend(lab.try_run(10.0).unwrap());
+            (output, lab.world.trace_hash())
+        };
+        let whole = run(false);
+        assert_eq!(whole.0.iter().filter(|(_, line)| line.contains("ping")).count(), 3);
+        assert_eq!(run(true), whole, "{steps:?}, forked at {fork_at} s");
+    }
 }
 
 #[test]

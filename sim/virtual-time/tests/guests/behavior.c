@@ -85,6 +85,10 @@ static void spin(char **) {
     for (volatile int forever = 1; forever;) {}
 }
 
+static void busy(char **) {
+    for (;;) poll(&(struct pollfd){0, POLLIN, 0}, 1, 0);
+}
+
 static void flood(char **) {
     for (;;) puts("again and again");
 }
@@ -125,6 +129,7 @@ int main(int, char **argv) {
     RUN_CASE(watch_clock);
     RUN_CASE(counter);
     RUN_CASE(spin);
+    RUN_CASE(busy);
     RUN_CASE(flood);
     RUN_CASE(segfault);
     RUN_CASE(unsupported);
