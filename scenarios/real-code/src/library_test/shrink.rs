@@ -12,6 +12,9 @@ use std::time::Duration;
 /// The factor by which the lease, or the liveness bounds, grow for a confirmation.
 pub(super) const CONFIRMATION_FACTOR: u32 = 5;
 
+/// Applications use leases of this length, so a library that loses one without any fault has a bug.
+const ORDINARY_LEASE: Duration = Duration::from_secs(10);
+
 /// The number of nearby cases in which a violation may recur with the longer lease.
 const NEARBY_CONFIRMATIONS: usize = 6;
 
@@ -31,6 +34,12 @@ fn shows(run: &Run, violation: &Violation) -> bool {
     recurrence(run, violation).is_some()
 }
 
+fn is_plain_loss(case: &Case, bug: &Violation) -> bool {
+    matches!(bug.property, Property::HolderKeepsLock | Property::MutualExclusion)
+        && case.lease() >= ORDINARY_LEASE
+        && case.faults().next().is_none()
+}
+
 /// Returns true if the run's bug cannot be blamed on a short lease. `long_lease` is long enough for
 /// a library's fixed delays not to matter.
 pub(super) fn confirm(
@@ -39,7 +48,7 @@ pub(super) fn confirm(
     long_lease: Duration,
 ) -> Result<bool, RealError> {
     let Some(bug) = run.verdict.bug() else { return Ok(false) };
-    if !bug.depends_on_timing || run.case.lease() >= long_lease {
+    if !bug.depends_on_timing || run.case.lease() >= long_lease || is_plain_loss(&run.case, bug) {
         return Ok(true);
     }
     let longer = run.case.clone().with_lease(long_lease);

@@ -99,7 +99,7 @@ impl<'a> Checker<'a> {
 
     /// The reason why even a correct lock could have been lost by `at`, if there is one.
     pub(super) fn excuse(&self, hold: &Hold<'_>, at: Time) -> Option<Assumption> {
-        let Some(of_servers) = self.server_excuse(hold.asked, at) else {
+        let Some(of_servers) = self.forgotten(hold, at) else {
             return self.own_excuse(hold, at);
         };
         // A lock that could have been lost before the first fault of a server says nothing about them.

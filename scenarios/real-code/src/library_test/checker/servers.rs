@@ -80,6 +80,34 @@ impl Checker<'_> {
         faults.filter_map(|it| self.loss_of_data(it)).min()
     }
 
+    /// Why the servers may have forgotten this grant by `at`.
+    pub(super) fn forgotten(&self, hold: &Hold<'_>, at: Time) -> Option<Assumption> {
+        let excuse = self.server_excuse(hold.asked, at);
+        excuse.filter(|_| !self.is_kept_by_majority(hold, at))
+    }
+
+    /// True if independent servers all granted the lock, and most of them have had no fault since.
+    /// A client that had to compete, or was disturbed, may have had a bare majority.
+    fn is_kept_by_majority(&self, hold: &Hold<'_>, at: Time) -> bool {
+        let (history, servers) = (self.history, self.profile.servers);
+        let is_first = self.records.iter().all(|it| {
+            std::ptr::eq(*it, hold.record)
+                || it.acquire().is_none_or(|call| call.asked > hold.granted)
+        });
+        let mut disturbed = BTreeSet::new();
+        for fault in history.disturbances.iter().filter(|it| it.from <= at) {
+            match fault.victim {
+                Victim::Server { index, .. } if fault.from > hold.granted => {
+                    disturbed.insert(index)
+                }
+                _ => return false,
+            };
+        }
+        let requests = history.requests(hold.record.client, (hold.asked, hold.granted));
+        let asked: BTreeSet<usize> = requests.map(|(_, it)| it.server).collect();
+        !self.profile.elects && is_first && asked.len() == servers && disturbed.len() * 2 < servers
+    }
+
     /// The excuse for not noticing a loss, if an operator has removed the lock. The session that
     /// held it may live on, and then its renewals show nothing.
     pub(super) fn removal(&self, hold: &Hold<'_>, lost: Time) -> Option<Assumption> {

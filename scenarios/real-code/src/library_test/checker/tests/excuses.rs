@@ -131,6 +131,27 @@ fn servers_without_disks_must_keep_a_lock_while_most_of_them_stay_up() {
 }
 
 #[test]
+fn a_lock_that_all_independent_servers_granted_survives_the_restart_of_a_minority() {
+    let crash = |index| Disturbance {
+        victim: Victim::Server { index, was_leader: false },
+        ..fault(200, Action::RestartServer(Server::At(index), 50))
+    };
+    let is_bug = |asked_servers, rival_asks, faults: &[Disturbance]| {
+        let overlap = vec![holder(0, (0, 5, 700)), holder(1, (rival_asks, 500, 600))];
+        let mut history = history(overlap, faults);
+        history.log.extend((0..asked_servers).map(|server| match request(1, "SET L1") {
+            (at, Entry::Message(it)) => (at, Entry::Message(Message { server, ..it })),
+            other => other,
+        }));
+        check(&history, &Profile { servers: 5, ..fixed_lease() }).bug().is_some()
+    };
+    assert!(is_bug(5, 300, &[crash(0), crash(3)]));
+    assert!(!is_bug(5, 300, &[crash(0), crash(1), crash(3)]));
+    assert!(!is_bug(3, 300, &[crash(0)]), "it asked only a majority");
+    assert!(!is_bug(5, 0, &[crash(0)]), "its rival may have had the other two");
+}
+
+#[test]
 fn a_restart_is_not_blamed_for_a_lock_that_had_expired() {
     use super::super::Assumption::{ServersKeepData, WorkEndsWithinLease};
     let excuse = |at| {
