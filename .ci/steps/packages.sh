@@ -65,6 +65,7 @@ check_node() {
     cd "$scratch/node"
     npm install --silent "$OUT"/locklab-adapter-*.tgz
     npm run --silent lint
+    node_modules/.bin/oxlint --deny-warnings "$root/scenarios/library-bugs"
     node --eval 'require("locklab-adapter")'
 }
 

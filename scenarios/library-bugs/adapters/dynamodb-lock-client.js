@@ -14,7 +14,11 @@ run({
   about: {
     name: 'dynamodb-lock-client',
     version: versionOf('dynamodb-lock-client'),
-    ...{ leases: true, renews: true, tokens: true, notifies: true, concurrent: true },
+    leases: true,
+    renews: true,
+    tokens: true,
+    notifies: true,
+    concurrent: true,
   },
 
   async init(settings) {

@@ -40,7 +40,7 @@ run({
     try {
       holds.set(keyOf(name, call), await promisify(lock.extend).call(lock, lease));
       return true;
-    } catch (error) {
+    } catch {
       // A failed extension unlocks the servers.
       lock.expiration = 0;
       return false;
