@@ -27,6 +27,9 @@ const MIN_DEFAULT_LEASE: Duration = Duration::from_secs(2);
 
 const MAX_SHRINK_RUNS: u32 = 50;
 
+/// How long shrinking may continue after the test's time is over.
+const SHRINK_OVERTIME: Duration = Duration::from_secs(30);
+
 /// Runs with a failover are expensive.
 const MAX_LIMIT_SHRINK_RUNS: u32 = 6;
 
@@ -229,6 +232,11 @@ impl Campaign<'_> {
         self.options.stops_at_first && findings.any(|it| !self.progress.is_accepted(it))
     }
 
+    fn may_shrink(&self) -> bool {
+        self.started.elapsed() < self.options.time.saturating_add(SHRINK_OVERTIME)
+            && !runs_are_stopped()
+    }
+
     /// The next job, or `None` if the test is over.
     fn next_job(&self, profile: &Profile) -> Option<Job> {
         let (lease, is_done) = {
@@ -357,7 +365,7 @@ impl Campaign<'_> {
         let mut budget = 0..if shrinks { MAX_LIMIT_SHRINK_RUNS } else { 0 };
         let lease = self.tally().lease();
         let smaller = shrink(runner, (run, violation, lease), &mut || {
-            budget.next().is_some() && !runs_are_stopped()
+            budget.next().is_some() && self.may_shrink()
         });
         let smaller = smaller.as_ref().and_then(|it| Some((it, recurrence(it, violation)?)));
         let (run, violation) = smaller.unwrap_or((run, violation));
@@ -384,9 +392,8 @@ impl Campaign<'_> {
         let is_deterministic = runner.is_deterministic();
         let mut budget = 0..if is_deterministic { MAX_SHRINK_RUNS } else { 0 };
         let Some(bug) = run.verdict.bug() else { return };
-        let smaller = shrink(runner, (run, bug, lease), &mut || {
-            budget.next().is_some() && !runs_are_stopped()
-        });
+        let smaller =
+            shrink(runner, (run, bug, lease), &mut || budget.next().is_some() && self.may_shrink());
         // Shrinking must not turn the bug into an effect of the short lease.
         let smaller = smaller.filter(|it| confirm(runner, it, long_lease).unwrap_or(false));
         let run = smaller.as_ref().unwrap_or(run);
