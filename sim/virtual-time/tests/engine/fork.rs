@@ -2,7 +2,7 @@
 
 use crate::support::{Lab, guest, lab_with, seeded, shell};
 use locklab_sim::chance::Chance;
-use locklab_virtual_time::{Config, Error, NodeId};
+use locklab_virtual_time::{Error, NodeId};
 use nix::sys::statfs::{TMPFS_MAGIC, statfs};
 use std::os::unix::fs::MetadataExt;
 
@@ -22,35 +22,35 @@ fn forks_have_their_own_threads_files_and_shared_memory() {
     assert_eq!(first, again);
 }
 
-/// A fork draws new random numbers, so these runs use none: no preemption, and no loss.
+/// A fork draws new scheduling delays, so it matches the unforked run only to the millisecond. Its
+/// hash must not depend on the forks before it, or a finding would not replay alone.
 #[test]
-fn a_run_has_the_same_trace_wherever_it_is_forked() {
+fn a_fork_at_any_time_continues_the_run_and_replays_alone() {
     let mut chance = Chance::new(1, &"fork");
     for seed in 0..8 {
-        let config = || Config { preempt_percent: 0, ..seeded(seed) };
-        let steps: Vec<_> =
-            (0..3).map(|_| format!("sleep={} send read", chance.below(3))).collect();
-        let fork_at = 1.0 + chance.below(4000) as f64 / 1000.0;
-        let run = |is_forked: bool| {
-            let mut lab = Lab::new(config());
+        let steps = [(); 3].map(|()| format!("sleep={} send read", chance.below(3))).join(" ");
+        let fork_at = 1.0005 + chance.below(4000) as f64 / 1000.0;
+        let begin = || {
+            let mut lab = Lab::new(seeded(seed));
             lab.start("server", &guest("network echo 7000"));
             lab.text(1.0);
-            lab.start("client", &guest(&format!("network client 7000 {}", steps.join(" "))));
-            let mut output = lab.try_run(fork_at).unwrap();
-            let mut snapshot;
-            let mut lab = match is_forked {
-                true => {
-                    snapshot = lab.world.snapshot().unwrap();
-                    Lab::from(snapshot.fork(config()).unwrap())
-                }
-                false => lab,
-            };
-            output.extend(lab.try_run(10.0).unwrap());
+            lab.start("client", &guest(&format!("network client 7000 {steps}")));
+            lab.text(fork_at);
+            lab
+        };
+        let finish = |mut lab: Lab| {
+            let output = lab.try_run(10.0).unwrap().into_iter();
+            let output: Vec<_> = output.map(|(at, line)| (at.0 / 1_000_000, line)).collect();
             (output, lab.world.trace_hash())
         };
-        let whole = run(false);
-        assert_eq!(whole.0.iter().filter(|(_, line)| line.contains("ping")).count(), 3);
-        assert_eq!(run(true), whole, "{steps:?}, forked at {fork_at} s");
+        let last_fork = |seeds: &[u64]| {
+            let mut snapshot = begin().world.snapshot().unwrap();
+            let runs = seeds.iter().map(|it| finish(snapshot.fork(seeded(*it)).unwrap().into()));
+            runs.collect::<Vec<_>>().pop().unwrap()
+        };
+        let alone = last_fork(&[seed]);
+        assert_eq!(alone.0, finish(begin()).0, "{steps}, forked at {fork_at} s");
+        assert_eq!(alone, last_fork(&[seed + 1, seed]), "{steps}, forked at {fork_at} s");
     }
 }
 
