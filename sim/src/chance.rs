@@ -70,14 +70,17 @@ impl Chance {
     }
 
     /// Returns true with the probability in a [percentage field](Percent::from_field).
-    #[inline]
+    #[inline(always)]
     pub fn percent(&mut self, percent: u32) -> bool {
-        let exact = Percent::from_field(percent);
-        match percent {
-            0 => false,
+        percent != 0 && self.happens(Percent::from_field(percent))
+    }
+
+    #[inline(never)]
+    fn happens(&mut self, exact: Percent) -> bool {
+        match exact.is_whole() {
             // Recorded seeds depend on this draw for whole percentages.
-            _ if exact.is_whole() => self.below(100) < u64::from(exact.ceil()),
-            _ => self.below(Percent::ALL.ppm()) < exact.ppm(),
+            true => self.below(100) < u64::from(exact.ceil()),
+            false => self.below(Percent::ALL.ppm()) < exact.ppm(),
         }
     }
 

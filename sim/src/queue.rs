@@ -75,6 +75,7 @@ impl<T> Queue<T> {
     }
 
     /// Removes and returns the next event, with its time.
+    #[inline(always)]
     pub fn pop(&mut self) -> Option<(Time, T)> {
         let (at, slot) = self.order.pop()?;
         self.free.push(slot);
@@ -147,6 +148,7 @@ impl Wheel {
         }
     }
 
+    #[inline(always)]
     fn pop(&mut self) -> Option<(Time, u32)> {
         if self.at_hand.is_empty() {
             let mut slot = self.turn()?;
@@ -164,6 +166,7 @@ impl Wheel {
     }
 
     /// Turns to the next bucket that holds anything, and takes its list out; `None` if nothing waits.
+    #[inline(always)]
     fn turn(&mut self) -> Option<u32> {
         self.bucket = match self.next_filled() {
             Some(bucket) => bucket,

@@ -259,6 +259,7 @@ impl World {
         })
     }
 
+    #[inline(always)]
     fn happen(&mut self, next: Next) {
         match next {
             Next::Arrival { cut: true, .. } => self.discard(next),

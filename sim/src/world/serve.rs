@@ -20,6 +20,7 @@ pub(super) fn stations(plan: &Plan, ids: &[NodeId], seed: u64) -> Vec<Station> {
 
 impl World {
     /// The time that an input takes a node: messages take servers some. Timers and answers take none.
+    #[inline(always)]
     pub(super) fn service(&mut self, slot: usize, input: &HostInput) -> Duration {
         let Some(station) = self.stations.get_mut(slot) else { return Duration::ZERO };
         station.begins(self.now);
