@@ -26,6 +26,7 @@ pub enum Cause {
     ServersKeepLocks,
     Invariant,
     ShortLeaseWorks,
+    WakesPromptly,
 }
 
 impl Cause {
@@ -45,6 +46,7 @@ impl Cause {
         Self::ServersKeepLocks,
         Self::Invariant,
         Self::ShortLeaseWorks,
+        Self::WakesPromptly,
     ];
 
     /// What the rule requires.
@@ -66,6 +68,9 @@ impl Cause {
             }
             Self::Invariant => "the application's invariant holds",
             Self::ShortLeaseWorks => "a lease of under a second is kept, rounded up or rejected",
+            Self::WakesPromptly => {
+                "a waiter does not sleep for a whole lease while the lock is free"
+            }
         }
     }
 

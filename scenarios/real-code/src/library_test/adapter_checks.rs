@@ -32,6 +32,7 @@ const GRANTS: &str = "a free lock is granted and released";
 const WAITS: &str = "acquire waits as long as it is told";
 const RECONNECTS: &str = "a client reconnects after a reset";
 const EXPIRES: &str = "the lease expires as declared";
+const ENDS: &str = "a crash ends the lock as declared";
 const TWO_LOCKS: &str = "a client can hold two locks";
 const QUIET_RELEASE: &str = "a release is not reported as a loss";
 
@@ -84,12 +85,7 @@ fn checks(profile: &Profile) -> Vec<Check> {
             ];
             check(EXPIRES, true, sessions, expires)
         }
-        _ => check(
-            "a crash ends the lock as declared",
-            true,
-            vec![crashes, session(1, 50, 10)],
-            ends,
-        ),
+        _ => check(ENDS, true, vec![crashes, session(1, 50, 10)], ends),
     });
     checks
 }
@@ -160,6 +156,11 @@ fn learn(profile: &mut Profile, check: &str, history: &History, has_passed: bool
                 waiters.filter_map(|it| it.error.as_deref()).map(error_shape).collect();
             let (took, is_granted) = second_acquire(history).unwrap_or_default();
             (profile.times_out, profile.longest_wait) = (!is_granted, took);
+        }
+        // Most of a lease that was just granted would be left.
+        ENDS => {
+            profile.ends_with_connection =
+                takeover(history).is_some_and(|it| it < history.ticks(LEASE / 4));
         }
         TWO_LOCKS => profile.holds_two_locks = has_passed,
         RECONNECTS => {
@@ -266,9 +267,14 @@ fn expires(Run { history, .. }: &Run, _: &Profile) -> Option<String> {
     })
 }
 
+/// The time from the crash of the first session to the grant of the second.
+fn takeover(history: &History) -> Option<Duration> {
+    let (crashed, granted) = (history.records[0].crashed?, history.records[1].granted()?);
+    granted.0.checked_sub(crashed.0).map(Duration::from_nanos)
+}
+
 fn ends(Run { history, .. }: &Run, profile: &Profile) -> Option<String> {
-    let takeover = history.records[1].granted()?.0.checked_sub(history.records[0].crashed?.0)?;
-    let takeover = Duration::from_nanos(takeover);
+    let takeover = takeover(history)?;
     let advice = match profile.class() {
         LockClass::Connection if takeover > history.ticks(750) => "set `leases` to true",
         LockClass::RenewedLease if takeover < history.ticks(20) => {

@@ -312,6 +312,7 @@ impl TestArtifact {
             format!("only {injected} of {planned} faults were injected; a fault is skipped if its phase ends first")
         }));
         let mut bug = run.verdict.bug();
+        runner.profile.is_lease_chosen = true;
         let long_lease = runner.profile.long_lease(self.test_lease());
         let is_confirmed = bug.is_none() || confirm(&mut runner, &run, long_lease)?;
         notes.extend(bug.take_if(|_| !is_confirmed).map(|it| {

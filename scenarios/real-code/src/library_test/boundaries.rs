@@ -14,7 +14,7 @@ use std::time::Duration;
 const STALL: Ticks = RECOVERY + 3 * LEASE;
 
 /// The faults, most likely to find a bug first. Each has whether it applies to a request or a reply.
-const FAULTS: [(bool, Action); 17] = [
+const FAULTS: [(bool, Action); 18] = [
     (true, Action::Release),
     (false, Action::Release),
     (true, Action::Crash),
@@ -29,6 +29,7 @@ const FAULTS: [(bool, Action); 17] = [
     (true, Action::Cut(100)),
     (true, Action::Maintain(Server::Leader)),
     (true, Action::PauseServer(Server::Follower, TRANSIENT)),
+    (true, Action::PauseServer(Server::Follower, 1200)),
     (false, Action::Delay(1200)),
     (true, Action::Pause(STALL)),
     (true, Action::RestartServer(Server::Leader, 100)),
@@ -94,6 +95,18 @@ fn boundaries(messages: &[MessageKind], phase: Phase, is_request: bool) -> Vec<(
     chosen
 }
 
+/// The same pause of each other server, if they may have different roles. In a sharded cluster, few of
+/// them replicate the lock.
+fn other_followers(profile: &Profile, action: Action) -> impl Iterator<Item = Action> {
+    let have_roles = profile.elects && profile.servers > 3;
+    (1..profile.servers).filter_map(move |server| match action {
+        Action::PauseServer(Server::Follower, ticks) if have_roles => {
+            Some(Action::PauseServer(Server::At(server), ticks))
+        }
+        _ => None,
+    })
+}
+
 /// One case for each fault at each boundary. Faults at a new kind of message come first.
 pub(super) fn cases(profile: &Profile, baselines: &[(Baseline, History)]) -> Vec<Case> {
     let (mut ranked, mut seen) = (Vec::new(), BTreeSet::new());
@@ -115,14 +128,20 @@ pub(super) fn cases(profile: &Profile, baselines: &[(Baseline, History)]) -> Vec
                 for (nth, kind) in boundaries(&history.records[index].messages, phase, is_request) {
                     let trigger =
                         if is_request { Trigger::Request(nth) } else { Trigger::Reply(nth) };
-                    let mut case = case.clone();
-                    case.sessions[index] =
-                        case.sessions[index].clone().with(phase, trigger, action);
+                    let with = |action| {
+                        let mut case = case.clone();
+                        case.sessions[index] =
+                            case.sessions[index].clone().with(phase, trigger, action);
+                        case
+                    };
                     // Only a second client shows the effect of a delay.
                     let has_company = case.sessions.len() > profile.permits();
                     let is_new = (has_company || action.duration() == 0)
                         && seen.insert((index, kind, action));
-                    ranked.push((!is_new, case));
+                    ranked.push((!is_new, with(action)));
+                    if is_new && phase != Phase::Release {
+                        ranked.extend(other_followers(profile, action).map(|it| (false, with(it))));
+                    }
                 }
             }
         }

@@ -143,7 +143,8 @@ fn run(
     let adapter = subject.adapter();
     let least = if adapter.lacks_lease_setting() { Duration::ZERO } else { MIN_DEFAULT_LEASE };
     let lease = options.lease.unwrap_or(adapter.about.lease.max(least));
-    let mut runner = Runner::new(subject, subject.profile(lease)?);
+    let profile = Profile { is_lease_chosen: options.lease.is_some(), ..subject.profile(lease)? };
+    let mut runner = Runner::new(subject, profile);
     let adapter_checks = adapter_checks::run(&mut runner, lease)?;
     let is_testable = adapter_checks.iter().all(|check| !check.is_fatal);
     if is_testable && runner.profile.elects && runner.is_deterministic() {

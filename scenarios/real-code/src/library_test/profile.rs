@@ -24,6 +24,8 @@ pub(super) struct Profile {
     pub(super) lacks_timed_acquire: bool,
     /// True if the lease is the same whatever a case asks for.
     pub(super) lacks_lease_setting: bool,
+    /// True if the user chose the lease, which is then not too short for the library.
+    pub(super) is_lease_chosen: bool,
     pub(super) servers: usize,
     /// True if the servers have a leader that can change.
     pub(super) elects: bool,
@@ -50,6 +52,8 @@ pub(super) struct Profile {
     /// The requests per second of a client that has released its lock, with `idle_lease`.
     pub(super) idle_rate: f64,
     pub(super) idle_lease: Duration,
+    /// True if a renewed lease also ends as soon as its holder's connection does.
+    pub(super) ends_with_connection: bool,
     /// True if a holder can hold two different locks.
     pub(super) holds_two_locks: bool,
     /// True if an ordinary release causes a `lost` event, which then says nothing about the lock.

@@ -3,6 +3,7 @@
 use super::case::{Case, LEASE, MAX_PATIENCE, Session, Start};
 use super::checker::Violation;
 use super::follow_up::nearby;
+use super::profile::Profile;
 use super::runner::{Run, Runner};
 use crate::RealError;
 use crate::line_protocol::v2::Mode;
@@ -34,9 +35,10 @@ fn shows(run: &Run, violation: &Violation) -> bool {
     recurrence(run, violation).is_some()
 }
 
-fn is_plain_loss(case: &Case, bug: &Violation) -> bool {
+/// True if a lock was lost without any fault, at a lease that an application would use.
+fn is_plain_loss(case: &Case, bug: &Violation, profile: &Profile) -> bool {
     matches!(bug.property, Property::HolderKeepsLock | Property::MutualExclusion)
-        && case.lease() >= ORDINARY_LEASE
+        && (profile.is_lease_chosen || case.lease() >= ORDINARY_LEASE)
         && case.faults().next().is_none()
 }
 
@@ -48,7 +50,10 @@ pub(super) fn confirm(
     long_lease: Duration,
 ) -> Result<bool, RealError> {
     let Some(bug) = run.verdict.bug() else { return Ok(false) };
-    if !bug.depends_on_timing || run.case.lease() >= long_lease || is_plain_loss(&run.case, bug) {
+    if !bug.depends_on_timing
+        || run.case.lease() >= long_lease
+        || is_plain_loss(&run.case, bug, &runner.profile)
+    {
         return Ok(true);
     }
     let longer = run.case.clone().with_lease(long_lease);

@@ -2,10 +2,10 @@
 //!
 //! Two violations are taken to have one cause if they break the same rule and need a fault in the
 //! same phase, if they follow from a call that was interrupted after the same request, or if both
-//! follow from the late release of a former holder. That is a guess, so a case that differs in its
+//! follow from a wrong clock or a late release. That is a guess, so a case that differs in its
 //! rule or its request is kept as a variant of the finding.
 
-use super::case::{BRIEF, Phase, Start};
+use super::case::{Action, BRIEF, Phase, Start};
 use super::checker::Violation;
 use super::history::{CallKind, Disturbance, History, Message, Outcome};
 use super::runner::Run;
@@ -101,7 +101,10 @@ pub(super) fn decisive_request<'a>(
     if let Some((at, request)) = late_release(history, violation) {
         return Some((at, request, "this release arrives after the grant to another client"));
     }
-    let fault = history.disturbances.iter().rfind(|it| it.from <= violation.at)?;
+    let fault = history
+        .disturbances
+        .iter()
+        .rfind(|it| it.from <= violation.at.min(violation.evident_at))?;
     let request = site(history, fault).filter(|it| is_of_call(history, fault, it))?;
     let (at, _) = history.messages().find(|(_, it)| std::ptr::eq(*it, request))?;
     Some((at, request, "the fault interrupts the call after this request"))
@@ -114,6 +117,10 @@ impl Signature {
         let faults = run.history.disturbances.iter().filter(|it| it.from <= violation.evident_at);
         let phases = faults.clone().filter_map(|fault| match fault.action {
             action if action.sets_wall_clock() => Some(Condition::WrongClock),
+            // What remains of a wrong speed is a wrong reading.
+            Action::ClockRate(..) if fault.to + run.history.lease < violation.evident_at => {
+                Some(Condition::WrongClock)
+            }
             _ => (!is_foreign).then_some(Condition::FaultIn(fault.phase)),
         });
         let others = [
@@ -184,15 +191,19 @@ impl Signature {
 
     /// True if the bug with this signature, that of a shrunk case, may account for the other.
     pub(super) fn explains(&self, other: &Self) -> bool {
-        let are_plain = self.rule.1.is_none() && other.rule.1.is_none();
+        let are_plain =
+            [self, other].iter().all(|it| matches!(it.rule.1, None | Some(Cause::WakesPromptly)));
         // Who happens to be waiting decides how the same leftover is described.
         let is_same_stall =
             are_plain && self.is_stall() && other.is_stall() && !self.conditions.is_empty();
         let is_same_site = self.is_stall() == other.is_stall()
             && !self.sites.is_empty()
             && self.sites.is_subset(&other.sites);
-        let is_same_release = self.conditions.contains(&Condition::ByRelease);
-        (self.rule == other.rule || is_same_stall || is_same_site || is_same_release)
+        // These harm whichever guarantee comes first.
+        let is_same_cause = [Condition::ByRelease, Condition::WrongClock]
+            .iter()
+            .any(|it| self.conditions.contains(it));
+        (self.rule == other.rule || is_same_stall || is_same_site || is_same_cause)
             && self.conditions.is_subset(&other.conditions)
     }
 
@@ -265,6 +276,13 @@ mod tests {
         assert!(after(1, None).explains(&after(1, Some(Cause::StallBounded))));
         assert!(!after(1, None).explains(&after(2, Some(Cause::StallBounded))));
         assert!(!after(1, None).covers(&after(2, None)));
+    }
+
+    #[test]
+    fn trusting_the_wall_clock_is_one_bug() {
+        let clock = signature(MutualExclusion, &[WrongClock]);
+        assert!(clock.explains(&signature(OwnerIsolation, &[FaultIn(Acquire), WrongClock])));
+        assert!(!clock.explains(&signature(OwnerIsolation, &[FaultIn(Acquire)])));
     }
 
     #[test]

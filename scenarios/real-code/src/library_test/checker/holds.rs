@@ -120,10 +120,12 @@ impl<'a> Checker<'a> {
         };
         let has_wrong_speed =
             interruptions.iter().any(|it| matches!(it.action, Action::ClockRate(..)));
+        let needs_connection =
+            self.profile.class() == LockClass::Connection || self.profile.ends_with_connection;
         match self.profile.class() {
             LockClass::FixedLease => (at >= self.usable_until(hold, &interruptions, at))
                 .then_some(Assumption::WorkEndsWithinLease),
-            LockClass::Connection if interruptions.iter().any(breaks_connection) => {
+            _ if needs_connection && interruptions.iter().any(breaks_connection) => {
                 Some(Assumption::ConnectionStaysUp)
             }
             _ if has_wrong_speed && !is_transient => Some(Assumption::ClockSpeed),

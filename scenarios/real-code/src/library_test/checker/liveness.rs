@@ -41,7 +41,10 @@ impl<'a> Checker<'a> {
         let records = &self.records;
         let mut stalls: Vec<Stall<'_>> = records.iter().filter_map(|it| self.stall(it)).collect();
         stalls.sort_by_key(|stall| stall.from);
+        let (sleeps, stalls): (Vec<_>, Vec<_>) =
+            stalls.into_iter().partition(|it| self.may_be_sleep(it));
         verdict.violations.extend(self.diagnose(&stalls));
+        verdict.violations.extend(sleeps.first().map(|it| self.slow_wakeup(it)));
         verdict.violations.extend(records.iter().filter_map(|it| self.overtaken(it)));
 
         let has_queue = self.holds.iter().any(|it| self.waiters(it.until, it.until).count() > 1);
@@ -203,10 +206,14 @@ impl<'a> Checker<'a> {
         let mut calls = self.records.iter().flat_map(|it| &it.calls);
         let follows_call =
             calls.any(|it| it.answered.is_some_and(|at| at <= asked && asked < at + ticks(BRIEF)));
+        // One attempt may fail because another reader is leaving.
+        let mut releases = self.records.iter().flat_map(|it| it.calls_of(CallKind::Release));
+        let meets_release = releases.any(|it| it.asked < answered && it.answered > Some(asked));
         // A deadline that has passed already may keep the library from even trying.
         let is_refused = record.acquire()?.outcome == Outcome::Refused { definite: true }
             && record.wait >= ticks(BRIEF)
-            && !follows_call;
+            && !follows_call
+            && !meets_release;
         self.free_periods(record, (asked, answered)).into_iter().find_map(|(from, to)| {
             let waiters = self.waiters(from, to).filter_map(|it| self.waiting(it));
             let starts: Vec<Time> = waiters.map(|(start, _)| start).collect();

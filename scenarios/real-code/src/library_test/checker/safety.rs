@@ -68,9 +68,11 @@ impl Checker<'_> {
         let is_certain = is_undisturbed
             && (property == Property::OwnerIsolation || self.is_undisturbed(hold, at))
             && age < self.history.ticks(IMMEDIATE);
+        // Nor does it explain a library that promised more than the lease.
+        let is_overpromised = victim.valid.is_some_and(|it| it > self.history.lease.max(age));
         Some(Violation {
             cause,
-            depends_on_timing: !is_certain,
+            depends_on_timing: !is_certain && !is_overpromised,
             ..Violation::new(property, at, summary)
         })
     }

@@ -87,13 +87,8 @@ impl Checker<'_> {
     }
 
     /// True if independent servers all granted the lock, and most of them have had no fault since.
-    /// A client that had to compete, or was disturbed, may have had a bare majority.
     fn is_kept_by_majority(&self, hold: &Hold<'_>, at: Time) -> bool {
         let (history, servers) = (self.history, self.profile.servers);
-        let is_first = self.records.iter().all(|it| {
-            std::ptr::eq(*it, hold.record)
-                || it.acquire().is_none_or(|call| call.asked > hold.granted)
-        });
         let mut disturbed = BTreeSet::new();
         for fault in history.disturbances.iter().filter(|it| it.from <= at) {
             match fault.victim {
@@ -103,9 +98,28 @@ impl Checker<'_> {
                 _ => return false,
             };
         }
-        let requests = history.requests(hold.record.client, (hold.asked, hold.granted));
-        let asked: BTreeSet<usize> = requests.map(|(_, it)| it.server).collect();
-        !self.profile.elects && is_first && asked.len() == servers && disturbed.len() * 2 < servers
+        !self.profile.elects && disturbed.len() * 2 < servers && self.is_unanimous(hold)
+    }
+
+    /// True if every server was asked for the lock, and either nobody else had asked before or all
+    /// gave the same replies. A client that had to compete may have had a bare majority.
+    fn is_unanimous(&self, hold: &Hold<'_>) -> bool {
+        let client = hold.record.client;
+        let replies_of = |server| {
+            let requests = self.history.requests(client, (hold.asked, hold.granted));
+            let arrivals = Vec::from_iter(requests.filter(|(_, it)| it.server == server));
+            let first = arrivals.first()?.0;
+            let replies = self.history.messages().map(|(_, it)| it).filter(|it| {
+                (it.client, it.server, it.is_request) == (client, server, false) && it.sent >= first
+            });
+            Some(Vec::from_iter(replies.take(arrivals.len()).map(|it| &it.text)))
+        };
+        let replies: Option<Vec<_>> = (0..self.profile.servers).map(replies_of).collect();
+        let is_first = self.records.iter().all(|it| {
+            std::ptr::eq(*it, hold.record)
+                || it.acquire().is_none_or(|call| call.asked > hold.granted)
+        });
+        replies.is_some_and(|all| is_first || all.iter().all(|it| !it.is_empty() && *it == all[0]))
     }
 
     /// The excuse for not noticing a loss, if an operator has removed the lock. The session that

@@ -2,12 +2,15 @@
 
 use super::holds::Hold;
 use super::{Assumption, Checker, Violation};
-use crate::library_test::case::Action;
+use crate::library_test::case::{Action, LEASE, Ticks};
 use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record, Role};
 use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{Cause, Property};
+
+/// Some designs take a lock over by sleeping for a lease, and then finding it unchanged.
+const LONGEST_SLEEP: Ticks = LEASE + LEASE / 4;
 
 /// A period in which a client waited without any obstacle.
 pub(super) struct Stall<'a> {
@@ -16,6 +19,13 @@ pub(super) struct Stall<'a> {
     pub(super) to: Time,
     /// True if the lock was already free when the client asked for it.
     pub(super) is_fresh: bool,
+}
+
+impl Stall<'_> {
+    fn describe(&self) -> String {
+        let (name, from, duration) = (&self.record.name, self.from, self.to.since(self.from));
+        format!("the lock was free from {from}, but {name} kept waiting for {duration:.3?}")
+    }
 }
 
 impl Checker<'_> {
@@ -31,6 +41,21 @@ impl Checker<'_> {
             self.classify(first, &stalls[1..]).excused_by(excuse)
         });
         Some(Violation { evident_at: first.to, ..violation })
+    }
+
+    /// True if a waiter that looks at the lock once in each lease could have stalled like this.
+    pub(super) fn may_be_sleep(&self, stall: &Stall<'_>) -> bool {
+        let longest = self.history.ticks(LONGEST_SLEEP) * self.history.patience;
+        !stall.is_fresh
+            && stall.to.since(stall.from) <= longest
+            && self.blame_client(stall).is_none()
+    }
+
+    /// A library may document such a sleep, so it has its own rule. It ranks after every other
+    /// violation, which it would otherwise hide in each run with a waiter.
+    pub(super) fn slow_wakeup(&self, stall: &Stall<'_>) -> Violation {
+        let violation = Violation::new(Property::NoLostWakeup, Time(u64::MAX), stall.describe());
+        Violation { evident_at: stall.to, ..violation.because(Cause::WakesPromptly) }
     }
 
     /// Finds a client that visibly keeps the lock from the others.
@@ -109,12 +134,7 @@ impl Checker<'_> {
                     partner.record.name,
                 ),
             ),
-            (false, None) => (
-                Property::NoLostWakeup,
-                format!(
-                    "the lock was free from {from}, but {name} kept waiting for {duration:.3?}"
-                ),
-            ),
+            (false, None) => (Property::NoLostWakeup, first.describe()),
         };
         Violation::new(property, from, summary)
     }

@@ -152,6 +152,58 @@ fn a_lock_that_all_independent_servers_granted_survives_the_restart_of_a_minorit
 }
 
 #[test]
+fn a_later_grant_survives_a_restart_if_all_servers_replied_alike() {
+    let is_bug = |replies: [&str; 3]| {
+        let overlap =
+            vec![holder(2, (0, 0, 20)), holder(0, (50, 55, 700)), holder(1, (300, 500, 600))];
+        let mut history = history(overlap, &[fault(200, Action::RestartServer(Server::At(0), 50))]);
+        for (server, reply) in replies.into_iter().enumerate() {
+            for (at, text, is_request) in [(51, "SET L1", true), (52, reply, false)] {
+                let (at, Entry::Message(it)) = request(at, text) else { unreachable!() };
+                history.log.push((at, Entry::Message(Message { server, is_request, ..it })));
+            }
+        }
+        history.log.sort_by_key(|(at, _)| *at);
+        check(&history, &Profile { servers: 3, ..fixed_lease() }).bug().is_some()
+    };
+    assert!(is_bug(["OK", "OK", "OK"]));
+    assert!(!is_bug(["OK", "OK", "(nil)"]));
+}
+
+#[test]
+fn a_reset_excuses_a_renewed_lease_only_if_it_also_ends_with_its_connection() {
+    let bug = |ends_with_connection| {
+        let overlap = vec![holder(0, (0, 0, 700)), holder(1, (50, 210, 300))];
+        let profile = Profile { ends_with_connection, ..renewed_lease() };
+        bug_of(overlap, &[fault(200, Action::Reset)], &profile)
+    };
+    assert!(bug(false).is_some());
+    assert_eq!(bug(true), None);
+}
+
+#[test]
+fn one_attempt_of_a_reader_may_fail_while_another_reader_leaves() {
+    let bug = |released| {
+        let readers = [holder(0, (0, 0, released)), waiter(1, 200, 300)];
+        let mode = crate::line_protocol::v2::Mode::Read;
+        bug_of(readers.map(|it| Record { mode, ..it }).into(), &[], &renewed_lease())
+    };
+    assert_eq!([250, 700].map(bug), [None, Some(Property::NoLeak)]);
+}
+
+#[test]
+fn a_short_lease_does_not_explain_a_validity_that_exceeds_it() {
+    let depends_on_timing = |valid| {
+        let mut victim = holder(0, (0, 0, 700));
+        victim.calls[0].outcome =
+            Outcome::Granted { token: None, valid: Some(Duration::from_millis(valid)) };
+        let history = history(vec![victim, holder(1, (50, 600, 650))], &[]);
+        check(&history, &fixed_lease()).bug().unwrap().depends_on_timing
+    };
+    assert_eq!([990, 60_000].map(depends_on_timing), [true, false]);
+}
+
+#[test]
 fn a_restart_is_not_blamed_for_a_lock_that_had_expired() {
     use super::super::Assumption::{ServersKeepData, WorkEndsWithinLease};
     let excuse = |at| {

@@ -121,6 +121,20 @@ fn who_stalls_tells_a_leak_from_a_deadlock_and_a_lost_wakeup() {
 }
 
 #[test]
+fn a_waiter_that_sleeps_for_a_lease_has_its_own_rule_and_hides_no_other_bug() {
+    let rule_of = |later: &[Record]| {
+        rule(&history([&[holder(0, (0, 0, 100))], later].concat(), &[]), &fixed_lease())
+    };
+    let (sleeper, slow) =
+        (holder(1, (50, 1050, 1100)), Some((Property::NoLostWakeup, Some(Cause::WakesPromptly))));
+    assert_eq!(rule_of(std::slice::from_ref(&sleeper)), slow);
+    assert_eq!(rule_of(&[sleeper.clone(), holder(2, (60, 2060, 2100))]), slow);
+    assert_eq!(rule_of(&[holder(1, (50, 2050, 2100))]), Some((Property::NoLostWakeup, None)));
+    let intruder = holder(2, (1060, 1060, 1070));
+    assert_eq!(rule_of(&[sleeper, intruder]), Some((Property::MutualExclusion, None)));
+}
+
+#[test]
 fn an_expired_holder_may_block_only_the_threads_of_its_own_process() {
     let behind_holder = |client| {
         bug_of(vec![holder(0, (0, 0, 9000)), waiter(client, 6000, 8000)], &[], &fixed_lease())
