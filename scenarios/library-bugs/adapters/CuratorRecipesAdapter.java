@@ -1,10 +1,13 @@
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import locklab.adapter.About;
@@ -17,12 +20,47 @@ import org.apache.curator.ensemble.fixed.FixedEnsembleProvider;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.leader.LeaderLatch;
+import org.apache.curator.framework.recipes.leader.LeaderLatchListener;
 import org.apache.curator.framework.recipes.locks.InterProcessSemaphoreMutex;
 import org.apache.curator.retry.ExponentialBackoffRetry;
 
 /** Curator's InterProcessSemaphoreMutex, or its LeaderLatch with the option {@code latch}. */
 final class CuratorRecipesAdapter implements Adapter {
   private record Hold(BooleanSupplier isHeld, AutoCloseable release) {}
+
+  /** A latch that loses its leadership stands again. This closes it after its first term. */
+  private static final class OneTerm implements LeaderLatchListener, AutoCloseable {
+    private final String name;
+    private final LeaderLatch candidate;
+    private final AtomicBoolean isClosed = new AtomicBoolean();
+
+    OneTerm(String name, LeaderLatch candidate) {
+      this.name = name;
+      this.candidate = candidate;
+    }
+
+    @Override
+    public void isLeader() {}
+
+    @Override
+    public void notLeader() {
+      if (!isClosed.get()) {
+        Locklab.lost(name);
+      }
+      close();
+    }
+
+    @Override
+    public void close() {
+      try {
+        if (!isClosed.getAndSet(true)) {
+          candidate.close();
+        }
+      } catch (IOException error) {
+        throw new UncheckedIOException(error);
+      }
+    }
+  }
 
   private final ThreadLocal<Map<String, Hold>> holds = ThreadLocal.withInitial(HashMap::new);
   private final AtomicInteger disconnects = new AtomicInteger();
@@ -56,13 +94,17 @@ final class CuratorRecipesAdapter implements Adapter {
     client.start();
     client.blockUntilConnected();
     String version = About.versionOf("org.apache.curator", "curator-recipes");
-    return About.of(
-        "Curator", version, Feature.LEASES, Feature.RENEWS, Feature.CONCURRENT, Feature.CANCELS);
+    EnumSet<Feature> features =
+        EnumSet.of(Feature.LEASES, Feature.RENEWS, Feature.CONCURRENT, Feature.CANCELS);
+    if (latch) {
+      features.add(Feature.NOTIFIES);
+    }
+    return About.of("Curator", version, features.toArray(Feature[]::new));
   }
 
   @Override
   public Optional<Grant> acquire(String name, Duration wait) throws Exception {
-    Optional<Hold> hold = latch ? lead("/locks/" + name, wait) : lock("/locks/" + name, wait);
+    Optional<Hold> hold = latch ? lead(name, wait) : lock("/locks/" + name, wait);
     hold.ifPresent(it -> holds.get().put(name, it));
     return hold.map(it -> Grant.PLAIN);
   }
@@ -77,8 +119,8 @@ final class CuratorRecipesAdapter implements Adapter {
     return Optional.of(new Hold(() -> disconnects.get() == atGrant, mutex::release));
   }
 
-  private Optional<Hold> lead(String path, Duration wait) throws Exception {
-    LeaderLatch candidate = new LeaderLatch(client, path);
+  private Optional<Hold> lead(String name, Duration wait) throws Exception {
+    LeaderLatch candidate = new LeaderLatch(client, "/locks/" + name);
     candidate.start();
     boolean leads = false;
     try {
@@ -88,10 +130,14 @@ final class CuratorRecipesAdapter implements Adapter {
         candidate.close();
       }
     }
-    // A latch that loses its leadership stands again, but that is a new term.
+    if (!leads) {
+      return Optional.empty();
+    }
+    OneTerm term = new OneTerm(name, candidate);
     int atGrant = disconnects.get();
+    candidate.addListener(term, task -> new Thread(task).start());
     BooleanSupplier isHeld = () -> candidate.hasLeadership() && disconnects.get() == atGrant;
-    return leads ? Optional.of(new Hold(isHeld, candidate)) : Optional.empty();
+    return Optional.of(new Hold(isHeld, term));
   }
 
   @Override
