@@ -1,0 +1,71 @@
+// rueidislock 1.0.80: after one slow reply, a waiter sleeps although the lock is free. A client
+// whose clock is behind the server's is granted a lock that has expired already.
+//
+// Usage: go run rueidis_lock.go PORT AHEAD_PORT, with disposable Redis servers on 127.0.0.1. The
+// second one's clock must be ahead: start it with FAKETIME=+10s and
+// LD_PRELOAD="libfaketime.so.1 libc.so.6".
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log"
+	"net"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/rueidis"
+	"github.com/redis/rueidis/rueidislock"
+)
+
+var delaysNextWrite atomic.Bool
+
+type slowConn struct{ net.Conn }
+
+func (c slowConn) Write(bytes []byte) (int, error) {
+	if delaysNextWrite.Swap(false) {
+		time.Sleep(40 * time.Millisecond)
+	}
+	return c.Conn.Write(bytes)
+}
+
+func connect(port string) rueidislock.Locker {
+	dial := func(address string, dialer *net.Dialer, _ *tls.Config) (net.Conn, error) {
+		conn, err := dialer.Dial("tcp", address)
+		return slowConn{conn}, err
+	}
+	locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
+		ClientOption:   rueidis.ClientOption{InitAddress: []string{"127.0.0.1:" + port}, DialFn: dial},
+		NoLoopTracking: true,
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	return locker
+}
+
+func main() {
+	waiter := connect(os.Args[1])
+	// The first attempt loads the scripts.
+	if _, release, err := waiter.WithContext(context.Background(), "warm"); err == nil {
+		release()
+	}
+	deadline, cancel := context.WithTimeout(context.Background(), 15*time.Second)
+	defer cancel()
+	delaysNextWrite.Store(true)
+	if _, _, err := waiter.WithContext(deadline, "job"); err != nil {
+		fmt.Println("BUG: the only client was not granted the lock:", err)
+	} else {
+		fmt.Println("ok")
+	}
+
+	_, _, first := connect(os.Args[2]).TryWithContext(context.Background(), "job")
+	_, _, second := connect(os.Args[2]).TryWithContext(context.Background(), "job")
+	if first == nil && second == nil {
+		fmt.Println("BUG: two clients were granted the lock")
+	} else {
+		fmt.Println("ok")
+	}
+}
