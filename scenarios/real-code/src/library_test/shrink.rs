@@ -156,3 +156,30 @@ fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {
     }
     all
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::library_test::suite;
+    use locklab_protocols::time::Time;
+
+    #[test]
+    fn a_loss_without_faults_counts_at_a_short_lease_only_if_the_user_chose_it() {
+        let loss = Violation {
+            property: Property::HolderKeepsLock,
+            cause: None,
+            at: Time::ZERO,
+            evident_at: Time::ZERO,
+            summary: String::new(),
+            excuse: None,
+            depends_on_timing: true,
+        };
+        let counts = |seconds, is_lease_chosen| {
+            let profile = Profile { is_lease_chosen, ..Profile::default() };
+            let case =
+                suite::case(&profile, Duration::from_secs(seconds), vec![Session::new(0, 0, 50)]);
+            is_plain_loss(&case, &loss, &profile)
+        };
+        assert_eq!([counts(5, false), counts(5, true), counts(10, false)], [false, true, true]);
+    }
+}

@@ -126,6 +126,15 @@ impl Checker<'_> {
         });
         let violation = match was_slow {
             true => violation(property, "although only a steady latency affected it"),
+            false
+                if self
+                    .history
+                    .disturbances
+                    .iter()
+                    .any(|it| it.from <= at && self.is_bystander(it)) =>
+            {
+                violation(property, "although only a follower had a fault")
+            }
             false => violation(property, "although no fault affected it"),
         };
         Some(match call {
