@@ -6,7 +6,7 @@
 #
 # PARTS selects from `speedup` (about 15 minutes, most of them in wall-clock mode), `starts`, `cpu` and `jobs`.
 # `versus` compares `locklab test` with the program that OLD names, on the libraries in PAIRS.
-# SCENARIOS, SEEDS, STARTS, CPU_RUNS and SEARCH_RUNS make them shorter. BIN is the directory of the programs.
+# SCENARIOS, SEEDS, STARTS, CPU_RUNS and JOB_RUNS make them shorter. BIN is the directory of the programs.
 set -euo pipefail
 
 adapter=${1:-redis-py}
@@ -67,12 +67,12 @@ END
     awk -v runs="$runs" '{ used[NR] = $1 + $2 } END { printf "CPU per simulated minute: %.3f s\n", (used[2] - used[1]) / runs }' "$scratch/cpu"
 }
 
-# Each job starts its own servers and adapters, so a short search gains less than a long one.
+# Each job starts its own servers and adapters, so a short test gains less than a long one.
 scaling() {
-    search=(search --adapter "$adapter" --runs "${SEARCH_RUNS:-256}" --no-shrink --out "$scratch/findings")
-    one=$(measure "${search[@]}" --jobs 1)
-    two=$(measure "${search[@]}" --jobs 2)
-    echo "$one $two" | awk '{ printf "two jobs: %.2f times the runs of one (%.1f s and %.1f s)\n", $1 / $3, $3, $1 }'
+    test=(test "$adapter" --runs "${JOB_RUNS:-300}" --time 1h --out "$scratch/findings")
+    one=$(measure "${test[@]}" --jobs 1)
+    two=$(measure "${test[@]}" --jobs 2)
+    echo "$one $two" | awk '{ printf "two jobs: %.2f times as fast as one (%.1f s and %.1f s)\n", $1 / $3, $3, $1 }'
 }
 
 # The first cases of a test are the same in every release. Starting the programs is part of the cost.
