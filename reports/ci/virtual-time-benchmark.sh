@@ -6,7 +6,7 @@
 #
 # PARTS selects from `speedup` (about 15 minutes, most of them in wall-clock mode), `starts`, `cpu` and `jobs`.
 # `versus` compares `locklab test` with the program that OLD names, on the libraries in PAIRS.
-# SCENARIOS, SEEDS, STARTS, CPU_RUNS and JOB_RUNS make them shorter. BIN is the directory of the programs.
+# SCENARIOS, SEEDS, STARTS, CPU_RUNS and JOB_RUNS (or SEARCH_RUNS) make them shorter. BIN is the directory of the programs.
 set -euo pipefail
 
 adapter=${1:-redis-py}
@@ -69,7 +69,7 @@ END
 
 # Each job starts its own servers and adapters, so a short test gains less than a long one.
 scaling() {
-    test=(test "$adapter" --runs "${JOB_RUNS:-300}" --time 1h --out "$scratch/findings")
+    test=(test "$adapter" --runs "${JOB_RUNS:-${SEARCH_RUNS:-300}}" --time 1h --out "$scratch/findings")
     one=$(measure "${test[@]}" --jobs 1)
     two=$(measure "${test[@]}" --jobs 2)
     echo "$one $two" | awk '{ printf "two jobs: %.2f times as fast as one (%.1f s and %.1f s)\n", $1 / $3, $3, $1 }'
