@@ -32,14 +32,14 @@ rm -rf "$out"
 mkdir -p "$out"
 
 # The changed profile gives the instrumented crates their own artifacts, and all others are reused.
-config=(--config profile.dev.package.locklab-models.opt-level=0)
+config=(--config profile.release.package.locklab.strip=false --config profile.release.package.locklab-models.opt-level=0)
 for group in classic consensus database redis; do
-    config+=(--config "profile.dev.package.locklab-locks-$group.opt-level=0")
+    config+=(--config "profile.release.package.locklab-locks-$group.opt-level=0")
 done
 inner=${RUSTC_WRAPPER:-}
 LOCKLAB_COVERAGE_WRAPPER=1 LOCKLAB_INNER_WRAPPER=$inner RUSTC_WRAPPER=$script \
-    cargo build --bin locklab "${config[@]}"
-mv "${CARGO_TARGET_DIR:-target}/debug/locklab" "$out/locklab"
+    cargo build --release --bin locklab "${config[@]}"
+mv "${CARGO_TARGET_DIR:-target}/release/locklab" "$out/locklab"
 
 # With few seeds, some expected violations are not found, so a failing verdict is not an error here.
 export LLVM_PROFILE_FILE=$out/%p.profraw
@@ -49,7 +49,7 @@ export LLVM_PROFILE_FILE=$out/%p.profraw
 llvm-profdata merge --sparse "$out"/*.profraw --output "$out/locks.profdata"
 # Model configurations and the text of messages are not used by simulated runs.
 report=("$out/locklab" --instr-profile "$out/locks.profdata"
-    --ignore-filename-regex '/models(/|\.rs)|/text\.rs|/protocols/core/|reports/src/|/rustc/|/\.cargo/')
+    --ignore-filename-regex '/models(/|\.rs)|/text\.rs|/protocols/(contract|core)/|reports/src/|/rustc/|/\.cargo/')
 llvm-cov report "${report[@]}" --show-region-summary=false --show-branch-summary=false >"$out/summary.txt"
 llvm-cov show "${report[@]}" --show-instantiations=false >"$out/lines.txt"
 tail -n 1 "$out/summary.txt"

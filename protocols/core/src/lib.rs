@@ -9,20 +9,12 @@
 #[cfg(test)]
 extern crate self as locklab_core;
 
-pub mod account;
-pub mod application;
-pub mod contract;
-pub mod family;
-pub mod id;
-pub mod margin;
-pub mod model;
-pub mod prelude;
 pub mod spec;
-pub mod stable_hash;
-pub mod storage;
-pub mod system;
-pub mod text;
-pub mod time;
 
+#[doc(inline)]
+pub use locklab_contract::{
+    account, application, contract, family, id, margin, model, prelude, stable_hash, storage,
+    system, text, time,
+};
 /// The derive macros that the types of a lock need.
-pub use {schemars, serde};
+pub use locklab_contract::{schemars, serde};

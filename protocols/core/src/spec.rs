@@ -48,7 +48,6 @@ mod deadlock_free;
 mod fenced_writes;
 mod goal;
 mod grant_exclusion;
-mod guarantee;
 mod lease_kept;
 mod linearizable_monitor;
 mod modes;
@@ -67,7 +66,9 @@ mod testing;
 mod token_order;
 mod verdict;
 
-pub use goal::{Goal, Goals};
+pub use goal::Goals;
+#[doc(inline)]
+pub use locklab_contract::goal::Goal;
 pub use monitor::MonitorSettings;
 pub use monitors::Monitors;
 pub use no_double_run::JobCounts;

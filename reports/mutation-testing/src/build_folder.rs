@@ -56,9 +56,11 @@ impl BuildFolder {
         let copy = self.folder.join(format!("tree-{number}"));
         batch.write(&self.tree, &copy)?;
         let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
+        // Locklab's `dev` profile is too slow for thousands of runs.
+        let (profile, directory) = if layout.is_own() { ("dev", "debug") } else { ("release", "release") };
         let output = Command::new(&cargo)
             .args(["build", "--locked", "--package", &layout.package, "--bin", &layout.program])
-            .arg("--target-dir")
+            .args(["--profile", profile, "--target-dir"])
             .arg(&self.target)
             .current_dir(&copy)
             // Nothing of it is built twice, and what is not built in small parts runs faster.
@@ -76,7 +78,7 @@ impl BuildFolder {
             return Err(format!("the source tree does not build with {ids} applied:\n{last}"));
         }
         let suffix = std::env::consts::EXE_SUFFIX;
-        let from = self.target.join("debug").join(format!("{}{suffix}", layout.program));
+        let from = self.target.join(directory).join(format!("{}{suffix}", layout.program));
         let to = self.folder.join(format!("locklab-{number}{suffix}"));
         let copied = fs::remove_file(&to).or(Ok(())).and_then(|()| fs::copy(&from, &to));
         copied.map_err(|error| format!("cannot copy `{}`: {error}", from.display()))?;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The library of Locklab's own tree in which mistakes are planted.
-const LIBRARY: &str = "protocols/core/src/lib.rs";
+const LIBRARY: &str = "protocols/contract/src/lib.rs";
 
 /// The manifest of its program.
 const MANIFEST: &str = "reports/Cargo.toml";

@@ -111,7 +111,7 @@ impl Batch {
         let lock_crates: BTreeSet<String> =
             self.files.keys().filter_map(|file| layout.lock_crate_of(file)).collect();
         for root in lock_crates {
-            self.append(tree, &root, "use locklab_core::planted;")?;
+            self.append(tree, &root, "use locklab_contract::planted;")?;
         }
         self.append(tree, &layout.library, "pub mod planted;")?;
         self.files.insert(layout.planted(), PLANTED.to_owned());
@@ -256,14 +256,14 @@ mod tests {
         assert_eq!(held, mutants.len());
         let copy = tempfile::tempdir().expect("a folder");
         batches[0].write(&tree(), copy.path()).expect("it can be copied");
-        let planted = copy.path().join("protocols/core/src/planted.rs");
+        let planted = copy.path().join("protocols/contract/src/planted.rs");
         assert!(planted.is_file());
         assert!(
-            read(&copy.path().join("protocols/core/src/lib.rs"))
+            read(&copy.path().join("protocols/contract/src/lib.rs"))
                 .expect("text")
                 .ends_with("pub mod planted;\n")
         );
-        let odd = copy.path().join("protocols/core/src/odd.rs");
+        let odd = copy.path().join("protocols/contract/src/odd.rs");
         fs::write(&odd, "").expect("it can be written");
         let before = planted.metadata().and_then(|data| data.modified()).expect("a time");
         Batch::clone(&batches[0]).write(&tree(), copy.path()).expect("again");

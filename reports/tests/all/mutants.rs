@@ -37,11 +37,11 @@ fn a_patch_that_no_longer_applies_is_bad_input() {
     let name = "T20-loss-is-not-told.patch";
     let from = Path::new(TREE).join("protocols/locks/redis/ttl/mutants").join(name);
     fs::copy(from, folder.join(name)).expect("a copy");
-    fs::create_dir_all(tree.path().join("protocols/core/src")).expect("a folder");
+    fs::create_dir_all(tree.path().join("protocols/contract/src")).expect("a folder");
     let source = tree.path().join("protocols/locks/redis/common");
     fs::create_dir_all(&source).expect("a folder");
     fs::write(source.join("claims.rs"), "//! Written anew.\n").expect("a file");
-    fs::write(tree.path().join("protocols/core/src/lib.rs"), "").expect("a file");
+    fs::write(tree.path().join("protocols/contract/src/lib.rs"), "").expect("a file");
     let manifest = "[workspace]\nmembers = [\"protocols\"]\n";
     fs::write(tree.path().join("Cargo.toml"), manifest).expect("a file");
     let output = locklab(&["mutants", "--tree", &tree.path().display().to_string()]);

@@ -37,7 +37,7 @@ impl FakeTree {
             let text = fs::read_to_string(Path::new(TREE).join(name)).expect("it is there");
             tree.write(name, &text);
         }
-        tree.write("protocols/core/src/lib.rs", "//! Nobody builds this.\n");
+        tree.write("protocols/contract/src/lib.rs", "//! Nobody builds this.\n");
         tree.write("scenarios/mutants/bugs.toml", "");
         tree.write("reports/Cargo.toml", "[[bin]]\nname = \"locklab\"\n");
         let members = "[workspace]\nmembers = [\"protocols\", \"reports\", \"scenarios\"]\n";
@@ -52,10 +52,10 @@ impl FakeTree {
              if [ \"$LOCKLAB_PLANTED\" = T20 ]; then . {place}/does; fi\necho '{caught}'\n"
         );
         make_program(&tree.0.path().join("program"), &program);
-        let built = "target/debug/locklab-planted";
+        let built = "target/release/locklab-planted";
         let cargo = format!(
             "#!/bin/sh\nif [ -e {place}/broken ]; then echo 'error: no' >&2; exit 1; fi\n\
-             mkdir -p {place}/target/debug\ncp {place}/program {place}/{built}\n"
+             mkdir -p {place}/target/release\ncp {place}/program {place}/{built}\n"
         );
         make_program(&tree.0.path().join("cargo"), &cargo);
         tree
@@ -136,7 +136,7 @@ pub(crate) fn what_was_tried_is_kept_and_only_the_rest_is_tried_again() {
 
     // Ended itself in the middle of the last trial, it keeps the others.
     for (signal, code) in [("-INT", Some(130)), ("-KILL", None)] {
-        tree.write("protocols/core/src/lib.rs", &format!("//! Another tree, {signal}.\n"));
+        tree.write("protocols/contract/src/lib.rs", &format!("//! Another tree, {signal}.\n"));
         tree.write("waits", "");
         let place = tree.0.path().display();
         tree.write("does", &format!("while [ -e {place}/waits ]; do sleep 0.1; done"));
@@ -167,7 +167,7 @@ pub(crate) fn what_was_tried_is_kept_and_only_the_rest_is_tried_again() {
     tree.write("broken", "");
     let output = tree.run("");
     assert_eq!(output.status.code(), Some(0), "nothing is to be built: {output:?}");
-    tree.write("protocols/core/src/lib.rs", "//! A tree that does not build.\n");
+    tree.write("protocols/contract/src/lib.rs", "//! A tree that does not build.\n");
     let output = tree.run("");
     assert_eq!(output.status.code(), Some(2), "{output:?}");
     assert!(String::from_utf8_lossy(&output.stderr).contains("does not build"), "{output:?}");

@@ -5,7 +5,7 @@
 //! [`Protocol::agreement`]. It can use [`Facts`] to compare with earlier states, including those of
 //! servers that have since crashed.
 
-use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::verdict::Verdict;
 use crate::contract::{AgreementResult, Facts, Observation, ServerView};
@@ -21,14 +21,6 @@ pub(super) struct Agreement {
 }
 
 impl Watches for Agreement {
-    const ABOUT: About = About {
-        name: "agreement",
-        sentence: "servers never disagree on a decided value",
-        shared: "unchanged",
-        letter: 'A',
-        heading: "agree-\nment",
-    };
-
     fn new(_: MonitorSettings) -> Self {
         Self::default()
     }
@@ -58,9 +50,29 @@ impl Monitor for Agreement {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::contract::scripted::ScriptedServers;
+    use crate::contract::NoServer;
     use crate::prelude::*;
     use crate::spec::{MonitorSettings, Monitors};
+
+    /// A protocol without nodes, which always reports the same result.
+    #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+    struct Reports(AgreementResult);
+
+    impl Protocol for Reports {
+        type Message = Never;
+        type Server = NoServer<Never>;
+        type Client = NoServer<Never>;
+
+        fn name(&self) -> &'static str { "reports" }
+
+        fn server(&self, _: ServerId, (): &()) -> Self::Server { unreachable!("the test starts no node") }
+
+        fn client(&self, _: ClientId, (): &()) -> Self::Client { unreachable!("the test starts no node") }
+
+        fn owners(&self, _: Servers<'_, Self>, _: LockId) -> Vec<Owner> { Vec::new() }
+
+        fn agreement(&self, _: Servers<'_, Self>, _: ServerId, _: &mut Facts) -> AgreementResult { self.0.clone() }
+    }
 
     /// The verdict of all monitors together after one look at servers that say this.
     fn verdict_of(accord: AgreementResult) -> Verdict {
@@ -69,7 +81,7 @@ mod tests {
         let mut monitors = Monitors::new(settings);
         monitors.look(
             Time(5),
-            &(&ScriptedServers { owners: None, accord }, Servers::new(&[])),
+            &(&Reports(accord), Servers::new(&[])),
             ServerId(1),
         );
         let verdict = monitors.verdict(Guarantee::Agreement, Time(9));

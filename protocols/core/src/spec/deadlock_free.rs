@@ -16,7 +16,7 @@
 //! when server-side ownership changes. Cycle detection starts only after some client has waited for
 //! a lock while holding another.
 
-use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::{ClientRecord, RunState};
 use super::verdict::Verdict;
 use crate::contract::{
@@ -217,15 +217,6 @@ fn describe_lines(path: &[(ServerId, QueueEntry)]) -> String {
 }
 
 impl Watches for DeadlockFree {
-    const ABOUT: About = About {
-        name: "deadlock-free",
-        sentence: "clients that acquire several locks never wait for each other in a cycle",
-        shared: "a client does not wait for a holder whose mode is compatible with its own; \
-             semaphores are not checked",
-        letter: 'D',
-        heading: "deadlock\n-free",
-    };
-
     fn new(_: MonitorSettings) -> Self {
         Self::default()
     }

@@ -5,7 +5,7 @@
 //! unfenced storage it uses the tokens that were sent with the writes.
 
 use super::at::At;
-use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
@@ -62,14 +62,6 @@ impl FencedWrites {
 }
 
 impl Watches for FencedWrites {
-    const ABOUT: About = About {
-        name: "fenced-writes",
-        sentence: "the storage never accepts an older token after a newer one, or one token from two owners",
-        shared: "writers must have tokens; readers without one are not checked",
-        letter: 'F',
-        heading: "fenced-\nwrites",
-    };
-
     fn new(_: MonitorSettings) -> Self {
         Self::default()
     }

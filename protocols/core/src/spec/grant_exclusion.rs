@@ -8,7 +8,8 @@
 //! incompatible; on a semaphore, if no permit is left.
 
 use super::at::At;
-use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
+use super::modes::keeps_out;
+use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
@@ -39,7 +40,7 @@ impl GrantExclusion {
             && let Some((owner, mode)) = owners.clone().next_back()
         {
             let first = self.first.at(lock.index());
-            if sharing.keeps_out(mode, owners.len()) {
+            if keeps_out(sharing, mode, owners.len()) {
                 first.get_or_insert(owner);
             }
             self.contended = first.is_some_and(|first| first != owner);
@@ -65,14 +66,6 @@ impl GrantExclusion {
 }
 
 impl Watches for GrantExclusion {
-    const ABOUT: About = About {
-        name: "grant-exclusion",
-        sentence: "the servers never record conflicting owners of a lock at the same time",
-        shared: "two clients conflict if their modes are incompatible or no permit is left",
-        letter: 'G',
-        heading: "grant-\nexclu-\nsion",
-    };
-
     fn new(_: MonitorSettings) -> Self {
         Self::default()
     }

@@ -35,7 +35,7 @@ mod troubled_nodes;
 
 use self::peers::dropped_by_peer;
 use self::troubled_nodes::TroubledNodes;
-use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
@@ -335,14 +335,6 @@ impl LeaseKept {
 }
 
 impl Watches for LeaseKept {
-    const ABOUT: About = About {
-        name: "lease-kept",
-        sentence: "the servers never revoke or forget a grant before it is released or due to expire",
-        shared: "each owner has its own lease",
-        letter: 'K',
-        heading: "lease-\nkept",
-    };
-
     fn new(settings: MonitorSettings) -> Self {
         let monitor = Self::with_renewals(settings.semantics.renews);
         match settings.semantics.lease_precedes_grant {

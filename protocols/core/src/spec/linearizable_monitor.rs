@@ -36,7 +36,7 @@ mod tests;
 use self::leaders::Leaders;
 use self::lost_lease::LostLease;
 use super::linearizable::{self, Budget, HistoryVerdict, LockAction, OperationOutcome, Recorder};
-use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
@@ -314,13 +314,6 @@ impl Linearizable {
 }
 
 impl Watches for Linearizable {
-    const ABOUT: About = About {
-        name: "linearizable",
-        sentence: "the acquires, releases and recorded lease expiries can be ordered as operations on one lock; an expiry counts as a release, even if it comes early",
-        shared: "the sequential lock admits all compatible modes, or one holder per permit",
-        letter: 'L',
-        heading: "linear-\nizable",
-    };
     const KEEPS_HISTORY: bool = true;
 
     fn new(settings: MonitorSettings) -> Self {

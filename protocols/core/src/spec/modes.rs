@@ -69,3 +69,13 @@ impl Modes {
         }
     }
 }
+
+/// Returns true if a grant in this mode, which leaves the lock with this many owners, excludes other
+/// clients. Only such a grant exercises exclusion.
+pub(super) fn keeps_out(sharing: Sharing, mode: Mode, owners: usize) -> bool {
+    match sharing {
+        Sharing::Alone => true,
+        Sharing::Modes => mode == Mode::Exclusive,
+        Sharing::Permits(permits) => owners >= permits as usize,
+    }
+}

@@ -17,20 +17,6 @@ pub struct MonitorSettings {
     pub progress_bound: Duration,
 }
 
-/// The names and the description of a guarantee, declared next to its monitor.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct About {
-    pub(super) name: &'static str,
-    /// Its meaning, in one sentence.
-    pub(super) sentence: &'static str,
-    /// Its meaning for a lock that several may have at once: by their modes, or as permits.
-    pub(super) shared: &'static str,
-    /// The letter that stands for it in tables that have no room for more.
-    pub(super) letter: char,
-    /// The heading of its column, in lines of at most eight letters.
-    pub(super) heading: &'static str,
-}
-
 /// A monitor of one guarantee.
 ///
 /// A monitor is a small value whose size depends on the number of clients and locks and not on the
@@ -50,11 +36,8 @@ pub(super) trait Monitor {
     fn verdict(&self, end: Time, run: &RunState) -> Verdict;
 }
 
-/// A monitor of a guarantee of the list, with the names and the description of that guarantee.
+/// A monitor that [`Monitors`](super::Monitors) can create and feed.
 pub(super) trait Watches: Monitor {
-    /// The names and the description of the guarantee.
-    const ABOUT: About;
-
     /// True if the monitor keeps the history of a run, with its own clock and counters.
     const KEEPS_HISTORY: bool = false;
 

@@ -6,14 +6,14 @@ use super::monitor::{Monitor, MonitorSettings, Watches};
 use super::no_double_run::{JobCounts, NoDoubleRun};
 use super::run_state::RunState;
 use super::verdict::Verdict;
-use crate::contract::{Guarantee, Observation, Semantics, ServerView, with_guarantees};
+use crate::contract::{Guarantee, Observation, Semantics, ServerView};
 use crate::id::ServerId;
 use crate::time::Time;
 use std::collections::BTreeMap;
 
-/// Makes the monitors of the list of all guarantees.
+/// Defines [`Monitors`], given each guarantee and the module of its monitor.
 macro_rules! monitors {
-    ($($(#[$doc:meta])* $guarantee:ident: $field:ident),* $(,)?) => {
+    ($($guarantee:ident: $field:ident),* $(,)?) => {
         /// One monitor for each guarantee, all fed with the same stream of observations.
         ///
         /// Two values that were fed with the same observations are equal and have the same hash.
@@ -94,7 +94,20 @@ macro_rules! monitors {
     };
 }
 
-with_guarantees!(monitors);
+monitors! {
+    GrantExclusion: grant_exclusion,
+    MutualExclusion: mutual_exclusion,
+    TokenOrder: token_order,
+    FencedWrites: fenced_writes,
+    OwnerServed: owner_served,
+    NoLostUpdate: no_lost_update,
+    LeaseKept: lease_kept,
+    Progress: progress,
+    DeadlockFree: deadlock_free,
+    Agreement: agreement,
+    Linearizable: linearizable_monitor,
+    NoDoubleRun: no_double_run,
+}
 
 impl Monitors {
     /// Checks the run as a leader election. A standby may then wait for as long as there is a

@@ -9,7 +9,7 @@
 //! incompatible; on a semaphore, if no permit is left.
 
 use super::at::At;
-use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::{Fate, Holder, RunState};
 use super::table::Table;
 use super::verdict::Verdict;
@@ -91,14 +91,6 @@ impl MutualExclusion {
 }
 
 impl Watches for MutualExclusion {
-    const ABOUT: About = About {
-        name: "mutual-exclusion",
-        sentence: "no two clients, running or paused, act as holders of the same lock at the same time",
-        shared: "two clients conflict if their modes are incompatible or no permit is left",
-        letter: 'M',
-        heading: "mutual-\nexclu-\nsion",
-    };
-
     fn new(_: MonitorSettings) -> Self {
         Self::default()
     }

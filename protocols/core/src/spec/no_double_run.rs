@@ -9,7 +9,7 @@
 //! [`REMEMBERED`] jobs are checked.
 
 use super::at::At;
-use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
@@ -102,14 +102,6 @@ impl NoDoubleRun {
 }
 
 impl Watches for NoDoubleRun {
-    const ABOUT: About = About {
-        name: "no-double-run",
-        sentence: "a one-time action, such as a scheduled job or a payment, never runs twice",
-        shared: "unchanged",
-        letter: 'J',
-        heading: "no-\ndouble-\nrun",
-    };
-
     fn new(_: MonitorSettings) -> Self {
         Self::default()
     }

@@ -9,7 +9,7 @@
 //! on it. The monitor allows one such unreported write per crash.
 
 use super::at::At;
-use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
@@ -107,14 +107,6 @@ fn describe(writer: Option<(Owner, Time)>, now: Time) -> String {
 }
 
 impl Watches for NoLostUpdate {
-    const ABOUT: About = About {
-        name: "no-lost-update",
-        sentence: "no read-modify-write under the lock overwrites an update that it has not read",
-        shared: "readers do not write; the holders of a semaphore can overwrite each other",
-        letter: 'U',
-        heading: "no-lost-\nupdate",
-    };
-
     fn new(_: MonitorSettings) -> Self {
         Self::default()
     }

@@ -5,7 +5,7 @@
 //! violated. A client is the legitimate owner if the servers record it as the sole owner, it has
 //! been granted the lock since then, and it uses that grant's token.
 
-use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::verdict::Verdict;
 use crate::contract::{Event, Observation, StorageEvent};
@@ -32,14 +32,6 @@ fn is_rightful(run: &RunState, owner: Owner, lock: LockId, token: Token) -> bool
 }
 
 impl Watches for OwnerServed {
-    const ABOUT: About = About {
-        name: "owner-served",
-        sentence: "the storage never rejects the current owner of the lock",
-        shared: "checked only while the client is the sole owner",
-        letter: 'O',
-        heading: "owner-\nserved",
-    };
-
     fn new(_: MonitorSettings) -> Self {
         Self::default()
     }

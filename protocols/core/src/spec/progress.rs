@@ -36,7 +36,7 @@ use self::leadership::Leadership;
 use self::releases::Releases;
 use self::reports::ServerReports;
 use self::starvation::Starvation;
-use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::{Fate, RunState, Wait};
 use super::verdict::Verdict;
 use crate::contract::{Event, HostEvent, LockEvent, Observation, WorkEvent};
@@ -278,15 +278,6 @@ fn describe_owner(owner: Owner, run: &RunState) -> String {
 }
 
 impl Watches for Progress {
-    const ABOUT: About = About {
-        name: "progress",
-        sentence: "after faults are healed, waiting clients are granted the lock within a time bound, \
-             jobs finish, and an election has a stable leader (liveness)",
-        shared: "applies to every mode: readers must not starve a writer",
-        letter: 'P',
-        heading: "progress",
-    };
-
     fn new(settings: MonitorSettings) -> Self {
         let frees_idle_locks = !settings.semantics.waiters_end_leases;
         Self { frees_idle_locks, ..Self::within(settings.progress_bound) }

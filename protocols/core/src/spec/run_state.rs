@@ -12,7 +12,7 @@
 #[cfg(test)]
 mod tests;
 
-use super::modes::Modes;
+use super::modes::{Modes, keeps_out};
 use super::nested_reads::{NestedReads, operation};
 use super::table::Table;
 use crate::contract::{
@@ -221,7 +221,7 @@ impl RunState {
             return true;
         }
         let others = self.holders(lock).iter().filter(|holder| holder.client != client);
-        self.modes.sharing.keeps_out(self.modes.asked(client, lock), others.count() + 1)
+        keeps_out(self.modes.sharing, self.modes.asked(client, lock), others.count() + 1)
     }
 
     /// Returns true if a client holds every lock that it wants, and so acts as a leader.

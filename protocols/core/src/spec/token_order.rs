@@ -16,7 +16,7 @@
 //! therefore violates the guarantee if it omits one.
 
 use super::at::At;
-use super::monitor::{About, FirstBreak, Monitor, MonitorSettings, Watches};
+use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
@@ -152,14 +152,6 @@ impl TokenOrder {
 }
 
 impl Watches for TokenOrder {
-    const ABOUT: About = About {
-        name: "token-order",
-        sentence: "fencing tokens are unique and increase with each grant",
-        shared: "only exclusive holders need a token; grants without one are not checked",
-        letter: 'T',
-        heading: "token-\norder",
-    };
-
     fn new(MonitorSettings { semantics, .. }: MonitorSettings) -> Self {
         let always_fenced = semantics.fenced && semantics.sharing == Sharing::Alone;
         Self { always_fenced, ..Self::default() }

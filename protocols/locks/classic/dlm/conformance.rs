@@ -2,8 +2,8 @@
 
 use super::{Dlm, DlmBody, DlmClaim, DlmMessage, DlmNode, DlmResource, DlmWait, ReportedLock};
 use locklab_conformance::{Conformance, or_nothing};
-use locklab_core::contract::Mode;
-use locklab_core::id::LockId;
+use locklab_contract::contract::Mode;
+use locklab_contract::id::LockId;
 use std::fmt;
 use std::time::Duration;
 

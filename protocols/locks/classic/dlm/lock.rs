@@ -34,11 +34,11 @@ mod resource;
 pub use node::{DlmClaim, DlmNode, DlmTimer, LastView};
 pub use resource::{DlmResource, NodeLock};
 
-use locklab_core::contract::{NoServer, Pace};
-use locklab_core::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
-use locklab_core::model::{ModelConfig, ModelSize};
-use locklab_core::prelude::*;
-use locklab_core::text::duration;
+use locklab_contract::contract::{NoServer, Pace};
+use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::model::{ModelConfig, ModelSize};
+use locklab_contract::prelude::*;
+use locklab_contract::text::duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -1,10 +1,10 @@
 //! Model configurations: two nodes that request all six modes, one of which may crash and restart.
 
 use super::Dlm;
-use locklab_core::application::Workload;
-use locklab_core::contract::Fencing;
-use locklab_core::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
-use locklab_core::spec::Goal;
+use locklab_contract::application::Workload;
+use locklab_contract::contract::Fencing;
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! Conversion rules: which modes include others, which mode a blocking lock converts to, and when
 //! the value block is transferred.
 
-use locklab_core::contract::Mode;
+use locklab_contract::contract::Mode;
 
 /// Returns true if a lock in the mode `held` allows all that `wanted` does.
 pub(super) fn covers(held: Mode, wanted: Mode) -> bool {

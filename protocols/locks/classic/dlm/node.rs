@@ -15,7 +15,7 @@ use super::modes::{covers, gives_way, writes_alone};
 use super::resource::DlmResource;
 use super::{Dlm, DlmBody, DlmMessage, DlmRequest, DlmView};
 use directory::Directory;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use members::Heartbeats;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;

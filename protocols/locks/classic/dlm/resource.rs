@@ -13,7 +13,7 @@ mod tests;
 
 use super::modes::{ValueWay, covers, value_way, writes_alone};
 use super::{Dlm, DlmRequest, ReportedLock};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// The lock of one node on a resource.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]

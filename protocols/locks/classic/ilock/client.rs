@@ -2,8 +2,8 @@
 
 use super::{ILock, MemberMessage};
 use crate::ticket::{TicketClient, TicketMessage};
-use locklab_core::contract::{Effect, Event};
-use locklab_core::prelude::*;
+use locklab_contract::contract::{Effect, Event};
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The timers of a client.

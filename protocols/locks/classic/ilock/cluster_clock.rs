@@ -1,6 +1,6 @@
 //! Cluster time: a member's wall clock, corrected to match the oldest member's.
 
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// Only a larger jump of the wall clock is compensated (`CLOCK_JUMP_THRESHOLD`).
 const JUMP_THRESHOLD: Duration = Duration::from_secs(120);

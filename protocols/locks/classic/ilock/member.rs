@@ -4,7 +4,7 @@
 use super::cluster_clock::ClusterClock;
 use super::{HEARTBEATS, ILock, MemberMessage, MemberStatus};
 use crate::ticket::{TicketMessage, TicketRequest};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 

@@ -18,10 +18,10 @@ mod peer;
 
 pub use peer::{LogicalClocks, Peer, PeerRequest, PeerTimer};
 
-use locklab_core::contract::{NoServer, Pace};
-use locklab_core::family::{CompiledFamily, Family, ListedLock};
-use locklab_core::model::{ModelConfig, ModelSize};
-use locklab_core::prelude::*;
+use locklab_contract::contract::{NoServer, Pace};
+use locklab_contract::family::{CompiledFamily, Family, ListedLock};
+use locklab_contract::model::{ModelConfig, ModelSize};
+use locklab_contract::prelude::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

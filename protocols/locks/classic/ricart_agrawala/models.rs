@@ -1,9 +1,9 @@
 //! Model configurations: contending clients, one of which may crash and restart.
 
 use super::RicartAgrawala;
-use locklab_core::contract::Fencing;
-use locklab_core::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
-use locklab_core::spec::Goal;
+use locklab_contract::contract::Fencing;
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
 
 /// Returns the configurations that are checked in this size.
 pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<RicartAgrawala>> {

@@ -1,7 +1,7 @@
 //! A peer, which requests locks and responds to the requests of all other peers.
 
 use super::PeerMessage;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The time without an agreement after which a request is repeated.

@@ -2,8 +2,8 @@
 
 use super::{ShardedLock, ShardedMessage, SlotId, SlotPlace};
 use crate::ticket::TicketClient;
-use locklab_core::contract::Effect;
-use locklab_core::prelude::*;
+use locklab_contract::contract::Effect;
+use locklab_contract::prelude::*;
 
 /// A client of the divided locks.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

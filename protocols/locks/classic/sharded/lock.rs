@@ -35,11 +35,11 @@ pub use message::{ShardedMessage, SlotId, SlotMove, SlotPlace};
 pub use server::{ShardedServer, ShardedTimer, SlotChange, SlotRecord, SlotRecords};
 
 use crate::ticket::{self, Lines};
-use locklab_core::contract::Pace;
-use locklab_core::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
-use locklab_core::model::{ModelConfig, ModelSize};
-use locklab_core::prelude::*;
-use locklab_core::text::optional_duration;
+use locklab_contract::contract::Pace;
+use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::model::{ModelConfig, ModelSize};
+use locklab_contract::prelude::*;
+use locklab_contract::text::optional_duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

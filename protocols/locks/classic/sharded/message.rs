@@ -1,7 +1,7 @@
 //! Messages between clients and servers, and between servers that migrate a shard.
 
 use crate::ticket::{Lines, TicketMessage};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The number of a slot, counted from 0.

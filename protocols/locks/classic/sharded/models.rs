@@ -1,13 +1,13 @@
 //! Model configurations: clients contend while their lock's shard migrates and servers crash.
 
 use super::ShardedLock;
-use locklab_core::contract::{Fencing, Guarantee};
-use locklab_core::id::LockId;
-use locklab_core::model::{
+use locklab_contract::contract::{Fencing, Guarantee};
+use locklab_contract::goal::Goal;
+use locklab_contract::id::LockId;
+use locklab_contract::model::{
     Bounds, CrashingNodes, Landmark, ModelConfig, ModelSize, StateConstraint,
 };
-use locklab_core::prelude::Servers;
-use locklab_core::spec::Goal;
+use locklab_contract::prelude::Servers;
 use std::sync::Arc;
 use std::time::Duration;
 

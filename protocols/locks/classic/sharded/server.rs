@@ -2,7 +2,7 @@
 
 use super::{ShardedLock, ShardedMessage, SlotId, SlotMove, SlotPlace};
 use crate::ticket::{Line, Lines, REPEAT, TicketMessage, TicketServer};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The interval at which servers look if others are slow.

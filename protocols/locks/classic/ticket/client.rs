@@ -1,7 +1,7 @@
 //! The client: it retries an acquire until it is granted, and a release until it is acknowledged.
 
 use super::{TicketMessage, TicketRequest};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The time without an answer after which a request is repeated.

@@ -18,10 +18,10 @@ pub(crate) use client::REPEAT;
 pub use client::TicketClient;
 pub use server::{Line, Lines, Ticket, TicketServer};
 
-use locklab_core::contract::Pace;
-use locklab_core::family::{CompiledFamily, Family, ListedLock};
-use locklab_core::model::{ModelConfig, ModelSize};
-use locklab_core::prelude::*;
+use locklab_contract::contract::Pace;
+use locklab_contract::family::{CompiledFamily, Family, ListedLock};
+use locklab_contract::model::{ModelConfig, ModelSize};
+use locklab_contract::prelude::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -1,9 +1,9 @@
 //! Model configurations: clients queue and retry their requests while the server crashes.
 
 use super::TicketLock;
-use locklab_core::contract::Fencing;
-use locklab_core::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
-use locklab_core::spec::Goal;
+use locklab_contract::contract::Fencing;
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{Bounds, CrashingNodes, ModelConfig, ModelSize};
 
 /// Returns the configurations that are checked in this size.
 pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<TicketLock>> {

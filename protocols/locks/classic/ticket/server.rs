@@ -1,8 +1,8 @@
 //! The server: a queue for each lock, persisted before any response is sent.
 
 use super::{TicketMessage, TicketRequest};
-use locklab_core::contract::{AGED, AGED_LOCKS};
-use locklab_core::prelude::*;
+use locklab_contract::contract::{AGED, AGED_LOCKS};
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// A place in the line.

@@ -18,8 +18,8 @@ use super::message::AttemptId;
 use super::participant::{Participant, Record};
 use super::server::TwoPhaseServer;
 use super::settings::TwoPhaseSettings;
-use locklab_core::contract::{AgreementResult, FactKey, Facts, Servers};
-use locklab_core::id::{LockId, ServerId};
+use locklab_contract::contract::{AgreementResult, FactKey, Facts, Servers};
+use locklab_contract::id::{LockId, ServerId};
 use std::collections::{BTreeMap, BTreeSet};
 
 const ABORTED: u64 = 1;

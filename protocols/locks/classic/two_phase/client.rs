@@ -13,10 +13,10 @@ pub use holdings::HeldLock;
 
 use super::message::{Age, Tokens, TwoPhaseMessage, TwoPhaseRequest};
 use super::settings::TwoPhaseSettings;
-use locklab_core::contract::{
+use locklab_contract::contract::{
     Clock, Command, EffectList, Effects, Input, InputOf, LockEvent, Never, Node,
 };
-use locklab_core::id::{ClientId, LockId, NodeId, Owner};
+use locklab_contract::id::{ClientId, LockId, NodeId, Owner};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -17,8 +17,8 @@ use super::message::{
     TwoPhaseRequest,
 };
 use super::settings::TwoPhaseSettings;
-use locklab_core::contract::{Clock, Disk, Milestone};
-use locklab_core::id::{Incarnation, LockId, ServerId};
+use locklab_contract::contract::{Clock, Disk, Milestone};
+use locklab_contract::id::{Incarnation, LockId, ServerId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An attempt that is being voted on.

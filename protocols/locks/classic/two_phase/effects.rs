@@ -3,8 +3,8 @@
 use super::ledger::LedgerChange;
 use super::log::LogChange;
 use super::message::{AttemptId, TwoPhaseMessage};
-use locklab_core::contract::EffectList;
-use locklab_core::id::LockId;
+use locklab_contract::contract::EffectList;
+use locklab_contract::id::LockId;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 

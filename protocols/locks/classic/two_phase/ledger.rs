@@ -1,8 +1,8 @@
 //! The ledger that a participant keeps on disk: prepared attempts, the owners of locks, and tokens.
 
 use super::message::{AttemptId, Preparation, Tokens, TwoPhaseRequest};
-use locklab_core::contract::{AGED, AGED_LOCKS, Disk};
-use locklab_core::id::{LockId, Owner, ServerId, Token};
+use locklab_contract::contract::{AGED, AGED_LOCKS, Disk};
+use locklab_contract::id::{LockId, Owner, ServerId, Token};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

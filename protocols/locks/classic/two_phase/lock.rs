@@ -84,8 +84,8 @@ pub use protocol::{Locks, TwoPhase};
 pub use server::{ServerDisk, TwoPhaseServer};
 pub use settings::{ConflictPolicy, Placement, TwoPhaseSettings};
 
-use locklab_core::family::CompiledFamily;
-use locklab_core::id::{Incarnation, ServerId};
+use locklab_contract::family::CompiledFamily;
+use locklab_contract::id::{Incarnation, ServerId};
 use message::AttemptId;
 
 /// The bits of an attempt's number that hold the life of its coordinator, and those that hold its

@@ -5,8 +5,8 @@
 //! participant can query it.
 
 use super::message::{AttemptId, Tokens, TwoPhaseRequest};
-use locklab_core::contract::Disk;
-use locklab_core::id::LockId;
+use locklab_contract::contract::Disk;
+use locklab_contract::id::LockId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use locklab_core::id::{Incarnation, LockId, Owner, ServerId, Token};
+use locklab_contract::id::{Incarnation, LockId, Owner, ServerId, Token};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;

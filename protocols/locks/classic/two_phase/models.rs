@@ -2,9 +2,9 @@
 
 use crate::two_phase::participant::Record;
 use crate::two_phase::{ConflictPolicy, Placement, TwoPhase, TwoPhaseSettings};
-use locklab_core::contract::{Fencing, Guarantee, Servers};
-use locklab_core::model::{Bounds, CrashingNodes, Landmark, ModelConfig, ModelSize};
-use locklab_core::spec::Goal;
+use locklab_contract::contract::{Fencing, Guarantee, Servers};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{Bounds, CrashingNodes, Landmark, ModelConfig, ModelSize};
 use std::sync::Arc;
 
 /// Returns the configurations of `two-phase` that are checked in this size.

@@ -21,10 +21,10 @@ use super::attempt_number;
 use super::effects::{Fx, ServerChange, ServerTimer};
 use super::message::{AttemptId, ParticipantVote, Preparation, Tokens, TwoPhaseMessage};
 use super::settings::{ConflictPolicy, TwoPhaseSettings};
-use locklab_core::contract::{
+use locklab_contract::contract::{
     Clock, Disk, Doubt, Event, LeaseEvent, LockAttempt, Milestone, QueueEntry,
 };
-use locklab_core::id::{Incarnation, LockId, ServerId};
+use locklab_contract::id::{Incarnation, LockId, ServerId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A participant, which guards locks.

@@ -6,10 +6,10 @@ use super::message::TwoPhaseMessage;
 use super::models;
 use super::server::{ServerDisk, TwoPhaseServer};
 use super::settings::{ConflictPolicy, TwoPhaseSettings};
-use locklab_core::family::{Draw, DrawnValues, Family, ListedLock};
-use locklab_core::margin::check_validity;
-use locklab_core::model::{ModelConfig, ModelSize};
-use locklab_core::prelude::*;
+use locklab_contract::family::{Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::margin::check_validity;
+use locklab_contract::model::{ModelConfig, ModelSize};
+use locklab_contract::prelude::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

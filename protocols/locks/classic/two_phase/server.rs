@@ -7,8 +7,8 @@ use super::log::CoordinatorLog;
 use super::message::{Decision, TwoPhaseMessage};
 use super::participant::Participant;
 use super::settings::TwoPhaseSettings;
-use locklab_core::contract::{Disk, Effects, Input, InputOf, Node};
-use locklab_core::id::{NodeId, ServerId};
+use locklab_contract::contract::{Disk, Effects, Input, InputOf, Node};
+use locklab_contract::id::{NodeId, ServerId};
 use serde::{Deserialize, Serialize};
 
 /// A server, in one of the two roles.

@@ -1,10 +1,10 @@
 //! The settings of the family, and the promises that follow from them.
 
 use super::message::TwoPhaseRequest;
-use locklab_core::contract::{Assumption, Fencing, Guarantee, Pace, Promise, Span};
-use locklab_core::id::{LockId, ServerId};
-use locklab_core::margin::{Margin, percent};
-use locklab_core::text::{duration, optional_duration};
+use locklab_contract::contract::{Assumption, Fencing, Guarantee, Pace, Promise, Span};
+use locklab_contract::id::{LockId, ServerId};
+use locklab_contract::margin::{Margin, percent};
+use locklab_contract::text::{duration, optional_duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeSet;
@@ -385,7 +385,7 @@ impl TwoPhaseSettings {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_core::id::{ClientId, Owner};
+    use locklab_contract::id::{ClientId, Owner};
 
     #[test]
     fn servers_coordinate_first_and_guard_after_that() {

@@ -1,8 +1,8 @@
 //! Requests and attempts for tests, and the messages of nodes as text.
 
 use super::message::{Age, AttemptId, Preparation, Tokens, TwoPhaseMessage, TwoPhaseRequest};
-use locklab_core::contract::{Effect, EffectList, Event};
-use locklab_core::id::{ClientId, Incarnation, LockId, Owner, ServerId, Token};
+use locklab_contract::contract::{Effect, EffectList, Event};
+use locklab_contract::id::{ClientId, Incarnation, LockId, Owner, ServerId, Token};
 
 /// Returns an attempt of the first coordinator in its first life.
 pub(super) fn attempt(number: u32) -> AttemptId {

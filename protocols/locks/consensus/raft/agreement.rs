@@ -17,9 +17,9 @@ mod tests;
 use super::Raft;
 use super::log::{Index, Position};
 use super::server::RaftServer;
-use locklab_core::contract::{AgreementResult, Facts, Servers};
-use locklab_core::id::ServerId;
-use locklab_core::stable_hash::StableHasher;
+use locklab_contract::contract::{AgreementResult, Facts, Servers};
+use locklab_contract::id::ServerId;
+use locklab_contract::stable_hash::StableHasher;
 
 /// The largest number of rows of a table that is compared at every index.
 const SMALL_TABLE: usize = 64;

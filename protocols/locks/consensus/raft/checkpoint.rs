@@ -8,7 +8,7 @@
 use super::lock_table::{Consequence, LeaseCheckpoint, Operation, SessionId};
 use super::log::Proposal;
 use super::server::{Outbox, RaftServer, RaftTimer};
-use locklab_core::contract::Span;
+use locklab_contract::contract::Span;
 
 impl RaftServer {
     /// Returns the time that a new leader gives a session: what is not known to be used up, and an election timeout in

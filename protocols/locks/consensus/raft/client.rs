@@ -25,11 +25,11 @@ use super::lock_table::{Answer, Operation, RaftRequest, Reply, Sequence, Session
 use super::message::{Holder, Query, RaftMessage};
 use super::node_settings::NodeSettings;
 use super::settings::RaftSettings;
-use locklab_core::contract::{
+use locklab_contract::contract::{
     Clock, Command, Completion, Effects, Input, InputOf, LockEvent, LockSet, Mode, Node,
     OperatorAct,
 };
-use locklab_core::id::{ClientId, LockId, NodeId, Owner, ServerId};
+use locklab_contract::id::{ClientId, LockId, NodeId, Owner, ServerId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

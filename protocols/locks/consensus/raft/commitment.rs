@@ -5,8 +5,8 @@ use super::log::{Index, Proposal};
 use super::message::RaftMessage;
 use super::server::{Outbox, RaftServer, RaftTimer};
 use super::state::State;
-use locklab_core::contract::{LeaseEvent, SessionEvent, Span};
-use locklab_core::id::{LockId, Owner, ServerId};
+use locklab_contract::contract::{LeaseEvent, SessionEvent, Span};
+use locklab_contract::id::{LockId, Owner, ServerId};
 use std::time::Duration;
 
 impl RaftServer {

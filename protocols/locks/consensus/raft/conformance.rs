@@ -4,7 +4,7 @@ use super::log::{Index, Log, LogEntry, Proposal, Term};
 use super::message::{Query, RaftMessage};
 use super::{PendingRequest, Raft, RaftChange, RaftClient, RaftServer, RaftSettings, State};
 use locklab_conformance::Conformance;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use std::sync::Arc;
 
 impl Conformance for Raft {

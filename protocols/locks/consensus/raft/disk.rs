@@ -5,8 +5,8 @@
 
 use super::lock_table::LockTable;
 use super::log::{Configuration, Index, Log, Position, Slot, Term};
-use locklab_core::contract::{AGED, Disk};
-use locklab_core::id::ServerId;
+use locklab_contract::contract::{AGED, Disk};
+use locklab_contract::id::ServerId;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 

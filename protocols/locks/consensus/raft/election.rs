@@ -10,7 +10,7 @@ use super::log::Term;
 use super::message::{Election, RaftMessage, RequestVote, Vote};
 use super::server::{Outbox, RaftServer, RaftTimer};
 use super::state::State;
-use locklab_core::id::ServerId;
+use locklab_contract::id::ServerId;
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -12,7 +12,7 @@
 use super::lock_table::{Operation, Reply};
 use super::message::{ClientMessage, Query, RaftMessage};
 use super::server::{Outbox, RaftServer};
-use locklab_core::id::{ClientId, LockId, NodeId, ServerId};
+use locklab_contract::id::{ClientId, LockId, NodeId, ServerId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a server knows about the connections of clients.

@@ -96,12 +96,12 @@ pub use settings::RaftSettings;
 pub use state::{AnswerRecord, IncomingSnapshot, Leader, OutgoingSnapshot, Progress, Read, State};
 
 use lock_table::Operation;
-use locklab_core::contract::{
+use locklab_contract::contract::{
     AgreementResult, Facts, Mode, Promise, Protocol, Role, Semantics, Servers,
 };
-use locklab_core::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
-use locklab_core::id::{ClientId, LockId, Owner, ServerId};
-use locklab_core::model::{ModelConfig, ModelSize};
+use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::id::{ClientId, LockId, Owner, ServerId};
+use locklab_contract::model::{ModelConfig, ModelSize};
 use message::RaftMessage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -29,7 +29,7 @@ pub use readers::Readers;
 pub use session::Session;
 
 use super::index::Index;
-use locklab_core::id::{LockId, Owner, Token};
+use locklab_contract::id::{LockId, Owner, Token};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -385,7 +385,7 @@ impl LockTable {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_core::id::ClientId;
+    use locklab_contract::id::ClientId;
 
     #[test]
     fn wherever_it_is_cut_the_parts_make_up_the_table() {

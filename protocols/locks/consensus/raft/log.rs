@@ -10,8 +10,8 @@ mod tests;
 pub use super::index::Index;
 
 use super::lock_table::Operation;
-use locklab_core::id::ServerId;
-use locklab_core::stable_hash::StableHasher;
+use locklab_contract::id::ServerId;
+use locklab_contract::stable_hash::StableHasher;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;

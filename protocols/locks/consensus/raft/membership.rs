@@ -17,7 +17,7 @@ use super::log::{Configuration, Index, Proposal};
 use super::message::RaftMessage;
 use super::server::{Outbox, RaftServer, RaftTimer};
 use super::state::{Progress, State};
-use locklab_core::id::ServerId;
+use locklab_contract::id::ServerId;
 
 impl RaftServer {
     /// Finds the latest configuration in the log, which counts, committed or not (section 4.1).

@@ -5,7 +5,7 @@ mod text;
 
 use super::lock_table::{LockRow, Operation, Reply, Sequence, SessionId};
 use super::log::{Configuration, Index, LogEntry, Position, Term};
-use locklab_core::id::{ClientId, LockId, Owner, ServerId, Token};
+use locklab_contract::id::{ClientId, LockId, Owner, ServerId, Token};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 

@@ -18,15 +18,15 @@ pub use faults::every_fault;
 pub(crate) use faults::service_with_faults;
 
 use crate::raft::{self, Raft, RaftClientTimer, RaftTimer};
-use locklab_core::application::AppTimer;
-use locklab_core::contract::{Fencing, Guarantee, Servers};
-use locklab_core::id::{ClientId, NodeId, ServerId};
-use locklab_core::model::{Bounds, CrashingNodes};
-use locklab_core::model::{
+use locklab_contract::application::AppTimer;
+use locklab_contract::contract::{Fencing, Guarantee, Servers};
+use locklab_contract::goal::Goal;
+use locklab_contract::id::{ClientId, NodeId, ServerId};
+use locklab_contract::model::{Bounds, CrashingNodes};
+use locklab_contract::model::{
     Landmark, ModelConfig, ModelSize, Prelude, PreludeStep, StateConstraint,
 };
-use locklab_core::spec::Goal;
-use locklab_core::system::{SystemTimer, TimerOf};
+use locklab_contract::system::{SystemTimer, TimerOf};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 

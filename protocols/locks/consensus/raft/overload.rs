@@ -43,8 +43,8 @@ mod tests {
     use crate::raft::RaftTimer;
     use crate::raft::message::RaftMessage;
     use crate::raft::testing::{leader, step};
-    use locklab_core::contract::Input;
-    use locklab_core::id::{ClientId, Incarnation, Owner};
+    use locklab_contract::contract::Input;
+    use locklab_contract::id::{ClientId, Incarnation, Owner};
 
     /// Asks for a session, and returns whether the log grew.
     fn is_appended(leader: &mut RaftServer, client: u32, attempt: u64) -> bool {

@@ -4,8 +4,8 @@ use super::client::watch::{LOCK_RETRY_TIME, LOCK_WAIT_TIME};
 use super::service::Belief;
 use super::settings::RaftSettings;
 use super::tolerances::CONTENDERS;
-use locklab_core::contract::{Assumption, Clock, Fencing, Guarantee, Pace, Promise};
-use locklab_core::margin::{Margin, percent};
+use locklab_contract::contract::{Assumption, Clock, Fencing, Guarantee, Pace, Promise};
+use locklab_contract::margin::{Margin, percent};
 use std::time::Duration;
 
 impl RaftSettings {

@@ -8,7 +8,7 @@
 use super::message::{Holder, Query, RaftMessage};
 use super::server::{Outbox, RaftServer};
 use super::state::{AnswerRecord, Read, State};
-use locklab_core::id::{ClientId, ServerId};
+use locklab_contract::id::{ClientId, ServerId};
 
 impl RaftServer {
     /// Returns the questions that wait for their answers.

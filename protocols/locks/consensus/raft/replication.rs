@@ -9,7 +9,7 @@ use super::log::{Index, LogEntry, Proposal, Term};
 use super::message::{AppendEntries, Appended, Conflict, RaftMessage};
 use super::server::{Outbox, RaftServer, RaftTimer};
 use super::state::{Leader, State};
-use locklab_core::id::{ClientId, ServerId};
+use locklab_contract::id::{ClientId, ServerId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

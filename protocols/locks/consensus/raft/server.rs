@@ -12,8 +12,8 @@ use super::message::RaftMessage;
 use super::node_settings::NodeSettings;
 use super::settings::RaftSettings;
 use super::state::{AnswerRecord, IncomingSnapshot, State};
-use locklab_core::contract::{Clock, Disk, Effects, Event, Span};
-use locklab_core::id::{ClientId, Incarnation, LockId, NodeId, ServerId};
+use locklab_contract::contract::{Clock, Disk, Effects, Event, Span};
+use locklab_contract::id::{ClientId, Incarnation, LockId, NodeId, ServerId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -9,8 +9,8 @@
 //! reset a timer on the leader, which is cheaper.
 
 use crate::{consul, etcd, hazelcast, raft, zookeeper};
-use locklab_core::contract::{Clock, Sharing};
-use locklab_core::family::Family;
+use locklab_contract::contract::{Clock, Sharing};
+use locklab_contract::family::Family;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::cmp::Ordering;

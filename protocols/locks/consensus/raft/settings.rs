@@ -1,9 +1,9 @@
 //! The settings of the lock service.
 
 use super::service::{Belief, LockService};
-use locklab_core::contract::Span;
-use locklab_core::margin::percent;
-use locklab_core::text::{duration, optional_duration};
+use locklab_contract::contract::Span;
+use locklab_contract::margin::percent;
+use locklab_contract::text::{duration, optional_duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;

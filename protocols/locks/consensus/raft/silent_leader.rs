@@ -9,7 +9,7 @@ use super::log::Term;
 use super::message::RaftMessage;
 use super::server::{Outbox, RaftServer, RaftTimer};
 use super::state::State;
-use locklab_core::id::{NodeId, ServerId};
+use locklab_contract::id::{NodeId, ServerId};
 use std::time::Duration;
 
 impl RaftServer {

@@ -10,7 +10,7 @@ use super::log::Index;
 use super::message::{InstallSnapshot, Installed, RaftMessage};
 use super::server::{Outbox, RaftServer};
 use super::state::{IncomingSnapshot, OutgoingSnapshot, State};
-use locklab_core::id::ServerId;
+use locklab_contract::id::ServerId;
 use std::sync::Arc;
 
 /// The maximum number of rows that are copied for each entry of the log.

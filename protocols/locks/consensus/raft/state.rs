@@ -5,7 +5,7 @@ use super::disk::Snapshot;
 use super::lock_table::LockRow;
 use super::log::{Index, Position, Proposal};
 use super::message::Query;
-use locklab_core::id::{ClientId, ServerId};
+use locklab_contract::id::{ClientId, ServerId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -3,8 +3,8 @@
 use super::disk::RaftDisk;
 use super::message::RaftMessage;
 use super::server::{Outbox, RaftServer, RaftTimer};
-use locklab_core::contract::{Effects, Input, InputOf, Node};
-use locklab_core::id::{ClientId, Incarnation, NodeId, ServerId};
+use locklab_contract::contract::{Effects, Input, InputOf, Node};
+use locklab_contract::id::{ClientId, Incarnation, NodeId, ServerId};
 
 impl Node for RaftServer {
     type Message = RaftMessage;

@@ -3,8 +3,8 @@
 use super::log::Term;
 use super::message::{RaftMessage, Vote};
 use super::{RaftDisk, RaftServer, RaftSettings, RaftTimer};
-use locklab_core::contract::{Effect, Effects, Input, Node};
-use locklab_core::id::{Incarnation, NodeId, ServerId};
+use locklab_contract::contract::{Effect, Effects, Input, Node};
+use locklab_contract::id::{Incarnation, NodeId, ServerId};
 
 /// Returns the first of three servers, in this term.
 pub(super) fn server(term: u64) -> RaftServer {

@@ -1,7 +1,7 @@
 //! The disk, network and clock limits within which given settings work.
 
 use super::settings::RaftSettings;
-use locklab_core::margin::Margin;
+use locklab_contract::margin::Margin;
 use std::time::Duration;
 
 impl RaftSettings {
@@ -85,7 +85,7 @@ pub(super) const CONTENDERS: u32 = 10;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_core::contract::Guarantee;
+    use locklab_contract::contract::Guarantee;
 
     #[test]
     fn the_default_margin_covers_clocks_within_ten_percent() {

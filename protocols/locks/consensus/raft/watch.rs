@@ -9,7 +9,7 @@
 use super::lock_table::Consequence;
 use super::message::{Holder, Query, RaftMessage};
 use super::server::{Outbox, RaftServer};
-use locklab_core::id::{ClientId, NodeId};
+use locklab_contract::id::{ClientId, NodeId};
 
 impl RaftServer {
     /// Handles a client's watch on a lock.

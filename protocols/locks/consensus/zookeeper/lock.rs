@@ -40,9 +40,9 @@
 use super::raft::models::{of_service, service_with_faults};
 use super::raft::service::{Belief, SessionRules};
 use super::raft::{Raft, RaftSettings};
-use locklab_core::contract::{Clock, Sharing};
-use locklab_core::family::{CompiledFamily, Draw, Family, ListedLock};
-use locklab_core::model::{ModelConfig, ModelSize};
+use locklab_contract::contract::{Clock, Sharing};
+use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_contract::model::{ModelConfig, ModelSize};
 use std::time::Duration;
 
 /// The rules of ZooKeeper about sessions, and those of a client that follows the recipe and no more.

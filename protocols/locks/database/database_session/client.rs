@@ -2,7 +2,7 @@
 
 use super::connection::{Deadline, Link, RepeatStatement};
 use super::{ConnectionId, DatabaseLock, DatabaseMessage, Statement, StatementResult};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use std::collections::VecDeque;
 
 /// A lock that the application relies on.

@@ -5,7 +5,7 @@ use super::{
     PairMessage, Standby, Statement, StatementResult, TransactionPooler,
 };
 use locklab_conformance::{Conformance, or_nothing};
-use locklab_core::contract::Protocol;
+use locklab_contract::contract::Protocol;
 use std::fmt;
 use std::time::Duration;
 

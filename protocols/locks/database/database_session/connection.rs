@@ -1,7 +1,7 @@
 //! The client's end of its connection: connecting, retransmission, keep-alive and resets.
 
 use super::{ConnectionId, ConnectionRequest, DatabaseClient, DatabaseMessage};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The first retransmission timeout. It doubles each time, as on Linux.

@@ -1,7 +1,7 @@
 //! A server's disk: the token counters, and its role as primary or standby.
 
-use locklab_core::contract::{AGED, AGED_LOCKS};
-use locklab_core::prelude::*;
+use locklab_contract::contract::{AGED, AGED_LOCKS};
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The counters of the locks: a table.

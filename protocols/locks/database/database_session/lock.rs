@@ -64,10 +64,10 @@ pub use message::{
 };
 pub use state::{DatabaseServer, PairState, SessionTimer};
 
-use locklab_core::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
-use locklab_core::model::{ModelConfig, ModelSize};
-use locklab_core::prelude::*;
-use locklab_core::text::{duration, optional_duration};
+use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::model::{ModelConfig, ModelSize};
+use locklab_contract::prelude::*;
+use locklab_contract::text::{duration, optional_duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -4,7 +4,7 @@
 //! for which a session acquired them. Behind a pooler there may be several, which is the bug that
 //! poolers cause.
 
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// A session of the database. Clients have one each, unless a pooler stands between.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -1,7 +1,7 @@
 //! The messages between clients and databases, and between the two databases of a pair.
 
 use super::disk::TokenTable;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// A request of a client for a connection.

@@ -1,12 +1,12 @@
 //! Model configurations of the database locks.
 
 use super::{DatabaseLock, DatabaseLockKind, SessionTimer, Standby};
-use locklab_core::contract::{Fencing, Guarantee, Protocol};
-use locklab_core::model::{
+use locklab_contract::contract::{Fencing, Guarantee, Protocol};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{
     Bounds, CrashingNodes, FENCING, ModelConfig, ModelSize, StateConstraint,
 };
-use locklab_core::spec::Goal;
-use locklab_core::system::SystemTimer;
+use locklab_contract::system::SystemTimer;
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -10,7 +10,7 @@
 use super::disk::{DatabaseRole, TableChange, TokenTable};
 use super::state::{DatabaseServer, PairState, SessionTimer};
 use super::{DatabaseMessage, PairMessage, Standby, StatementResult, Timeline};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// The time without a word from its primary after which a standby takes over.
 pub(super) const SILENCE: Duration = Duration::from_secs(3);

@@ -7,7 +7,7 @@
 use super::lock_manager::Backend;
 use super::state::{DatabaseServer, SessionTimer};
 use super::{Statement, TransactionPooler};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use std::collections::VecDeque;
 
 /// The number of sessions that a round-robin pooler opens.

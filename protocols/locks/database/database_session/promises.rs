@@ -3,8 +3,8 @@
 use super::connection::{MAX_BACKOFF, RETRANSMISSION_LIMIT, probing_time};
 use super::pair::SILENCE;
 use super::{DatabaseLock, Standby, StatementResult};
-use locklab_core::contract::Pace;
-use locklab_core::prelude::*;
+use locklab_contract::contract::Pace;
+use locklab_contract::prelude::*;
 
 impl DatabaseLock {
     /// Returns the keep-alive time against which delays are measured, if either end has one.

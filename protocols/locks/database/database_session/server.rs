@@ -4,7 +4,7 @@ use super::disk::{DatabaseDisk, TableChange};
 use super::lock_manager::{Backend, LockRequest, SessionWaiter};
 use super::state::{DatabaseServer, SessionTimer};
 use super::{DatabaseLockKind, DatabaseMessage, DeadlockCheck, Statement, StatementResult};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 impl DatabaseServer {
     fn execute(&mut self, number: u64, place: u64, statement: Statement, fx: &mut Effects<Self>) {

@@ -4,7 +4,7 @@ use super::connection::{MAX_DOUBLINGS, backoff};
 use super::lock_manager::{Backend, LockManager};
 use super::state::{DatabaseServer, ServedConnection, SessionTimer};
 use super::{ConnectionId, ConnectionRequest, DatabaseMessage, StatementResult};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// The number of probe intervals without a response after which a client is dropped.
 const PROBES: u32 = 4;

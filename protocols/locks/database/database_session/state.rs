@@ -5,7 +5,7 @@ use super::disk::{DatabaseDisk, DatabaseRole, TokenTable};
 use super::lock_manager::{Backend, LockManager};
 use super::message::{ConnectionRequest, StatementResult, Timeline};
 use super::pool::PoolQueue;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 

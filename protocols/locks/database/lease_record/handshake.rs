@@ -6,7 +6,7 @@
 //! [`connect_timeout`]: super::RecordLock::connect_timeout
 
 use super::{RecordClient, RecordMessage, RecordTimer};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// The longest sleep before the SDK's first retry. It doubles with each of its 8 retries.
 const FIRST_BACKOFF: Duration = Duration::from_millis(25);

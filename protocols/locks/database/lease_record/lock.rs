@@ -50,11 +50,11 @@ pub use client::{RecordClient, RecordStage, RecordTimer};
 pub use message::{ConditionalWrite, RecordMessage, WriteCondition};
 pub use server::{LeaseRecord, LeaseRecords, ReadLagTimer, RecordHolder, RecordServer};
 
-use locklab_core::contract::Pace;
-use locklab_core::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
-use locklab_core::model::{ModelConfig, ModelSize};
-use locklab_core::prelude::*;
-use locklab_core::text::{duration, optional_duration};
+use locklab_contract::contract::Pace;
+use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::model::{ModelConfig, ModelSize};
+use locklab_contract::prelude::*;
+use locklab_contract::text::{duration, optional_duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,7 @@
 //! The messages between clients and the database.
 
 use super::{LeaseRecord, RecordHolder};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// A write that takes effect only if its condition holds.

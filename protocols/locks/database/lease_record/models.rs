@@ -1,11 +1,11 @@
 //! Model configurations of the lease records.
 
 use super::{LeaseRecipe, RecordLock, RecordTimer};
-use locklab_core::contract::{Fencing, Guarantee};
-use locklab_core::id::LockId;
-use locklab_core::model::{ModelConfig, ModelSize, StateConstraint};
-use locklab_core::spec::Goal;
-use locklab_core::system::SystemTimer;
+use locklab_contract::contract::{Fencing, Guarantee};
+use locklab_contract::goal::Goal;
+use locklab_contract::id::LockId;
+use locklab_contract::model::{ModelConfig, ModelSize, StateConstraint};
+use locklab_contract::system::SystemTimer;
 use std::sync::Arc;
 
 /// A record can be written any number of times, so a search needs an end.

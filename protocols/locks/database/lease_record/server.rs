@@ -1,8 +1,8 @@
 //! The database: records with a version, and writes that name the version that they replace.
 
 use super::{ConditionalWrite, RecordLock, RecordMessage, WriteCondition};
-use locklab_core::contract::{AGED, AGED_LOCKS};
-use locklab_core::prelude::*;
+use locklab_contract::contract::{AGED, AGED_LOCKS};
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The client that has written itself into a record.

@@ -3,7 +3,7 @@
 use super::connection::{Connection, Next};
 use super::statement::{JobStatement, JobStatementId, JobTimes};
 use super::{JobMessage, JobRun, ShedLock, TABLE};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 

@@ -2,7 +2,7 @@
 
 use super::{JobClient, JobMessage, JobRow, JobRun, JobStage, JobTableServer, ShedLock};
 use locklab_conformance::{Conformance, or_nothing};
-use locklab_core::contract::Reading;
+use locklab_contract::contract::Reading;
 use std::fmt;
 use std::time::Duration;
 

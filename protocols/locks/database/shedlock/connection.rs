@@ -6,7 +6,7 @@
 
 use super::statement::{JobStatement, JobStatementId};
 use super::{JobClient, JobMessage, JobRun, JobTimeout, ShedLock, TABLE};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// The time after which the pool tests a connection before it hands it out (`aliveBypassWindowMs`).
 const IDLE_AFTER: Duration = Duration::from_millis(500);

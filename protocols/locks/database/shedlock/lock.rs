@@ -29,12 +29,12 @@ pub use responses::JobRetransmission;
 pub use statement::{JobStatement, JobStatementId, JobTimes};
 pub use table::{JobRow, JobTable, JobTableServer};
 
-use locklab_core::application::Scheduler;
-use locklab_core::contract::{Pace, Side};
-use locklab_core::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
-use locklab_core::model::{ModelConfig, ModelSize};
-use locklab_core::prelude::*;
-use locklab_core::text::{duration, optional_duration};
+use locklab_contract::application::Scheduler;
+use locklab_contract::contract::{Pace, Side};
+use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
+use locklab_contract::model::{ModelConfig, ModelSize};
+use locklab_contract::prelude::*;
+use locklab_contract::text::{duration, optional_duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

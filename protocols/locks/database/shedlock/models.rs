@@ -4,9 +4,9 @@
 //! comparison with `lock_until`, and clocks that disagree or go backwards.
 
 use super::ShedLock;
-use locklab_core::contract::{Guarantee, Reading};
-use locklab_core::model::{ModelConfig, ModelSize};
-use locklab_core::spec::Goal;
+use locklab_contract::contract::{Guarantee, Reading};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{ModelConfig, ModelSize};
 use std::time::Duration;
 
 /// Returns the configurations of this size. A job that overruns its lease overlaps the next one,

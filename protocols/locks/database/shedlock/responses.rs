@@ -5,7 +5,7 @@
 
 use super::statement::JobStatementId;
 use super::{JobMessage, JobTableServer, ShedLock};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The timer of the database: the grant for this statement is retransmitted.

@@ -3,7 +3,7 @@
 //! [`retransmit_every`]: super::ShedLock::retransmit_every
 
 use super::JobRun;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// Identifies a statement, so that the database executes only one of its copies.

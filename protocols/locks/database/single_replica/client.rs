@@ -4,7 +4,7 @@
 //! the control plane stops it, or moves it to a node that is waiting for it.
 
 use super::{Pod, PodMessage, SingleReplica};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The interval at which an unanswered message is resent.

@@ -1,7 +1,7 @@
 //! The control plane: it assigns the pod to a node, and persists that before it notifies the node.
 
 use super::{Pod, PodMessage, ReplicaKind, SingleReplica};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The timers of the control plane.

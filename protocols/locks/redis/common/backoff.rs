@@ -6,7 +6,7 @@
 //! three). All strategies have the same initial delay and the same cap, so that they can be
 //! compared.
 
-use locklab_core::contract::Span;
+use locklab_contract::contract::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;

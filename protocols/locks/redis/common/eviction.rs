@@ -5,8 +5,8 @@
 
 use super::claims::{Claims, Phase};
 use super::message::{RedisCommand, RedisRequest, RedisValue};
-use locklab_core::contract::OperatorAct;
-use locklab_core::id::{LockId, NodeId, Owner, ServerId};
+use locklab_contract::contract::OperatorAct;
+use locklab_contract::id::{LockId, NodeId, Owner, ServerId};
 
 impl RedisRequest {
     /// Returns the request that deletes the key of a lock that `holder` holds.

@@ -4,8 +4,8 @@
 mod tests;
 
 use super::message::{RedisAnswer, RedisCommand, RedisRequest, RedisValue};
-use locklab_core::contract::{AGED, Disk, LeaseEvent, Reading};
-use locklab_core::id::{LockId, Token};
+use locklab_contract::contract::{AGED, Disk, LeaseEvent, Reading};
+use locklab_contract::id::{LockId, Token};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;

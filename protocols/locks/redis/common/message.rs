@@ -1,6 +1,6 @@
 //! The messages between clients and Redis-like servers.
 
-use locklab_core::id::{LockId, Owner, Token};
+use locklab_contract::id::{LockId, Owner, Token};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::time::Duration;

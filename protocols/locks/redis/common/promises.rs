@@ -1,7 +1,7 @@
 //! The promises that follow from the settings of a lock on Redis-like servers.
 
 use super::{RedisSettings, SyncPolicy};
-use locklab_core::contract::{Assumption, Clock, Fencing, Guarantee, Pace, Promise};
+use locklab_contract::contract::{Assumption, Clock, Fencing, Guarantee, Pace, Promise};
 use std::time::Duration;
 
 /// The number of clients that may poll for one lock and still all get it soon enough.

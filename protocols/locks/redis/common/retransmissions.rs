@@ -9,8 +9,8 @@
 use super::RedisSettings;
 use super::keys::Keys;
 use super::message::{RedisAnswer, RedisCommand, RedisMessage, RedisReply, RedisRequest};
-use locklab_core::prelude::*;
-use locklab_core::stable_hash::StableHasher;
+use locklab_contract::prelude::*;
+use locklab_contract::stable_hash::StableHasher;
 
 /// The number of responses that are kept for each client and lock.
 const CAPACITY: usize = 256;

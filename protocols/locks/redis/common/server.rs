@@ -8,7 +8,7 @@ use super::message::{RedisAnswer, RedisMessage, RedisRequest};
 use super::retransmissions::Retransmissions;
 use super::settings::{RedisSettings, SyncPolicy};
 use super::store::{Store, StoreTimer};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// A single server. It can do what Redis can; the locks on it differ in their clients.

@@ -1,11 +1,11 @@
 //! The settings that the locks on such servers share.
 
 use super::backoff::{Backoff, Wait};
-use locklab_core::contract::{Clock, Side, Span};
-use locklab_core::family::{Draw, DrawnValues};
-use locklab_core::margin::{Margin, check_validity, percent};
-use locklab_core::model::TICK;
-use locklab_core::text::{duration, optional_duration};
+use locklab_contract::contract::{Clock, Side, Span};
+use locklab_contract::family::{Draw, DrawnValues};
+use locklab_contract::margin::{Margin, check_validity, percent};
+use locklab_contract::model::TICK;
+use locklab_contract::text::{duration, optional_duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;

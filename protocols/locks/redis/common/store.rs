@@ -6,8 +6,8 @@
 use super::keys::{CommandOutcome, Key, KeyExpiry, Keys, KeysChange, LockDelay};
 use super::message::{RedisAnswer, RedisCommand, RedisRequest};
 use super::settings::{RedisSettings, SyncPolicy};
-use locklab_core::contract::{Clock, Disk, EffectList, LeaseEvent, Reading};
-use locklab_core::id::LockId;
+use locklab_contract::contract::{Clock, Disk, EffectList, LeaseEvent, Reading};
+use locklab_contract::id::LockId;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

@@ -3,8 +3,8 @@
 use super::message::RedisMessage;
 use super::{Claim, Phase, RedisSettings, SyncPolicy};
 use locklab_conformance::or_nothing;
-use locklab_core::contract::{Clock, Effect, EffectList, Event};
-use locklab_core::id::LockId;
+use locklab_contract::contract::{Clock, Effect, EffectList, Event};
+use locklab_contract::id::LockId;
 use std::time::Duration;
 
 /// Returns the messages and the lock events among these effects, in order: requests in the words of

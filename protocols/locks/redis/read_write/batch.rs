@@ -6,7 +6,7 @@
 //! [`reorders_clients`]: super::ReadWrite::reorders_clients
 
 use crate::common::message::RedisRequest;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use std::collections::BTreeMap;
 
 /// The requests that wait for the next iteration, by client.

@@ -6,7 +6,7 @@ use crate::common::message::RedisMessage;
 use crate::common::{RedisClientTimer, RedisSettings};
 use crate::ttl::TtlClient;
 use crate::ttl::watchdog::WatchdogClient;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// A client of the read-write lock.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -4,8 +4,8 @@ use super::{ReadWrite, ReadWriteClient, ReadWriteMessage, ReadWriteServer, Share
 use crate::common::message::RedisCommand;
 use crate::common::testing::{show_claims, variants};
 use locklab_conformance::{Conformance, or_nothing};
-use locklab_core::contract::Mode;
-use locklab_core::id::{LockId, Owner};
+use locklab_contract::contract::Mode;
+use locklab_contract::id::{LockId, Owner};
 use std::fmt;
 
 impl Conformance for ReadWrite {

@@ -33,10 +33,10 @@ pub use server::{HoldExpiry, ReadWriteServer, SharedHold, SharedLock, SharedLock
 use crate::common::message::{RedisReply, RedisRequest};
 use crate::common::{RedisSettings, SyncPolicy};
 use crate::ttl::watchdog;
-use locklab_core::contract::Side;
-use locklab_core::family::{CompiledFamily, Draw, Family, ListedLock};
-use locklab_core::model::{ModelConfig, ModelSize};
-use locklab_core::prelude::*;
+use locklab_contract::contract::Side;
+use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_contract::model::{ModelConfig, ModelSize};
+use locklab_contract::prelude::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

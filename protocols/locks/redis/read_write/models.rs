@@ -2,9 +2,9 @@
 
 use super::ReadWrite;
 use crate::common::RedisSettings;
-use locklab_core::contract::{Clock, Fencing, Guarantee};
-use locklab_core::model::{ABOUT_TOKENS, Bounds, CrashingNodes, ModelConfig, ModelSize};
-use locklab_core::spec::Goal;
+use locklab_contract::contract::{Clock, Fencing, Guarantee};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{ABOUT_TOKENS, Bounds, CrashingNodes, ModelConfig, ModelSize};
 
 /// Returns the configurations that are checked in this size.
 pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<ReadWrite>> {
@@ -32,7 +32,7 @@ fn contention(clients: usize) -> ModelConfig<ReadWrite> {
     let mut config = ModelConfig::new(lock, clients, 1, Fencing::None);
     // Clients are not alike: the server goes through the holders of a lock in the order of their names.
     config = config.on_connections();
-    config.setting.workload = std::sync::Arc::new(locklab_core::application::Workload {
+    config.setting.workload = std::sync::Arc::new(locklab_contract::application::Workload {
         reads: 50,
         ..(*config.setting.workload).clone()
     });

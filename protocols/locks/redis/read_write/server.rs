@@ -5,8 +5,8 @@ use super::{ReadWrite, ReadWriteMessage};
 use crate::common::Retransmissions;
 use crate::common::keys::KeyExpiry;
 use crate::common::message::{RedisAnswer, RedisCommand, RedisRequest, RedisValue};
-use locklab_core::contract::AGED;
-use locklab_core::prelude::*;
+use locklab_contract::contract::AGED;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The hold of one owner.

@@ -18,7 +18,7 @@ use crate::common::message::{
     RedisAnswer, RedisCommand, RedisMessage, RedisReply, RedisRequest, RedisValue,
 };
 use extension::Extensions;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

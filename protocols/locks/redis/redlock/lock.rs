@@ -37,11 +37,11 @@ use crate::common::Redis;
 use crate::common::RedisSettings;
 use crate::common::keys::Keys;
 use crate::common::message::{RedisMessage, RedisReply, RedisRequest, RedisValue};
-use locklab_core::contract::Side;
-use locklab_core::family::{CompiledFamily, Draw, Family, ListedLock};
-use locklab_core::model::{BorderVisitor, ModelConfig, ModelSize};
-use locklab_core::prelude::*;
-use locklab_core::text::{duration, optional_duration};
+use locklab_contract::contract::Side;
+use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_contract::model::{BorderVisitor, ModelConfig, ModelSize};
+use locklab_contract::prelude::*;
+use locklab_contract::text::{duration, optional_duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

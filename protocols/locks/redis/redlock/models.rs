@@ -2,13 +2,13 @@
 
 use crate::common::{RedisSettings, RedisTimer, SyncPolicy};
 use crate::redlock::{Redlock, RedlockTimer};
-use locklab_core::contract::{Clock, Fencing, Guarantee};
-use locklab_core::model::{
+use locklab_contract::contract::{Clock, Fencing, Guarantee};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{
     ABOUT_TOKENS, BorderAxes, Bounds, CrashingNodes, ModelConfig, ModelSize, StateConstraint,
     TimedBorder,
 };
-use locklab_core::spec::Goal;
-use locklab_core::system::SystemTimer;
+use locklab_contract::system::SystemTimer;
 use std::sync::Arc;
 
 /// Returns the configurations of `redlock` that are checked in this size.

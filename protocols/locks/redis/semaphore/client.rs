@@ -5,8 +5,8 @@ use super::SemaphoreMessage;
 use crate::common::eviction;
 use crate::common::message::{RedisCommand, RedisMessage, RedisRequest};
 use crate::common::{Claim, Claims, Fx, RedisClientTimer, RedisSettings};
-use locklab_core::contract::Effect;
-use locklab_core::prelude::*;
+use locklab_contract::contract::Effect;
+use locklab_contract::prelude::*;
 use std::collections::VecDeque;
 
 /// A client of the semaphore.

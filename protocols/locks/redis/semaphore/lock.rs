@@ -29,10 +29,10 @@ pub use server::{Members, SemaphoreServer};
 
 use crate::common::RedisSettings;
 use crate::common::message::{RedisReply, RedisRequest};
-use locklab_core::contract::Side;
-use locklab_core::family::{CompiledFamily, Draw, Family, ListedLock};
-use locklab_core::model::{ModelConfig, ModelSize};
-use locklab_core::prelude::*;
+use locklab_contract::contract::Side;
+use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_contract::model::{ModelConfig, ModelSize};
+use locklab_contract::prelude::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -4,8 +4,8 @@
 //! of each comparison of timestamps, and clocks that disagree or go backwards.
 
 use super::Semaphore;
-use locklab_core::contract::{Guarantee, Reading};
-use locklab_core::model::{ModelConfig, ModelSize};
+use locklab_contract::contract::{Guarantee, Reading};
+use locklab_contract::model::{ModelConfig, ModelSize};
 
 /// Returns the configurations of this size, with one permit fewer than there are clients. A request
 /// with an early timestamp gets a permit too many, but every client can still get one.

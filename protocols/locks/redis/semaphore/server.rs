@@ -2,7 +2,7 @@
 
 use super::SemaphoreMessage;
 use crate::common::message::{RedisAnswer, RedisCommand, RedisRequest, RedisValue};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The members of a set: the requests that have a permit, in the order of their time stamps.

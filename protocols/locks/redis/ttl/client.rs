@@ -7,7 +7,7 @@ use super::watchdog::WatchdogClient;
 use crate::common::eviction;
 use crate::common::message::RedisMessage;
 use crate::common::{RedisClientTimer, RedisSettings};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use std::fmt;
 
 /// The client of [`Ttl`](super::Ttl). The program of each policy is a state machine of its own, so

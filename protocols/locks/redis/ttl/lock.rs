@@ -24,10 +24,10 @@ pub use client::TtlClient;
 use crate::common::keys::Keys;
 use crate::common::message::RedisMessage;
 use crate::common::{Redis, RedisSettings};
-use locklab_core::contract::Side;
-use locklab_core::family::{CompiledFamily, Draw, Family, ListedLock};
-use locklab_core::model::{BorderVisitor, ModelConfig, ModelSize};
-use locklab_core::prelude::*;
+use locklab_contract::contract::Side;
+use locklab_contract::family::{CompiledFamily, Draw, Family, ListedLock};
+use locklab_contract::model::{BorderVisitor, ModelConfig, ModelSize};
+use locklab_contract::prelude::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

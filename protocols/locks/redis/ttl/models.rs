@@ -2,12 +2,12 @@
 
 use crate::common::{RedisClientTimer, RedisSettings, SyncPolicy};
 use crate::ttl::{Policy, Ttl};
-use locklab_core::contract::{Clock, Fencing, Guarantee};
-use locklab_core::model::{
+use locklab_contract::contract::{Clock, Fencing, Guarantee};
+use locklab_contract::goal::Goal;
+use locklab_contract::model::{
     ABOUT_TOKENS, BorderAxes, Bounds, CrashingNodes, FENCING, ModelConfig, ModelSize, TimedBorder,
 };
-use locklab_core::spec::Goal;
-use locklab_core::system::SystemTimer;
+use locklab_contract::system::SystemTimer;
 use std::time::Duration;
 
 /// Returns the configurations of the family that are checked in this size: `ttl`, `ttl-naive`,

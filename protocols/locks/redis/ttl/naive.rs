@@ -38,7 +38,7 @@ use crate::common::message::{
     RedisAnswer, RedisCommand, RedisMessage, RedisReply, RedisRequest, RedisValue,
 };
 use crate::common::{Fx, RedisClientTimer, RedisSettings, doubled_twice};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// The line of the code at which a pass is.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

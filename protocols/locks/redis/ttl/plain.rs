@@ -33,7 +33,7 @@
 use super::TtlClient;
 use crate::common::message::RedisMessage;
 use crate::common::{Claim, Claims, RedisSettings};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// A client that relies on a lock only for as long as the lease surely runs.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -26,7 +26,7 @@
 //!   counter was lost too, even fencing cannot distinguish it from the next owner.
 
 use crate::common::RedisSettings;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// Returns the assumptions under which each renewal arrives in time, with some time to spare for
 /// the last write of an owner that dies.

@@ -29,7 +29,7 @@ mod tests;
 use super::TtlClient;
 use crate::common::message::{RedisAnswer, RedisCommand, RedisMessage, RedisReply, RedisRequest};
 use crate::common::{Claim, Claims, Fx, RedisClientTimer, RedisSettings};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// A serial number that no key has. A renewal that names it is answered, but renews nothing.
 const PROBE: u32 = 0;

@@ -11,7 +11,7 @@ use crate::common::{Claim, Claims, Fx};
 use crate::ttl::TtlClient;
 use crate::ttl::plain::PlainClient;
 use crate::ttl::watchdog::WatchdogClient;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// The client of [`TtlReplicated`].
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

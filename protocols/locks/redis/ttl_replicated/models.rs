@@ -1,8 +1,8 @@
 //! The models of the replicated lock: safe until a failover loses a grant.
 
 use super::TtlReplicated;
-use locklab_core::contract::Guarantee;
-use locklab_core::model::{CrashingNodes, FENCING, ModelConfig, ModelSize};
+use locklab_contract::contract::Guarantee;
+use locklab_contract::model::{CrashingNodes, FENCING, ModelConfig, ModelSize};
 
 /// Returns the configurations of this size. The lock always has a primary and one replica.
 pub(super) fn all(size: ModelSize) -> Vec<ModelConfig<TtlReplicated>> {

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::common::keys::{Keys, KeysChange};
 use crate::common::{Retransmissions, Store, StoreTimer};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use serde::{Deserialize, Serialize};
 
 /// The timers of a server.

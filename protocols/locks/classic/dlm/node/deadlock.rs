@@ -8,8 +8,8 @@
 
 use super::{DlmNode, DlmTimer};
 use crate::dlm::{DlmBody, DlmWait};
-use locklab_core::contract::{Event, LockAttempt, QueueEntry};
-use locklab_core::prelude::*;
+use locklab_contract::contract::{Event, LockAttempt, QueueEntry};
+use locklab_contract::prelude::*;
 
 impl DlmNode {
     /// Returns what the application waits for.

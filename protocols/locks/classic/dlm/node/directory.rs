@@ -10,7 +10,7 @@
 
 use super::DlmNode;
 use crate::dlm::DlmBody;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// The masters that a node knows in the present view.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]

@@ -10,8 +10,8 @@ use super::{DlmNode, DlmTimer, REPEAT};
 use crate::dlm::modes::common;
 use crate::dlm::resource::{DlmNotice, DlmNotices};
 use crate::dlm::{DlmBody, DlmRequest, DlmView, ReportedLock};
-use locklab_core::contract::Event;
-use locklab_core::prelude::*;
+use locklab_contract::contract::Event;
+use locklab_contract::prelude::*;
 use std::cmp::Ordering;
 
 impl DlmNode {

@@ -9,7 +9,7 @@
 
 use super::{DlmNode, DlmTimer};
 use crate::dlm::{DlmBody, DlmView};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// The number of beats in the time after which a node is dead.
 const BEATS: u32 = 4;

@@ -8,8 +8,8 @@ use crate::two_phase::message::{
 };
 use crate::two_phase::participant::{LedgerChange, PreparedAttempt};
 use crate::two_phase::{ServerChange, ServerDisk};
-use locklab_core::contract::{Disk, Effects, Input, Machine, Node};
-use locklab_core::id::{ClientId, Incarnation, NodeId, Owner, Token};
+use locklab_contract::contract::{Disk, Effects, Input, Machine, Node};
+use locklab_contract::id::{ClientId, Incarnation, NodeId, Owner, Token};
 
 const COORDINATOR: u32 = 1;
 const FIRST: AttemptId = attempt(1, 1);

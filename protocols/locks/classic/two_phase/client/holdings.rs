@@ -7,8 +7,8 @@
 
 use super::{Client, Fx, TwoPhaseClaim, TwoPhaseClientTimer};
 use crate::two_phase::message::{TwoPhaseMessage, TwoPhaseRequest};
-use locklab_core::contract::{Clock, Completion, LockEvent};
-use locklab_core::id::{LockId, ServerId};
+use locklab_contract::contract::{Clock, Completion, LockEvent};
+use locklab_contract::id::{LockId, ServerId};
 use std::collections::BTreeSet;
 
 /// A lock that a client has.

@@ -5,8 +5,8 @@ mod holdings;
 use super::super::TwoPhase;
 use super::super::testing::{tokens, words};
 use super::*;
-use locklab_core::contract::Protocol;
-use locklab_core::id::{Incarnation, ServerId};
+use locklab_contract::contract::Protocol;
+use locklab_contract::id::{Incarnation, ServerId};
 
 const LOCK: LockId = LockId(1);
 const NOTHING: [String; 0] = [];

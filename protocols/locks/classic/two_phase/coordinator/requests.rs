@@ -1,7 +1,7 @@
 //! The coordinator's record of requests, which makes duplicates harmless.
 
 use crate::two_phase::message::{AttemptId, Tokens, TwoPhaseRequest};
-use locklab_core::id::ClientId;
+use locklab_contract::id::ClientId;
 use std::collections::BTreeMap;
 
 /// The number of requests before the newest of a client that are remembered; older ones count as
@@ -66,7 +66,7 @@ impl Requests {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use locklab_core::id::{Incarnation, Owner};
+    use locklab_contract::id::{Incarnation, Owner};
 
     fn request(life: u32, number: u32) -> TwoPhaseRequest {
         let owner = Owner { client: ClientId(1), incarnation: Incarnation(life) };

@@ -7,8 +7,8 @@
 use super::{LedgerChange, Participant, ParticipantTimer};
 use crate::two_phase::effects::{Fx, ServerTimer};
 use crate::two_phase::message::{TwoPhaseMessage, TwoPhaseRequest};
-use locklab_core::contract::LeaseEvent;
-use locklab_core::id::{LockId, NodeId};
+use locklab_contract::contract::LeaseEvent;
+use locklab_contract::id::{LockId, NodeId};
 
 impl Participant {
     /// Begins the lease on a committed lock, or begins it anew.

@@ -3,7 +3,7 @@
 use crate::two_phase::ledger::{Ledger, Record};
 use crate::two_phase::message::{Age, AttemptId, Preparation, TwoPhaseRequest};
 use crate::two_phase::settings::ConflictPolicy;
-use locklab_core::id::LockId;
+use locklab_contract::id::LockId;
 use std::collections::BTreeSet;
 
 /// An attempt that has a lock that another one wants.

@@ -9,8 +9,8 @@
 use super::{LedgerChange, Participant, ParticipantTimer, Record};
 use crate::two_phase::effects::{Fx, ServerTimer};
 use crate::two_phase::message::{AttemptId, Decision, ParticipantVote, TwoPhaseMessage};
-use locklab_core::contract::Milestone;
-use locklab_core::id::ServerId;
+use locklab_contract::contract::Milestone;
+use locklab_contract::id::ServerId;
 
 impl Participant {
     /// Begins to be in doubt about an attempt.

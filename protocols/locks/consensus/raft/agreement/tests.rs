@@ -6,8 +6,8 @@ use crate::raft::lock_table::Operation;
 use crate::raft::log::{Log, LogEntry, Proposal, Term};
 use crate::raft::message::Query;
 use crate::raft::{AnswerRecord, Leader, RaftDisk, Read, State};
-use locklab_core::contract::{Machine, Protocol};
-use locklab_core::id::{ClientId, Incarnation, LockId, Owner};
+use locklab_contract::contract::{Machine, Protocol};
+use locklab_contract::id::{ClientId, Incarnation, LockId, Owner};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -8,8 +8,8 @@
 
 use super::{Fx, RaftClient, RaftClientTimer};
 use crate::raft::message::{Holder, Query, RaftMessage};
-use locklab_core::contract::{Clock, LockEvent};
-use locklab_core::id::{LockId, ServerId};
+use locklab_contract::contract::{Clock, LockEvent};
+use locklab_contract::id::{LockId, ServerId};
 
 impl RaftClient {
     /// Asks whether a lock is still its own, until somebody answers.

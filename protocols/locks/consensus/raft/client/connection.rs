@@ -15,9 +15,9 @@
 
 use super::{Fx, RaftClient, RaftClientTimer, Retry};
 use crate::raft::message::{Query, RaftMessage};
-use locklab_core::contract::Clock;
-use locklab_core::id::{LockId, ServerId};
-use locklab_core::margin::percent;
+use locklab_contract::contract::Clock;
+use locklab_contract::id::{LockId, ServerId};
+use locklab_contract::margin::percent;
 use std::time::Duration;
 
 /// The first sleep between two rounds of connection attempts (kazoo's `delay`).

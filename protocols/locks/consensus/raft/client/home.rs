@@ -8,8 +8,8 @@
 
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
 use crate::raft::service::Belief;
-use locklab_core::contract::{Clock, LockEvent, LockSet};
-use locklab_core::id::{LockId, ServerId};
+use locklab_contract::contract::{Clock, LockEvent, LockSet};
+use locklab_contract::id::{LockId, ServerId};
 
 impl RaftClient {
     /// Sends later requests to this server, unless the client is bound to its current one.

@@ -6,7 +6,7 @@
 
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
 use crate::raft::service::Belief;
-use locklab_core::contract::LockSet;
+use locklab_contract::contract::LockSet;
 
 impl RaftClient {
     /// Returns true if an acquire of these locks fails because of a loss that was not yet reported.

@@ -8,8 +8,8 @@
 
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
 use crate::raft::lock_table::Sequence;
-use locklab_core::contract::{Clock, Completion, LockEvent, LockSet};
-use locklab_core::id::LockId;
+use locklab_contract::contract::{Clock, Completion, LockEvent, LockSet};
+use locklab_contract::id::LockId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The effects of an outage on the current session.

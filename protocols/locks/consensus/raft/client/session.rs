@@ -6,8 +6,8 @@ use super::super::service::Belief;
 use super::connection::HANDSHAKE;
 use super::outage::Outage;
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
-use locklab_core::contract::{Clock, Command, Completion, LockEvent};
-use locklab_core::id::ServerId;
+use locklab_contract::contract::{Clock, Command, Completion, LockEvent};
+use locklab_contract::id::ServerId;
 use std::collections::BTreeSet;
 
 /// The state of a client's session.

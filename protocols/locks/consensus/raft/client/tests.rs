@@ -1,8 +1,8 @@
 //! Tests of one client, with answers that come late or from a server that is not up to date.
 
 use super::*;
-use locklab_core::contract::Effect;
-use locklab_core::id::{Incarnation, Token};
+use locklab_contract::contract::Effect;
+use locklab_contract::id::{Incarnation, Token};
 
 const LOCK: LockId = LockId(1);
 
@@ -34,7 +34,7 @@ impl Harness {
         self.0.step(input, &mut fx);
         let words = fx.as_slice().iter().filter_map(|effect| match effect {
             Effect::Send { to, body } => Some(format!("to {to}: {body}")),
-            Effect::Notify(locklab_core::contract::Event::Lock(event)) => {
+            Effect::Notify(locklab_contract::contract::Event::Lock(event)) => {
                 Some(format!("{event:?}"))
             }
             _ => None,

@@ -11,8 +11,8 @@
 use super::super::message::{Holder, Query, RaftMessage};
 use super::session::Standing;
 use super::{Fx, PendingRequest, RaftClient, RaftClientTimer};
-use locklab_core::contract::{Clock, LockEvent};
-use locklab_core::id::{LockId, ServerId};
+use locklab_contract::contract::{Clock, LockEvent};
+use locklab_contract::id::{LockId, ServerId};
 use std::time::Duration;
 
 /// The sleep after an acquire that a lock delay rejected (`DefaultLockRetryTime`).

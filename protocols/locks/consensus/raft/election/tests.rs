@@ -5,8 +5,8 @@ use crate::raft::log::{Configuration, Index, Term};
 use crate::raft::message::{Election, RaftMessage, RequestVote, Vote};
 use crate::raft::testing::{hears, server, step, vote};
 use crate::raft::{RaftDisk, RaftServer, RaftSettings, RaftTimer, State};
-use locklab_core::contract::{Disk, Effect, Effects, Input, Node};
-use locklab_core::id::{Incarnation, NodeId, ServerId};
+use locklab_contract::contract::{Disk, Effect, Effects, Input, Node};
+use locklab_contract::id::{Incarnation, NodeId, ServerId};
 
 /// Asserts that the server ignores this message.
 #[track_caller]

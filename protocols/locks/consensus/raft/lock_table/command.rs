@@ -1,7 +1,7 @@
 //! The operations of the lock table, and their responses.
 
-use locklab_core::contract::LockSet;
-use locklab_core::id::{LockId, Owner, Token};
+use locklab_contract::contract::LockSet;
+use locklab_contract::id::{LockId, Owner, Token};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::time::Duration;

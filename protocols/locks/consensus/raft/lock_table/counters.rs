@@ -1,7 +1,7 @@
 //! Per-lock counters in the lock table. A lock that has a counter uses it for its tokens.
 
 use super::LockTable;
-use locklab_core::id::LockId;
+use locklab_contract::id::LockId;
 
 impl LockTable {
     /// Gives a lock a counter, unless it has one.

@@ -3,8 +3,8 @@
 use super::command::{Answer, Operation, Reply, Sequence, SessionId};
 use super::{Consequence, Hold, LockTable};
 use crate::raft::index::Index;
-use locklab_core::contract::{LockSet, Mode};
-use locklab_core::id::{LockId, Token};
+use locklab_contract::contract::{LockSet, Mode};
+use locklab_contract::id::{LockId, Token};
 use std::collections::VecDeque;
 
 impl LockTable {

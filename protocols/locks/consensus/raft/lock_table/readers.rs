@@ -7,7 +7,7 @@
 
 use super::{Answer, Consequence, Hold, LockTable, SessionId};
 use crate::raft::index::Index;
-use locklab_core::id::{ClientId, LockId, Owner};
+use locklab_contract::id::{ClientId, LockId, Owner};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};

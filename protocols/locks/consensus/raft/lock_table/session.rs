@@ -1,8 +1,8 @@
 //! A client's session in the lock table.
 
 use super::command::{Answer, Sequence};
-use locklab_core::contract::LockSet;
-use locklab_core::id::{LockId, Owner};
+use locklab_contract::contract::LockSet;
+use locklab_contract::id::{LockId, Owner};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -7,8 +7,8 @@ use crate::raft::message::{
 use crate::raft::server::Outbox;
 use crate::raft::testing::{hears, leader, step};
 use crate::raft::{RaftServer, RaftTimer, State};
-use locklab_core::contract::Input;
-use locklab_core::id::ServerId;
+use locklab_contract::contract::Input;
+use locklab_contract::id::ServerId;
 
 /// Tells the leader that the second server has everything up to this entry.
 fn has_up_to(server: &mut RaftServer, index: u64) -> Vec<String> {

@@ -5,7 +5,7 @@ use super::super::lock_table::{Answer, Operation, RaftRequest, Reply};
 use super::super::log::{Configuration, Proposal};
 use super::{AppendEntries, Appended, Election, Holder, InstallSnapshot, Installed, RaftMessage};
 use super::{RequestVote, Vote};
-use locklab_core::contract::{LockSet, Mode};
+use locklab_contract::contract::{LockSet, Mode};
 use std::fmt::{Display, Formatter, Result, Write};
 
 fn join<T: Display>(parts: impl IntoIterator<Item = T>) -> String {

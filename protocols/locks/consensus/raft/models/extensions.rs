@@ -6,9 +6,9 @@
 use super::{RaftSize, Script, after_a_grant, raft};
 use crate::raft::log::Index;
 use crate::raft::{Raft, RaftServer, State};
-use locklab_core::contract::Servers;
-use locklab_core::id::ServerId;
-use locklab_core::model::{CrashingNodes, Landmark, ModelConfig, Prelude, StateConstraint};
+use locklab_contract::contract::Servers;
+use locklab_contract::id::ServerId;
+use locklab_contract::model::{CrashingNodes, Landmark, ModelConfig, Prelude, StateConstraint};
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -7,11 +7,11 @@ use super::led;
 use crate::raft::lock_table::Operation;
 use crate::raft::log::{Index, Proposal};
 use crate::raft::{Raft, RaftClientTimer, RaftServer, RaftSettings, RaftTimer, State};
-use locklab_core::contract::{Guarantee, Sharing};
-use locklab_core::id::{Incarnation, ServerId};
-use locklab_core::model::{Bounds, CrashingNodes, ModelConfig, ModelSize, StateConstraint};
-use locklab_core::spec::Goal;
-use locklab_core::system::{SystemTimer, TimerOf};
+use locklab_contract::contract::{Guarantee, Sharing};
+use locklab_contract::goal::Goal;
+use locklab_contract::id::{Incarnation, ServerId};
+use locklab_contract::model::{Bounds, CrashingNodes, ModelConfig, ModelSize, StateConstraint};
+use locklab_contract::system::{SystemTimer, TimerOf};
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -4,8 +4,8 @@ use super::*;
 use crate::raft::log::Configuration;
 use crate::raft::message::{InstallSnapshot, Query};
 use crate::raft::testing::{hears, server, step, vote};
-use locklab_core::contract::{Effect, Effects, Input, Node};
-use locklab_core::id::{ClientId, LockId};
+use locklab_contract::contract::{Effect, Effects, Input, Node};
+use locklab_contract::id::{ClientId, LockId};
 
 fn append(term: u64, after: (u64, u64), entries: &[(u64, Proposal)]) -> RaftMessage {
     let entry = |(term, proposal): &(u64, Proposal)| {

@@ -4,7 +4,7 @@ use super::*;
 use crate::raft::lock_table::{LockRow, Operation};
 use crate::raft::log::{Position, Term};
 use crate::raft::testing::{hears, leader, server};
-use locklab_core::id::{ClientId, Owner};
+use locklab_contract::id::{ClientId, Owner};
 
 #[test]
 fn a_large_table_waits_for_a_longer_log() {

@@ -5,7 +5,7 @@
 //! the lease has expired on the holder's clock, even if no other client has taken over.
 
 use super::{RecordClient, RecordStage, RecordTimer};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 impl RecordClient {
     /// Schedules the next heartbeat after a successful write. `is_first` is set after the grant.

@@ -2,7 +2,7 @@
 
 use super::{RecordClient, RecordStage, RecordTimer};
 use crate::lease_record::LeaseRecord;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 impl RecordClient {
     pub(super) fn release(&mut self, lock: LockId, fx: &mut Effects<Self>) {

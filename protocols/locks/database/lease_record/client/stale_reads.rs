@@ -8,7 +8,7 @@
 //! identity for each attempt.
 
 use super::RecordClient;
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// What a client needs to recognise and handle stale reads.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]

@@ -7,7 +7,7 @@ use super::{RecordClient, RecordStage, RecordTimer};
 use crate::lease_record::{
     ConditionalWrite, LeaseRecord, RecordHolder, RecordMessage, WriteCondition,
 };
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// The wait after the first attempt that finds the state locked (`LockWithContext`).
 const FIRST_POLL: Duration = Duration::from_secs(1);

@@ -1,7 +1,7 @@
 //! The text of keys and blocks, and the requests that begin a lease.
 
 use super::*;
-use locklab_core::id::{ClientId, Owner};
+use locklab_contract::id::{ClientId, Owner};
 
 const SECOND: Duration = Duration::from_secs(1);
 

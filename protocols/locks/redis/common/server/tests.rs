@@ -3,7 +3,7 @@
 use super::super::message::{RedisCommand, RedisValue};
 use super::super::testing::words;
 use super::*;
-use locklab_core::id::{ClientId, LockId};
+use locklab_contract::id::{ClientId, LockId};
 
 #[test]
 fn it_stays_away_from_its_second_life_on_and_comes_back() {
@@ -77,7 +77,7 @@ fn a_renewal_after_the_end_of_a_lease_comes_too_late() {
             words(&fx).concat()
         };
         ask(RedisCommand::SetNxPx { lease, fenced: true }, Reading(0));
-        let end = Reading(locklab_core::time::nanos(lease) - late);
+        let end = Reading(locklab_contract::time::nanos(lease) - late);
         let renewed = ask(RedisCommand::PexpireIfMine { lease, renewal: 1 }, end);
         assert!(renewed.contains(answer), "{renewed}");
     }

@@ -9,7 +9,7 @@
 
 use super::{Fx, RedlockClient, RedlockTimer, Stage, Votes};
 use crate::common::message::{RedisAnswer, RedisCommand};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 use std::ops::RangeInclusive;
 
 /// The delay before a rejected extension is retried (node-redlock's `retryDelay` and `retryJitter`).

@@ -5,8 +5,8 @@
 
 use super::{Fx, RedlockClient, Stage};
 use crate::common::message::{RedisAnswer, RedisCommand, RedisMessage, RedisReply};
-use locklab_core::contract::Effect;
-use locklab_core::prelude::*;
+use locklab_contract::contract::Effect;
+use locklab_contract::prelude::*;
 
 /// A serial number that no key has, so deleting it has no effect.
 const PROBE: u32 = 0;

@@ -3,7 +3,7 @@
 use super::{Fx, RedlockClient, RedlockTimer, Stage, Votes, send};
 use crate::common::message::RedisCommand;
 use crate::common::{Backoff, Wait, decorrelated};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 /// By how much a wait differs at most from [`retry_delay`](crate::redlock::Redlock::retry_delay).
 const JITTER: Duration = Duration::from_millis(100);

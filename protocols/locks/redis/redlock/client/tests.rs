@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::common::testing::words;
-use locklab_core::contract::Effect;
+use locklab_contract::contract::Effect;
 
 const LOCK: LockId = LockId(1);
 const NOTHING: [String; 0] = [];

@@ -2,7 +2,7 @@
 
 use super::{Ballot, Fx, RedlockClient, RedlockTimer, Stage, send};
 use crate::common::message::{RedisAnswer, RedisCommand};
-use locklab_core::prelude::*;
+use locklab_contract::prelude::*;
 
 impl RedlockClient {
     /// Ends the attempt if its votes decide it.

@@ -3,7 +3,7 @@
 use super::super::TtlReplicated;
 use super::*;
 use crate::common::message::RedisValue;
-use locklab_core::contract::Effect;
+use locklab_contract::contract::Effect;
 
 const LOCK: LockId = LockId(1);
 const NOTHING: [String; 0] = [];

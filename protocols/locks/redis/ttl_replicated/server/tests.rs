@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::common::message::{RedisCommand, RedisValue};
-use locklab_core::contract::{Effect, Event};
+use locklab_contract::contract::{Effect, Event};
 
 const LOCK: LockId = LockId(1);
 

@@ -10,7 +10,7 @@ use locklab::spec::Goal;
 use std::path::{Path, PathBuf};
 
 const SCENARIO: &str = "scenarios/core/src/scenario.rs";
-const WORKLOAD: &str = "protocols/core/src/application/workload.rs";
+const WORKLOAD: &str = "protocols/contract/src/application/workload.rs";
 const NETWORK: &str = "sim/src/network.rs";
 
 /// A part of the reference by its name.
@@ -27,7 +27,7 @@ pub(super) fn part(name: &str) -> String {
         "delays" => words("sim/src/network/delay.rs", "Delay", "delay"),
         "faults" => faults(),
         "targets" => targets(),
-        "events" => words("protocols/core/src/contract/event.rs", "Trigger", "event"),
+        "events" => words("protocols/contract/src/contract/event.rs", "Trigger", "event"),
         "guarantees" => guarantees(),
         "goals" => {
             let rows = Goal::ALL.iter().map(|goal| [code(goal.name()), goal.about().to_owned()]);
@@ -125,8 +125,8 @@ fn takes(path: &str, member: &Member) -> String {
         "Vec<Targets>" => "a list of targets".to_owned(),
         "BTreeSet<String>" => "a list of names".to_owned(),
         "LockDistribution" | "LockOrder" => words(WORKLOAD, &member.of),
-        "Option<Purpose>" => words("protocols/core/src/application/purpose.rs", "Purpose"),
-        "Fencing" => words("protocols/core/src/contract/fencing.rs", "Fencing"),
+        "Option<Purpose>" => words("protocols/contract/src/application/purpose.rs", "Purpose"),
+        "Fencing" => words("protocols/contract/src/contract/fencing.rs", "Fencing"),
         "AfterPause" => words("sim/src/after_pause.rs", "AfterPause"),
         "DiskLoss" => words("sim/src/fault/does.rs", "DiskLoss"),
         "Option<Call>" => words("sim/src/fault/kinds/cancel.rs", "Call"),

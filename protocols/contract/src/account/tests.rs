@@ -13,7 +13,7 @@ fn owner(client: u32) -> Owner {
 
 /// Returns servers whose account lists these owners.
 fn saying(owners: BTreeMap<LockId, Vec<Owner>>) -> ScriptedServers {
-    ScriptedServers { owners: Some(owners), ..SILENT }
+    ScriptedServers { owners: Some(owners) }
 }
 
 /// Returns servers whose account lists these clients as owners of the first lock.
@@ -24,7 +24,7 @@ fn say(clients: &[u32]) -> ScriptedServers {
 
 /// Servers that have no account.
 const SILENT: ScriptedServers =
-    ScriptedServers { owners: None, accord: AgreementResult::NothingToAgree };
+    ScriptedServers { owners: None };
 
 fn owned(clients: &[u32]) -> Event {
     Event::Owners { lock: L1, owners: clients.iter().map(|client| owner(*client)).collect() }

@@ -2,7 +2,7 @@
 
 use super::{Bounds, ModelConfig};
 use crate::contract::{Fencing, Guarantee, Protocol};
-use crate::spec::Goal;
+use crate::goal::Goal;
 use crate::system::TimerOf;
 use std::fmt;
 use std::sync::Arc;

@@ -3,8 +3,8 @@
 use super::{Bounds, CrashingNodes, Landmark, Prelude, StateConstraint};
 use crate::application::{LockOrder, Workload};
 use crate::contract::{Fencing, Guarantee, Protocol, Reading};
+use crate::goal::Goal;
 use crate::id::{ClientId, NodeId, ServerId};
-use crate::spec::Goal;
 use crate::system::{SystemConfig, TimerOf};
 use std::sync::Arc;
 use std::time::Duration;

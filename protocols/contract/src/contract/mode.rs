@@ -109,16 +109,6 @@ impl Sharing {
             Self::Permits(permits) => others.count() < permits as usize,
         }
     }
-
-    /// Returns true if a grant in this mode, after which so many have the lock, keeps somebody out.
-    /// Only such a grant puts exclusion to the test.
-    pub(crate) fn keeps_out(self, mode: Mode, owners: usize) -> bool {
-        match self {
-            Self::Alone => true,
-            Self::Modes => mode == Mode::Exclusive,
-            Self::Permits(permits) => owners >= permits as usize,
-        }
-    }
 }
 
 /// A plain lock adds nothing to a hash: it has the same states whether other locks are shared or not.

@@ -7,7 +7,6 @@ use crate::prelude::*;
 pub(crate) struct ScriptedServers {
     /// The owners of each lock; `None` while there is no account.
     pub(crate) owners: Option<BTreeMap<LockId, Vec<Owner>>>,
-    pub(crate) accord: AgreementResult,
 }
 
 /// A node that does nothing.
@@ -46,9 +45,5 @@ impl Protocol for ScriptedServers {
     fn owners(&self, _: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
         let owners = self.owners.as_ref().expect("asked only while there is an account");
         owners.get(&lock).cloned().unwrap_or_default()
-    }
-
-    fn agreement(&self, _: Servers<'_, Self>, _: ServerId, _: &mut Facts) -> AgreementResult {
-        self.accord.clone()
     }
 }

@@ -45,7 +45,7 @@
 //! lock forever, and the server reuses tokens after a crash.
 //!
 //! ```
-//! use locklab_core::prelude::*;
+//! use locklab_contract::prelude::*;
 //!
 //! #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 //! struct Toy;
@@ -141,7 +141,6 @@ pub use event::{
 pub use facts::{FactKey, Facts};
 pub use fencing::Fencing;
 pub use guarantee::Guarantee;
-pub(crate) use guarantee::with_guarantees;
 pub use machine::Machine;
 pub use mode::{Mode, Sharing};
 pub use no_server::NoServer;

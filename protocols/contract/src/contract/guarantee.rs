@@ -1,0 +1,57 @@
+//! The guarantees that a protocol can promise. The `spec` module of `locklab-core` monitors them.
+
+mod names;
+
+use serde::{Deserialize, Serialize};
+
+/// A property that a lock may guarantee.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Guarantee {
+    /// The servers never record two conflicting clients as simultaneous owners of a lock.
+    GrantExclusion,
+    /// Two running clients that conflict never believe at the same instant that they hold
+    /// the same lock.
+    MutualExclusion,
+    /// Every grant's token is unique, and larger than that of every grant that returned
+    /// before its acquire began.
+    TokenOrder,
+    /// The storage never applies an operation with a smaller token than one already
+    /// applied, or the same token from two owners.
+    FencedWrites,
+    /// The storage never rejects an operation from the current owner of the lock.
+    OwnerServed,
+    /// Every acknowledged read-modify-write is reflected in the final value.
+    NoLostUpdate,
+    /// The servers never revoke or forget a grant before it is released or due to expire.
+    LeaseKept,
+    /// Liveness: after faults are healed, every waiting client is granted the lock within a
+    /// bound, and a crashed owner's lock is freed.
+    Progress,
+    /// Clients that acquire several locks never wait for each other in a cycle.
+    DeadlockFree,
+    /// Protocol-specific invariants that the servers must agree on.
+    Agreement,
+    /// The history of lock operations is linearizable with respect to a sequential lock.
+    Linearizable,
+    /// A one-time action, such as a scheduled job or a payment, never runs twice.
+    NoDoubleRun,
+}
+
+impl Guarantee {
+    /// All guarantees, in the order of reports: servers, holders, data, service, history, jobs.
+    pub const ALL: [Self; 12] = [
+        Self::GrantExclusion,
+        Self::MutualExclusion,
+        Self::TokenOrder,
+        Self::FencedWrites,
+        Self::OwnerServed,
+        Self::NoLostUpdate,
+        Self::LeaseKept,
+        Self::Progress,
+        Self::DeadlockFree,
+        Self::Agreement,
+        Self::Linearizable,
+        Self::NoDoubleRun,
+    ];
+}
