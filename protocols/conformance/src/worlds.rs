@@ -2,10 +2,10 @@
 //! change.
 //!
 //! Each line of `golden/worlds.txt` is a run of a small `World`: lock, seed, number of
-//! observations, a hash of all messages, observations, writes and verdicts, and the violated
-//! guarantees. A change to a lock, the application, the storage or a monitor changes the hashes.
-//! Review the other differences, in the transcripts and in the catalogue; then `LOCKLAB_REWRITE=1
-//! cargo test --lib worlds` rewrites the file.
+//! observations, a hash, the letters of the guarantees that held, and the violations. The hash covers
+//! what traces and metrics show: messages, timers, observations, and the times of writes and syncs.
+//! It covers no private state, so a change to a monitor changes only the verdicts that it affects.
+//! `LOCKLAB_REWRITE=1 cargo test --lib worlds` rewrites the file.
 
 mod world;
 

@@ -57,7 +57,8 @@ impl BuildFolder {
         batch.write(&self.tree, &copy)?;
         let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
         // Locklab's `dev` profile is too slow for thousands of runs.
-        let (profile, directory) = if layout.is_own() { ("dev", "debug") } else { ("release", "release") };
+        let (profile, directory) =
+            if layout.is_own() { ("dev", "debug") } else { ("release", "release") };
         let output = Command::new(&cargo)
             .args(["build", "--locked", "--package", &layout.package, "--bin", &layout.program])
             .args(["--profile", profile, "--target-dir"])

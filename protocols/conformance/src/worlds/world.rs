@@ -8,7 +8,7 @@ use locklab_core::contract::{
     Role, Span, TimerExpiry,
 };
 use locklab_core::id::{LockId, NodeId, Owner};
-use locklab_core::spec::{MonitorSettings, Monitors};
+use locklab_core::spec::{MonitorSettings, Monitors, Verdict};
 use locklab_core::stable_hash::StableHasher;
 use locklab_core::system::{
     Buffers, PacketOf, System, SystemConfig, SystemEffect, SystemInput, TimerOf,
@@ -27,9 +27,6 @@ const CLIENTS: usize = 3;
 const HEAL: u64 = 14_000 * MILLI;
 /// The time at which a run ends.
 const END: u64 = 24_000 * MILLI;
-
-/// The number of observations after which the memory of the monitors is hashed again.
-const MONITORS_EVERY: u64 = 50;
 
 enum Next<P: Protocol> {
     Message { from: NodeId, to: NodeId, body: PacketOf<P> },
@@ -204,7 +201,7 @@ impl<P: Protocol> World<P> {
         self.armed.retain(|(of, _), _| *of != node);
         let power_fails = self.chance(2) == 0;
         let lost = if power_fails { self.system.lose_unsynced(node) } else { 0 };
-        self.take_down(&(node, lost));
+        self.add_to_hash(&(node, lost));
         self.observe(node, HostEvent::Crashed.into());
         if let NodeId::Client(client) = node {
             let mut changes = Vec::new();
@@ -234,7 +231,7 @@ impl<P: Protocol> World<P> {
                 let protocol = &self.setting.protocol;
                 self.monitors.look(Time(self.now), &(protocol, servers), stepped);
                 let leaders = protocol.in_role(Role::Leader, servers);
-                self.take_down(&(
+                self.add_to_hash(&(
                     leaders,
                     self.setting.protocol.has_account(self.system.servers()),
                 ));
@@ -268,15 +265,21 @@ impl<P: Protocol> World<P> {
                     }
                 };
                 let armed = self.count;
-                self.take_down(&(node, due, format!("{timer:?}")));
+                self.add_to_hash(&(node, due, format!("{timer:?}")));
                 self.later(due, Next::Fires { node, timer: timer.clone(), armed });
                 self.armed.insert((node, timer), armed);
             }
             Effect::Disarm(timer) => {
                 self.armed.remove(&(node, timer));
             }
-            Effect::Write(change) => self.system.write(node, change),
-            Effect::Sync => self.system.sync(node),
+            Effect::Write(change) => {
+                self.add_to_hash(&(node, "write"));
+                self.system.write(node, change);
+            }
+            Effect::Sync => {
+                self.add_to_hash(&(node, "sync"));
+                self.system.sync(node);
+            }
             Effect::ReadClock(clock) => {
                 return Some(Input::Clock(clock, self.reading(node, clock)));
             }
@@ -296,7 +299,7 @@ impl<P: Protocol> World<P> {
     }
 
     fn send(&mut self, from: NodeId, to: NodeId, body: PacketOf<P>) {
-        self.take_down(&(from, to, format!("{body:?}")));
+        self.add_to_hash(&(from, to, format!("{body:?}")));
         let fate = if self.now < HEAL { self.chance(50) } else { 50 };
         let copies = match fate {
             0 => 0,
@@ -333,37 +336,26 @@ impl<P: Protocol> World<P> {
 
     fn observe(&mut self, node: NodeId, event: Event) {
         let seen = Observation { node, event };
-        self.take_down(&seen);
+        self.add_to_hash(&seen);
         self.monitors.observe(Time(self.now), &seen);
         self.seen += 1;
-        if self.seen.is_multiple_of(MONITORS_EVERY) {
-            self.take_down_monitors();
-        }
     }
 
-    /// Hashes the memory of the monitors, which is part of the states of a model.
-    fn take_down_monitors(&mut self) {
-        let remembered = StableHasher::hash_of(&self.monitors);
-        self.take_down(&remembered);
-    }
-
-    fn take_down(&mut self, what: &impl Hash) {
+    fn add_to_hash(&mut self, what: &impl Hash) {
         self.hash = StableHasher::hash_of(&(self.hash, self.now, what));
     }
 
-    fn line(mut self) -> String {
-        let nodes: Vec<NodeId> = self.system.nodes().collect();
-        for node in nodes {
-            let disk = StableHasher::hash_of(&self.system.disk(node));
-            self.take_down(&disk);
+    fn line(self) -> String {
+        let (mut held, mut others) = (String::new(), String::new());
+        for (guarantee, verdict) in self.monitors.verdicts(Time(END)) {
+            match verdict {
+                Verdict::Held => held.push(guarantee.letter()),
+                Verdict::Broken { at, .. } => others += &format!(", {guarantee} violated at {at}"),
+                Verdict::Unknown { .. } => others += &format!(", {guarantee} unknown"),
+                Verdict::NotExercised { .. } => {}
+            }
         }
-        self.take_down(&format!("{:?}", self.system));
-        self.take_down_monitors();
-        let verdicts = self.monitors.verdicts(Time(END));
-        self.take_down(&format!("{verdicts:?}"));
-        let broken = verdicts.iter().filter(|(_, verdict)| verdict.is_broken());
-        let broken: Vec<&str> = broken.map(|(guarantee, _)| guarantee.name()).collect();
         let Self { seed, seen, hash, .. } = self;
-        format!("{} {seed} {seen} {hash:016x} {}\n", self.setting.protocol.name(), broken.join(","))
+        format!("{} {seed} {seen} {hash:016x} held {held}{others}\n", self.setting.protocol.name())
     }
 }

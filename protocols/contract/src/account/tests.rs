@@ -23,8 +23,7 @@ fn say(clients: &[u32]) -> ScriptedServers {
 }
 
 /// Servers that have no account.
-const SILENT: ScriptedServers =
-    ScriptedServers { owners: None };
+const SILENT: ScriptedServers = ScriptedServers { owners: None };
 
 fn owned(clients: &[u32]) -> Event {
     Event::Owners { lock: L1, owners: clients.iter().map(|client| owner(*client)).collect() }

@@ -63,15 +63,25 @@ mod tests {
         type Server = NoServer<Never>;
         type Client = NoServer<Never>;
 
-        fn name(&self) -> &'static str { "reports" }
+        fn name(&self) -> &'static str {
+            "reports"
+        }
 
-        fn server(&self, _: ServerId, (): &()) -> Self::Server { unreachable!("the test starts no node") }
+        fn server(&self, _: ServerId, (): &()) -> Self::Server {
+            unreachable!("the test starts no node")
+        }
 
-        fn client(&self, _: ClientId, (): &()) -> Self::Client { unreachable!("the test starts no node") }
+        fn client(&self, _: ClientId, (): &()) -> Self::Client {
+            unreachable!("the test starts no node")
+        }
 
-        fn owners(&self, _: Servers<'_, Self>, _: LockId) -> Vec<Owner> { Vec::new() }
+        fn owners(&self, _: Servers<'_, Self>, _: LockId) -> Vec<Owner> {
+            Vec::new()
+        }
 
-        fn agreement(&self, _: Servers<'_, Self>, _: ServerId, _: &mut Facts) -> AgreementResult { self.0.clone() }
+        fn agreement(&self, _: Servers<'_, Self>, _: ServerId, _: &mut Facts) -> AgreementResult {
+            self.0.clone()
+        }
     }
 
     /// The verdict of all monitors together after one look at servers that say this.
@@ -79,11 +89,7 @@ mod tests {
         let settings =
             MonitorSettings { semantics: Semantics::default(), progress_bound: Duration::ZERO };
         let mut monitors = Monitors::new(settings);
-        monitors.look(
-            Time(5),
-            &(&Reports(accord), Servers::new(&[])),
-            ServerId(1),
-        );
+        monitors.look(Time(5), &(&Reports(accord), Servers::new(&[])), ServerId(1));
         let verdict = monitors.verdict(Guarantee::Agreement, Time(9));
         assert_eq!(monitors.is_broken(Guarantee::Agreement), verdict.is_broken());
         verdict
