@@ -4,7 +4,7 @@ mod aliases;
 
 pub use aliases::current_name;
 
-use crate::scenario::{KnownLocks, Scenario, add_exceptions};
+use crate::scenario::{KnownLocks, Scenario, add_selected_exceptions};
 use locklab_protocols::family::Description;
 use locklab_protocols::locks;
 use locklab_protocols::text::UsageError;
@@ -125,12 +125,17 @@ pub(crate) fn for_async_locks() -> Vec<Scenario> {
 }
 
 /// Returns all scenarios in report order, with the expectations from their own files and from the
-/// locks' [exceptions](add_exceptions).
+/// locks' [exceptions](crate::scenario::add_exceptions).
 ///
 /// # Panics
 ///
 /// Panics if an embedded file is invalid. A test parses all of them.
 pub fn all() -> Vec<Scenario> {
+    parse(&|_| true)
+}
+
+/// Parses only the selected scenarios, because parsing all of them takes longer than a run.
+fn parse(is_selected: &dyn Fn(&str) -> bool) -> Vec<Scenario> {
     let known = known();
     let read = |file: &CatalogueFile| match Scenario::from_toml_for(&file.path, file.text, &known) {
         Ok(scenario) => Some(restrict_to_compatible_locks(scenario)),
@@ -138,10 +143,13 @@ pub fn all() -> Vec<Scenario> {
         Err(_) if !cfg!(feature = "shelf") => None,
         Err(error) => panic!("{error}"),
     };
-    let mut scenarios: Vec<Scenario> = files().iter().filter_map(read).collect();
+    let mut scenarios: Vec<Scenario> =
+        files().iter().filter(|file| is_selected(file.name)).filter_map(read).collect();
+    let locks = KnownLocks::shelf();
+    let locks = locks.names();
     for (file, text) in exceptions() {
         if let Err(error) =
-            add_exceptions(&mut scenarios, (&file, text), &KnownLocks::shelf().names())
+            add_selected_exceptions(&mut scenarios, (&file, text), &locks, is_selected)
         {
             panic!("{error}");
         }
@@ -195,7 +203,7 @@ pub fn find(name: &str) -> Result<Scenario, UsageError> {
     if !contains(name) {
         return Err(unknown("scenario", name, names()).into());
     }
-    let found = all().into_iter().find(|scenario| scenario.name == current_name(name));
+    let found = parse(&|other| other == current_name(name)).pop();
     Ok(Scenario { name: name.to_owned(), ..found.expect("a scenario has the name of its file") })
 }
 
@@ -235,6 +243,13 @@ mod tests {
     use locklab_sim::fault::FaultSpec;
     use std::collections::BTreeSet;
     use std::path::Path;
+
+    #[test]
+    fn a_scenario_has_the_same_expectations_alone_as_in_the_catalogue() {
+        for scenario in all().into_iter().step_by(7) {
+            assert_eq!(find(&scenario.name).expect("it is listed"), scenario);
+        }
+    }
 
     #[test]
     fn every_file_of_the_directory_is_in_the_catalogue() {

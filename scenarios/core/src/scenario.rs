@@ -131,6 +131,7 @@ pub use bounds::{DURATIONS, DurationBounds, numbers};
 pub use budget::RunBudget;
 pub use build::{after, at, crash, granted, pause};
 pub use error::ScenarioError;
+pub(crate) use exceptions::add_selected_exceptions;
 pub use exceptions::{Exceptions, add_exceptions};
 #[doc(hidden)]
 pub use lease::{LEASE, lease_setting};

@@ -59,14 +59,28 @@ pub fn add_exceptions<N: AsRef<str>>(
     (file, text): (&str, &str),
     protocols: &[N],
 ) -> Result<(), ScenarioError> {
+    add_selected_exceptions(scenarios, (file, text), protocols, &|_| true)
+}
+
+/// As [`add_exceptions`], but only for the scenarios whose name is selected.
+pub(crate) fn add_selected_exceptions<N: AsRef<str>>(
+    scenarios: &mut [Scenario],
+    (file, text): (&str, &str),
+    protocols: &[N],
+    is_selected: &dyn Fn(&str) -> bool,
+) -> Result<(), ScenarioError> {
     let protocols: Vec<&str> = protocols.iter().map(AsRef::as_ref).collect();
     let table = DeTable::parse(text).map_err(|error| ScenarioError::of_toml(file, text, &error))?;
-    let added = entries(table.get_ref(), &protocols)
+    let added = entries(table.get_ref(), &protocols, is_selected)
         .and_then(|entries| entries.into_iter().try_for_each(|entry| entry.add(scenarios)));
     added.map_err(|wrong| wrong.at(file, text))
 }
 
-fn entries(table: &DeTable<'_>, protocols: &[&str]) -> Result<Vec<ExceptionsEntry>, FormError> {
+fn entries(
+    table: &DeTable<'_>,
+    protocols: &[&str],
+    is_selected: &dyn Fn(&str) -> bool,
+) -> Result<Vec<ExceptionsEntry>, FormError> {
     let mut locks = Vec::new();
     let mut entries = Vec::new();
     let (lists, scenarios): (Vec<_>, Vec<_>) =
@@ -83,6 +97,9 @@ fn entries(table: &DeTable<'_>, protocols: &[&str]) -> Result<Vec<ExceptionsEntr
     }
     for (scenario, said) in scenarios {
         let name = scenario.get_ref();
+        if !is_selected(current_name(name)) {
+            continue;
+        }
         let own = |(_, value): &(_, &Spanned<DeValue<'_>>)| value.get_ref().is_table();
         let (of_one, of_all): (Vec<_>, Vec<_>) = of(said)?.iter().partition(own);
         for (lock, said) in of_one {
