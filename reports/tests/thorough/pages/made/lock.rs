@@ -23,7 +23,7 @@ pub(super) fn page(folder: &str) -> String {
     let more = if more.is_empty() { more } else { format!("{}\n\n", more.trim()) };
     let names = text.lines().nth(2).expect("the third line names its locks");
     let names = quoted(names);
-    let runs: String = names.iter().map(|name| run(name)).collect();
+    let runs: String = names.iter().map(|name| run(name, *name == names[0])).collect();
     format!(
         "{}\n\n## Example\n\nThe holder is paused for 15 seconds, and the storage is not fenced:\n\n\
          ```console\n{runs}```\n\n{more}## Settings\n\n{}",
@@ -33,11 +33,12 @@ pub(super) fn page(folder: &str) -> String {
 }
 
 /// A command and the places of the lines that are wanted of its output, which is filled in with those of all
-/// pages.
-fn run(name: &str) -> String {
+/// pages. Only the first run of a page shows the column headings.
+fn run(name: &str, is_first: bool) -> String {
+    let headings = if is_first { "title\n\nheads\nrule\n" } else { "" };
     format!(
         "$ locklab run gc-pause-past-lease-unfenced --protocol {name} --seeds 20 --quiet\n\
-         title\n\nheads\nrule\n[...]\nmutual-exclusion\n[...]\nno-lost-update\n[...]\n"
+         {headings}[...]\nmutual-exclusion\n[...]\nno-lost-update\n[...]\n"
     )
 }
 
@@ -52,7 +53,9 @@ fn settings(names: &[String]) -> String {
             known.entry((setting, about)).or_default().push(code(name));
         }
     }
-    let rows =
-        known.into_iter().map(|((setting, about), of)| [code(&setting), about, of.join(", ")]);
+    let rows = known.into_iter().map(|((setting, about), locks)| {
+        let locks = if locks.len() == names.len() { "all".to_owned() } else { locks.join(", ") };
+        [code(&setting), about, locks]
+    });
     table(["setting", "meaning", "locks"], rows)
 }
