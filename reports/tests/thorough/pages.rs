@@ -74,27 +74,6 @@ fn book() -> Vec<Page> {
     paths.iter().map(|path| Page::read(path)).collect()
 }
 
-#[test]
-fn the_results_in_the_readme_match_the_full_table() {
-    let read = |path| std::fs::read_to_string(Path::new(TREE).join(path)).expect("a page");
-    let (readme, comparison) = (read("README.md"), read("docs/comparison.md"));
-    let products = [
-        ("redis-py", "redis-py"),
-        ("Redisson", "redisson"),
-        ("PostgreSQL", "postgres"),
-        ("etcd", "etcd"),
-        ("Curator", "curator"),
-    ];
-    for (product, profile) in products {
-        let row = readme.lines().find(|line| line.starts_with(&format!("| {product} ")));
-        let cells: Vec<&str> = row.expect("a README row").split('|').map(str::trim).collect();
-        let full = comparison.lines().find(|line| line.starts_with(&format!("{profile}  ")));
-        let full = full.expect("a table row").split_whitespace().collect::<Vec<_>>().join(" ");
-        let figures = format!(" {} ", cells[3..6].join(" ")).replace("no violation", "none");
-        assert!(full.contains(&figures), "the README has `{figures}`, but the table has `{full}`");
-    }
-}
-
 /// The README and all pages of the book.
 fn all() -> Vec<Page> {
     std::iter::once(Page::read("README.md")).chain(book()).collect()

@@ -18,7 +18,8 @@ const GAP: &str = "[...]";
 
 /// The arguments of a line that calls Locklab, and whether cargo is to call it.
 fn arguments(line: &str) -> Option<(Vec<&str>, bool)> {
-    let by_cargo = line.strip_prefix("cargo run --release -- ");
+    let cargo_calls = ["cargo run --release -- ", "cargo run --locked --release -- "];
+    let by_cargo = cargo_calls.iter().find_map(|call| line.strip_prefix(call));
     let rest = by_cargo.or_else(|| line.strip_prefix("locklab "))?;
     Some((rest.split_whitespace().collect(), by_cargo.is_some()))
 }
