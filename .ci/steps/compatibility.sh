@@ -10,6 +10,7 @@ profile=${PROFILE:-dev}
 tests=$PWD/reports/tests/compatibility
 second=$tests/fixtures/9b66d742
 third=$tests/fixtures/ed974457
+fourth=$tests/fixtures/2e3c9c46
 python=$PWD/target/compatibility-python
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -38,8 +39,8 @@ api() {
     local crate crates=()
     while read -r crate; do
         crates+=(--extern "$crate=$(library "$crate")")
-    done < <(grep --only-matching 'use locklab_[a-z_]*' "$third/api.rs" | cut -d ' ' -f 2 | sort --unique)
-    compile --crate-type lib --emit metadata --error-format short "${crates[@]}" "$third/api.rs"
+    done < <(grep --only-matching 'use locklab_[a-z_]*' "$fourth/api.rs" | cut -d ' ' -f 2 | sort --unique)
+    compile --crate-type lib --emit metadata --error-format short "${crates[@]}" "$fourth/api.rs"
 }
 
 row_lock() (
@@ -95,7 +96,8 @@ kits() (
     export PYTHONPATH=$PWD/scenarios/adapters NODE_PATH=$PWD/scenarios/adapters
     mvn --batch-mode --quiet --file scenarios/kits/java/pom.xml -DincludeScope=runtime -DoutputDirectory="$scratch/jars" \
         org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
-    javac -cp "$scratch/jars/*" -sourcepath scenarios/kits/java/src/main/java -d "$scratch/java" "$third/kits/Program.java"
+    javac -cp "$scratch/jars/*" -sourcepath scenarios/kits/java/src/main/java -d "$scratch/java" \
+        "$third/kits/Program.java" "$fourth/kits/Additions.java"
     cd "$third/kits"
     go build -C go -buildvcs=false -o "$scratch/go-program"
     converse() { timeout 60 python3 "$tests/tools/converse.py" "$@"; }
@@ -106,6 +108,15 @@ kits() (
         converse "$dialogue" python3 program.py async
         converse "$dialogue" node program.js
     done
+
+    cd "$fourth/kits"
+    go build -C go -buildvcs=false -o "$scratch/go-additions"
+    converse transcript.txt "$scratch/go-additions"
+    converse transcript.txt java -cp "$scratch/java:$scratch/jars/*" Additions
+    converse transcript.txt python3 program.py
+    converse transcript.txt node program.js
+    converse holders.txt "$scratch/go-additions"
+    converse holders.txt python3 program.py async
 )
 
 slow_tests() {

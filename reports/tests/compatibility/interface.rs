@@ -1,14 +1,15 @@
 //! Released commands, flags, names and Cargo features are still accepted.
 
-use crate::{ALL_RELEASES, SECOND, THIRD, fixture, locklab, read};
+use crate::{ALL_RELEASES, FOURTH, SECOND, THIRD, fixture, locklab, read};
 use locklab::Registry;
+use locklab::scenarios::test_report::Cause;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::process::Command;
 
 /// The released names of one kind.
 fn names(kind: &str) -> Vec<String> {
-    let list = [SECOND, THIRD].map(|release| read(fixture(release, "names.txt"))).concat();
+    let list = [SECOND, THIRD, FOURTH].map(|release| read(fixture(release, "names.txt"))).concat();
     let prefix = format!("{kind} ");
     let names: Vec<String> =
         list.lines().filter_map(|line| line.strip_prefix(&prefix)).map(str::to_owned).collect();
@@ -42,6 +43,15 @@ fn released_scenario_names_are_accepted() {
     let scenarios = repeated("--scenario", &names("scenario"));
     locklab(".", &format!("compare --protocol ttl --seeds 1 --most-events 1 {scenarios}"))
         .accepted();
+}
+
+#[test]
+fn released_guarantee_and_rule_names_exist() {
+    let required = repeated("--require", &names("guarantee"));
+    locklab(".", &format!("gate {required} --help")).accepted();
+    let mut missing = names("rule");
+    missing.retain(|name| Cause::ALL.iter().all(|rule| rule.to_string() != *name));
+    assert_eq!(missing, [""; 0]);
 }
 
 #[test]

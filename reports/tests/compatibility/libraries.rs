@@ -3,15 +3,10 @@
 #![cfg(unix)]
 
 use crate::json_keys::assert_keeps_keys;
-use crate::{THIRD, entries, fixture, locklab, read, scratch};
+use crate::{THIRD, entries, fixture, json, locklab, read, scratch};
 use locklab::scenarios::artifact::Programs;
 use locklab::scenarios::real::library_test::TestArtifact;
-use serde_json::Value;
-use std::path::{Path, PathBuf};
-
-fn json(path: impl AsRef<Path>) -> Value {
-    serde_json::from_str(&read(path)).expect("valid JSON")
-}
+use std::path::PathBuf;
 
 /// The findings of `locklab test`, each with its guarantee.
 fn findings() -> Vec<(PathBuf, String)> {
@@ -63,6 +58,7 @@ fn recorded_validation_runs_are_all_used() {
 mod with_python {
     use super::*;
     use crate::{Outcome, copy};
+    use std::path::Path;
 
     /// Runs a command where the toy lock's relative paths resolve, with a copy of a finding.
     fn with_toy_lock(finding: &Path, arguments: &str) -> (Outcome, tempfile::TempDir) {

@@ -5,7 +5,9 @@ mod json_keys;
 mod libraries;
 mod scenario_files;
 mod stored_files;
+mod test_files;
 
+use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use tempfile::TempDir;
@@ -16,9 +18,11 @@ const FIRST: &str = "75ce4a1";
 const SECOND: &str = "9b66d742";
 /// The third release: all of its interfaces are supported. Its fixtures add to those of the second.
 const THIRD: &str = "ed974457";
+/// The fourth release: all of its interfaces are supported. Its fixtures add to those of the third.
+const FOURTH: &str = "2e3c9c46";
 /// The releases that have a fixture of every format of the simulator.
 const RELEASES: [&str; 2] = [FIRST, SECOND];
-const ALL_RELEASES: [&str; 3] = [FIRST, SECOND, THIRD];
+const ALL_RELEASES: [&str; 4] = [FIRST, SECOND, THIRD, FOURTH];
 
 fn fixture(release: &str, path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -30,6 +34,10 @@ fn fixture(release: &str, path: &str) -> PathBuf {
 fn read(path: impl AsRef<Path>) -> String {
     let path = path.as_ref();
     std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+fn json(path: impl AsRef<Path>) -> Value {
+    serde_json::from_str(&read(path)).expect("valid JSON")
 }
 
 /// The entries of a directory, sorted.

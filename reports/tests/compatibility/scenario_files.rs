@@ -1,15 +1,14 @@
 //! Released scenario files, artifacts and search corpora still run.
 
-use crate::{ALL_RELEASES, FIRST, RELEASES, entries, fixture, locklab, read, scratch};
+use crate::{ALL_RELEASES, FIRST, RELEASES, entries, fixture, json, locklab, read, scratch};
 use locklab::Registry;
 use locklab::report::Report;
 use locklab::scenarios::scenario::{KnownLocks, Scenario};
-use serde_json::Value;
 use std::collections::BTreeSet;
 
 #[test]
 fn every_released_scenario_file_runs() {
-    for (release, count) in ALL_RELEASES.into_iter().zip([118, 247, 52]) {
+    for (release, count) in ALL_RELEASES.into_iter().zip([118, 247, 52, 9]) {
         let directory = fixture(release, "catalogue");
         let files = entries(&directory);
         assert_eq!(files.len(), count);
@@ -110,8 +109,7 @@ fn every_released_artifact_replays_with_its_verdict() {
         let artifacts = entries(fixture(release, "artifacts"));
         assert_eq!(artifacts.len(), count);
         for artifact in artifacts {
-            let finding: Value =
-                serde_json::from_str(&read(artifact.join("finding.json"))).expect("JSON");
+            let finding = json(artifact.join("finding.json"));
             let outcome = locklab(&artifact, "replay . --quiet");
             let expected = i32::from(finding["verdict"] == "broken");
             assert_eq!(outcome.code, expected, "{}: {outcome:?}", artifact.display());

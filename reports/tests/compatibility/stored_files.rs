@@ -1,6 +1,6 @@
 //! A file of each versioned format, written by each release, still opens with the same content.
 
-use crate::{ALL_RELEASES, FIRST, RELEASES, SECOND, THIRD, fixture, locklab, read, scratch};
+use crate::{FIRST, RELEASES, SECOND, THIRD, fixture, locklab, read, scratch};
 use locklab::checks::ModelReport;
 use locklab::envelope::{EnvelopeReport, EnvelopeState, LeaseReport};
 use locklab::gate::{Baseline, ChangeReason, changes};
@@ -8,6 +8,9 @@ use locklab::load::LoadReport;
 use locklab::report::{Report, ReportVerdict};
 use locklab::summary::Summary;
 use serde_json::Value;
+
+/// The releases that have a report, a baseline and a model check. The fourth added no key to them.
+const WITH_REPORTS: [&str; 3] = [FIRST, SECOND, THIRD];
 
 fn report(release: &str) -> Report {
     Report::from_json(&read(fixture(release, "report.json"))).expect("a report")
@@ -19,7 +22,7 @@ fn baseline(release: &str) -> Baseline {
 
 #[test]
 fn reports_and_model_checks_open_and_render() {
-    for release in ALL_RELEASES {
+    for release in WITH_REPORTS {
         let report = report(release);
         let broken = report.cells.iter().filter(|cell| cell.verdict == ReportVerdict::Broken);
         let broken: Vec<_> =
@@ -43,14 +46,14 @@ fn reports_and_model_checks_open_and_render() {
 /// Version 1 stored the grants of all runs, and version 2 stores thousandths per run.
 #[test]
 fn a_baseline_matches_the_report_that_it_was_made_from() {
-    for release in ALL_RELEASES {
+    for release in WITH_REPORTS {
         assert_eq!(changes(&baseline(release), &report(release)), Ok(Vec::new()), "{release}");
     }
 }
 
 #[test]
 fn gate_passes_with_a_released_baseline_and_detects_a_regression() {
-    for release in ALL_RELEASES {
+    for release in WITH_REPORTS {
         let directory = scratch(release, &["baseline.json", "scenarios"]);
         let outcome = locklab(&directory, "gate --baseline baseline.json");
         assert_eq!(outcome.code, 0, "{outcome:?}");

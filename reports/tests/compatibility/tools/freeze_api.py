@@ -38,11 +38,40 @@ def kind(item: Json) -> str:
     return str(next(iter(item["inner"])))
 
 
+def is_hidden(item: Json) -> bool:
+    return {"other": "#[doc(hidden)]"} in item["attrs"]
+
+
+def unlist_hidden_items(document: Json) -> Json:
+    """Remove each `#[doc(hidden)]` item from its parent, but keep the contents of hidden modules.
+
+    Another crate may re-export those, which makes them public.
+    """
+    items = document["index"].values()
+    hidden = {it["id"] for it in items if is_hidden(it)}
+
+    def unlist(parent: Json) -> None:
+        for key, value in list(parent.items()):
+            if key in ("kind", "plain", "struct") and isinstance(value, dict):
+                unlist(value)
+            elif key == "tuple":
+                parent[key] = [None if it in hidden else it for it in value]
+            elif key in ("items", "impls", "implementations", "fields", "variants"):
+                parent[key] = [it for it in value if it not in hidden]
+                if parent[key] != value:
+                    parent[f"has_stripped_{key}"] = True
+
+    for item in items:
+        if kind(item) in ("module", "struct", "enum", "variant", "trait", "impl"):
+            unlist(item["inner"][kind(item)])
+    return document
+
+
 class Api:
     """The public items of several crates, and the paths that reach them."""
 
     def __init__(self, files: list[Path]) -> None:
-        documents = [json.loads(file.read_text()) for file in files]
+        documents = [unlist_hidden_items(json.loads(file.read_text())) for file in files]
         self.crates = {doc["index"][str(doc["root"])]["name"]: doc for doc in documents}
         self.definitions: dict[tuple[str, ...], Key] = {
             (summary["kind"], *summary["path"]): (crate, int(number))
@@ -82,7 +111,7 @@ class Api:
 
     def walk(self, module: Key, path: str) -> None:
         for name, key in self.children(module):
-            if name == "_":
+            if name == "_" or (key and is_hidden(self.item(key))):
                 continue
             self.imports.setdefault(path, set()).add(name)
             if key is None:

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """List one accepted command line for each command, flag and enumerated value of a release.
 
-Usage: freeze_cli.py PATH_TO_LOCKLAB > commands.txt
+Usage: freeze_cli.py PATH_TO_LOCKLAB [HIDDEN_COMMAND]... > commands.txt
 
 A line counts as accepted if the program exits with 0 when `--help` is appended, so nothing runs.
 """
@@ -12,6 +12,7 @@ import sys
 from collections.abc import Iterator
 
 SAMPLE_VALUES = ["2", "3", "2000", "2s", "1/2", "a=b", "mutex", "127.0.0.1:1", "zone-1", "calm"]
+SAMPLE_VALUES += ["client=pod", "progress"]
 OPTION = re.compile(r"^ +(?:(-\w), )?(--[\w-]+)( <)?")
 POSITIONAL = re.compile(r"^  [<\[][A-Z]")
 
@@ -52,14 +53,17 @@ def command_lines(program: str, command: list[str]) -> Iterator[list[str]]:
                     yield from ([*words, value] for value in values(program, words, entry))
                 else:
                     yield words
-    for entry in entries(help_text, "Commands"):
+    # The top-level help groups its commands under several headings.
+    heading = "Commands" if command else r"(?!Options|Exit codes|Examples)\w[^\n]*"
+    for entry in entries(help_text, heading):
         if (name := entry.split()[0]) != "help":
             yield from command_lines(program, [*command, name])
 
 
 def main() -> None:
-    program = sys.argv[1]
-    for words in filter(None, command_lines(program, [])):
+    program, *hidden = sys.argv[1:]
+    roots = [[], *([name] for name in hidden)]
+    for words in (line for root in roots for line in command_lines(program, root) if line):
         if run(program, words, "--help").returncode != 0:
             sys.exit(f"`{' '.join(words)}` is in the help but is not accepted")
         print(*words)
