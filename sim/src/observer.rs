@@ -184,6 +184,12 @@ impl Observer {
         &mut self.hash
     }
 
+    /// See [`Monitors::begin_input`].
+    #[inline]
+    pub fn begin_input(&mut self, at: Time, node: NodeId, message: Option<(NodeId, Time)>) {
+        self.monitors.begin_input(at, node, message);
+    }
+
     /// Checks the servers after one of them takes a step.
     #[inline]
     pub fn look(&mut self, at: Time, servers: &dyn ServerView, stepped: ServerId) {

@@ -40,7 +40,7 @@ use crate::stop::runs_are_stopped;
 use crate::survey::Surveyor;
 use crate::trace::Trace;
 use connections::Connections;
-use locklab_core::contract::Event;
+use locklab_core::contract::{Event, StorageEvent};
 use locklab_core::id::{ClientId, NodeId, ServerId};
 use locklab_core::spec::Verdict;
 use locklab_core::system::{AnySystem, MessageHandle, PendingEffect, SystemBuilder, TimerHandle};
@@ -85,6 +85,8 @@ pub(crate) struct World {
     faults: Engine,
     owners: OwnerTracker,
     orphans: Vec<Orphans>,
+    /// The report that the storage's latest crash discarded.
+    interrupted_write: Option<StorageEvent>,
     server_watch: ServerTracker,
     observer: Observer,
     script: Option<Box<Script>>,
@@ -123,6 +125,7 @@ impl World {
             connections: Connections::default(),
             owners: OwnerTracker::default(),
             orphans: Vec::new(),
+            interrupted_write: None,
             server_watch: ServerTracker::default(),
             script: None,
             surveyor: None,

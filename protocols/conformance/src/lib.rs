@@ -8,9 +8,11 @@
 //! | --- | --- |
 //! | [`transcripts`] | scripted single steps |
 //! | [`promises`] | the promises under several settings |
+//! | [`restarts`] | the sync after a crash between a write and its sync |
 //! | [`worlds`] | hashes of small runs with many faults |
 
 pub mod promises;
+pub mod restarts;
 pub mod transcripts;
 pub mod worlds;
 
@@ -63,7 +65,7 @@ pub trait Conformance: Portable<Message: Display> + Configurable {
 #[macro_export]
 macro_rules! suite {
     ($family:ty, $name:literal) => {
-        $crate::suite!($family, $name: transcripts_match transcripts, promises_match promises, small_worlds_match worlds);
+        $crate::suite!($family, $name: transcripts_match transcripts, promises_match promises, small_worlds_match worlds, a_restarted_node_syncs_first restarts);
     };
     ($family:ty, $name:literal: $($test:ident $part:ident),*) => {
         $(

@@ -13,7 +13,7 @@ use super::{Conformance, compare_with_golden};
 use locklab_core::contract::Erased;
 use locklab_core::family::Family;
 use std::path::Path;
-use world::World;
+pub(crate) use world::World;
 
 const SEEDS: std::ops::RangeInclusive<u64> = 1..=5;
 
@@ -21,7 +21,7 @@ const SEEDS: std::ops::RangeInclusive<u64> = 1..=5;
 pub fn check<F: Family<Protocol: Conformance>>(directory: &Path) {
     let locks: Vec<_> =
         F::locks().iter().map(|lock| Erased::new(lock.usual.in_a_small_world())).collect();
-    let of = |seed| -> String { locks.iter().map(|lock| World::play(lock, seed)).collect() };
+    let of = |seed| -> String { locks.iter().map(|lock| World::new(lock, seed).play()).collect() };
     let lines: String = SEEDS.map(of).collect();
     compare_with_golden(directory, "worlds", &lines);
 }

@@ -188,6 +188,12 @@ impl Storage {
         self.kept.resources.get(&lock).copied().unwrap_or_default()
     }
 
+    /// Returns true if an event reports the latest write of a resource. After a restart, a host uses
+    /// this to decide whether a write that the crash interrupted has taken effect.
+    pub fn has_written(&self, event: &StorageEvent) -> bool {
+        matches!(*event, StorageEvent::Written { lock, version, .. } if self.resource(lock).version == version)
+    }
+
     /// Checks the token, raises the maximum and writes, in one step. A change of the resource is
     /// durable before any node hears of it; other requests need not be remembered over a crash.
     fn execute(&mut self, request: Request, fx: &mut Effects<Self>) {

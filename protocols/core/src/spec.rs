@@ -60,6 +60,7 @@ mod no_lost_update;
 mod owner_served;
 mod progress;
 mod run_state;
+mod server_inputs;
 mod table;
 #[cfg(test)]
 mod testing;

@@ -89,6 +89,9 @@ impl World {
             self.record_orphans(slot);
             self.clear_line(slot);
             let node = &mut self.nodes[slot];
+            if let Some(Event::Storage(event)) = node.pending.events.front() {
+                self.interrupted_write = Some(*event);
+            }
             node.die(&mut *self.system);
             if disk == DiskLoss::Kept {
                 closed = self.system.closed_connections(id);

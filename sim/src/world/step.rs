@@ -26,7 +26,16 @@ impl World {
         if self.is_server(slot) && incarnation > Incarnation(1) {
             self.sweep(slot);
         }
+        self.observer.begin_input(self.now, id, None);
         self.step(slot, HostInput::Started(incarnation));
+        if id == NodeId::Storage
+            && let Some(write) = self.interrupted_write.take()
+            && self.system.storage().is_some_and(|storage| storage.has_written(&write))
+        {
+            // The report follows the sync with which the storage starts.
+            self.nodes[slot].pending.events.push_back(write.into());
+            self.nodes[slot].pending.effects.push_back(PendingEffect::Notify);
+        }
         self.go_on(slot);
     }
 
@@ -60,6 +69,7 @@ impl World {
         if let Some(surveyor) = &mut self.surveyor {
             surveyor.sent = sent;
         }
+        self.observer.begin_input(self.now, to_id, Some((from, sent)));
         self.step(to, HostInput::Message(from, body));
     }
 
@@ -92,6 +102,7 @@ impl World {
             node: id,
             timer: format!("{:?}", self.system.timer(slot, timer)),
         });
+        self.observer.begin_input(self.now, id, None);
         self.step(slot, HostInput::Fired(timer));
     }
 

@@ -14,7 +14,7 @@ use locklab_core::system::{
     Buffers, PacketOf, System, SystemConfig, SystemEffect, SystemInput, TimerOf,
 };
 use locklab_core::time::{Time, nanos};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::Hash;
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,13 +29,13 @@ const HEAL: u64 = 14_000 * MILLI;
 const END: u64 = 24_000 * MILLI;
 
 enum Next<P: Protocol> {
-    Message { from: NodeId, to: NodeId, body: PacketOf<P> },
+    Message { from: NodeId, to: NodeId, body: PacketOf<P>, sent: Time },
     Fires { node: NodeId, timer: TimerOf<P>, armed: u64 },
     Restart(NodeId),
     Resume(NodeId),
 }
 
-pub(super) struct World<P: Protocol> {
+pub(crate) struct World<P: Protocol> {
     setting: SystemConfig<P>,
     system: System<P>,
     monitors: Monitors,
@@ -47,6 +47,10 @@ pub(super) struct World<P: Protocol> {
     run_out: Vec<(LockId, Owner)>,
     /// The paused nodes, with the times at which they go on.
     paused: BTreeMap<NodeId, u64>,
+    /// Whether nodes often crash between a write and its sync.
+    interrupts_syncs: bool,
+    /// The nodes that such a crash has left with a write that is not durable.
+    unsynced: BTreeSet<NodeId>,
     now: u64,
     seed: u64,
     /// The number of random draws and queued events so far.
@@ -83,15 +87,14 @@ fn run_out<M, T, C>(effect: &Effect<M, T, C>) -> Option<(LockId, Owner)> {
 }
 
 impl<P: Protocol> World<P> {
-    /// Plays a run and returns its line of the golden file.
-    pub(super) fn play(protocol: &P, seed: u64) -> String {
+    pub(crate) fn new(protocol: &P, seed: u64) -> Self {
         let (workload, fencing) = work(seed);
         let workload = Arc::new(workload);
         let protocol = protocol.clone();
         let semantics = protocol.semantics();
         let settings = MonitorSettings { semantics, progress_bound: Duration::from_secs(8) };
         let setting = SystemConfig { protocol, clients: CLIENTS, workload, fencing };
-        let mut world = Self {
+        Self {
             system: System::new(&setting),
             setting,
             monitors: Monitors::new(settings),
@@ -100,25 +103,37 @@ impl<P: Protocol> World<P> {
             armed: BTreeMap::new(),
             run_out: Vec::new(),
             paused: BTreeMap::new(),
+            interrupts_syncs: false,
+            unsynced: BTreeSet::new(),
             now: 0,
             seed,
             count: 0,
             hash: 0,
             seen: 0,
-        };
-        for node in world.system.nodes().collect::<Vec<NodeId>>() {
-            world.start(node);
         }
-        while let Some(((at, _), next)) = world.queue.pop_first()
+    }
+
+    /// Adds crashes between a write and its sync. The run panics if such a node later sends a message
+    /// without having synced.
+    pub(crate) fn interrupting_syncs(self) -> Self {
+        Self { interrupts_syncs: true, ..self }
+    }
+
+    /// Plays the run and returns its line of the golden file.
+    pub(crate) fn play(mut self) -> String {
+        for node in self.system.nodes().collect::<Vec<NodeId>>() {
+            self.start(node);
+        }
+        while let Some(((at, _), next)) = self.queue.pop_first()
             && at <= END
         {
-            if world.now < HEAL && at >= HEAL {
-                world.observe(NodeId::Storage, HostEvent::Healed.into());
+            if self.now < HEAL && at >= HEAL {
+                self.observe(NodeId::Storage, HostEvent::Healed.into());
             }
-            world.now = at;
-            world.happen(next);
+            self.now = at;
+            self.happen(next);
         }
-        world.line()
+        self.line()
     }
 
     /// Draws a number below `choices`: a hash of the seed and of the number of draws so far.
@@ -140,24 +155,24 @@ impl<P: Protocol> World<P> {
             return self.later(until, next);
         }
         match next {
-            Next::Message { from, to, body } => {
+            Next::Message { from, to, body, sent } => {
                 if self.now < HEAL {
                     match self.chance(500) {
                         0 => self.crash(to),
-                        1..3 => return self.pause(to, Next::Message { from, to, body }),
+                        1..3 => return self.pause(to, Next::Message { from, to, body, sent }),
                         _ => {}
                     }
                 }
-                self.step(to, Input::Message { from, body });
+                self.step(to, Input::Message { from, body }, Some((from, sent)));
             }
             Next::Fires { node, timer, armed } => {
                 let key = (node, timer);
                 if self.armed.get(&key) == Some(&armed) {
                     self.armed.remove(&key);
-                    self.step(node, Input::Fired(key.1));
+                    self.step(node, Input::Fired(key.1), None);
                 } else if self.now < HEAL && self.chance(8) == 0 {
                     // Nodes must tolerate a timer that they have stopped or armed anew.
-                    self.step(node, Input::Fired(key.1));
+                    self.step(node, Input::Fired(key.1), None);
                 }
             }
             Next::Restart(node) => self.start(node),
@@ -185,7 +200,7 @@ impl<P: Protocol> World<P> {
     fn start(&mut self, node: NodeId) {
         let life = self.system.start(node, &self.setting);
         self.observe(node, HostEvent::Started(life).into());
-        self.step(node, Input::Started(life));
+        self.step(node, Input::Started(life), None);
     }
 
     /// Crashes a process; half of the time it loses its unsynced writes.
@@ -200,6 +215,9 @@ impl<P: Protocol> World<P> {
         }
         self.armed.retain(|(of, _), _| *of != node);
         let power_fails = self.chance(2) == 0;
+        if power_fails {
+            self.unsynced.remove(&node);
+        }
         let lost = if power_fails { self.system.lose_unsynced(node) } else { 0 };
         self.add_to_hash(&(node, lost));
         self.observe(node, HostEvent::Crashed.into());
@@ -220,7 +238,8 @@ impl<P: Protocol> World<P> {
         self.later(back, Next::Restart(node));
     }
 
-    fn step(&mut self, node: NodeId, input: SystemInput<P>) {
+    fn step(&mut self, node: NodeId, input: SystemInput<P>, message: Option<(NodeId, Time)>) {
+        self.monitors.begin_input(Time(self.now), node, message);
         let mut buffers = Buffers::default();
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
@@ -237,7 +256,13 @@ impl<P: Protocol> World<P> {
                 ));
             }
             self.run_out = effects.iter().filter_map(run_out).collect();
+            let mut has_written = false;
             for effect in effects {
+                has_written |= matches!(effect, Effect::Write(_));
+                if has_written && matches!(effect, Effect::Sync) && self.interrupts_sync_of(node) {
+                    self.unsynced.insert(node);
+                    return self.crash(node);
+                }
                 if self.now < HEAL && node != NodeId::Storage && self.chance(4_000) == 0 {
                     // The remaining effects are lost with it.
                     return self.crash(node);
@@ -249,10 +274,21 @@ impl<P: Protocol> World<P> {
         }
     }
 
+    fn interrupts_sync_of(&mut self, node: NodeId) -> bool {
+        self.interrupts_syncs && self.now < HEAL && node != NodeId::Storage && self.chance(4) == 0
+    }
+
     /// Applies an effect; if it asks for something, returns the input with the answer.
     fn apply(&mut self, node: NodeId, effect: SystemEffect<P>) -> Option<SystemInput<P>> {
         match effect {
-            Effect::Send { to, body } => self.send(node, to, body),
+            Effect::Send { to, body } => {
+                assert!(
+                    !self.unsynced.contains(&node),
+                    "{node} restarted with a write that a power failure can undo, and sent {body:?} \
+                     before it synced; sync on `Input::Started`"
+                );
+                self.send(node, to, body);
+            }
             Effect::Arm { timer, clock, when } => {
                 let due = match when {
                     TimerExpiry::After(Span { shortest, longest }) => {
@@ -279,6 +315,7 @@ impl<P: Protocol> World<P> {
             Effect::Sync => {
                 self.add_to_hash(&(node, "sync"));
                 self.system.sync(node);
+                self.unsynced.remove(&node);
             }
             Effect::ReadClock(clock) => {
                 return Some(Input::Clock(clock, self.reading(node, clock)));
@@ -308,7 +345,7 @@ impl<P: Protocol> World<P> {
         };
         for _ in 0..copies {
             let at = self.now + (1 + self.chance(9)) * MILLI;
-            self.later(at, Next::Message { from, to, body: body.clone() });
+            self.later(at, Next::Message { from, to, body: body.clone(), sent: Time(self.now) });
         }
     }
 

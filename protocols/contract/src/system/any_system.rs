@@ -17,6 +17,7 @@ use crate::contract::{
 };
 use crate::id::{ClientId, Incarnation, LockId, NodeId, Owner, ServerId};
 use crate::stable_hash::StableHasher;
+use crate::storage::Storage;
 use std::fmt::Debug;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -64,6 +65,11 @@ pub trait AnySystem: ServerView {
     /// See [`System::uses_disk`].
     fn uses_disk(&self, _: NodeId) -> bool {
         true
+    }
+
+    /// See [`System::storage`].
+    fn storage(&self) -> Option<&Storage> {
+        None
     }
 
     /// See [`System::operated`].
@@ -360,6 +366,10 @@ impl<P: Protocol> AnySystem for TypedSystem<P> {
 
     fn hash_nodes(&self, mut hasher: &mut dyn Hasher) {
         self.system.hash(&mut hasher);
+    }
+
+    fn storage(&self) -> Option<&Storage> {
+        self.system.storage()
     }
 
     fn hash_server(&self, id: ServerId, mut hasher: &mut dyn Hasher) {

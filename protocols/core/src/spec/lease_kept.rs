@@ -21,9 +21,12 @@
 //! shorter than the [configured one](crate::contract::Protocol::configured_lease) therefore counts
 //! as the configured one.
 //!
-//! A server reports a lease once it is on disk, which may be slightly after the lease started. The
-//! last 1 % of a lease is therefore ignored, and a lease reported by a server under a fault is
-//! measured from the start of that fault.
+//! A pause or a slow disk can delay a server's report, so a lease counts from the
+//! [input](super::Monitors::begin_input) that caused it. Its last 1 % is ignored, because another
+//! server may have started it slightly earlier.
+//!
+//! A delayed request or a restart can bring back a lease whose expiry was excused. Its owner does not
+//! know that, and need not renew it. It must do so again once a new request has extended the lease.
 //!
 //! A lease that started before its grant lasts as long as the server reported for the session.
 //! Without such a report, a third of a lease is assumed until the next renewal, because a healthy
@@ -80,9 +83,9 @@ struct Leases {
     given: Vec<GrantedLease>,
     /// Owners that dropped out of the account while a server was down.
     missing: Vec<Missing>,
-    /// Owners that still believe in a lease that has expired. They cannot renew it, even if a
-    /// delayed request makes them the owner again.
-    lapsed: Vec<Owner>,
+    /// Owners whose lease expired during a fault and who have not extended it since, each with the
+    /// time of the expiry.
+    lapsed: Vec<(Owner, Time)>,
 }
 
 /// A lease that a server granted.
@@ -135,9 +138,13 @@ fn why_too_early(until: Option<Time>) -> String {
 }
 
 impl Leases {
-    /// Returns the part at the end of a lease that does not count, for reports wait for the disk.
+    /// Returns the part at the end of a lease that does not count.
     fn margin(&self) -> Duration {
         self.longest / 100
+    }
+
+    fn has_lapsed(&self, owner: Owner) -> bool {
+        self.lapsed.iter().any(|(lapsed, _)| *lapsed == owner)
     }
 
     /// Records that a server granted or renewed a lease. Readers share a lock, and each has a lease of its own;
@@ -184,7 +191,7 @@ impl LeaseKept {
         }
         let why = if too_early {
             why_too_early(until)
-        } else if self.renewals == Renewals::Never || leases.lapsed.contains(&owner) {
+        } else if self.renewals == Renewals::Never || leases.has_lapsed(owner) {
             return;
         } else if self.troubled.of(owner.client, at) >= leases.longest / 2 {
             let lease = leases.longest;
@@ -193,7 +200,7 @@ impl LeaseKept {
                 false => format!("although no recent fault had affected {}", owner.client),
             }
         } else {
-            return leases.lapsed.push(owner);
+            return leases.lapsed.push((owner, at));
         };
         let reason = format!("the servers revoked {lock} from {owner} at {at}, {why}");
         self.broken.set(at, reason);
@@ -236,7 +243,7 @@ impl LeaseKept {
         let leases = self.locks.at(lock.index());
         // The grant can reach the client before any server has reported a lease.
         let lease = leases.longest.max(self.configured.unwrap_or_default());
-        let has_lapsed = leases.lapsed.contains(&life);
+        let has_lapsed = leases.has_lapsed(life);
         let mut missing = leases.missing.iter();
         if let Some(missing) = missing.find(|missing| missing.owner == life).copied() {
             self.ends(client, lock);
@@ -264,7 +271,7 @@ impl LeaseKept {
         | LeaseEvent::Renewed { lock, owner, lease } = event
         {
             let lease = lease.map(|reported| reported.max(self.configured.unwrap_or_default()));
-            let began = self.troubled.in_trouble_since(server).unwrap_or(at);
+            let began = run.inputs.began(server).unwrap_or(at);
             let leases = self.locks.at(lock.index());
             leases.longest = leases.longest.max(lease.unwrap_or_default());
             let is_running = self.renewals == Renewals::AllTheTime
@@ -279,6 +286,16 @@ impl LeaseKept {
                 && run.holder(owner.client, lock).is_some();
             let given = GrantedLease { by: server, to: owner, until, again };
             leases.gives(given, |owner| run.owns(owner, lock));
+            if let Some((sender, sent)) = run.inputs.message(server) {
+                // Another server may forward an old acquire, and a minority may renew a lost lock.
+                let extends = match event {
+                    LeaseEvent::Granted { .. } => sender == owner.client.into(),
+                    _ => run.owns(owner, lock),
+                };
+                leases
+                    .lapsed
+                    .retain(|(lapsed, expired)| !(extends && *lapsed == owner && sent > *expired));
+            }
         }
         // An old request that came late made it the owner once more, and its own release ends that. The lease
         // in which it still believes has ended before, and was judged then.
@@ -298,10 +315,10 @@ impl LeaseKept {
     }
 
     /// Records the end of a session, or gives it to a lock that was granted in that session.
-    fn session(&mut self, at: Time, server: NodeId, event: SessionEvent) {
+    fn session(&mut self, at: Time, server: NodeId, event: SessionEvent, run: &RunState) {
         match event {
             SessionEvent::Renewed { owner, session, lease } => {
-                let began = self.troubled.in_trouble_since(server).unwrap_or(at);
+                let began = run.inputs.began(server).unwrap_or(at);
                 let sessions = self.sessions.at(owner.client.index());
                 sessions.retain(|(of, end)| *of != (server, session) && *end > at);
                 sessions.push(((server, session), began + lease));
@@ -325,7 +342,7 @@ impl LeaseKept {
     }
 
     fn granted(&mut self, client: ClientId, lock: LockId, run: &RunState) {
-        self.locks.at(lock.index()).lapsed.retain(|owner| owner.client != client);
+        self.locks.at(lock.index()).lapsed.retain(|(owner, _)| owner.client != client);
         if !self.granted {
             let life = run.life(client);
             let leases = self.locks.at(lock.index());
@@ -352,7 +369,7 @@ impl Monitor for LeaseKept {
     fn observe(&mut self, at: Time, seen: &Observation, run: &RunState) {
         match (&seen.event, seen.node) {
             (Event::Lease(event), server) => self.leased(at, server, *event, run),
-            (Event::Session(event), server) => self.session(at, server, *event),
+            (Event::Session(event), server) => self.session(at, server, *event, run),
             (Event::Owners { lock, owners }, node) => {
                 self.changed(at, node, *lock, owners, run);
             }

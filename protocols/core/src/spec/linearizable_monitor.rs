@@ -11,10 +11,9 @@
 //! that renews an expired lease, or that grants a non-reentrant lock to its current owner again.
 //!
 //! An application may request a lock again while an abandoned request is still outstanding. The
-//! outcome of the older operation is then unknown, and the second response is ignored. A request
-//! that a client has resent may also take effect again after its lease has expired. A release that
-//! then succeeds says nothing about the expired hold, so its outcome is unknown too. This does not
-//! apply to a lock that renews, because a renewal that takes the lock again conceals a loss.
+//! outcome of the older operation is then unknown, and the second response is ignored. The outcome
+//! of a release is also unknown if it ended a hold that a [late copy](late_copies) of the acquire
+//! created.
 //!
 //! # Design
 //!
@@ -28,11 +27,13 @@
 //! A server that extends a lease after expiring it violates this guarantee even if no client
 //! notices, because the new hold is an operation that no client called.
 
+mod late_copies;
 mod leaders;
 mod lost_lease;
 #[cfg(test)]
 mod tests;
 
+use self::late_copies::LateCopies;
 use self::leaders::Leaders;
 use self::lost_lease::LostLease;
 use super::linearizable::{self, Budget, HistoryVerdict, LockAction, OperationOutcome, Recorder};
@@ -56,7 +57,6 @@ const FIRST: NodeId = NodeId::Server(ServerId(0));
 pub(super) struct Linearizable {
     recorder: Recorder,
     reentrant: bool,
-    renews: bool,
     /// The owner whose lease each server last changed for each lock, with true if the lease began
     /// and false if it ended. An end is forgotten once its owner asks again.
     leases: BTreeMap<(LockId, NodeId), (Owner, bool)>,
@@ -73,9 +73,7 @@ pub(super) struct Linearizable {
     open: BTreeMap<(Owner, LockId), LockAction>,
     /// Processes that are owed an answer for which their application no longer waits.
     owed: BTreeSet<(Owner, LockId)>,
-    /// Processes whose lease expired without their knowledge, with true once a server has granted
-    /// them the lock again.
-    lapsed: BTreeMap<(Owner, LockId), bool>,
+    late_copies: LateCopies,
 }
 
 impl Linearizable {
@@ -86,7 +84,7 @@ impl Linearizable {
 
     /// Creates a monitor that may search within this budget.
     pub(super) fn within(semantics: Semantics, budget: Budget) -> Self {
-        let Semantics { reentrant, renews, .. } = semantics;
+        let reentrant = semantics.reentrant;
         let semantics = linearizable::MutexSemantics {
             reentrant,
             // Who shares a lock may have no token: readers of a lock manager have none.
@@ -98,7 +96,6 @@ impl Linearizable {
         Self {
             recorder: Recorder::new(semantics, budget),
             reentrant,
-            renews,
             leases: BTreeMap::new(),
             leaders: Leaders::default(),
             unasked: FirstBreak::default(),
@@ -107,7 +104,7 @@ impl Linearizable {
             lost: BTreeMap::new(),
             open: BTreeMap::new(),
             owed: BTreeSet::new(),
-            lapsed: BTreeMap::new(),
+            late_copies: LateCopies::default(),
         }
     }
 
@@ -134,7 +131,7 @@ impl Linearizable {
             self.take_lost(process, lock);
         } else {
             self.forget(lock, process, false);
-            self.lapsed.remove(&(process, lock));
+            self.late_copies.forget(process, lock);
         }
         if self.open.insert((process, lock), action).is_some() {
             self.owed.insert((process, lock));
@@ -185,6 +182,7 @@ impl Linearizable {
     fn told(&mut self, at: Time, process: Owner, event: LockEvent, run: &RunState) {
         let (lock, outcome) = match event {
             LockEvent::Granted { lock, token } => {
+                self.late_copies.granted(at, process.client);
                 let lost = self.take_lost(process, lock);
                 let first = self.first.at(lock.index());
                 if run.keeps_out(process.client, lock) {
@@ -198,7 +196,7 @@ impl Linearizable {
             LockEvent::Refused { lock, definite } if definite => (lock, OperationOutcome::Fail),
             LockEvent::Refused { lock, .. } => (lock, OperationOutcome::Unknown),
             LockEvent::Released { lock, outcome } => match outcome {
-                Completion::Done if self.lapsed.remove(&(process, lock)) == Some(true) => {
+                Completion::Done if self.late_copies.explain_release(process, lock) => {
                     (lock, OperationOutcome::Unknown)
                 }
                 Completion::Done => (lock, OperationOutcome::Ok(None)),
@@ -234,7 +232,7 @@ impl Linearizable {
             owner.client != client || !matches!(lease, LostLease::Expired | LostLease::Gone)
         });
         self.owed.retain(|(owner, _)| owner.client != client);
-        self.lapsed.retain(|(owner, _), _| owner.client != client);
+        self.late_copies.crashed(client);
         self.open.retain(|(owner, _), _| owner.client != client);
         self.recorder.crashed(run.life(client), at.0);
     }
@@ -268,10 +266,10 @@ impl Linearizable {
         let lock = event.lock();
         let before = self.leases.get(&(lock, server)).copied();
         self.follow_lost_lease(event, run);
+        self.late_copies.observe(server, event, run);
         self.leaders.reported(server);
         let (owner, owns) = match event {
             LeaseEvent::Granted { owner, .. } => {
-                self.lapsed.entry((owner, lock)).and_modify(|is_regranted| *is_regranted = true);
                 let has = before == Some((owner, true)) && run.owns(owner, lock);
                 if has && !self.reentrant {
                     let reason =
@@ -353,9 +351,7 @@ impl Monitor for Linearizable {
                 let holds = run.believes(*owner, *lock);
                 if holds || self.open.get(&(*owner, *lock)) == Some(&LockAction::Release) {
                     self.recorder.lease_ran_out(*owner, *lock, at.0);
-                    if !self.renews {
-                        self.lapsed.entry((*owner, *lock)).or_default();
-                    }
+                    self.late_copies.expired(*owner, *lock);
                 } else {
                     self.ended(at, *owner, *lock);
                 }

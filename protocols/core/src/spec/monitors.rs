@@ -7,7 +7,7 @@ use super::no_double_run::{JobCounts, NoDoubleRun};
 use super::run_state::RunState;
 use super::verdict::Verdict;
 use crate::contract::{Guarantee, Observation, Semantics, ServerView};
-use crate::id::ServerId;
+use crate::id::{NodeId, ServerId};
 use crate::time::Time;
 use std::collections::BTreeMap;
 
@@ -110,6 +110,18 @@ monitors! {
 }
 
 impl Monitors {
+    /// Records that a node begins to handle its start, a timer or a message. For a message, pass its
+    /// sender and the time at which it was sent.
+    ///
+    /// A host that can delay messages or the effects of a step should call this for every such
+    /// input. Otherwise a lease counts from its report, and no request counts as delayed.
+    #[inline]
+    pub fn begin_input(&mut self, at: Time, node: NodeId, message: Option<(NodeId, Time)>) {
+        if let NodeId::Server(server) = node {
+            self.run.inputs.begin(at, server, message);
+        }
+    }
+
     /// Checks the run as a leader election. A standby may then wait for as long as there is a
     /// leader, and `progress` is about time without a leader and needless loss of leadership.
     #[must_use]

@@ -4,17 +4,16 @@
 //! version other than the latest overwrites a value that its writer never read. A version that does
 //! not increase means that the storage lost a write.
 //!
-//! The storage may crash after applying a write and before reporting it. The write has still taken
-//! effect: its writer either retries and gets the response or gives up, and the next write builds
-//! on it. The monitor allows one such unreported write per crash.
+//! The storage may crash after applying a write and before reporting it. If the restarted storage
+//! has that write, the host must report it, so the monitor sees every write.
 
 use super::at::At;
 use super::monitor::{FirstBreak, Monitor, MonitorSettings, Watches};
 use super::run_state::RunState;
 use super::table::Table;
 use super::verdict::Verdict;
-use crate::contract::{Event, HostEvent, Observation, StorageEvent, WorkEvent};
-use crate::id::{LockId, NodeId, Owner, Version};
+use crate::contract::{Event, Observation, StorageEvent, WorkEvent};
+use crate::id::{LockId, Owner, Version};
 use crate::time::Time;
 
 /// Watches `no-lost-update`.
@@ -24,31 +23,18 @@ pub(super) struct NoLostUpdate {
     resources: Table<Head>,
     /// Set once two owners wrote one resource.
     contended: bool,
-    /// The number of writes that may be missing from the observations, because the storage crashed.
-    untold: u8,
 }
 
 /// The newest write of a resource.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 struct Head {
     version: Version,
-    /// The writer and the time of the write; `None` if it was not observed.
+    /// The writer and the time of the write; `None` before the first write.
     by: Option<(Owner, Time)>,
 }
 
 impl NoLostUpdate {
-    /// Advances a resource to this version, if crashes can have hidden the writes up to it.
-    fn allow_untold(&mut self, lock: LockId, version: Version) {
-        let head = self.resources.at(lock.index());
-        let missing = u8::try_from(version.0.saturating_sub(head.version.0)).ok();
-        if let Some(missing) = missing.filter(|missing| (1..=self.untold).contains(missing)) {
-            self.untold -= missing;
-            *head = Head { version, by: None };
-        }
-    }
-
     fn written(&mut self, at: Time, lock: LockId, owner: Owner, based_on: Version, made: Version) {
-        self.allow_untold(lock, Version(made.0.saturating_sub(1)));
         let head = self.resources.at(lock.index());
         let before = *head;
         *head = Head { version: made, by: Some((owner, at)) };
@@ -62,7 +48,16 @@ impl NoLostUpdate {
             return;
         }
         let made_by = describe(before.by, at);
-        if made != known + 1 {
+        if made > known + 1 {
+            self.broken.set(
+                at,
+                format!(
+                    "{owner}'s write{at} created version {made} of {lock}'s data, which was at \
+                     version {known}{made_by}: the storage applied a write that no client made",
+                    at = At(at)
+                ),
+            );
+        } else if made <= known {
             self.broken.set(
                 at,
                 format!(
@@ -84,7 +79,6 @@ impl NoLostUpdate {
     }
 
     fn acknowledged(&mut self, at: Time, seen: &Observation, lock: LockId, version: Version) {
-        self.allow_untold(lock, version);
         let head = self.resources.at(lock.index());
         if version > head.version && !self.broken.is_set() {
             let (client, made, known) = (seen.node, version.0, head.version.0);
@@ -115,9 +109,6 @@ impl Watches for NoLostUpdate {
 impl Monitor for NoLostUpdate {
     fn observe(&mut self, at: Time, seen: &Observation, _: &RunState) {
         match seen.event {
-            Event::Host(HostEvent::Crashed) if seen.node == NodeId::Storage => {
-                self.untold = self.untold.saturating_add(1);
-            }
             Event::Storage(StorageEvent::Written { lock, owner, based_on, version, .. }) => {
                 self.written(at, lock, owner, based_on, version)
             }
@@ -142,6 +133,8 @@ impl Monitor for NoLostUpdate {
 mod tests {
     use super::super::testing::{History, is_idle};
     use super::*;
+    use crate::contract::HostEvent;
+    use crate::id::NodeId;
 
     #[test]
     fn a_write_on_an_old_version_breaks_it() {
@@ -152,28 +145,6 @@ mod tests {
             "16.000 s: c1 wrote L1's data at 16.000 s based on version 0, overwriting version \
              1 (by c2 at 11.000 s) without reading it"
         );
-    }
-
-    /// The storage crashed before it could report one write, and only one.
-    #[test]
-    fn a_storage_that_crashed_may_have_made_a_write_that_no_client_saw() {
-        let crashed =
-            || History::new().writes(1, 1, 1, (0, 1)).host(NodeId::Storage, HostEvent::Crashed);
-        assert!(!crashed().writes(2, 1, 2, (2, 3)).judge(NoLostUpdate::default()).is_broken());
-        assert!(crashed().writes(2, 1, 2, (3, 4)).judge(NoLostUpdate::default()).is_broken());
-        let again = crashed().writes(2, 1, 2, (2, 3)).writes(2, 1, 2, (4, 5));
-        assert!(again.judge(NoLostUpdate::default()).is_broken());
-    }
-
-    #[test]
-    fn each_crash_may_hide_a_write() {
-        let crash = |history: History| history.host(NodeId::Storage, HostEvent::Crashed);
-        let twice = || crash(crash(History::new()));
-        let is_broken = |history: History| history.judge(NoLostUpdate::default()).is_broken();
-        assert!(!is_broken(twice().writes(1, 1, 1, (2, 3))));
-        assert!(!is_broken(twice().writes(1, 1, 1, (1, 2)).writes(1, 2, 1, (1, 2))));
-        assert!(is_broken(twice().writes(1, 1, 1, (3, 4))));
-        assert!(is_broken(twice().writes(1, 1, 1, (2, 3)).writes(1, 2, 1, (1, 2))));
     }
 
     #[test]
@@ -202,20 +173,16 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_hides_one_write_and_no_more() {
+    fn a_crash_excuses_no_write() {
         let crashed = || {
             let history = History::new().writes(1, 1, 1, (0, 1)).writes(2, 1, 2, (1, 2));
             history.host(NodeId::Storage, HostEvent::Crashed).at(9)
         };
         let judge = |history: History| history.judge(NoLostUpdate::default());
-        assert_eq!(judge(crashed().acknowledged(1, 1, 3)), Verdict::Held);
-        assert_eq!(judge(crashed().writes(1, 1, 3, (3, 4)).acknowledged(2, 1, 3)), Verdict::Held);
-        assert!(judge(crashed().acknowledged(1, 1, 4)).is_broken());
-        assert!(judge(crashed().acknowledged(1, 1, 3).acknowledged(2, 1, 4)).is_broken());
-        assert!(
-            judge(crashed().writes(1, 1, 3, (2, 4))).is_broken(),
-            "it overwrites the hidden one"
-        );
+        assert_eq!(judge(crashed().writes(1, 1, 3, (2, 3)).acknowledged(1, 1, 3)), Verdict::Held);
+        assert!(judge(crashed().acknowledged(1, 1, 3)).is_broken());
+        let skipped = crashed().writes(1, 1, 3, (3, 4)).break_of(NoLostUpdate::default());
+        assert!(skipped.ends_with("a write that no client made"), "{skipped}");
         assert!(judge(crashed().writes(1, 1, 3, (1, 2))).is_broken(), "one is forgotten");
     }
 

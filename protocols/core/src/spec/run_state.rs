@@ -14,6 +14,7 @@ mod tests;
 
 use super::modes::{Modes, keeps_out};
 use super::nested_reads::{NestedReads, operation};
+use super::server_inputs::ServerInputs;
 use super::table::Table;
 use crate::contract::{
     Doubt, Event, HostEvent, LockEvent, Mode, Observation, Semantics, Sharing, WorkEvent,
@@ -93,6 +94,7 @@ pub(super) struct RunState {
     /// The locks that each server keeps until another node tells it the decision.
     doubts: BTreeMap<ServerId, Vec<Doubt>>,
     pub(super) modes: Modes,
+    pub(super) inputs: ServerInputs,
     /// Set for a lock on which a grant in a second mode nests instead of converting the hold.
     nested_reads: Option<NestedReads>,
     /// True if the locks elect leaders: a client may hold one for as long as it lives.

@@ -9,6 +9,7 @@ use crate::contract::{
 };
 use crate::id::{ClientId, Incarnation, LockId, NodeId, Owner, ServerId, Token, Version};
 use crate::time::Time;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A builder of histories. Clients 1 to 3 and server 1 start at time zero. Ids are plain numbers;
@@ -20,6 +21,8 @@ pub(super) struct History {
     /// The state of the run before the first event.
     start: RunState,
     seen: Vec<(Time, Observation)>,
+    /// The inputs of server 1, by the index of the observation that follows them.
+    inputs: BTreeMap<usize, (Time, (NodeId, Time))>,
 }
 
 /// Returns the time at this many milliseconds.
@@ -30,7 +33,13 @@ pub(super) fn millis(millis: u64) -> Time {
 impl History {
     pub(super) fn new() -> Self {
         let start = RunState::new(Sharing::Alone);
-        let mut history = Self { now: Time::ZERO, lives: [0; 4], start, seen: Vec::new() };
+        let mut history = Self {
+            now: Time::ZERO,
+            lives: [0; 4],
+            start,
+            seen: Vec::new(),
+            inputs: BTreeMap::new(),
+        };
         history = history.host(ServerId(1), HostEvent::Started(Incarnation(1)));
         (1..=3).fold(history, Self::starts)
     }
@@ -74,6 +83,12 @@ impl History {
     pub(super) fn see(mut self, node: impl Into<NodeId>, event: impl Into<Event>) -> Self {
         let (node, event) = (node.into(), event.into());
         self.seen.push((self.now, Observation { node, event }));
+        self
+    }
+
+    /// Server 1 begins to handle a request that a client sent at this many milliseconds.
+    pub(super) fn handles(mut self, client: u32, sent: u64) -> Self {
+        self.inputs.insert(self.seen.len(), (self.now, (ClientId(client).into(), millis(sent))));
         self
     }
 
@@ -249,7 +264,10 @@ impl History {
     /// Feeds a monitor with all observations and returns the run at the end.
     fn show(&self, monitor: &mut impl Monitor) -> RunState {
         let mut run = self.start.clone();
-        for (at, seen) in &self.seen {
+        for (index, (at, seen)) in self.seen.iter().enumerate() {
+            if let Some((began, message)) = self.inputs.get(&index) {
+                run.inputs.begin(*began, ServerId(1), Some(*message));
+            }
             if !run.is_nested_read(seen) {
                 monitor.observe(*at, seen, &run);
             }

@@ -46,10 +46,13 @@ impl RecheckedLock {
         budget.steps *= u64::from(self.times);
         let monitors = Monitors::new(settings).watching_only(&[guarantee]);
         let mut monitors = monitors.with_budget(semantics, budget);
-        let mut hear = |event: &TraceEntry| {
-            if let TraceEvent::Seen(seen) = &event.what {
-                monitors.observe(event.at, seen);
+        let mut hear = |event: &TraceEntry| match &event.what {
+            TraceEvent::Seen(seen) => monitors.observe(event.at, seen),
+            TraceEvent::Delivered { from, to, sent, .. } => {
+                monitors.begin_input(event.at, *to, Some((*from, *sent)))
             }
+            TraceEvent::Fired { node, .. } => monitors.begin_input(event.at, *node, None),
+            _ => {}
         };
         if outcome.trace.is_empty() {
             again(Recording::Told(&mut |event| {

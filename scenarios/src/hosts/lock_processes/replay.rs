@@ -7,7 +7,7 @@
 use super::codec::{decode_disk, decode_input};
 use super::journal::{Barrier, EffectStalls, JournalEntry, is_halt};
 use locklab_protocols::contract::{
-    Clock, Effect, Erased, Event, HostEvent, Input, OperatorAct, TimerExpiry, Trigger,
+    Clock, Effect, Erased, Event, HostEvent, Input, OperatorAct, StorageEvent, TimerExpiry, Trigger,
 };
 use locklab_protocols::contract::{Protocol, ServerView, Servers};
 use locklab_protocols::id::{NodeId, ServerId};
@@ -77,6 +77,8 @@ pub(super) struct Replay {
     owners: OwnerTracker,
     halts: BTreeSet<Trigger>,
     steps: u64,
+    /// The report that the storage's latest crash discarded.
+    interrupted_write: Option<StorageEvent>,
 }
 
 impl Replay {
@@ -94,7 +96,7 @@ impl Replay {
         };
         let nodes = system.nodes().map(shown).collect();
         let (buffers, owners) = (Buffers::default(), OwnerTracker::default());
-        Self { setting, system, buffers, nodes, owners, halts, steps: 0 }
+        Self { setting, system, buffers, nodes, owners, halts, steps: 0, interrupted_write: None }
     }
 
     pub(super) fn setting(&self) -> &SystemConfig<Erased> {
@@ -180,7 +182,11 @@ impl Replay {
                 if died {
                     let id = node.id;
                     node.up = false;
-                    node.pending.clear();
+                    for effect in node.pending.drain(..) {
+                        if let Effect::Notify(Event::Storage(event)) = effect {
+                            self.interrupted_write = Some(event);
+                        }
+                    }
                     node.questions = 0;
                     node.timers.clear();
                     node.rested.clear();
@@ -323,8 +329,15 @@ impl Replay {
         }
     }
 
-    /// The servers' account may have changed without a word from the server.
+    /// Reports what the node has not: a write that survived a crash, or a change of owners.
     fn step_is_over(&mut self, slot: usize, sink: &mut impl Sink) {
+        if self.nodes[slot].id == NodeId::Storage
+            && let Some(storage) = self.system.storage()
+            && let Some(write) = self.interrupted_write.take()
+            && storage.has_written(&write)
+        {
+            self.see(self.nodes[slot].at, slot, write.into(), sink);
+        }
         let node = &self.nodes[slot];
         if node.questions > 0 || !matches!(node.id, NodeId::Server(_)) {
             return;

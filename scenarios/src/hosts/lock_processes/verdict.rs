@@ -6,7 +6,7 @@ use super::faults::is_emulated;
 use super::journal::JournalEntry;
 use super::replay::{Replay, Sink};
 use super::{LiveRun, Options};
-use locklab_protocols::contract::{Erased, Event, LockEvent, Protocol, ServerView};
+use locklab_protocols::contract::{Erased, Event, HostEvent, LockEvent, Protocol, ServerView};
 use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::spec::Verdict;
 use locklab_protocols::system::{Packet, PacketOf, TimerOf};
@@ -36,6 +36,9 @@ impl Sink for Judge {
                 self.strikes.entry(kind).or_default().push(at.since(struck));
             }
         }
+        if let Event::Host(HostEvent::Started(_)) = event {
+            self.observer.begin_input(at, node, None);
+        }
         self.observer.observe(at, node, event);
     }
 
@@ -60,6 +63,7 @@ impl Sink for Judge {
         (from, to): (NodeId, NodeId),
         body: &PacketOf<Erased>,
     ) {
+        self.observer.begin_input(at, to, Some((from, sent)));
         let delivered = || TraceEvent::Delivered { from, to, message: format!("{body:?}"), sent };
         self.observer.record(at, delivered);
     }
@@ -73,6 +77,7 @@ impl Sink for Judge {
     }
 
     fn fired(&mut self, at: Time, node: NodeId, timer: &TimerOf<Erased>) {
+        self.observer.begin_input(at, node, None);
         self.observer.record(at, || TraceEvent::Fired { node, timer: format!("{timer:?}") });
     }
 

@@ -210,6 +210,20 @@ fn a_delayed_acquire_does_not_make_an_expired_lease_renewable() {
 }
 
 #[test]
+fn an_excused_expiry_does_not_cover_a_lease_that_its_owner_has_extended_since() {
+    let regranted = |sent| {
+        let expired = holds().at(1000).pauses(1).at(10_000).owners(1, []).at(11_000).resumes(1);
+        expired.at(30_000).handles(1, sent).leased(1, 1, 10_000).owners(1, [1])
+    };
+    let renewed = |sent| regranted(0).handles(1, sent).renewed(1, 1, 10_000);
+    let verdict = |history: History| history.at(40_000).owners(1, []).judge(renewing());
+    assert_eq!(verdict(regranted(0)), Verdict::Held);
+    assert_eq!(verdict(renewed(900)), Verdict::Held);
+    assert!(verdict(regranted(29_990)).is_broken());
+    assert!(verdict(renewed(29_990)).is_broken());
+}
+
+#[test]
 fn a_server_that_comes_back_with_its_leases_took_nothing() {
     let down = server(holds().at(2000), HostEvent::Crashed).owners(1, []);
     assert_eq!(down.judge(renewing()), Verdict::Held);
@@ -271,9 +285,10 @@ fn what_ends_with_the_lease_is_not_taken_by_a_server_that_is_down() {
 }
 
 #[test]
-fn a_lease_that_is_reported_late_by_a_stalled_server_counts_from_the_stall() {
-    let stalled = |from| {
-        let stalled = server(History::new().at(from), HostEvent::Afflicted).acquires(1, 1);
+fn a_lease_counts_from_its_request_and_not_from_the_start_of_a_fault() {
+    let stalled = |handled| {
+        let stalled =
+            server(History::new(), HostEvent::Afflicted).acquires(1, 1).at(handled).handles(1, 0);
         let reported = stalled.at(3000).leased(1, 1, 10_000).owners(1, [1]);
         let relieved = server(reported.granted(1, 1, None), HostEvent::Relieved);
         relieved.at(11_000).expired(1, 1).owners(1, []).judge(plain())

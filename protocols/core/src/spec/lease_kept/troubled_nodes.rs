@@ -25,8 +25,6 @@ struct Trouble {
     faults: u32,
     paused: bool,
     down: bool,
-    /// The time at which it last got into trouble.
-    since: Option<Time>,
     /// The time at which it was last out of trouble again.
     until: Option<Time>,
 }
@@ -90,9 +88,6 @@ impl TroubledNodes {
             HostEvent::Relieved => trouble.faults = trouble.faults.saturating_sub(1),
             HostEvent::Healed => {}
         }
-        if trouble.any() && !before.any() {
-            trouble.since = Some(at);
-        }
         if before.any() && !trouble.any() {
             trouble.until = Some(at);
         }
@@ -123,15 +118,5 @@ impl TroubledNodes {
     /// none ever was.
     pub(super) fn servers_up_since(&self) -> Option<Time> {
         self.down.until.filter(|_| self.down.many == 0)
-    }
-
-    /// Returns the time at which a node got into trouble, if it still is.
-    pub(super) fn in_trouble_since(&self, node: NodeId) -> Option<Time> {
-        let trouble = match node {
-            NodeId::Client(client) => self.clients.get(client.index())?,
-            NodeId::Server(server) => self.servers.get(server.index())?,
-            NodeId::Storage => &self.storage,
-        };
-        trouble.since.filter(|_| trouble.any())
     }
 }

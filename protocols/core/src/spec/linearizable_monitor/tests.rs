@@ -367,14 +367,22 @@ fn an_expired_holder_releases_successfully_only_after_a_late_copy_of_its_acquire
         let expired = lease_ended(held().owners(1, [1]).at(5).expired(1, 1), 1).owners(1, []);
         expired.at(6).takes(2, 1, None).at(7).releases(2, 1).released(2, 1, Completion::Done).at(8)
     };
-    let regranted = || passed_on().leased(1, 1, 1000).owners(1, [1]);
-    let verdict = |history: History, renews| {
-        let released = history.at(9).releases(1, 1).at(10).released(1, 1, Completion::Done);
-        released.judge(Linearizable::of(Semantics { renews, ..Semantics::default() }))
+    let regranted =
+        |sent| passed_on().handles(1, sent).leased(1, 1, 1000).owners(1, [1]).at(9).releases(1, 1);
+    let executed = |history: History| {
+        let (lock, owner) = (LockId(1), history.owner(1));
+        history.see(ServerId(1), LeaseEvent::Released { lock, owner, by: owner })
     };
-    assert_eq!(verdict(regranted(), false), Verdict::Held);
-    assert!(verdict(regranted(), true).is_broken());
-    assert!(verdict(passed_on(), false).is_broken());
+    for renews in [false, true] {
+        let verdict = |history: History| {
+            let released = history.at(10).released(1, 1, Completion::Done);
+            released.judge(Linearizable::of(Semantics { renews, ..Semantics::default() }))
+        };
+        assert_eq!(verdict(executed(regranted(0))), Verdict::Held);
+        assert!(verdict(executed(regranted(4))).is_broken(), "the request is not a copy");
+        assert!(verdict(regranted(0)).is_broken(), "no server has executed the release");
+        assert!(verdict(executed(passed_on().releases(1, 1))).is_broken());
+    }
 }
 
 /// While a server is down, its disk may still have a lease that the others have expired.
