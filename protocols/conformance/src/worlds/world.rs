@@ -28,6 +28,9 @@ const HEAL: u64 = 14_000 * MILLI;
 /// The time at which a run ends.
 const END: u64 = 24_000 * MILLI;
 
+/// Bounds a run with interrupted syncs, because some variants of a lock poll very often.
+const MAX_EVENTS: u64 = 4_000;
+
 enum Next<P: Protocol> {
     Message { from: NodeId, to: NodeId, body: PacketOf<P>, sent: Time },
     Fires { node: NodeId, timer: TimerOf<P>, armed: u64 },
@@ -126,6 +129,7 @@ impl<P: Protocol> World<P> {
         }
         while let Some(((at, _), next)) = self.queue.pop_first()
             && at <= END
+            && !(self.interrupts_syncs && self.count > MAX_EVENTS)
         {
             if self.now < HEAL && at >= HEAL {
                 self.observe(NodeId::Storage, HostEvent::Healed.into());

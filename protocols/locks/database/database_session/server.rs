@@ -214,8 +214,9 @@ impl Node for DatabaseServer {
         match input {
             Input::Started(life) => {
                 self.life = life;
-                // The previous process may have crashed before it synced its new role.
-                if life > Incarnation(1) && self.settings.is_pair() {
+                // The previous process may have crashed before it synced a role or a token.
+                let has_written = self.settings.is_pair() || self.tokens != Default::default();
+                if life > Incarnation(1) && has_written {
                     fx.sync();
                 }
                 self.take_part(fx);
