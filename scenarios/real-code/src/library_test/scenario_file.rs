@@ -218,6 +218,7 @@ fn read_fault(mut fault: Table, lease: Lease) -> Result<Value, String> {
     };
     match when.iter_mut().next() {
         Some((key, after)) if key == "after" => *after = lease.read(key, after)?,
+        Some((key, value)) if key == "election" && *value == json!([]) => *value = Value::Null,
         Some((key, nth)) if *nth == 0 => return Err(format!("`{key}` counts from 1")),
         _ => {}
     }
@@ -324,6 +325,8 @@ pause = { for = "2400ms" }
             quiet: 3,
             ..Case::new(lease, actions.map(session).into())
         });
+        let elected = Session::new(0, 0, 5).with(Phase::Hold, Trigger::Election, Action::Crash);
+        cases.push(Case::new(lease, vec![elected]));
         for case in cases {
             let options = table(json!({ "bug": "x" }));
             assert_eq!(read(&write(&case, &options)), Ok((case, options)));
