@@ -25,3 +25,15 @@ check_gofmt() {
     echo "${changes:-}" >&2
     return 1
 }
+
+# same_traces PROGRAM PROGRAM: fails unless two builds give the same traces.
+same_traces() (
+    traces=$(mktemp -d)
+    trap 'rm -rf "$traces"' EXIT
+    for lock in ttl redlock two-phase raft ricart-agrawala; do
+        for build in 1 2; do
+            "${!build}" run gc-pause-past-lease "$lock" --quiet --trace "$traces/$lock.$build" > /dev/null || true
+        done
+        cmp "$traces/$lock".{1,2} || exit
+    done
+)

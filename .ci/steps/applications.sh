@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
 examples=scenarios/applications
-locklab=${LOCKLAB:-$PWD/target/debug/locklab}
+locklab=${LOCKLAB:-$PWD/target/release/locklab}
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 export PIP_DISABLE_PIP_VERSION_CHECK=1 npm_config_update_notifier=false npm_config_audit=false npm_config_fund=false

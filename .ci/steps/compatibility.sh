@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# The compatibility checks that `cargo test` does not run, because they compile or run the programs of a release.
-# PROFILE selects the Cargo profile (default: dev).
+# The compatibility checks that `cargo thorough` does not run, because they compile or run the programs of a release.
+# PROFILE selects the Cargo profile (default: release).
 #
 #     compatibility.sh [api | row_lock | async_lock | adapters | kits | slow_tests | generators]...
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
-profile=${PROFILE:-dev}
+profile=${PROFILE:-release}
 tests=$PWD/reports/tests/compatibility
 second=$tests/fixtures/9b66d742
 third=$tests/fixtures/ed974457

@@ -10,7 +10,7 @@ command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-serve
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-python3 scenarios/library-bugs/run.py --locklab "$PWD/target/debug/locklab" --work "$scratch" --runs 80 --first \
+python3 scenarios/library-bugs/run.py --locklab "$PWD/target/release/locklab" --work "$scratch" --runs 80 --first \
     redis-py-setnx-expire redis-py-async-cancel redis-py-async-cancel-fixed
 
 # The cheapest published result on a cluster, with a server version that Locklab installs.
@@ -18,14 +18,14 @@ need micromamba
 (
     # shellcheck disable=SC1091
     . target/clients/activate
-    XDG_CACHE_HOME=$scratch/cache python3 scenarios/library-bugs/clusters.py --locklab "$PWD/target/debug/locklab" \
+    XDG_CACHE_HOME=$scratch/cache python3 scenarios/library-bugs/clusters.py --locklab "$PWD/target/release/locklab" \
         --work "$scratch" --jobs 1 redis-sentinel
 )
 
 # A finding names the faulty line, survives a harmless change to the library, and passes once it is fixed.
 expect() {
     local code=0
-    "$PWD/target/debug/locklab" "${@:3}" > "$scratch/output" 2>&1 || code=$?
+    "$PWD/target/release/locklab" "${@:3}" > "$scratch/output" 2>&1 || code=$?
     if [ "$code" != "$1" ] || ! grep -q "$2" "$scratch/output"; then
         echo "locklab ${*:3}: expected exit code $1 and \"$2\", but got $code and:" >&2
         cat "$scratch/output" >&2

@@ -6,7 +6,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 need_virtual_time
 need pg_ctlcluster postgresql
-locklab=${LOCKLAB:-$PWD/target/debug/locklab}
+locklab=${LOCKLAB:-$PWD/target/release/locklab}
 # shellcheck disable=SC1091
 [ ! -e target/clients/activate ] || . target/clients/activate
 if ! command -v redis-server > /dev/null || ! python3 -c 'import psycopg, redis' 2> /dev/null; then

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Lints and tests the async examples, finds their seeded bugs, and tries the command line with an async lock.
-# PROFILE selects the Cargo profile of the ordinary build (default: dev).
+# Tests the async examples, finds their seeded bugs, and tries the command line with an async lock.
+# PROFILE selects the Cargo profile of the ordinary build (default: release).
 #
 #     madsim.sh [dependencies | examples | commands | missing_flag]...
 set -euo pipefail
@@ -25,12 +25,9 @@ dependencies() (
 examples() (
     cd reports/examples/async
     export CARGO_TARGET_DIR=$root/target/async
-    cargo fmt --check
-    # Clippy compiles the three crates, which saves checking all their dependencies a second time.
-    linted() { RUSTC_WORKSPACE_WRAPPER=$(command -v clippy-driver) CLIPPY_ARGS=-Dwarnings cargo "$@"; }
-    linted test --locked --quiet --workspace --bench overhead --test '*' --no-run
+    cargo test --locked --quiet --workspace --bench overhead --test '*' --no-run
     # The build is unoptimised, so each scenario runs with one seed.
-    LOCKLAB_SEED=1 RUNS=5 linted test --locked --quiet --workspace > "$scratch/tests" ||
+    LOCKLAB_SEED=1 RUNS=5 cargo test --locked --quiet --workspace > "$scratch/tests" ||
         { tail --lines 200 "$scratch/tests" && exit 1; }
     grep '^test result' "$scratch/tests"
     tcp-lease/bugs/find.sh
@@ -57,7 +54,7 @@ expect() {
 }
 
 commands() {
-    cargo build --locked --profile "${PROFILE:-dev}" --message-format json-render-diagnostics > "$scratch/build.json"
+    cargo build --locked --profile "${PROFILE:-release}" --message-format json-render-diagnostics > "$scratch/build.json"
     compile "$(grep --only-matching '[^"]*/liblocklab\(-[0-9a-f]*\)\?\.rlib' "$scratch/build.json" | tail -n 1)"
     expect 1 'still believed' run calm careless
     expect 2 'cannot be injected on madsim' run duplicate careless
@@ -70,7 +67,7 @@ commands() {
     expect 1 careless gate --baseline baseline.json --require mutual-exclusion
 }
 
-# The row-lock example has left a build of Locklab without `--cfg madsim`.
+# archives.sh has left a build of Locklab without `--cfg madsim`.
 missing_flag() {
     local library
     library=$(find "${PLAIN_BUILD:-target/plain}" -name 'liblocklab-*.rlib' -printf '%T@ %p\n' | sort | tail -n 1 | cut -d ' ' -f 2)

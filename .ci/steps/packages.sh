@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Lints, tests and packages the adapter kits, and checks that the wheel works without Rust.
 #
-# PROFILE names the cargo profile whose build goes into the wheel (default: dev).
+#     packages.sh [python | node | java | go | wheel]...
+#
+# PROFILE names the cargo profile whose build goes into the wheel (default: release).
 # shellcheck disable=SC2329 # The checks are called by name.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -10,7 +12,7 @@ root=$PWD
 kits=$root/scenarios/kits
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-export OUT=$scratch/packages PROFILE=${PROFILE:-dev}
+export OUT=$scratch/packages PROFILE=${PROFILE:-release}
 export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_COMPILE=0 PYTHONDONTWRITEBYTECODE=1
 export npm_config_update_notifier=false npm_config_audit=false npm_config_fund=false
 
@@ -23,7 +25,7 @@ command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-serve
 check_python() {
     python3 -m venv "$scratch/tools"
     PATH=$scratch/tools/bin:$PATH
-    pip install --quiet 'maturin~=1.17' 'mypy~=2.5.0' 'ruff~=0.17.8' pytest
+    pip install --quiet 'mypy~=2.5.0' 'ruff~=0.17.8' pytest
     (cd "$kits/python" && ruff check --no-cache && ruff format --no-cache --check)
     (cd "$kits/python" && mypy --cache-dir "$scratch/mypy")
     (cd scenarios/library-bugs && ruff check --no-cache && ruff format --no-cache --check)
@@ -34,7 +36,12 @@ check_python() {
     for adapter in nats-kv pymongo tooz; do
         MYPYPATH=scenarios/adapters mypy --strict --ignore-missing-imports --cache-dir "$scratch/mypy" "scenarios/adapters/$adapter/adapter.py"
     done
-    reports/ci/package-kit.sh python
+}
+
+check_wheel() {
+    python3 -m venv "$scratch/maturin"
+    "$scratch/maturin/bin/pip" install --quiet 'maturin~=1.17'
+    PATH=$scratch/maturin/bin:$PATH reports/ci/package-kit.sh python
 
     # From here on: an empty directory, a fresh environment, and a path with only Redis on it.
     mkdir "$scratch/user" "$scratch/path"
@@ -99,7 +106,8 @@ check_go() {
 
 # Much of the time is spent waiting for downloads and leases, so the checks run concurrently.
 declare -A pids
-for kit in python node java go; do
+[ $# -gt 0 ] || set -- python node java go wheel
+for kit in "$@"; do
     "check_$kit" > "$scratch/$kit.log" 2>&1 &
     pids[$kit]=$!
 done

@@ -19,7 +19,7 @@ export NODE_PATH=$scratch/node_modules
 
 for adapter in redis-py ioredis redsync redisson; do
     status=0
-    target/debug/locklab test "$adapter" --server redis --runs 3 --time 10m --jobs 1 --quiet \
+    target/release/locklab test "$adapter" --server redis --runs 3 --time 10m --jobs 1 --quiet \
         --out "$scratch/findings" > "$scratch/log" 2>&1 || status=$?
     # Three runs are inconclusive, but they start only after the adapter checks have passed.
     if [ "$status" != 3 ] || ! grep --quiet '^3 runs' "$scratch/log" || grep --quiet 'ended early' "$scratch/log"; then

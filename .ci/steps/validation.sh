@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
-locklab=$PWD/target/debug/locklab
+locklab=$PWD/target/release/locklab
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
@@ -27,8 +27,8 @@ grep -q 'partition: no violation found' "$scratch/limits.txt"
 grep -q 'mutual-exclusion violated' "$scratch/known.txt"
 
 # A random search refutes no advice on the real library, and does refute an overstated limit.
-cargo test --locked --test real_advice -- redis-py 16..24
-cargo test --locked --test real_advice -- redis-py 0..4 --overstate > "$scratch/overstated.txt" || true
+cargo test --locked --release --test real_advice -- redis-py 16..24
+cargo test --locked --release --test real_advice -- redis-py 0..4 --overstate > "$scratch/overstated.txt" || true
 grep -q 'is violated' "$scratch/overstated.txt"
 
 check_gofmt scenarios/adapters scenarios/servers

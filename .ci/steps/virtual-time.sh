@@ -9,7 +9,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
 
-runs=${LIBRARY_RUNS:-$PWD/target/debug/examples/library-runs}
+runs=${LIBRARY_RUNS:-$PWD/target/release/examples/library-runs}
 seeds=${1:-5}
 libraries=("${@:2}")
 [ ${#libraries[@]} -gt 0 ] || libraries=(redis-py@redis)
@@ -21,7 +21,7 @@ if ! command -v redis-server > /dev/null || ! python3 -c 'import redis' 2> /dev/
     . target/clients/activate
 fi
 
-[ -x "$runs" ] || cargo build --locked --example library-runs
+[ -n "${LIBRARY_RUNS:-}" ] || cargo build --locked --release --example library-runs
 
 scratch=$(mktemp -d)
 load=

@@ -16,7 +16,7 @@ mkdir "$scratch/bin"
 cat > "$scratch/bin/locklab" << END
 #!/bin/sh
 [ "\$1" != test ] || set -- "\$@" --runs \$RUNS --time 10m --first --jobs 1
-"$root/target/debug/locklab" "\$@"
+"$root/target/release/locklab" "\$@"
 code=\$?
 echo "\$1 \$code" >> "$scratch/calls"
 exit \$code

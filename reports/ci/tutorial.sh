@@ -7,7 +7,7 @@ tutorial=$root/docs/how-to/test.md
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 cd "$folder"
-locklab() { "$root/target/debug/locklab" "$@"; }
+locklab() { "$root/target/release/locklab" "$@"; }
 
 # The program and the commands are extracted from the tutorial.
 told() { grep --quiet --fixed-strings --line-regexp -- "$1" "$tutorial" || { echo "the tutorial does not say: $1"; exit 1; }; }

@@ -6,7 +6,7 @@
 # It needs Redis, PostgreSQL, etcd, Go, npm, a JDK, Maven, and the packages in apscheduler/requirements.txt.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
-locklab=${LOCKLAB:-$PWD/../../target/debug/locklab}
+locklab=${LOCKLAB:-$PWD/../../target/release/locklab}
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 [ $# -gt 0 ] || set -- apscheduler bullmq etcd-leader shedlock

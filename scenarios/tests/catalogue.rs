@@ -1,11 +1,12 @@
-//! Every scenario of the catalogue is a test for each lock: `cargo test gc_pause_past_lease::ttl`.
+//! The three reference locks in every scenario: `cargo test gc_pause_past_lease::ttl`.
+//!
+//! One seed is enough here, because the baseline in `cargo thorough` runs more.
 
 use locklab_scenarios::fault_tests::FaultTests;
 use locklab_scenarios::registry::Registry;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    // One run each, and more where it does not show what is expected: the README's comparison, which is a test as well, makes
-    // several of every pair.
-    FaultTests::of(Registry::shelf()).catalogue().seeds(1).main()
+    let locks = Registry::shelf().only(&["ttl", "two-phase", "raft"]);
+    FaultTests::of(locks.expect("built-in locks")).catalogue().seeds(1).main()
 }

@@ -3,10 +3,5 @@
 
 mod canaries;
 mod fencing;
-mod liveness;
+mod outcomes;
 mod pinned;
-mod raft;
-mod reductions;
-mod symmetry;
-mod timed;
-mod walks;

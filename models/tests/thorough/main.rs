@@ -3,4 +3,13 @@
 //! `cargo test` leaves them out; `cargo thorough` runs them, and so does CI.
 
 mod erased;
+mod liveness;
+#[path = "../all/outcomes.rs"]
+mod outcomes;
+mod pinned;
+mod raft;
+mod reductions;
 mod sizes;
+mod symmetry;
+mod timed;
+mod walks;

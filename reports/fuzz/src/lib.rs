@@ -10,11 +10,11 @@
 //!
 //! Locklab has no unsafe code, so a sanitizer would find nothing and take time.
 //!
-//! There is a target for each reader of the [tests](../../tests/all/fuzz.rs), which try changed inputs
+//! There is a target for each reader of the [tests](../../tests/thorough/fuzz.rs), which try changed inputs
 //! with the same functions, and play the seeds. An input that crashes a target goes into its folder
 //! below `seeds`.
 
-#[path = "../../tests/all/fuzz/readers.rs"]
+#[path = "../../tests/thorough/fuzz/readers.rs"]
 mod readers;
 
 pub use libfuzzer_sys::fuzz_target;

@@ -3,9 +3,7 @@
 
 #[cfg(unix)]
 mod action;
-mod advice;
 mod cli;
-mod fuzz;
 mod gate;
 mod hints;
 mod inputs;
@@ -14,9 +12,7 @@ mod lacked_settings;
 mod mutants;
 #[cfg(unix)]
 mod outputs;
-mod products;
 mod program;
 mod report_wording;
 mod search;
 mod shared_options;
-mod untested;

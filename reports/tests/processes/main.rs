@@ -20,6 +20,8 @@ mod outsiders;
 mod real;
 #[cfg(unix)]
 mod service;
+#[cfg(target_os = "linux")]
+mod small_lock;
 
 use libtest_mimic::{Arguments, Trial};
 use std::process::ExitCode;

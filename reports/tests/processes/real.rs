@@ -1,17 +1,11 @@
 //! Real locks, from the command line: a small one of our own, for a fresh machine has no other.
 
+use crate::small_lock::small_lock;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_locklab");
-
-/// The program of `examples/small-lock.rs`.
-fn small_lock() -> PathBuf {
-    let built = Path::new(PROGRAM).with_file_name("examples").join("small-lock");
-    assert!(built.exists(), "{} is built with the tests", built.display());
-    built
-}
 
 /// A folder with an adapter for the small lock, and a recipe of its server.
 struct Place(tempfile::TempDir);

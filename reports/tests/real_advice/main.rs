@@ -2,8 +2,8 @@
 //! search.
 //!
 //! ```sh
-//! cargo test --test real_advice -- redis-py 0..100
-//! cargo test --test real_advice -- curator@zookeeper-three 0..20
+//! cargo test --release --test real_advice -- redis-py 0..100
+//! cargo test --release --test real_advice -- curator@zookeeper-three 0..20
 //! ```
 //!
 //! Each block of cases draws a system, and asks `choose` what the product tolerates in it. Each case
@@ -11,7 +11,7 @@
 //! every case is a pause of up to twice the limit, which checks that the search finds violations.
 
 mod case;
-#[path = "../all/advice/random.rs"]
+#[path = "../thorough/advice/random.rs"]
 mod random;
 
 use case::{Claim, System};

@@ -3,16 +3,25 @@
 //!
 //! `cargo test` leaves them out; `cargo thorough` runs them, and so does CI.
 
+mod advice;
+mod applications;
 mod browser;
 mod comparison;
+mod fuzz;
 mod hostile;
 mod long_run;
 #[cfg(unix)]
 mod pages;
 mod paths;
+mod products;
 #[path = "../all/program.rs"]
 #[expect(dead_code, reason = "the other tests use the rest")]
 mod program;
 mod shards;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[path = "../processes/small_lock.rs"]
+mod small_lock;
 mod staging;
+mod untested;
 mod validation;
+mod virtual_time;

@@ -1,7 +1,7 @@
 //! Plans that are drawn without regard to any promise: what a lock promises in them holds all the
 //! same.
 //!
-//! `ANYTHING_RUNS=2000 cargo test --test thorough anything` makes so many runs of each
+//! `ANYTHING_RUNS=2000 cargo thorough anything` makes so many runs of each
 //! lock, and `ANYTHING_FIRST` says with which number they begin.
 
 use locklab_protocols::profiles::{DEPLOYED_ON, TIMEOUTS};

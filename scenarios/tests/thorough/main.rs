@@ -3,9 +3,27 @@
 //! `cargo test` leaves them out; `cargo thorough` runs them, and so does CI.
 
 mod anything;
+mod applicability;
+mod borders;
 mod clock_rates;
+mod correct_locks;
+mod determinism;
+mod directed_search;
 mod envelope;
+mod expectations;
 mod former_lives;
+mod load;
+mod plans;
+mod product_clients;
+mod product_errors;
+mod product_jobs;
+mod product_outages;
+mod products;
+mod properties;
+mod raft_random;
+mod recorded_run;
 mod schedule;
 mod search;
+mod shrink;
 mod suite;
+mod two_phase_random;

@@ -1,7 +1,7 @@
 //! The inputs with which the fuzz targets begin, in `reports/fuzz/seeds/KIND`: some valid ones, and what
 //! once crashed a target.
 //!
-//! `LOCKLAB_REWRITE=1 cargo test -p locklab --test all fuzz::seeds` writes the valid ones anew when a
+//! `LOCKLAB_REWRITE=1 cargo thorough fuzz::seeds` writes the valid ones anew when a
 //! format has changed.
 
 use super::TREE;

@@ -3,7 +3,7 @@
 //!
 //! The numbers of the plans are drawn by proptest with a fixed seed, so that the same ones are
 //! tried each time; `PROPTEST_RNG_SEED=7 PROPTEST_CASES=1000 cargo test --release -p
-//! locklab-scenarios --test all properties` tries others. What fails names the command that makes an
+//! locklab-scenarios --release --test thorough properties` tries others. What fails names the command that makes an
 //! artifact of it; those that are kept are in `regressions/`, and no file of proptest is, because
 //! its numbers make other plans once plans are drawn otherwise. `locklab search` tries many more.
 

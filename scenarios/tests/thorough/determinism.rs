@@ -4,7 +4,7 @@
 //! `golden/hashes.txt` in the folder of each family of locks holds the hashes of some runs. A debug
 //! build and a release build are both held against it. A change of a lock, of the simulator or of a
 //! scenario changes hashes; look at the difference, and write the files anew with
-//! `LOCKLAB_REWRITE=1 cargo test -p locklab-scenarios --test all determinism`.
+//! `LOCKLAB_REWRITE=1 cargo thorough determinism`.
 
 use locklab_protocols::locks::FAMILIES;
 use locklab_scenarios::catalogue;

@@ -2,7 +2,7 @@
 //! cover, several at a time, with leadership transfers, membership changes and snapshots going on
 //! in their midst.
 //!
-//! `LOCKLAB_RUNS=50000 cargo test --release -p locklab-scenarios --test all raft_random -- --nocapture`
+//! `LOCKLAB_RUNS=50000 cargo thorough raft_random -- --nocapture`
 //! runs more of them and says which faults bit. `LOCKLAB_FIRST=17` begins with another seed.
 
 mod draw;

@@ -6,7 +6,7 @@
 //! ```sh
 //! cargo build --release
 //! LOCKLAB_PROGRAM=$PWD/target/release/locklab LOCKLAB_FUZZ=2500000 \
-//!     cargo test -p locklab --test all fuzz::program -- --nocapture
+//!     cargo thorough fuzz::program -- --nocapture
 //! ```
 
 use super::mutate::{Dice, Samples};

@@ -30,8 +30,7 @@ impl Project {
     /// The adapter promises mutual exclusion during pauses of any length, which is wrong.
     fn new(script: &str) -> Self {
         let project = Self(tempfile::tempdir().unwrap());
-        let program = Path::new(PROGRAM).with_file_name("examples").join("small-lock");
-        assert!(program.exists(), "build {} first", program.display());
+        let program = crate::small_lock::small_lock();
         for directory in ["small", "tmp"] {
             fs::create_dir(project.path(directory)).unwrap();
         }

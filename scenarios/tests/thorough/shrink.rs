@@ -1,6 +1,6 @@
 //! The failure that everybody knows, made small: a holder stands still for longer than its lease.
 //!
-//! `LOCKLAB_REWRITE=1 cargo test -p locklab-scenarios --test all shrink` writes the folder in
+//! `LOCKLAB_REWRITE=1 cargo thorough shrink` writes the folder in
 //! `regressions/` anew.
 
 use locklab_protocols::contract::Guarantee;

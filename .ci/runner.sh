@@ -1,0 +1,49 @@
+# shellcheck shell=bash
+# Sourced by .ci/run and .ci/extended. Runs every step even if one fails, and prints a table of times at the end.
+
+# These would replace the flags in .cargo/config.toml, or make the tests rewrite their golden files.
+unset RUSTFLAGS RUSTDOCFLAGS LOCKLAB_REWRITE
+# A fresh clone gains nothing from incremental compilation.
+[ -d target/debug/incremental ] && [ -n "$(ls target/debug/incremental)" ] || export CARGO_INCREMENTAL=0
+
+scratch=$(mktemp -d)
+declare -A lanes=()
+trap 'for lane in "${lanes[@]}"; do kill -- "-$lane" 2> /dev/null || true; done; rm -rf "$scratch"' EXIT
+
+# step COMMAND...
+step() {
+    local result=ok times TIMEFORMAT='%0R %0U %0S' wall user system
+    printf '\n== %s\n' "$*"
+    times=$(mktemp --tmpdir="$scratch")
+    ({ time "$@" 2>&1; } 2> "$times") || result=FAILED
+    read -r wall user system < <(tail --lines 1 "$times")
+    printf '%-6s %6s %6s  %.90s\n' "$result" "$wall" "$((user + system))" "$*" | tee --append "$scratch/table"
+}
+
+# start FUNCTION: runs its steps in the background, in their own process group.
+start() {
+    set -m
+    (set +m && "$1") < /dev/null > "$scratch/$1.log" 2>&1 &
+    lanes[$1]=$!
+    set +m
+}
+
+# finish FUNCTION: waits for its steps, and prints their output.
+finish() {
+    wait "${lanes[$1]}" || echo "FAILED $1" >> "$scratch/table"
+    unset "lanes[$1]"
+    cat "$scratch/$1.log"
+}
+
+has_passed() {
+    ! grep --quiet '^FAILED' "$scratch/table"
+}
+
+# Prints the table and exits.
+conclude() {
+    printf '\nresult wall s  CPU s  step\n'
+    cat "$scratch/table"
+    echo "total: $((SECONDS / 60)) min $((SECONDS % 60)) s"
+    has_passed
+    exit
+}
