@@ -8,7 +8,7 @@ unset RUSTFLAGS RUSTDOCFLAGS LOCKLAB_REWRITE
 
 scratch=$(mktemp -d)
 declare -A lanes=()
-trap 'for lane in "${lanes[@]}"; do kill -- "-$lane" 2> /dev/null || true; done; rm -rf "$scratch"' EXIT
+trap 'kill -- "${lanes[@]/#/-}" 2> /dev/null || true; rm -rf "$scratch"' EXIT
 
 # step COMMAND...
 step() {

@@ -1,20 +1,46 @@
 //! What each kind of fencing protects under `ttl`, with pinned numbers of states and shortest
 //! counterexamples. `thorough/pinned.rs` has the larger models.
 
-use crate::outcomes::{LIMITS, all_see, moments, reason, report, verdicts};
-use locklab_models::{
-    Bound, CheckOutcome, CheckReport, Limits, LockModel, ModelCheck, Reductions, catalogue,
-    shortest,
-};
+use crate::outcomes::{all_see, report, verdicts};
+use locklab_models::{CheckOutcome, CheckReport};
 use locklab_protocols::contract::{
-    Event, Fencing, Guarantee, LeaseEvent, LockEvent, Portable, StorageEvent, WorkEvent,
+    Event, Fencing, Guarantee, LeaseEvent, LockEvent, StorageEvent, WorkEvent,
 };
 use locklab_protocols::locks;
-use locklab_protocols::locks::raft::models::RaftReach;
-use locklab_protocols::locks::two_phase::models::TwoPhaseSize;
-use locklab_protocols::model::ModelConfig;
 use locklab_protocols::spec::Goal;
-use stateright::{Checker, Model};
+
+fn reason(report: &CheckReport, guarantee: Guarantee) -> &str {
+    let finding = report.outcomes.iter().find(|(other, _)| *other == guarantee);
+    match finding {
+        Some((_, CheckOutcome::Broken { reason, .. })) => reason,
+        other => panic!("{guarantee} is not broken: {other:?}"),
+    }
+}
+
+/// The moments of a story that matter, in short words.
+fn moments(report: &CheckReport, guarantee: Guarantee) -> Vec<String> {
+    let finding = report.outcomes.iter().find(|(other, _)| *other == guarantee);
+    let Some((_, CheckOutcome::Broken { story, .. })) = finding else {
+        panic!("{guarantee} is not broken")
+    };
+    let seen = story.iter().flat_map(|step| &step.seen);
+    let moment = |seen: &locklab_protocols::contract::Observation| {
+        let node = seen.node;
+        match &seen.event {
+            Event::Lock(LockEvent::Granted { .. }) => Some(format!("{node} is granted")),
+            Event::Lease(LeaseEvent::Expired { owner, .. }) => Some(format!("{owner} expires")),
+            Event::Work(WorkEvent::Checked { .. }) => Some(format!("{node} checks")),
+            Event::Storage(StorageEvent::Read { owner, version, .. }) => {
+                Some(format!("{owner} reads {}", version.0))
+            }
+            Event::Storage(StorageEvent::Written { owner, based_on, version, .. }) => {
+                Some(format!("{owner} writes {} on {}", version.0, based_on.0))
+            }
+            _ => None,
+        }
+    };
+    seen.filter_map(moment).collect()
+}
 
 const SAFE: [Guarantee; 2] = [Guarantee::GrantExclusion, Guarantee::TokenOrder];
 

@@ -5,20 +5,13 @@
 //! A number that changes says that the model has changed: more or fewer things can happen. Explain
 //! the difference before writing down the new one.
 
-use crate::outcomes::{LIMITS, all_see, moments, reason, report, verdicts};
-use locklab_models::{
-    Bound, CheckOutcome, CheckReport, Limits, LockModel, ModelCheck, Reductions, catalogue,
-    shortest,
-};
-use locklab_protocols::contract::{
-    Event, Fencing, Guarantee, LeaseEvent, LockEvent, Portable, StorageEvent, WorkEvent,
-};
+use crate::outcomes::{LIMITS, all_see, report, verdicts};
+use locklab_models::{Bound, CheckOutcome, ModelCheck, catalogue};
+use locklab_protocols::contract::{Fencing, Guarantee};
 use locklab_protocols::locks;
 use locklab_protocols::locks::raft::models::RaftReach;
 use locklab_protocols::locks::two_phase::models::TwoPhaseSize;
-use locklab_protocols::model::ModelConfig;
 use locklab_protocols::spec::Goal;
-use stateright::{Checker, Model};
 
 #[test]
 fn three_clients_of_ttl_lose_nothing_behind_a_full_fence() {

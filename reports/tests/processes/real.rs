@@ -1,7 +1,7 @@
 //! Real locks, from the command line: a small one of our own, for a fresh machine has no other.
 
 use crate::small_lock::small_lock;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
