@@ -15,6 +15,7 @@ macro_rules! numbered {
 
         impl $name {
             /// Returns the id at this position (positions start at 0, ids at 1).
+            #[inline]
             pub fn at(index: usize) -> Self {
                 Self(u32::try_from(index + 1).expect("fewer than 2^32 of them"))
             }
