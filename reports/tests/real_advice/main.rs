@@ -37,7 +37,7 @@ const USAGE: &str = "usage: real_advice PRODUCT[@SERVER] FIRST..END [--overstate
 /// The number of consecutive cases that share a system.
 const BLOCK: u64 = 20;
 
-/// The longest fault that "unsafe if long" calls harmless, in milliseconds.
+/// The longest fault that `only_if_long` calls harmless, in milliseconds.
 const BRIEF: u64 = 1_000;
 
 type Fallible<T> = Result<T, Box<dyn Error>>;

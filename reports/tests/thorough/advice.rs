@@ -120,7 +120,7 @@ fn an_unfenced_answer_counts_a_delayed_write_as_a_pause() {
     assert!(run.contains("no-lost-update violated"), "{run}");
 
     let condition = "cut off from the storage, counts as a pause";
-    let line = "choose --have hazelcast --workload short --impact waste --details";
+    let line = "choose --have hazelcast --have curator --workload short --impact waste --details";
     let text = assert_prints(line, 0, &[condition, "none found"]);
     assert!(!text.contains(" safe "), "{text}");
     let text = assert_prints("lease redisson --leases 30s", 0, &[condition]);

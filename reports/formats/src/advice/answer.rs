@@ -1,7 +1,7 @@
 //! The short answer of `choose`: what an expert would say first.
 
 use super::choice::Candidate;
-use super::lock_limits::{FaultOutcome, LockLimits, TokenKind};
+use super::lock_limits::{FaultOutcome, LockLimits, Safety, TokenKind};
 use super::requirements::{Requirements, WorkloadKind};
 use locklab_scenarios::program;
 
@@ -68,7 +68,12 @@ impl Answer {
         let first = candidates.first();
         let reason = first.map(|it| ("Reason", format!("{}: {}", it.limits.lock, it.reason)));
         let with = |token| {
-            let fits = |limits: &&LockLimits| limits.token == token && !limits.fenced;
+            let fits = |limits: &&LockLimits| {
+                let is_safe = matches!(limits.with_fencing, Some(Safety::Safe { .. }));
+                limits.token == token
+                    && !limits.fenced
+                    && (is_safe || token == TokenKind::Transaction)
+            };
             candidates.iter().map(|candidate| &candidate.limits).find(fits)
         };
         let is_leader = needs.workload == Some(WorkloadKind::Leader);

@@ -1,6 +1,7 @@
 //! Ranks locks against a user's requirements.
 
 use super::answer::{Answer, failover_loss};
+use super::evidence::shortest_fault_ms;
 use super::lock_limits::{FaultOutcome, LockLimits, ModelCheck, Safety, TokenKind};
 use super::measure::{Scope, is_per_operation, lacks_default_lease, measure};
 use super::notes::{describe, notes, without_failover};
@@ -238,8 +239,10 @@ impl Candidate {
         };
         let faults =
             self.limits.outcomes().into_iter().filter_map(|(name, outcome)| match outcome {
-                FaultOutcome::Unsafe { only_if_long: true, .. } => Some(format!("a long {name}")),
-                FaultOutcome::Unsafe { only_if_long: false, .. } => Some(format!("a {name}")),
+                FaultOutcome::Unsafe { .. } => Some(match shortest_fault_ms(&self.limits, name) {
+                    Some(size) => format!("a {name} of {}", duration(size)),
+                    None => format!("a {name}"),
+                }),
                 _ => None,
             });
         let duplicates = match list(pause.into_iter().chain(faults)).as_str() {

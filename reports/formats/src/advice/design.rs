@@ -5,8 +5,9 @@
 //! is known to have a defence.
 
 use super::lock_limits::LockLimits;
-use super::wording::duration;
+use super::wording::{duration, millis};
 use locklab_scenarios::limits::Hazard;
+use std::time::Duration;
 
 /// When Linux retransmits for the last time before it abandons a connection, rounded down.
 const TCP_GIVES_UP_MS: u64 = 800_000;
@@ -34,7 +35,11 @@ pub(super) struct Weakness {
 }
 
 /// Returns the weaknesses of the profile with this name, under the timeouts and the job of `limits`.
-pub(super) fn weaknesses(profile: &str, limits: &LockLimits) -> Vec<Weakness> {
+pub(super) fn weaknesses(
+    profile: &str,
+    round_trip: Option<Duration>,
+    limits: &LockLimits,
+) -> Vec<Weakness> {
     use Hazard::{Failover, Partition, Pause, Restart};
     let (mut found, job) = (Vec::new(), limits.job_ms);
     let mut add = |applies: bool, hazard, size_ms, fault: &str| {
@@ -45,12 +50,12 @@ pub(super) fn weaknesses(profile: &str, limits: &LockLimits) -> Vec<Weakness> {
     // A Deployment's "lease" is the delay before Kubernetes replaces a pod. No client renews it.
     if let Some(&lease) = limits.timeouts_ms.get("lease").filter(|_| profile != "deployment") {
         let is_outlasted = job.saturating_add(longest_wait_for_a_grant(profile, lease)) >= lease;
-        let late = "a partition holds back the grant while its lease runs";
+        let late = "a partition of over {} holds back the grant while its lease runs";
         // TCP doubles its retransmission timeout, so a partition can delay a packet twice as long.
         let shortest = limits.tolerated_pause_ms().unwrap_or(0).min(lease).saturating_sub(200) / 2;
         // Curator suspends its holder a third of a session before the server can expire it.
         add(is_outlasted && !is(&["curator", "curator-read-write"]), Partition, shortest, late);
-        let asleep = "the client is still backing off after an outage, and its lease expires";
+        let asleep = "the client is still backing off after an outage of {}, and its lease expires";
         let works_on = !limits.lease_is_fixed && !is(&STOP_IN_AN_OUTAGE);
         add(works_on && job >= lease, Restart, lease, asleep);
         let slow = "one server vanishes, and the acquire waits for it while the lease runs";
@@ -58,12 +63,11 @@ pub(super) fn weaknesses(profile: &str, limits: &LockLimits) -> Vec<Weakness> {
         let cleanup = "the delayed cleanup of a failed attempt deletes the next attempt's keys";
         add(profile == "redsync", Partition, lease, cleanup);
         let stuck = "a server vanishes, and the client waits for it until its lease expires";
-        add(
-            is(&ETCD) || is(&["hazelcast"]) || profile == "kazoo" && job >= lease / 3,
-            Failover,
-            0,
-            stuck,
-        );
+        let waits = is(&ETCD) || is(&["hazelcast"]) || profile == "kazoo" && job >= lease / 3;
+        add(waits, Failover, 0, stuck);
+        // To its clients, a server without power looks like a partition.
+        let powerless = "the holder's server loses power for over {}, and the client waits for it";
+        add(waits, Restart, shortest, powerless);
         // A session gives up if no keep-alive is answered within 5 s. The first is sent after 0.5 s.
         let first =
             "the holder pauses for over {} before its first keep-alive, which ends all renewals";
@@ -77,6 +81,11 @@ pub(super) fn weaknesses(profile: &str, limits: &LockLimits) -> Vec<Weakness> {
         let shares_watchdog = is(&["rfencedlock", "rreadwritelock"]) && job >= lease / 3;
         let renewal = "the holder pauses for over {} just before a renewal";
         add(shares_watchdog, Pause, (lease * 2 / 3).saturating_sub(1_000), renewal);
+        // The first renewal needs `EVALSHA`, `SCRIPT LOAD` and `EVALSHA` again.
+        let loading = round_trip.map_or(0, millis).saturating_mul(3);
+        let cold = "the holder pauses for over {} before a renewal whose script is not loaded yet";
+        let loads = profile == "python-redis-lock" && loading > 0 && job >= lease * 2 / 3;
+        add(loads, Pause, (lease / 3).saturating_sub(loading), cold);
     }
     if let Some(&delay) = limits.timeouts_ms.get("lock_delay").filter(|_| profile == "consul") {
         let check =
@@ -115,8 +124,15 @@ fn longest_wait_for_a_grant(profile: &str, lease: u64) -> u64 {
 
 /// Returns a condition of a profile's results that the profile itself does not state.
 pub(super) fn caveat(profile: &str) -> Option<&'static str> {
-    ["etcd", "etcd-mutex"].contains(&profile).then_some(
-        "Results assume that you use `Mutex`: `Election.Campaign` can succeed after its lease has \
-         expired, which gives two leaders.",
-    )
+    match profile {
+        "etcd" | "etcd-mutex" => Some(
+            "Results assume that you use `Mutex`: `Election.Campaign` can succeed after its lease \
+             has expired, which gives two leaders.",
+        ),
+        "redis-py" | "python-redis-lock" => Some(
+            "Results assume that `socket_timeout` is at most 5 s, as in redis-py 8.2.1: version 7.0.1 \
+             has none, so a partition can give two holders with any job.",
+        ),
+        _ => None,
+    }
 }

@@ -3,9 +3,10 @@
 
 use super::design::{self, Weakness};
 use super::lock_limits::{Counterexample, FaultOutcome, LockLimits, Safety};
-use locklab_protocols::profiles::Product;
+use super::wording::{duration, millis};
+use locklab_protocols::profiles::{self, Product};
 use locklab_scenarios::limits::measured::{self, FAULTS, Measurement, Violation};
-use locklab_scenarios::limits::{Conditions, Hazard, known};
+use locklab_scenarios::limits::{Conditions, Hazard, Trial, known};
 use locklab_scenarios::program;
 use locklab_scenarios::validation::Pair;
 use std::sync::LazyLock;
@@ -41,16 +42,22 @@ pub(super) fn apply(product: &Product, conditions: &Conditions, limits: &mut Loc
     if limits.fenced {
         return;
     }
-    for finding in findings(product, limits) {
-        lower(limits, finding);
-    }
+    lower_pause_limit(product, conditions, limits);
+    let found = findings(product, conditions, limits);
+    lower_outcome(&mut limits.restart, Hazard::Restart, &found);
+    lower_outcome(&mut limits.failover, Hazard::Failover, &found);
+    lower_outcome(&mut limits.partition, Hazard::Partition, &found);
     if let Some(measured) = measurement(product, limits) {
         label(measured, conditions, limits);
     }
 }
 
 /// Returns the violations that apply to the lease and the job of these simulated limits.
-pub(super) fn findings(product: &Product, limits: &LockLimits) -> Vec<Finding> {
+pub(super) fn findings(
+    product: &Product,
+    conditions: &Conditions,
+    limits: &LockLimits,
+) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut add_run = |hazard, tolerated_ms, violation: &Violation, arguments: &str| {
         let Violation { scenario, seed, description, size_ms, job_ms, .. } = violation;
@@ -78,7 +85,9 @@ pub(super) fn findings(product: &Product, limits: &LockLimits) -> Vec<Finding> {
         let violation = known.violation();
         add_run(known.hazard, violation.size_ms - violation.size_ms / 100, &violation, &arguments);
     }
-    for Weakness { hazard, size_ms, fault } in design::weaknesses(&product.profile().name, limits) {
+    for Weakness { hazard, size_ms, fault } in
+        design::weaknesses(&product.profile().name, conditions.round_trip, limits)
+    {
         let run = Counterexample {
             description: format!("by its design, two clients can hold the lock when {fault}"),
             scenario: String::new(),
@@ -113,31 +122,63 @@ fn label(measured: &Measurement, conditions: &Conditions, limits: &mut LockLimit
     }
 }
 
-/// Records a violation, unless the cell already has one that is as bad. Earlier evidence wins a tie,
-/// because it is easier to replay.
-fn lower(limits: &mut LockLimits, finding: Finding) {
-    let Finding { hazard, tolerated_ms: tolerated, fails_at_ms: fails_at, run } = finding;
-    let outcome = match hazard {
-        Hazard::Pause => {
-            let Some(limit) = limits.tolerated_pause_ms().filter(|limit| *limit > tolerated) else {
-                return;
-            };
-            let known = limits.pause.counterexample().filter(|_| limit < fails_at);
+/// Lowers the pause limit, from which the design derives the sizes of other faults. Earlier evidence
+/// wins a tie, because it is easier to replay.
+pub(super) fn lower_pause_limit(
+    product: &Product,
+    conditions: &Conditions,
+    limits: &mut LockLimits,
+) {
+    for Finding { hazard, tolerated_ms, fails_at_ms, run } in findings(product, conditions, limits)
+    {
+        if hazard == Hazard::Pause
+            && let Some(limit) = limits.tolerated_pause_ms().filter(|limit| *limit > tolerated_ms)
+        {
+            let known = limits.pause.counterexample().filter(|_| limit < fails_at_ms);
             let beyond = Some(known.cloned().unwrap_or(run));
-            limits.pause = Safety::SafeUpTo { pause_ms: tolerated, beyond };
-            return;
+            limits.pause = Safety::SafeUpTo { pause_ms: tolerated_ms, beyond };
         }
-        Hazard::Restart => &mut limits.restart,
-        Hazard::Failover => &mut limits.failover,
-        _ => &mut limits.partition,
-    };
-    let only_if_long = tolerated >= BRIEF_MS;
-    let is_worse = match outcome {
-        FaultOutcome::Safe | FaultOutcome::NotTested { .. } => true,
-        FaultOutcome::Unsafe { only_if_long: was_long, .. } => *was_long && !only_if_long,
-        FaultOutcome::NotApplicable => false,
-    };
-    if is_worse {
-        *outcome = FaultOutcome::Unsafe { run, only_if_long };
     }
+}
+
+/// Makes a simulated outcome quote the shortest run that breaks the lock, and the design's limit if
+/// that is lower still.
+fn lower_outcome(outcome: &mut FaultOutcome, hazard: Hazard, findings: &[Finding]) {
+    let simulated = match &*outcome {
+        FaultOutcome::NotApplicable | FaultOutcome::Unsafe { only_if_long: false, .. } => return,
+        FaultOutcome::Unsafe { run, .. } => trial_size_ms(run).map(|size| (size, run)),
+        FaultOutcome::Safe | FaultOutcome::NotTested { .. } => None,
+    };
+    let findings = findings.iter().filter(|finding| finding.hazard == hazard);
+    let only_if_long = findings.clone().all(|finding| finding.tolerated_ms >= BRIEF_MS);
+    let mut all: Vec<_> = simulated
+        .into_iter()
+        .chain(findings.map(|found| (found.fails_at_ms, &found.run)))
+        .collect();
+    all.sort_by_key(|(size, _)| *size);
+    let Some(&(shortest, worst)) = all.first() else { return };
+    let replayable = all.iter().find(|(_, run)| only_if_long && !run.scenario.is_empty());
+    let (size, run) = replayable.copied().unwrap_or((shortest, worst));
+    let mut run = run.clone();
+    if shortest < size {
+        run.description += &format!("; by its design, {} can be enough", duration(shortest));
+    }
+    *outcome = FaultOutcome::Unsafe { run, only_if_long };
+}
+
+fn trial_size_ms(run: &Counterexample) -> Option<u64> {
+    Trial::find(&run.scenario).map(|trial| millis(trial.size()))
+}
+
+/// Returns the length of the shortest restart, failover or partition that is known to break a lock,
+/// unless a brief or a permanent one does.
+pub(super) fn shortest_fault_ms(limits: &LockLimits, fault: &str) -> Option<u64> {
+    let (_, hazard) = FAULTS.into_iter().find(|(name, _)| *name == fault)?;
+    let (_, outcome) = limits.outcomes().into_iter().find(|(name, _)| *name == fault)?;
+    let FaultOutcome::Unsafe { run, only_if_long: true } = outcome else { return None };
+    // The conditions affect only the pause limit, which `limits` already has.
+    let found = profiles::find(&limits.lock)
+        .map(|product| findings(product, &Conditions::default(), limits));
+    let found = found.into_iter().flatten().filter(|finding| finding.hazard == hazard);
+    found.map(|finding| finding.fails_at_ms).chain(trial_size_ms(run)).min()
 }

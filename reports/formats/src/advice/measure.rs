@@ -195,6 +195,7 @@ impl Subject {
 
     /// Records what does not depend on any fault.
     fn describe(&mut self, limits: &mut LockLimits) {
+        let is_database = self.is_database();
         let search = &mut self.search;
         let timeout = |key: &str| Some((key.to_owned(), millis(search.timeout(key)?)));
         limits.timeouts_ms = TIMEOUTS.into_iter().filter_map(timeout).collect();
@@ -205,14 +206,16 @@ impl Subject {
         search.set_fenced(true);
         // A number that is not promised to increase is not a fencing token.
         let has_token = search.semantics().fenced && search.promise(Hazard::Pause).is_some();
-        let is_database =
-            ["counter", "standby"].iter().all(|key| self.entry.description().has(key));
         limits.token = match (has_token, is_database) {
             (false, _) => TokenKind::None,
             (true, false) => TokenKind::Token,
             (true, true) => TokenKind::Transaction,
         };
         search.set_fenced(false);
+    }
+
+    fn is_database(&self) -> bool {
+        ["counter", "standby"].iter().all(|key| self.entry.description().has(key))
     }
 
     fn fault_free(&self) -> FaultOutcome {
@@ -276,6 +279,15 @@ impl Subject {
             Ok(Some(witness)) => {
                 let only_if_long = !fenced && witness.trial.is_longer_than(BRIEF);
                 FaultOutcome::Unsafe { run: self.counterexample(&witness), only_if_long }
+            }
+            // A database with a replica promises nothing where a fault might promote the replica. That
+            // is a failover, which has its own outcome. Otherwise the primary acts as a single server.
+            Ok(None)
+                if self.is_database()
+                    && self.search.servers() == 2
+                    && hazard != Hazard::Failover =>
+            {
+                FaultOutcome::Safe
             }
             // "Any timing" is more than a search can show, so it also takes the lock's promise.
             Ok(None) if fenced && self.search.promise(hazard).is_none() => {

@@ -76,9 +76,10 @@ impl LimitTable {
         let conditions = Conditions { product_timeouts: true, ..Conditions::from(overrides) };
         let (replicas, fencing) = (Some(false), Vec::new());
         let scope = Scope { conditions, replicas, fencing, with_fencing: false, seeds: 1..2 };
-        let limits =
+        let mut limits =
             Some(simulate(entry, &scope)).filter(|it| it.fault_free == FaultOutcome::Safe)?;
-        let findings = evidence::findings(product, &limits).into_iter();
+        evidence::lower_pause_limit(product, &scope.conditions, &mut limits);
+        let findings = evidence::findings(product, &scope.conditions, &limits).into_iter();
         let lowest = findings.filter(|it| it.hazard == hazard).min_by_key(|it| it.tolerated_ms)?;
         Some((lowest.tolerated_ms, lowest.run))
     }

@@ -1,7 +1,10 @@
 //! The words for limits, shared by terminal and HTML output.
 
+use super::evidence::shortest_fault_ms;
 use super::lock_limits::{FaultOutcome, LockLimits, Safety, TokenKind};
 use crate::terminal::TextStyle;
+use locklab_scenarios::limits::measured;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The column headings for [`cells`].
@@ -18,10 +21,10 @@ pub(crate) const LEGEND: [(&str, &str); 4] = [
     ("Takeover", "The time from the failure of the holder's machine to the next grant."),
     (
         "Restart, failover, partition",
-        "Unsafe means two holders or a lost update at some timing; \"if long\" means that a brief \
-         fault was harmless. \"None found\" means no violation found, which is no proof. Single \
-         servers get a replica for the failover. The partition is between the holder and the lock \
-         servers.",
+        "Unsafe means two holders or a lost update at some timing. A time is the shortest fault that \
+         can cause this according to a run or the design; it is not a safe limit. \"None found\" means no violation found, \
+         which is no proof. Single servers get a replica for the failover. The partition is between \
+         the holder and the lock servers.",
     ),
     (
         "Fencing",
@@ -98,8 +101,11 @@ pub(crate) fn cells(limits: &LockLimits) -> [(TextStyle, String); 7] {
     };
     let timeout = timeout.map_or("none".to_owned(), |time| duration(*time) + &marks);
     let owned = |(style, text): (TextStyle, &str)| (style, text.to_owned());
-    let [restart, failover, partition] = [&limits.restart, &limits.failover, &limits.partition]
-        .map(|result| owned(outcome(result, limits.fenced)));
+    let [_, restart, failover, partition, _] =
+        limits.outcomes().map(|(fault, result)| match shortest_fault_ms(limits, fault) {
+            Some(size) => (TextStyle::Notable, format!("unsafe: {}", duration(size))),
+            None => owned(outcome(result, limits.fenced)),
+        });
     [
         (TextStyle::Plain, timeout),
         pause,
@@ -116,8 +122,7 @@ fn outcome(outcome: &FaultOutcome, fenced: bool) -> (TextStyle, &'static str) {
     match outcome {
         FaultOutcome::Safe if fenced => (TextStyle::Good, "safe"),
         FaultOutcome::Safe => (TextStyle::Plain, "none found"),
-        FaultOutcome::Unsafe { only_if_long: false, .. } => (TextStyle::Bad, "unsafe"),
-        FaultOutcome::Unsafe { only_if_long: true, .. } => (TextStyle::Notable, "unsafe if long"),
+        FaultOutcome::Unsafe { .. } => (TextStyle::Bad, "unsafe"),
         FaultOutcome::NotTested { .. } => (TextStyle::Dim, "unknown"),
         FaultOutcome::NotApplicable => (TextStyle::Dim, "n/a"),
     }
@@ -157,6 +162,12 @@ pub(crate) fn conditions<'a>(locks: impl IntoIterator<Item = &'a LockLimits>) ->
              Failovers are derived unless the measurement had several servers."
                 .to_owned(),
         );
+        let measured = locks
+            .iter()
+            .filter(|lock| evidence_group(lock) == 0)
+            .filter_map(|lock| measured::of(&lock.lock));
+        let versions: BTreeSet<&str> = measured.map(|found| &*found.library).collect();
+        notes.push(format!("The measured versions are {}; others can differ.", list(versions)));
     }
     for lock in locks {
         for (key, name) in [("lock_delay", "a lock delay"), ("idle_timeout", "an idle timeout")] {

@@ -85,7 +85,7 @@ pub fn limit_items(limits: &LockLimits, replays: bool) -> Vec<String> {
         let why = run.map(|run| format!(" {}.", capitalized(&run.description))).unwrap_or_default();
         let replay = run.filter(|run| replays && !run.scenario.is_empty());
         let replay = replay.map(|run| format!(" Replay: `{}`", run.replay)).unwrap_or_default();
-        let cell = cell.replace("none found", "no violation found");
+        let cell = cell.replace("none found", "no violation found").replace("unsafe:", "unsafe at");
         items.push(format!("{}: {cell}.{why}{replay}", capitalized(fault)));
     }
     let assumed = assumptions(limits).join(" ");

@@ -41,6 +41,65 @@ fn each_known_violation_changes_its_cell() {
     }
 }
 
+/// Returns the first duration in a text, in milliseconds.
+fn first_duration_ms(text: &str) -> Option<f64> {
+    let words: Vec<&str> = text.split([' ', ',', ';']).collect();
+    words.windows(2).find_map(|pair| {
+        let units = [("ms", 1.0), ("s", 1e3), ("min", 6e4), ("h", 36e5)];
+        let (_, unit) = units.iter().find(|(name, _)| *name == pair[1].trim_end_matches('.'))?;
+        Some(pair[0].parse::<f64>().ok()? * unit)
+    })
+}
+
+#[test]
+fn no_limit_is_longer_than_a_measured_violation() {
+    for measurement in measured::built_in() {
+        let found = limits("--impact waste", &measurement.product);
+        for (fault, result) in &measurement.faults {
+            let Some(witness) = &result.witness else { continue };
+            let (cell, size) = (&found[fault], witness.size_ms);
+            let context = format!("{}, {fault} of {size} ms: {found}", measurement.product);
+            if fault == "pause" {
+                assert!(cell["pause_ms"].as_u64().is_some_and(|limit| limit < size), "{context}");
+                continue;
+            }
+            assert_eq!(cell["verdict"], "unsafe", "{context}");
+            if cell["only_if_long"] == true {
+                let run = cell["run"]["scenario"].as_str().and_then(Trial::find);
+                assert!(run.is_some_and(|run| run.size().as_millis() <= size.into()), "{context}");
+                let reason = found["reason"].as_str().expect("text");
+                let quoted = reason
+                    .split_once(&format!("a {fault} of"))
+                    .and_then(|(_, rest)| first_duration_ms(rest));
+                let is_quoted = quoted.is_some_and(|quoted| quoted <= size as f64);
+                assert!(is_quoted || found["recommended"] == false, "{context}");
+            }
+        }
+    }
+    assert_prints("about etcd-mutex", 0, &["unsafe at 2.1 s"]);
+}
+
+#[test]
+fn a_row_lock_is_recommended_on_a_database_with_a_replica() {
+    let command =
+        "choose --impact damage --workload short --have postgres --same-database --replicas yes";
+    assert_prints(
+        command,
+        0,
+        &["Use select-for-update", "Failover: A failover to an asynchronous"],
+    );
+    assert_eq!(recommended("--impact damage --replicas yes", "select-for-update"), [""; 0]);
+}
+
+#[test]
+fn a_rejection_suggests_a_command_that_finds_a_lock() {
+    for product in ["rfencedlock", "etcd-mutex", "select-for-update"] {
+        let text = stdout(&locklab(&["choose", "--impact", "damage", "--have", product]));
+        let (_, options) = text.rsplit_once(" choose ").expect("a suggestion");
+        assert_prints(&format!("choose {}", options.lines().next().expect("a line")), 0, &["Use "]);
+    }
+}
+
 #[test]
 fn a_mechanism_applies_to_other_products_leases_and_jobs() {
     for (product, options, fault, verdict) in [
@@ -51,10 +110,12 @@ fn a_mechanism_applies_to_other_products_leases_and_jobs() {
         ("redis-py", "--hold 26s --lease 30s", "partition", "unsafe"),
         ("redis-py", "--hold 1s --lease 30s", "partition", "safe"),
         ("redsync", "--hold 16s --lease 20s", "failover", "unsafe"),
+        ("etcd", "--hold 71s", "restart", "unsafe"),
         ("kazoo", "--hold 1m --lease 20s", "restart", "unsafe"),
     ] {
         assert_eq!(limits(options, product)[fault]["verdict"], verdict, "{product} {options}");
     }
+    assert_prints("lease python-redis-lock --hold 1m --leases 10s --rtt 100ms", 0, &["10 s 3 s"]);
     assert_prints("lease etcd-mutex --leases 60s", 0, &["60 s 4.4 s"]);
     assert!(limits("--lease 30s", "etcdctl")["pause"]["pause_ms"].as_u64() < Some(5_000));
 }
