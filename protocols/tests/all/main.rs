@@ -1,6 +1,5 @@
 //! The integration tests of this crate, linked as one program.
 
-mod crashes;
 mod host_duties;
 mod margins;
 mod system;

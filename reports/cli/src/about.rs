@@ -167,14 +167,6 @@ mod tests {
     }
 
     #[test]
-    fn every_built_in_lock_has_a_page() {
-        for lock in program::locks().entries() {
-            let page = of_lock(lock, &Terminal::plain(80));
-            assert!(page.contains("Do not use it when"), "{}", lock.name());
-        }
-    }
-
-    #[test]
     fn examples_include_a_violation_of_the_lock() {
         assert!(example_scenarios("zookeeper").contains(&"zookeeper-holder-cut-off".to_owned()));
         assert!(example_scenarios("ttl-watchdog-silent").contains(&"watchdog-cut-off".to_owned()));

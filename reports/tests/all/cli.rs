@@ -550,16 +550,6 @@ fn a_check_says_what_is_exhausted_and_tells_the_shortest_break() {
     assert_eq!(names(folder.path()), ["check.json"]);
 }
 
-/// A search vouches for nothing that it has not seen.
-#[test]
-fn a_check_that_stops_early_says_that_it_does_not_know() {
-    let output = locklab(&["check", "storage", "--clients", "3", "--million-states", "1", "-q"]);
-    assert_eq!(output.status.code(), Some(3));
-    let text = stdout(&output);
-    assert!(text.contains("fenced-writes     unknown: the search did not finish"), "{text}");
-    assert!(text.contains("2 results are UNEXPECTED"), "{text}");
-}
-
 #[test]
 fn a_check_of_what_has_no_model_says_so() {
     let crowd = ["check", "--servers", "5", "--clients", "3"];

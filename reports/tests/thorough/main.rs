@@ -6,6 +6,7 @@
 mod advice;
 mod applications;
 mod browser;
+mod commands;
 mod comparison;
 mod fuzz;
 mod hostile;

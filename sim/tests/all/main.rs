@@ -3,8 +3,6 @@
 
 mod account;
 mod budget;
-mod erased;
 mod faults;
 mod host_duties;
-mod load;
 mod waits;

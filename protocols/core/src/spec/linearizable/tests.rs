@@ -1,8 +1,8 @@
 //! Tests of the whole checker: a part of the comparison with two exhaustive checkers
-//! (`tests/all/linearizable_differential`), small enough to run at every change, and histories as
+//! (`tests/thorough/linearizable_differential`), small enough to run at every change, and histories as
 //! text.
 
-#[path = "../../../tests/all/linearizable_differential/comparison.rs"]
+#[path = "../../../tests/thorough/linearizable_differential/comparison.rs"]
 mod comparison;
 mod text;
 

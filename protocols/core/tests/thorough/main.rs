@@ -1,4 +1,4 @@
-//! The integration tests of this crate, linked as one program.
+//! The tests that need an optimised build. `cargo thorough` runs them.
 
 mod history_files;
 mod jepsen_models;

@@ -7,7 +7,7 @@
 
 mod host;
 
-#[path = "../../locks/consensus/raft/crashes.rs"]
+#[path = "../../../protocols/locks/consensus/raft/crashes.rs"]
 mod raft;
-#[path = "../../locks/classic/two_phase/crashes.rs"]
+#[path = "../../../protocols/locks/classic/two_phase/crashes.rs"]
 mod two_phase;
