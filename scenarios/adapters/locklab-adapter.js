@@ -137,11 +137,11 @@ function run(adapter) {
   const lines = readline.createInterface({ input: process.stdin });
   lines.on('line', async (line) => {
     const request = JSON.parse(line);
-    const { id, holder = 1, mode = 'write', shared = false } = request;
+    const { id, holder = 1, mode = 'write', shared = false, also = [], raises = false } = request;
     if (request.op === 'cancel') return pending.get(id)?.abort();
     const controller = new AbortController();
     pending.set(id, controller);
-    const response = await respond(adapter, request, { holder, mode, shared, signal: controller.signal });
+    const response = await respond(adapter, request, { holder, mode, shared, also, raises, signal: controller.signal });
     pending.delete(id);
     send({ id, ...response });
   });

@@ -88,6 +88,10 @@ class Call:
         self.mode: str = request.get("mode", "write")
         #: Whether to use the process's shared lock object.
         self.shared: bool = request.get("shared", False)
+        #: With `several_names` in adapter.toml: the locks that are held together with this one.
+        self.also: list[str] = request.get("also", [])
+        #: In `release`: leave the library's `with` block by an exception, and catch it.
+        self.raises: bool = request.get("raises", False)
         #: Answers the request, and leaves the call to its thread. See `within`.
         self._abandon: Callable[[], None] | None = None
 

@@ -5,7 +5,7 @@
 //! Nodes are identified by slot: servers first, then clients.
 
 use super::RealError;
-use super::line_protocol::v2::{Features, Line, Request};
+use super::line_protocol::v2::{Details, Features, Line, Request};
 use locklab_protocols::id::{ClientId, ServerId};
 use locklab_protocols::time::Time;
 use locklab_sim::aim::NodeSet;
@@ -38,6 +38,11 @@ pub trait Environment {
 
     /// Writes a request to an adapter.
     fn send(&mut self, client: usize, request: &Request);
+
+    /// Writes a request with further fields, if the environment's adapters read JSON.
+    fn send_with(&mut self, client: usize, request: &Request, _details: &Details) {
+        self.send(client, request);
+    }
 
     /// Takes the lines that an adapter has written.
     fn receive(&mut self, client: usize) -> AdapterOutput;

@@ -45,6 +45,18 @@ type Extender interface {
 	Extend(lock string) (held bool, err error)
 }
 
+// MultiLocker is implemented by adapters that have several_names = true in adapter.toml.
+type MultiLocker interface {
+	// AcquireAll takes several locks in one call. Later calls name the first, and concern all.
+	AcquireAll(locks []string, wait time.Duration) (Grant, error)
+}
+
+// ErrorReleaser is implemented by adapters whose library runs the critical section as a callback.
+type ErrorReleaser interface {
+	// ReleaseByError is like Release, but the callback fails. It does not return that error.
+	ReleaseByError(lock string) (wasHeld bool, err error)
+}
+
 // ReadWrite is implemented by adapters of read-write locks. Their own methods use write mode.
 type ReadWrite interface {
 	// Readers returns the adapter for read mode. Its Init is not called.

@@ -27,6 +27,12 @@ func (w waiter) AcquireContext(ctx context.Context, lock string, _ time.Duration
 
 func (waiter) ReleaseContext(context.Context, string) (bool, error) { return true, nil }
 
+func (waiter) AcquireAll(locks []string, _ time.Duration) (Grant, error) {
+	return Grant{}, fmt.Errorf("%v", locks)
+}
+
+func (waiter) ReleaseByError(string) (bool, error) { return false, nil }
+
 func TestAWaitingHolderBlocksNoOtherAndCanBeCancelled(t *testing.T) {
 	in, requests := io.Pipe()
 	responses, out := io.Pipe()
@@ -45,6 +51,8 @@ func TestAWaitingHolderBlocksNoOtherAndCanBeCancelled(t *testing.T) {
 	expect(`{"id":3,"op":"acquire","lock":"free","holder":2}`, `"id":3,"result":"granted","token":2`)
 	expect(`{"id":2,"op":"cancel"}`, `"id":2,"result":"cancelled"`)
 	expect(`{"id":4,"op":"acquire","lock":"free","holder":1}`, `"id":4,"result":"granted","token":1`)
+	expect(`{"id":5,"op":"acquire","lock":"L2","also":["L1"]}`, `[L2 L1]`)
+	expect(`{"id":6,"op":"release","lock":"L2","raises":true}`, `"outcome":"failed"`)
 }
 
 func TestWithinUndoesALateGrant(t *testing.T) {

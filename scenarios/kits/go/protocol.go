@@ -22,6 +22,8 @@ type request struct {
 	ID        uint64         `json:"id"`
 	Op        string         `json:"op"`
 	Lock      string         `json:"lock"`
+	Also      []string       `json:"also"`
+	Raises    bool           `json:"raises"`
 	Mode      string         `json:"mode"`
 	Holder    int            `json:"holder"`
 	WaitMs    int64          `json:"wait_ms"`
@@ -148,10 +150,18 @@ func (s *session) handle(ctx context.Context, target Adapter, r request) message
 	}
 	extender, extends := target.(Extender)
 	canceler, cancels := target.(Canceler)
+	multiLocker, takesSeveral := target.(MultiLocker)
+	errorReleaser, hasCallback := target.(ErrorReleaser)
 	wait := time.Duration(r.WaitMs) * time.Millisecond
 	switch {
 	case r.Op == "init":
 		return s.init(r, hasResource)
+	case len(r.Also) > 0 && !takesSeveral:
+		return message{"result": "failed"}.because(errors.New("several_names is set, but AcquireAll is not implemented"))
+	case r.Op == "acquire" && len(r.Also) > 0:
+		return s.acquired(multiLocker.AcquireAll(append([]string{r.Lock}, r.Also...), wait))
+	case r.Op == "release" && r.Raises && hasCallback:
+		return released(errorReleaser.ReleaseByError(r.Lock))
 	case r.Op == "acquire" && cancels:
 		return s.acquired(canceler.AcquireContext(ctx, r.Lock, wait))
 	case r.Op == "release" && cancels:

@@ -41,6 +41,10 @@ export interface Call {
   mode: 'read' | 'write';
   /** Whether to use the process's shared lock object. */
   shared: boolean;
+  /** With `several_names` in adapter.toml: the locks that are held together with this one. */
+  also?: string[];
+  /** In `release`: end the library's callback by throwing an error, and catch it. */
+  raises?: boolean;
   /** Aborted when the call is cancelled. Throwing afterwards reports the cancellation. */
   signal: AbortSignal;
 }

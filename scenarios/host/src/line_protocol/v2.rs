@@ -68,6 +68,37 @@ impl Request {
     }
 }
 
+/// Further optional fields of a call on a lock.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, JsonSchema)]
+pub struct Details {
+    /// With `several_names` in `adapter.toml`: the locks that are held together with `lock`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    also: Vec<String>,
+    /// In `release`: the critical section ends by raising an error.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    raises: bool,
+}
+
+impl Details {
+    /// The fields `also` and `raises`.
+    pub fn new(also: Vec<String>, raises: bool) -> Self {
+        Self { also, raises }
+    }
+
+    /// A request with these fields.
+    pub fn added_to(&self, request: &Request) -> impl Serialize + use<> {
+        DetailedRequest { request: request.clone(), details: self.clone() }
+    }
+}
+
+#[derive(Serialize, JsonSchema)]
+struct DetailedRequest {
+    #[serde(flatten)]
+    request: Request,
+    #[serde(flatten)]
+    details: Details,
+}
+
 /// An operation of either version.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "op", rename_all = "kebab-case")]
@@ -152,6 +183,8 @@ impl From<Line> for AdapterLine {
 enum AnyLine {
     /// From the host.
     Request(Request),
+    /// From the host, in `locklab test`.
+    DetailedRequest(DetailedRequest),
     /// From the adapter.
     Response {
         #[serde(flatten)]

@@ -1,6 +1,7 @@
 package locklab.adapter;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -34,6 +35,22 @@ public interface Adapter {
 
   /** Releases the lock and returns whether it was held until now. */
   boolean release(String lock) throws Exception;
+
+  /**
+   * Like {@link #release}, for a critical section that ends with an error. If the library runs it as
+   * a callback, throw an exception there and catch it.
+   */
+  default boolean releaseByError(String lock) throws Exception {
+    return release(lock);
+  }
+
+  /**
+   * Acquires several locks in one call, if {@code adapter.toml} has {@code several_names = true}.
+   * Later calls name the first of them, and concern all.
+   */
+  default Optional<Grant> acquireAll(List<String> locks, Duration wait) throws Exception {
+    throw new UnsupportedOperationException("several_names is set, but acquireAll is not implemented");
+  }
 
   /** Resets the lease to its full duration, and returns whether the lock is still held. */
   default boolean extend(String lock) throws Exception {

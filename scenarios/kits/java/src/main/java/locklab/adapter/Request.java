@@ -17,6 +17,8 @@ record Request(
     String lock,
     String mode,
     int holder,
+    List<String> also,
+    boolean raises,
     @SerializedName("wait_ms") long waitMs,
     @SerializedName("based_on") long basedOn,
     int client,
@@ -73,18 +75,27 @@ record Request(
     return switch (op) {
       case "init" -> init(adapter);
       case "acquire" ->
-          adapter
-              .acquire(lock, Duration.ofMillis(waitMs))
+          acquire(adapter, Duration.ofMillis(waitMs))
               .map(Request::granted)
               .orElse(Map.of("result", "refused", "definite", true));
       case "check" -> Map.of("result", adapter.check(lock) ? "held" : "lost");
       case "extend" -> Map.of("result", adapter.extend(lock) ? "held" : "lost");
       case "release" ->
-          Map.of("result", "released", "outcome", adapter.release(lock) ? "done" : "failed");
+          Map.of("result", "released", "outcome", release(adapter) ? "done" : "failed");
       case "read" -> Map.of("result", "value", "version", ((Resource) adapter).read(lock));
       case "write" -> written(((Resource) adapter).write(lock, basedOn));
       default -> throw new UnsupportedOperationException("unsupported request " + op);
     };
+  }
+
+  private Optional<Grant> acquire(Adapter adapter, Duration wait) throws Exception {
+    return also == null
+        ? adapter.acquire(lock, wait)
+        : adapter.acquireAll(Stream.concat(Stream.of(lock), also.stream()).toList(), wait);
+  }
+
+  private boolean release(Adapter adapter) throws Exception {
+    return raises ? adapter.releaseByError(lock) : adapter.release(lock);
   }
 
   private Map<String, Object> unknownOutcome() {

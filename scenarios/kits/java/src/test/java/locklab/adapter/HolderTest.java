@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CountDownLatch;
@@ -42,6 +43,16 @@ class HolderTest implements Adapter {
     return lock.charAt(9) == 'x';
   }
 
+  @Override
+  public Optional<Grant> acquireAll(List<String> locks, Duration wait) {
+    throw new IllegalStateException(locks.toString());
+  }
+
+  @Override
+  public boolean releaseByError(String lock) {
+    return true;
+  }
+
   @Test
   void cancelsAbandonsAndNamesABug() throws Exception {
     Thread server = new Thread(() -> Locklab.serve(this, Stream.generate(this::next), writer()));
@@ -56,6 +67,8 @@ class HolderTest implements Adapter {
     undone.await();
     expect("{id:5,op:acquire,lock:L1,wait_ms:3600000}", "granted");
     expect("{id:6,op:release,lock:L1}", "adapter bug at HolderTest.java:");
+    expect("{id:7,op:acquire,lock:L2,also:[L1]}", "[L2, L1]");
+    expect("{id:8,op:release,lock:L2,raises:true}", "done");
   }
 
   private void expect(String request, String part) throws InterruptedException {
