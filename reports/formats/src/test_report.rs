@@ -61,9 +61,13 @@ pub(crate) fn coverage(report: &TestReport) -> String {
         0 => "no".to_owned(),
         planned => format!("{} of {planned}", boundaries.done),
     };
+    let kind = match report.is_of_application() {
+        true => "single faults at message boundaries",
+        false => "enumerated cases",
+    };
     format!(
-        "{} in {seconds:.0} s: {} of {} standard cases, {boundaries} single faults at message \
-         boundaries, and {search_runs} randomized runs.",
+        "{} in {seconds:.0} s: {} of {} standard cases, {boundaries} {kind}, \
+         and {search_runs} randomized runs.",
         many(report.runs(), "run"),
         suite.done,
         suite.planned,

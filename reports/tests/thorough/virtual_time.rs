@@ -400,8 +400,17 @@ fn one_bug_is_one_finding_that_can_be_filed_edited_and_accepted() {
     project.write("small/accepted.toml", "no-leak = \"another bug\"");
     assert_contains(&project.run(test, 1), &["did not occur"]);
     project.write("small/accepted.toml", "owner-isolation = \"its id\"");
-    assert_contains(&project.run(test, 1), &["its signature instead", "Signature \"late release"]);
-    project.write("small/accepted.toml", "\"late release\" = \"fixed in version 2\"");
+    assert_contains(
+        &project.run(test, 1),
+        &["its signature instead", "Signature \"release after a loss"],
+    );
+    let late = "\"late release\" = \"only after a fault in the release\"";
+    project.write("small/accepted.toml", late);
+    project.run(test, 1);
+    project.write(
+        "small/accepted.toml",
+        &format!("{late}\n\"release after a loss\" = \"fixed in version 2\""),
+    );
     let output = project.run(&format!("{test} --seed 5"), 0);
     assert_contains(&output, &["violated (accepted)", "apart from 1 accepted bug"]);
     assert_contains(&project.read("junit.xml"), &["failures=\"0\"", "fixed in version 2"]);

@@ -7,6 +7,8 @@ mod signatures;
 mod variants;
 
 pub use cause::Cause;
+#[doc(hidden)]
+pub use signatures::BRIEF_OVERLAP;
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -80,7 +82,7 @@ pub struct TestReport {
     pub adapter_checks: Vec<AdapterCheckRow>,
     /// The standard suite.
     pub suite: Coverage,
-    /// Single faults at message boundaries.
+    /// The enumerated cases: faults at message boundaries, and for a library also sequences of calls.
     pub boundaries: Coverage,
     /// The number of randomized runs.
     pub search_runs: u64,

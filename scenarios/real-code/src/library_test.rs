@@ -5,7 +5,7 @@
 //! finds violations in the history, and decides for each whether a correct lock of the declared
 //! class could have caused it. If so, it is a limit of the design, and otherwise a bug.
 //!
-//! Cases come from a standard suite, from single faults at each message boundary, from a swarm
+//! Cases come from a standard suite, from an enumeration of calls and faults, from a swarm
 //! search that is guided by new behaviour, and from following up on excused violations. They run
 //! in the same environments as scenarios.
 //!
@@ -27,15 +27,18 @@ pub(crate) mod case;
 mod checker;
 pub(crate) mod conformance;
 mod driver;
+mod enumeration;
 mod failover;
 mod finding;
 mod follow_up;
 mod history;
+mod pairs;
 mod profile;
 mod runner;
 mod scenario_file;
 mod schedule;
 mod search;
+mod sequences;
 mod shrink;
 mod signature;
 mod sources;

@@ -11,7 +11,7 @@ use super::adapter_process::{
     AdapterProcess, ENDS_WITHIN, HeardLines, last_words, with_install_hint,
 };
 use super::clock::WallClock;
-use super::line_protocol::v2::{Features, Request};
+use super::line_protocol::v2::{Details, Features, Request};
 use super::proxy::Proxy;
 use super::recipe::Recipe;
 use super::servers::{RunFolders, Servers};
@@ -190,8 +190,12 @@ impl Environment for WallClockEnvironment<'_> {
     }
 
     fn send(&mut self, client: usize, request: &Request) {
+        self.send_with(client, request, &Details::default());
+    }
+
+    fn send_with(&mut self, client: usize, request: &Request, details: &Details) {
         if let Some(adapter) = &mut self.clients[client].adapter {
-            adapter.ask(request);
+            adapter.ask(&details.added_to(request));
         }
     }
 

@@ -8,6 +8,10 @@
 
 use super::{StoryLine, StoryLineKind, TestFinding};
 
+/// The last part of a signature whose overlap is shorter than a lease. Accepting a longer one
+/// accepts it too.
+pub const BRIEF_OVERLAP: &str = "brief overlap";
+
 const PREFIX: &str = "signature: ";
 const LOOSE: &str = "; or any part of: ";
 
@@ -23,7 +27,7 @@ impl<'a> Signature<'a> {
 
     fn is_accepted_by(self, name: &str) -> bool {
         let has = |all: &str| name.split(", ").all(|part| all.split(", ").any(|it| it == part));
-        self.0 == name || self.1.is_some_and(has)
+        self.0 == name || self.0 == format!("{name}, {BRIEF_OVERLAP}") || self.1.is_some_and(has)
     }
 }
 
@@ -111,6 +115,13 @@ mod tests {
         let elsewhere = "stall, fault in acquire after GET";
         assert_eq!(finding(&[(elsewhere, Some(elsewhere))]).accepted_by(&[LEAK]), None);
         assert!(random.steps().is_empty());
+    }
+
+    #[test]
+    fn accepting_a_brief_overlap_does_not_accept_a_long_one() {
+        let (long, brief) = ("loss-reported", "loss-reported, brief overlap");
+        assert!(finding(&[(brief, None)]).accepted_by(&[long]).is_some());
+        assert!(finding(&[(long, Some(long))]).accepted_by(&[brief]).is_none());
     }
 
     #[test]

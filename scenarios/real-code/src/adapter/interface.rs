@@ -43,6 +43,10 @@ pub(super) struct WrittenAdapter {
     entry_points: Vec<String>,
     #[serde(default)]
     lacks: Vec<Lack>,
+    #[serde(default)]
+    several_names: bool,
+    #[serde(default, with = "duration")]
+    start_delay: Duration,
 }
 
 fn default_lease() -> Duration {
@@ -54,6 +58,8 @@ fn default_lease() -> Duration {
 pub(crate) struct Interface {
     entry_points: Vec<String>,
     lacks: Vec<Lack>,
+    several_names: bool,
+    start_delay: Duration,
 }
 
 /// A call or setting that the library does not have.
@@ -90,7 +96,8 @@ impl WrittenAdapter {
             options,
             promises: promise,
         };
-        (file, Interface { entry_points, lacks })
+        let Self { several_names, start_delay, .. } = self;
+        (file, Interface { entry_points, lacks, several_names, start_delay })
     }
 }
 
@@ -105,6 +112,16 @@ impl Adapter {
     /// first of them by default. The list is empty if there is only one way.
     pub(crate) fn entry_points(&self) -> &[String] {
         &self.interface.entry_points
+    }
+
+    /// Returns true if one acquire can take several locks.
+    pub(crate) fn takes_several_names(&self) -> bool {
+        self.interface.several_names
+    }
+
+    /// How long the lock may refuse grants after a server starts.
+    pub(crate) fn start_delay(&self) -> Duration {
+        self.interface.start_delay
     }
 
     /// Returns an error message if the option `entry_point` selects none of the declared ones.

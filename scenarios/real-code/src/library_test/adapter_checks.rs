@@ -1,11 +1,10 @@
 //! Checks that an adapter behaves as it declares. A wrong declaration would make a correct library
 //! look broken.
 //!
-//! Only mismatches that the adapter most likely causes are checked here. Whatever the library is
-//! likely to cause is left to the test itself. The checks also record how the adapter behaves in the
-//! simplest situations, so that the checker does not blame the library for the adapter's habits.
+//! A mismatch that the adapter most likely causes is fatal. The case of any other failed check joins
+//! the standard cases, where it becomes a finding. The checks also record facts about the lock.
 
-use super::case::{Action, LEASE, Nested, Phase, Session, Trigger};
+use super::case::{Action, Case, LEASE, LOCKS, Nested, Phase, Session, Trigger};
 use super::history::{CallKind, History, Outcome, Record, Role, error_shape};
 use super::profile::Profile;
 use super::runner::{Run, Runner};
@@ -16,6 +15,7 @@ use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::AdapterCheckRow;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 struct Check {
@@ -44,6 +44,7 @@ fn checks(profile: &Profile) -> Vec<Check> {
     let check = |name, is_fatal, sessions, evaluate| Check { name, is_fatal, sessions, evaluate };
     let nested = |nested| vec![Session { nested: Some(nested), ..session(0, 0, 50) }];
     let crashes = session(0, 0, 200).with(Phase::Hold, Trigger::After(100), Action::Crash);
+    let inner = Session { inside: true, lock: Some(LOCKS[1].to_owned()), ..session(0, 30, 50) };
     let mut checks = vec![
         check(GRANTS, true, vec![session(0, 0, 50)], grants),
         check(
@@ -56,7 +57,7 @@ fn checks(profile: &Profile) -> Vec<Check> {
             ],
             waits,
         ),
-        check(TWO_LOCKS, false, nested(Nested::OtherLock), nests),
+        check(TWO_LOCKS, false, vec![session(0, 0, 300), inner.waiting(100)], nests),
         check(
             RECONNECTS,
             false,
@@ -90,15 +91,14 @@ fn checks(profile: &Profile) -> Vec<Check> {
     checks
 }
 
-/// Runs the checks up to the first fatal problem, and completes the runner's profile.
+/// Runs the checks up to the first fatal problem, and completes the runner's profile. Also returns
+/// the cases that failed.
 pub(super) fn run(
     runner: &mut Runner<'_>,
     lease: Duration,
-) -> Result<Vec<AdapterCheckRow>, RealError> {
-    let mut rows = Vec::new();
+) -> Result<(Vec<AdapterCheckRow>, Vec<Case>), RealError> {
+    let (mut rows, mut failed) = (Vec::new(), Vec::new());
     for Check { name, is_fatal, sessions, evaluate } in checks(&runner.profile) {
-        // Only a client that is expected to reconnect is asked to.
-        runner.profile.reconnects |= name == RECONNECTS;
         let (run, mut problem) = run_confirmed(runner, (lease, sessions), evaluate)?;
         // A wrong declaration affects all clients alike. A library may depend on their machines.
         for shift in (1..CLIENTS).filter(|_| name == EXPIRES) {
@@ -110,6 +110,7 @@ pub(super) fn run(
             }
         }
         learn(&mut runner.profile, name, &run.history, problem.is_none());
+        failed.extend(problem.is_some().then(|| run.case.clone()));
         let is_fatal = is_fatal && problem.is_some();
         let problem = problem.map(|it| if is_fatal { with_story(it, &run) } else { it });
         rows.push(AdapterCheckRow { name: name.to_owned(), problem, is_fatal });
@@ -117,7 +118,7 @@ pub(super) fn run(
             break;
         }
     }
-    Ok(rows)
+    Ok((rows, failed))
 }
 
 /// Runs a case and evaluates it. A problem counts only if one recurs with a longer lease, where
@@ -149,22 +150,25 @@ fn with_story(problem: String, run: &Run) -> String {
 /// Records what a check has shown about the adapter.
 fn learn(profile: &mut Profile, check: &str, history: &History, has_passed: bool) {
     match check {
-        GRANTS => profile.release_requests = history.records[0].release_requests(),
+        GRANTS => {
+            profile.release_requests = history.records[0].release_requests();
+            let acquire = (Time::ZERO, history.records[0].granted().unwrap_or(Time::ZERO));
+            let asked = BTreeSet::from_iter(history.requests(0, acquire).map(|(_, it)| it.server));
+            let are_independent = !profile.elects && !profile.keeps_locks.failover;
+            profile.has_quorum =
+                are_independent && profile.servers > 2 && asked.len() * 2 > profile.servers;
+        }
         WAITS => {
             let waiters = history.records[1..3].iter().filter_map(Record::acquire);
             profile.refusals =
                 waiters.filter_map(|it| it.error.as_deref()).map(error_shape).collect();
             let (took, is_granted) = second_acquire(history).unwrap_or_default();
-            (profile.times_out, profile.longest_wait) = (!is_granted, took);
+            (profile.ignores_timeouts, profile.longest_wait) = (is_granted && !has_passed, took);
         }
         // Most of a lease that was just granted would be left.
         ENDS => {
             profile.ends_with_connection =
                 takeover(history).is_some_and(|it| it < history.ticks(LEASE / 4));
-        }
-        TWO_LOCKS => profile.holds_two_locks = has_passed,
-        RECONNECTS => {
-            (profile.survives_reset, profile.reconnects) = (history.exits.is_empty(), has_passed)
         }
         QUIET_RELEASE => {
             profile.notifies_on_release = !has_passed;
@@ -184,7 +188,7 @@ fn reconnects(Run { history, .. }: &Run, _: &Profile) -> Option<String> {
         (None, Some(attempt)) if attempt.granted().is_none() => "keeps failing",
         _ => return None,
     };
-    Some(format!("the adapter {problem} once its connections are reset, so recovery is not tested"))
+    Some(format!("the adapter {problem} once its connections are reset"))
 }
 
 pub(super) fn grants(Run { history, .. }: &Run, profile: &Profile) -> Option<String> {
@@ -241,8 +245,8 @@ fn is_nested_granted(history: &History) -> bool {
 }
 
 fn nests(run: &Run, _: &Profile) -> Option<String> {
-    let works = is_nested_granted(&run.history) && run.verdict.bug().is_none();
-    (!works).then(|| "holding a second lock does not work, so it is not tested".to_owned())
+    let works = run.history.records[1].granted().is_some() && run.verdict.bug().is_none();
+    (!works).then(|| "holding a second lock does not work".to_owned())
 }
 
 fn reenters(run: &Run, _: &Profile) -> Option<String> {

@@ -4,7 +4,7 @@ use super::adapter_checks;
 use super::case::{Action, Case, Trigger};
 use super::checker::Violation;
 use super::finding::finding;
-use super::follow_up::nearby;
+use super::follow_up::{nearby, without_excuses};
 use super::runner::{Run, Runner, Subject};
 use super::scenario_file;
 use super::shrink::{confirm, shrink};
@@ -72,6 +72,19 @@ fn hash(run: &Run) -> String {
 
 fn signed(run: &Run, bug: &Violation) -> TestFinding {
     Signature::of(run, bug).sign(finding(run, bug), false)
+}
+
+/// A run that shows an excused violation as a bug, because it lacks the excusing fault.
+fn unexcused(runner: &mut Runner<'_>, run: &Run) -> Result<Option<Run>, RealError> {
+    for case in without_excuses(run).into_iter().filter(|_| run.verdict.bug().is_none()) {
+        let other = runner.run(case)?;
+        let was_excused =
+            |bug: &Violation| run.verdict.violations.iter().any(|it| it.property == bug.property);
+        if other.verdict.bug().is_some_and(was_excused) {
+            return Ok(Some(other));
+        }
+    }
+    Ok(None)
 }
 
 impl TestArtifact {
@@ -298,8 +311,12 @@ impl TestArtifact {
         library: &VirtualLibrary,
     ) -> Result<(Replay, Vec<String>), RealError> {
         let (mut runner, run) = self.run(library)?;
-        let run = with_sources(&runner, &run);
-        let mut notes = Vec::from_iter(run.verdict.violations.iter().filter_map(|it| {
+        let unexcused = unexcused(&mut runner, &run)?;
+        let remark = "the violation remains without the fault that would excuse it; this story omits that fault";
+        let mut notes = Vec::from_iter(unexcused.is_some().then(|| remark.to_owned()));
+        let run = with_sources(&runner, &unexcused.unwrap_or(run));
+        let limits = run.verdict.violations.iter().filter(|_| run.verdict.bug().is_none());
+        notes.extend(limits.filter_map(|it| {
             let (summary, guarantee, assumption) =
                 (&it.summary, it.property, it.excuse?.describe());
             Some(format!(
@@ -307,7 +324,7 @@ impl TestArtifact {
             ))
         }));
         let planned = run.case.faults().filter(|it| it.action != Action::Release).count();
-        let injected = run.history.disturbances.len().saturating_sub(run.history.exits.len());
+        let injected = run.history.injected().count();
         notes.extend((injected < planned).then(|| {
             format!("only {injected} of {planned} faults were injected; a fault is skipped if its phase ends first")
         }));

@@ -95,6 +95,17 @@ fn boundaries(messages: &[MessageKind], phase: Phase, is_request: bool) -> Vec<(
     chosen
 }
 
+/// The positions of the boundaries in a phase of the first session, where it has no rival.
+pub(super) fn positions(
+    baselines: &[(Baseline, History)],
+    phase: Phase,
+    is_request: bool,
+) -> Vec<u32> {
+    let baseline = baselines.iter().find(|(baseline, _)| baseline.targets.contains(&(0, phase)));
+    let messages = baseline.map_or(&[][..], |(_, history)| &history.records[0].messages);
+    boundaries(messages, phase, is_request).into_iter().map(|(nth, _)| nth).collect()
+}
+
 /// The same pause of each other server, if they may have different roles. In a sharded cluster, few of
 /// them replicate the lock.
 fn other_followers(profile: &Profile, action: Action) -> impl Iterator<Item = Action> {

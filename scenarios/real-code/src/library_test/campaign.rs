@@ -12,7 +12,7 @@ use super::shrink::{confirm, recurrence, shrink};
 use super::signature::Signature;
 use super::sources::with_sources;
 use super::tally::Tally;
-use super::{adapter_checks, boundaries, failover, follow_up, suite};
+use super::{adapter_checks, boundaries, enumeration, failover, follow_up, suite};
 use crate::supervision::clocks::Epoch;
 use crate::wall_clock::WallClockLibrary;
 use crate::{RealError, VirtualLibrary};
@@ -145,7 +145,7 @@ fn run(
     let lease = options.lease.unwrap_or(adapter.about.lease.max(least));
     let profile = Profile { is_lease_chosen: options.lease.is_some(), ..subject.profile(lease)? };
     let mut runner = Runner::new(subject, profile);
-    let adapter_checks = adapter_checks::run(&mut runner, lease)?;
+    let (adapter_checks, failed_checks) = adapter_checks::run(&mut runner, lease)?;
     let is_testable = adapter_checks.iter().all(|check| !check.is_fatal);
     if is_testable && runner.profile.elects && runner.is_deterministic() {
         runner.profile.failover = failover::measure(&mut runner, lease)?;
@@ -163,7 +163,7 @@ fn run(
         ..TestReport::default()
     };
     let mut tally = Tally::new(report, &profile);
-    let schedule = Mutex::new(schedule(subject, &profile, options, &mut tally));
+    let schedule = Mutex::new(schedule(subject, &profile, (options, failed_checks), &mut tally));
     let (checked, tally) = (started.elapsed(), Mutex::new(tally));
     let campaign = Campaign { subject, options, progress, started, checked, schedule, tally };
     if is_testable {
@@ -186,7 +186,7 @@ fn run(
 fn schedule(
     subject: Subject<'_>,
     profile: &Profile,
-    options: &TestOptions,
+    (options, failed_checks): (&TestOptions, Vec<Case>),
     tally: &mut Tally,
 ) -> Schedule {
     let varies_lease = options.lease.is_none() && !profile.lacks_lease_setting;
@@ -206,7 +206,7 @@ fn schedule(
             None
         }
     };
-    let standard = tally.own_shard(standard);
+    let standard = tally.own_shard([failed_checks, standard].concat());
     tally.report.suite.planned = standard.len() as u64;
     let mut schedule = Schedule::new(standard, search);
     schedule.add_follow_ups(
@@ -293,6 +293,7 @@ impl Campaign<'_> {
         for violation in firsts {
             self.note_limit(runner, &run, violation);
         }
+        self.schedule().add_verifications(follow_up::without_excuses(&run));
         if source == Source::NameSweep {
             self.schedule().add_follow_ups(source, follow_up::name_collisions(&run));
         } else if source != Source::FollowUp && self.tally().has_new_excuse(&run) {
@@ -309,11 +310,7 @@ impl Campaign<'_> {
             self.evaluate(runner, &run, Source::Boundaries)?;
             baselines.push((baseline, run.history));
         }
-        let mut cases = boundaries::cases(&runner.profile, &baselines);
-        // These are expensive, so the first faults at messages alternate with them.
-        for (nth, case) in failover::single_faults(&runner.profile, lease).into_iter().enumerate() {
-            cases.insert(cases.len().min(nth * 8), case);
-        }
+        let cases = enumeration::cases(&runner.profile, lease, &baselines);
         let cases = self.tally().own_shard(cases);
         self.tally().report.boundaries.planned = cases.len() as u64;
         self.schedule().add_boundaries(cases);

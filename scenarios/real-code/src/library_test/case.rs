@@ -88,6 +88,12 @@ pub(super) struct Session {
     /// The name of the lock, if it is not the first of [`LOCKS`].
     #[serde(skip_serializing_if = "is_default")]
     pub(super) lock: Option<String>,
+    /// The other locks that it acquires in the same call.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) also: Vec<String>,
+    /// Whether it may begin while its thread holds other locks.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) inside: bool,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) mode: Mode,
     pub(super) start: Ticks,
@@ -99,6 +105,15 @@ pub(super) struct Session {
     pub(super) check_every: Option<Ticks>,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) extend_every: Option<Ticks>,
+    /// How often it extends the lock at most.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) extensions: Option<usize>,
+    /// Whether it keeps checking the lock from the moment that a rival is granted it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) rechecks: bool,
+    /// Whether its critical section ends with an error.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) raises: bool,
     /// Whether it releases without checking the lock first.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) skips_last_check: bool,
@@ -188,7 +203,8 @@ impl Case {
 
     /// The locks that the sessions acquire, apart from nested ones.
     pub(super) fn contended_locks(&self) -> BTreeSet<&str> {
-        self.sessions.iter().map(Session::lock).collect()
+        let others = self.sessions.iter().flat_map(|session| &session.also).map(String::as_str);
+        self.sessions.iter().map(Session::lock).chain(others).collect()
     }
 
     /// The names that the adapters are given in `init`.
@@ -231,6 +247,11 @@ impl Case {
             (any(&|it| it.holder > 0) && !features.concurrent, "it needs `concurrent`"),
             (any(&|it| it.mode == Mode::Read) && !features.modes, "it needs `modes`"),
             (any(&|it| it.extend_every.is_some()) && !features.extends, "it needs `extends`"),
+            (any(&|it| !it.also.is_empty()) && !profile.several_names, "it needs `several_names`"),
+            (
+                any(&|it| it.also.iter().any(|name| name == it.lock())),
+                "`also` repeats the session's lock",
+            ),
             (self.has_fault("cancel") && !features.cancels, "it needs `cancels`"),
             (self.shared && !features.shared_objects, "it needs `shared_objects`"),
         ];

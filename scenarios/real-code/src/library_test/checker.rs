@@ -1,9 +1,14 @@
 //! Finds violations in a history, and separates bugs from the limits of the lock's design.
+//!
+//! `holds` has the facts. `reference`, `servers` and `claims` decide whether a correct lock could
+//! have done better. An excuse names its fault, so that the campaign can run the case without it.
 
 mod calls;
+mod claims;
 mod holds;
 mod liveness;
 mod ownership;
+mod reference;
 mod safety;
 mod servers;
 mod stalls;
@@ -11,14 +16,24 @@ mod stalls;
 mod tests;
 mod traffic;
 
-pub(super) use holds::{TRANSIENT, TRANSIENT_GAP, USABLE_LEASE};
+pub(super) use reference::{DRIFT_PERCENT, TRANSIENT, TRANSIENT_GAP, USABLE_LEASE};
 
-use super::history::{History, Record};
+use super::case::Ticks;
+use super::history::{Disturbance, History, Origin, Record};
 use super::profile::Profile;
 use holds::Hold;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{Cause, Property};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The time that a library may take to react to something that it has observed.
+const REACTION: Ticks = 250;
+
+/// The trait of a violation that an allowance for clock drift would have prevented.
+pub(super) const DRIFT: &str = "clock drift";
+
+/// An assumption that a run violates, and the fault with which it does.
+type Excuse = (Assumption, Option<Origin>);
 
 /// Something that every lock of a class needs in order to keep a guarantee.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -40,6 +55,10 @@ pub(super) enum Assumption {
 }
 
 impl Assumption {
+    fn broken_by<'a>(self, fault: impl Into<Option<&'a Disturbance>>) -> Excuse {
+        (self, fault.into().map(|fault| fault.origin))
+    }
+
     /// True if the choice of servers decides whether it is needed, and not that of the library.
     pub(super) fn concerns_deployment(self) -> bool {
         (Self::ServersKeepData..=Self::ServerClocks).contains(&self)
@@ -75,11 +94,24 @@ impl Assumption {
     }
 }
 
+/// A run is reported for the bug with the first rank.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Rank {
+    Cause,
+    /// Another violation probably describes the same bug better.
+    Symptom,
+    /// A library may have it in most runs, where it would hide other bugs.
+    Minor,
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Violation {
     pub(super) property: Property,
     /// The specific rule, if it is narrower than the guarantee.
     pub(super) cause: Option<Cause>,
+    /// Further parts of its signature.
+    pub(super) traits: Vec<&'static str>,
+    pub(super) rank: Rank,
     /// When it began. Of several violations in a run, the earliest is taken as the cause.
     pub(super) at: Time,
     /// When it had become certain. The story ends there.
@@ -87,6 +119,7 @@ pub(super) struct Violation {
     pub(super) summary: String,
     /// The assumption that the run violates. Without one, the violation is a bug.
     pub(super) excuse: Option<Assumption>,
+    pub(super) excusing_fault: Option<Origin>,
     /// True if a library's fixed delays could explain it when the lease is short.
     pub(super) depends_on_timing: bool,
 }
@@ -102,7 +135,11 @@ pub(super) struct Verdict {
 impl Verdict {
     /// The earliest bug. Later ones may be its consequences.
     pub(super) fn bug(&self) -> Option<&Violation> {
-        self.violations.iter().filter(|it| it.excuse.is_none()).min_by_key(|it| it.at)
+        self.violations.iter().filter(|it| it.excuse.is_none()).min_by_key(|it| (it.rank, it.at))
+    }
+
+    fn add(&mut self, violations: impl IntoIterator<Item = Option<Violation>>) {
+        self.violations.extend(violations.into_iter().flatten());
     }
 
     fn exercise(&mut self, property: Property, is_exercised: bool) {
@@ -111,7 +148,7 @@ impl Verdict {
 }
 
 impl Violation {
-    fn new(property: Property, at: Time, summary: String) -> Self {
+    pub(super) fn new(property: Property, at: Time, summary: String) -> Self {
         Self {
             property,
             cause: None,
@@ -119,6 +156,9 @@ impl Violation {
             evident_at: at,
             summary,
             excuse: None,
+            excusing_fault: None,
+            traits: Vec::new(),
+            rank: Rank::Cause,
             depends_on_timing: true,
         }
     }
@@ -132,12 +172,17 @@ impl Violation {
         (self.property, self.cause)
     }
 
-    fn excused_by(self, excuse: Option<Assumption>) -> Self {
-        Self { excuse, ..self }
+    fn ranked(self, rank: Rank) -> Self {
+        Self { rank, ..self }
+    }
+
+    fn excused_by(self, excuse: Option<Excuse>) -> Self {
+        let (excuse, fault) = excuse.unzip();
+        Self { excuse, excusing_fault: fault.flatten(), ..self }
     }
 }
 
-/// Checks the sessions of one lock.
+/// Checks the sessions of one lock, or of all if a session acquires several at once.
 struct Checker<'a> {
     records: Vec<&'a Record>,
     history: &'a History,
@@ -148,8 +193,9 @@ struct Checker<'a> {
 
 pub(super) fn check(history: &History, profile: &Profile) -> Verdict {
     let mut by_lock: BTreeMap<&str, Vec<&Record>> = BTreeMap::new();
+    let are_joined = history.records.iter().any(|record| !record.also.is_empty());
     for record in &history.records {
-        by_lock.entry(&record.lock).or_default().push(record);
+        by_lock.entry(if are_joined { "" } else { &record.lock }).or_default().push(record);
     }
     let mut verdict = Verdict::default();
     for records in by_lock.into_values() {
@@ -162,7 +208,7 @@ pub(super) fn check(history: &History, profile: &Profile) -> Verdict {
         checker.check_calls(&mut verdict);
         checker.check_traffic(&mut verdict);
     }
-    calls::check_processes(history, profile, &mut verdict);
+    calls::check_processes(history, &mut verdict);
     verdict.violations.extend(traffic::busy_loop(history));
     verdict
 }

@@ -5,6 +5,7 @@ mod clocks;
 mod descriptions;
 mod epilogue;
 mod faults;
+mod rechecks;
 mod server_faults;
 mod start;
 
@@ -59,8 +60,6 @@ struct Actor {
     script: VecDeque<(Time, CallKind)>,
     /// The id of its pending call, and the time after which the run no longer waits for it.
     pending: Option<(u64, Time)>,
-    /// The previous session of its thread.
-    predecessor: Option<usize>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -104,14 +103,18 @@ pub(super) fn run(
             lease: case.lease(),
             patience: case.patience,
             backoff: case.backoff,
+            start_delay: profile.start_delay,
             failover: profile.failover.unwrap_or_default(),
             ..History::default()
         },
         // Lower ids were used for warming up.
         last_id: 100,
     };
+    if case.start == Start::Cold {
+        driver.history.opened = Time::ZERO + driver.history.recovery() + profile.start_delay;
+    }
     for session in &case.sessions {
-        driver.add_session(session.clone(), Role::Scripted);
+        driver.add_session(session.clone(), Role::Scripted, driver.after(session.start));
     }
     driver.finish_sessions()?;
     driver.run_epilogue()?;
@@ -146,7 +149,7 @@ impl Driver<'_> {
         PATIENT_WAIT.max(longest.max().unwrap_or(0) + AUDIT_WAIT)
     }
 
-    fn add_session(&mut self, session: Session, role: Role) {
+    fn add_session(&mut self, session: Session, role: Role, start: Time) {
         let Session { client, holder, mode, .. } = session;
         let has_threads = self.case.sessions.iter().any(|it| it.client == client && it.holder > 0);
         let thread = if has_threads { format!(".{}", holder + 1) } else { String::new() };
@@ -156,16 +159,14 @@ impl Driver<'_> {
             name: format!("c{}{thread}", client + 1),
             client,
             lock: session.lock().to_owned(),
+            also: session.also.clone(),
             mode,
             wait: self.history.ticks(wait),
             role,
             ..Record::default()
         });
-        let is_same_thread =
-            |it: &Actor| (it.session.client, it.session.holder) == (client, holder);
-        let predecessor = self.actors.iter().rposition(is_same_thread);
-        let script = [(self.after(session.start), CallKind::Acquire)].into();
-        self.actors.push(Actor { session, phase: None, script, pending: None, predecessor });
+        let script = [(start, CallKind::Acquire)].into();
+        self.actors.push(Actor { session, phase: None, script, pending: None });
     }
 
     /// Runs until all sessions have ended or are overdue, and all faults have healed.
@@ -264,7 +265,16 @@ impl Driver<'_> {
 
     /// True if another session occupies this session's thread, or is ahead of it there.
     fn is_queued(&self, index: usize) -> bool {
-        self.actors[index].predecessor.is_some_and(|it| !self.actors[it].has_ended())
+        let (own, records) = (&self.actors[index], &self.history.records);
+        let thread = |actor: &Actor| (actor.session.client, actor.session.holder);
+        let live = self.actors.iter().enumerate().skip(self.first_live);
+        live.filter(|(_, other)| thread(other) == thread(own)).any(|(place, other)| {
+            let encloses = own.session.inside
+                && other.phase == Some(Phase::Hold)
+                && !records[place].shares_lock_with(&records[index]);
+            other.pending.is_some()
+                || own.phase.is_none() && place < index && !other.has_ended() && !encloses
+        })
     }
 
     /// The next time at which something is due, or `None` if nothing is left to wait for.

@@ -54,7 +54,10 @@ pub(super) fn holder_and_waiter(profile: &Profile, hold: Ticks) -> (Session, Ses
     let is_fixed = profile.class() == LockClass::FixedLease;
     let hold = if is_fixed { suite::long_hold(profile) } else { hold };
     // The waiter starts late, so that it asks the new leader.
-    (Session::new(0, 0, hold), Session::new(1, hold.min(LEASE) * 3 / 4, 50))
+    (
+        Session { rechecks: true, ..Session::new(0, 0, hold) },
+        Session::new(1, hold.min(LEASE) * 3 / 4, 50),
+    )
 }
 
 /// The standard cases: the leader fails before it has replicated a grant, and the leader is cut off

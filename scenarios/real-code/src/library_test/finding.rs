@@ -31,10 +31,7 @@ pub(super) fn finding(run: &Run, violation: &Violation) -> TestFinding {
     });
     let summary =
         release.into_iter().chain(sharing(run)).fold(summary, |all, it| format!("{all}; {it}"));
-    // An exit is recorded as a crash, but was not injected.
-    let is_exit = |from| run.history.exits.iter().any(|exit| exit.at == from);
-    let faults = run.history.disturbances.iter().filter(|it| !is_exit(it.from));
-    let faults: BTreeSet<&str> = faults.map(|fault| fault.action.kind()).collect();
+    let faults = BTreeSet::from_iter(run.history.injected().map(|fault| fault.action.kind()));
     TestFinding {
         guarantee: violation.property,
         faults: faults.into_iter().map(str::to_owned).collect(),

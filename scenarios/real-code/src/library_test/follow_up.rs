@@ -1,15 +1,15 @@
 //! Cases that a run suggests: to settle a doubt about its verdict, or to find its bug again.
 
-use super::case::{Action, BRIEF, Case, LEASE, LOCKS, Phase, Session, Trigger};
+use super::case::{Action, BRIEF, Case, LEASE, Phase, Session, Trigger};
 use super::checker::{TRANSIENT, USABLE_LEASE, Violation};
-use super::history::{CallKind, History};
+use super::history::{CallKind, History, Origin, Role};
 use super::profile::Profile;
 use super::runner::Run;
 use super::suite::{self, PROBE};
 use crate::virtual_time::scripted::sibling_seed;
 use locklab_host::declaration::LockClass;
 use locklab_scenarios_core::test_report::Property;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Enough names for a collision among 16-bit keys to be likely.
@@ -24,17 +24,21 @@ const MAX_SHIFT: u32 = 8;
 /// The number of other schedules that are tried.
 const SCHEDULES: u64 = 8;
 
-/// Versions of a case with fewer or smaller faults. A violation was excused by a fault that no
-/// lock could tolerate; if it persists in one of these, that fault was not its cause.
+/// The case without each fault that excused a violation. If one remains, that fault was not its cause.
+pub(super) fn without_excuses(Run { case, verdict, .. }: &Run) -> Vec<Case> {
+    let origins = BTreeSet::from_iter(verdict.violations.iter().filter_map(|it| it.excusing_fault));
+    let without = |origin| {
+        let Origin::Case(session, fault) = origin else { return None };
+        let mut case = case.clone();
+        case.sessions[session].faults.remove(fault);
+        Some(case)
+    };
+    origins.into_iter().filter_map(without).collect()
+}
+
+/// Versions of a case whose faults are small enough for every lock to tolerate.
 pub(super) fn within_tolerances(case: &Case) -> Vec<Case> {
     let mut all = Vec::new();
-    for (index, session) in case.sessions.iter().enumerate() {
-        for fault in 0..session.faults.len() {
-            let mut without = case.clone();
-            without.sessions[index].faults.remove(fault);
-            all.push(without);
-        }
-    }
     let mut tolerated = case.clone();
     for fault in tolerated.sessions.iter_mut().flat_map(|session| &mut session.faults) {
         if let Some(server) = fault.action.server() {
@@ -128,7 +132,7 @@ pub(super) fn name_probe(lease: Duration) -> Case {
 
 /// The requests of each acquire, with the name of its lock.
 fn acquires(history: &History) -> impl Iterator<Item = (&str, Vec<&str>)> {
-    history.records.iter().filter(|record| record.lock != LOCKS[0]).filter_map(|record| {
+    history.records.iter().filter(|record| record.role == Role::Scripted).filter_map(|record| {
         let requests =
             history.requests(record.client, (record.acquire()?.asked, record.granted()?));
         Some((record.lock.as_str(), requests.map(|(_, it)| it.text.as_str()).collect()))
@@ -177,14 +181,11 @@ mod tests {
     }
 
     #[test]
-    fn an_excusing_fault_is_removed_or_made_tolerable() {
+    fn an_excusing_fault_is_made_tolerable() {
         let all =
             within_tolerances(&case(Trigger::After(0), Action::RestartServer(Server::Leader, 900)));
         let summary = |it: &Case| (it.sessions[0].hold, it.faults().next().map(|it| it.action));
         let pause = Some(Action::PauseServer(Server::Leader, TRANSIENT));
-        assert_eq!(
-            all.iter().map(summary).collect::<Vec<_>>(),
-            [(3000, None), (3000, pause), (600, pause)]
-        );
+        assert_eq!(all.iter().map(summary).collect::<Vec<_>>(), [(3000, pause), (600, pause)]);
     }
 }

@@ -1,14 +1,15 @@
 //! The record of one run: calls and their outcomes, faults, and the traffic on the wire.
 
-use super::case::{Action, BRIEF, LEASE, Phase, RECOVERY, Ticks};
+mod faults;
+
+use super::case::{Action, LEASE, Phase, Ticks};
 use crate::line_protocol::ReleaseOutcome;
 use crate::line_protocol::v2::Mode;
 use locklab_host::environment::Transmission;
 use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::time::Time;
+use std::ops::RangeInclusive;
 use std::time::Duration;
-
-const MIN_RETRANSMISSION_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// What happened in a run. Times count from its start.
 #[derive(Clone, Debug, Default)]
@@ -29,6 +30,10 @@ pub(super) struct History {
     pub(super) elections: Vec<Time>,
     /// How long the servers are known to need for that.
     pub(super) failover: Duration,
+    /// How long the lock may refuse grants after a server starts, besides the usual recovery.
+    pub(super) start_delay: Duration,
+    /// When servers that started with the run must grant locks.
+    pub(super) opened: Time,
     /// Whether TCP kept its backoff after a partition.
     pub(super) backoff: bool,
     pub(super) end: Time,
@@ -65,6 +70,8 @@ pub(super) struct Record {
     pub(super) name: String,
     pub(super) client: usize,
     pub(super) lock: String,
+    /// The other locks that it acquires in the same call.
+    pub(super) also: Vec<String>,
     pub(super) mode: Mode,
     pub(super) wait: Duration,
     pub(super) role: Role,
@@ -72,6 +79,8 @@ pub(super) struct Record {
     pub(super) calls: Vec<Call>,
     /// When the adapter sent `lost`.
     pub(super) notified: Option<Time>,
+    /// When it first sent `suspect`.
+    pub(super) doubted: Option<Time>,
     /// When it first sent `lost` after the release had begun.
     pub(super) notified_after_release: Option<Time>,
     /// True if the release began while a background message of the client was in flight.
@@ -116,6 +125,7 @@ pub(super) enum Outcome {
 /// A fault that was injected.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Disturbance {
+    pub(super) origin: Origin,
     pub(super) victim: Victim,
     pub(super) action: Action,
     /// The phase of the session that triggered it.
@@ -126,6 +136,17 @@ pub(super) struct Disturbance {
     pub(super) hit_message: bool,
     /// True if the client had a call pending.
     pub(super) during_call: bool,
+}
+
+/// Why a disturbance happened.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Origin {
+    /// It is a fault of the case: the position of the session, and its position there.
+    Case(usize, usize),
+    /// An adapter exited by itself.
+    Exit,
+    /// The epilogue undid the lasting effect of a fault.
+    Repair,
 }
 
 /// The node that a fault was injected into.
@@ -192,34 +213,21 @@ impl History {
         self.lease * ticks / LEASE
     }
 
-    /// The time that a correct lock may take to recover from a fault.
-    pub(super) fn recovery(&self) -> Duration {
-        self.ticks(RECOVERY) * self.patience
-    }
-
-    /// When the clients that a fault affected must work normally again. With exponential backoff,
-    /// a long outage may be followed by a wait of the same length.
-    pub(super) fn recovered(&self, fault: &Disturbance) -> Time {
-        let outage = fault.to.since(fault.from);
-        let backoff = if outage > self.lease * 3 { outage } else { Duration::ZERO };
-        let election = if fault.client().is_none() { self.failover * 2 } else { Duration::ZERO };
-        self.healed(fault) + self.recovery() + backoff + election
-    }
-
-    /// When packets flow again after a fault. TCP doubles its timeout with every loss.
-    pub(super) fn healed(&self, fault: &Disturbance) -> Time {
-        match self.backoff && fault.action.is_partition() {
-            true => fault.to + fault.to.since(fault.from) + MIN_RETRANSMISSION_TIMEOUT,
-            false if matches!(fault.action, Action::Reorder(_)) => fault.to + self.ticks(BRIEF),
-            false => fault.to,
-        }
-    }
-
     pub(super) fn messages(&self) -> impl Iterator<Item = (Time, &Message)> {
         self.log.iter().filter_map(|(at, entry)| match entry {
             Entry::Message(message) => Some((*at, message)),
             _ => None,
         })
+    }
+
+    /// A server's replies to the requests that a client sent in a period.
+    pub(super) fn replies(&self, link: (usize, usize), period: RangeInclusive<Time>) -> Vec<&str> {
+        let messages = self.messages().map(|(_, message)| message);
+        let (requests, replies): (Vec<_>, Vec<_>) = messages
+            .filter(|it| (it.client, it.server) == link && it.sent >= *period.start())
+            .partition(|it| it.is_request);
+        let count = requests.iter().filter(|it| it.sent < *period.end()).count();
+        replies.into_iter().take(count).map(|reply| &*reply.text).collect()
     }
 
     /// A client's requests that arrived in a period.
@@ -231,26 +239,6 @@ impl History {
         self.messages().filter(move |(at, it)| {
             it.client == client && it.is_request && (from..=to).contains(at)
         })
-    }
-}
-
-impl Disturbance {
-    /// `None` for a fault of a server.
-    pub(super) fn client(&self) -> Option<usize> {
-        match self.victim {
-            Victim::Client(client) => Some(client),
-            Victim::Server { .. } => None,
-        }
-    }
-
-    /// True for a fault of this client, or of any server.
-    pub(super) fn affects(&self, client: usize) -> bool {
-        self.client().is_none_or(|it| it == client)
-    }
-
-    /// True if it affects only the clocks of a client.
-    pub(super) fn is_clock_fault(&self) -> bool {
-        self.action.kind() == "clock"
     }
 }
 
@@ -273,8 +261,30 @@ impl Record {
         self.calls_of(CallKind::NestedAcquire).next()
     }
 
+    pub(super) fn locks(&self) -> impl Iterator<Item = &str> {
+        [&self.lock].into_iter().chain(&self.also).map(String::as_str)
+    }
+
+    pub(super) fn shares_lock_with(&self, other: &Self) -> bool {
+        self.locks().any(|lock| other.locks().any(|name| name == lock))
+    }
+
+    /// True if the other session must not hold its lock together with this one.
     pub(super) fn conflicts_with(&self, other: &Self) -> bool {
-        self.mode == Mode::Write || other.mode == Mode::Write
+        (self.mode == Mode::Write || other.mode == Mode::Write)
+            && !std::ptr::eq(self, other)
+            && self.shares_lock_with(other)
+    }
+
+    /// When the library first reported the loss of the lock, and in which call unless by an event.
+    pub(super) fn reported_loss(&self) -> Option<(Time, Option<CallKind>)> {
+        let is_known =
+            |call: &&Call| !matches!(call.outcome, Outcome::Cancelled | Outcome::Unknown);
+        let failed = (CallKind::Release, Outcome::Released(ReleaseOutcome::Failed));
+        let mut calls = self.calls.iter().take_while(is_known);
+        let call = calls.find(|it| it.outcome == Outcome::Lost || (it.kind, it.outcome) == failed);
+        let call = call.and_then(|call| Some((call.answered?, Some(call.kind))));
+        call.into_iter().chain(self.notified.map(|at| (at, None))).min_by_key(|(at, _)| *at)
     }
 
     /// The period from its first call to its last result. `end` is the end of the run.

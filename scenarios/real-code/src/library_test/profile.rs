@@ -26,7 +26,13 @@ pub(super) struct Profile {
     pub(super) lacks_lease_setting: bool,
     /// True if the user chose the lease, which is then not too short for the library.
     pub(super) is_lease_chosen: bool,
+    /// True if one acquire can take several locks.
+    pub(super) several_names: bool,
+    /// How long the lock may refuse grants after a server starts.
+    pub(super) start_delay: Duration,
     pub(super) servers: usize,
+    /// True if the servers are independent, and an acquire asks a majority of them.
+    pub(super) has_quorum: bool,
     /// True if the servers have a leader that can change.
     pub(super) elects: bool,
     /// How long they took to replace a crashed leader, if they did.
@@ -39,23 +45,17 @@ pub(super) struct Profile {
     pub(super) can_maintain: bool,
     /// The number of requests in an ordinary release.
     pub(super) release_requests: usize,
-    /// True if a wait ends by itself while another client holds the lock.
-    pub(super) times_out: bool,
+    /// True if a wait lasts until the lock is free, whatever its timeout.
+    pub(super) ignores_timeouts: bool,
     /// How long an acquire is known to keep trying.
     pub(super) longest_wait: Duration,
     /// The shapes of the errors with which the adapter reports a taken lock.
     pub(super) refusals: BTreeSet<u64>,
-    /// True if the adapter keeps running when its connections are reset.
-    pub(super) survives_reset: bool,
-    /// True if it also works again afterwards.
-    pub(super) reconnects: bool,
     /// The requests per second of a client that has released its lock, with `idle_lease`.
     pub(super) idle_rate: f64,
     pub(super) idle_lease: Duration,
     /// True if a renewed lease also ends as soon as its holder's connection does.
     pub(super) ends_with_connection: bool,
-    /// True if a holder can hold two different locks.
-    pub(super) holds_two_locks: bool,
     /// True if an ordinary release causes a `lost` event, which then says nothing about the lock.
     pub(super) notifies_on_release: bool,
 }
@@ -106,6 +106,8 @@ impl Profile {
         let features = self.features;
         let flags = [
             (true, class),
+            (self.has_quorum, "quorum"),
+            (self.several_names, "several names"),
             (features.notifies, "loss notification"),
             (self.description.tokens, "tokens"),
             (self.description.reentrant, "reentrant"),

@@ -73,6 +73,8 @@ impl<'a> Subject<'a> {
             lacks_check: adapter.lacks_check(),
             lacks_timed_acquire: adapter.lacks_timed_acquire(),
             lacks_lease_setting: adapter.lacks_lease_setting(),
+            several_names: adapter.takes_several_names(),
+            start_delay: adapter.start_delay(),
             description,
             features,
             servers,
@@ -144,7 +146,13 @@ impl<'a> Runner<'a> {
 }
 
 pub(super) fn setup(adapter: &Adapter, lease: Duration, locks: Vec<String>) -> Setup<'_> {
-    Setup { name: &adapter.about.name, options: &adapter.about.options, lease, locks }
+    Setup {
+        name: &adapter.about.name,
+        options: &adapter.about.options,
+        lease,
+        locks,
+        start_delay: adapter.start_delay(),
+    }
 }
 
 fn conditions(profile: &Profile, case: &Case) -> Conditions {

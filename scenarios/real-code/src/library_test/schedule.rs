@@ -3,7 +3,8 @@
 use super::case::{Case, Start};
 use super::profile::Profile;
 use super::search::{Search, Twist};
-use std::collections::VecDeque;
+use locklab_protocols::stable_hash::StableHasher;
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 /// The work of a run besides its steps: forking the programs and ending them.
@@ -17,6 +18,8 @@ pub(super) enum Source {
     Suite,
     Boundaries,
     FollowUp,
+    /// A case without the fault that excused its violation.
+    Verification,
     /// A follow-up that looks for names with the same key.
     NameSweep,
     /// A follow-up with a lease of under a second.
@@ -48,6 +51,10 @@ pub(super) struct Schedule {
     suite: Queue,
     boundaries: Queue,
     follow_ups: Queue,
+    /// They precede all other cases, because an excuse counts only once it is verified.
+    verifications: Vec<Case>,
+    /// The hashes of all verifications so far.
+    verified: BTreeSet<u64>,
     /// `None` if only the standard cases are run.
     pub(super) search: Option<Search>,
     search_work: u64,
@@ -63,6 +70,8 @@ impl Schedule {
             suite: Queue { cases, work: 0 },
             boundaries: Queue::default(),
             follow_ups: Queue::default(),
+            verifications: Vec::new(),
+            verified: BTreeSet::new(),
             search,
             search_work: 0,
             is_enumerated: false,
@@ -87,13 +96,18 @@ impl Schedule {
         }
     }
 
+    pub(super) fn add_verifications(&mut self, mut cases: Vec<Case>) {
+        cases.retain(|case| self.verified.insert(StableHasher::hash_of(&format!("{case:?}"))));
+        self.verifications.extend(cases);
+    }
+
     /// Records what a run cost. The divisors are the shares of the sources.
     pub(super) fn charge(&mut self, source: Source, steps: u64) {
         let work = steps + STEPS_PER_RUN;
         match source {
             Source::Suite | Source::ShortLease => self.suite.work += work / 16,
-            Source::Boundaries => self.boundaries.work += work / 4,
-            Source::FollowUp => self.follow_ups.work += work,
+            Source::Boundaries => self.boundaries.work += work / 12,
+            Source::FollowUp | Source::Verification => self.follow_ups.work += work,
             // It happens once, and its cost would hold back the case that checks its result.
             Source::NameSweep => {}
             Source::Search(twist) => {
@@ -113,6 +127,12 @@ impl Schedule {
     ) -> Option<Job> {
         let is_suite_only =
             self.search.is_none() || is_short_of_budget && !self.suite.cases.is_empty();
+        if let Some(case) =
+            self.verifications.pop_if(|_| !is_suite_only || self.suite.cases.is_empty())
+        {
+            self.issued += 1;
+            return Some(Job::Run(Source::Verification, case));
+        }
         let is_ahead = !self.suite.cases.is_empty() && self.suite.work <= self.search_work;
         if !is_suite_only && !is_ahead && !std::mem::replace(&mut self.is_enumerated, true) {
             return Some(Job::Enumerate);

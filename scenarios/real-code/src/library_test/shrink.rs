@@ -50,7 +50,9 @@ pub(super) fn confirm(
     long_lease: Duration,
 ) -> Result<bool, RealError> {
     let Some(bug) = run.verdict.bug() else { return Ok(false) };
-    if !bug.depends_on_timing
+    // On the real clock, a busy machine can delay a report.
+    let is_exact = runner.is_deterministic() || bug.property != Property::LossReported;
+    if !bug.depends_on_timing && is_exact
         || run.case.lease() >= long_lease
         || is_plain_loss(&run.case, bug, &runner.profile)
     {
@@ -92,7 +94,7 @@ pub(super) fn shrink(
         }
         let is_large = case.sessions.len() > FEW_SESSIONS;
         match runner.run(candidate) {
-            Ok(smaller) if shows(&smaller, bug) => {
+            Ok(smaller) if recurrence(&smaller, bug).is_some_and(|it| it.rank <= bug.rank) => {
                 // Otherwise the next simplification has moved up to this position.
                 position = if is_large { 0 } else { position };
                 best = Some(smaller);
@@ -120,7 +122,9 @@ fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {
     if case.has_short_lease() {
         add(&|it| (it.lease_ms, it.patience) = (lease.as_millis() as u64, 1));
     }
-    add(&|it| it.sessions.iter_mut().for_each(|session| session.lock = None));
+    add(&|it| {
+        it.sessions.iter_mut().for_each(|session| (session.lock, session.also) = (None, Vec::new()))
+    });
     if case.sessions.iter().all(|session| session.lock.is_none()) && case.lease() == lease {
         add(&|it| it.start = Start::Snapshot);
     }
@@ -138,7 +142,8 @@ fn simplifications(case: &Case, lease: Duration) -> Vec<Case> {
     add(&|it| it.entry_point = None);
     add(&|it| it.quiet = 0);
     add(&|it| it.start = if it.start == Start::Cold { Start::Warm } else { it.start });
-    let changes: [fn(&mut Session); 5] = [
+    let changes: [fn(&mut Session); 6] = [
+        |it| it.raises = false,
         |it| it.nested = None,
         |it| it.check_every = None,
         |it| it.extend_every = None,
@@ -165,15 +170,7 @@ mod tests {
 
     #[test]
     fn a_loss_without_faults_counts_at_a_short_lease_only_if_the_user_chose_it() {
-        let loss = Violation {
-            property: Property::HolderKeepsLock,
-            cause: None,
-            at: Time::ZERO,
-            evident_at: Time::ZERO,
-            summary: String::new(),
-            excuse: None,
-            depends_on_timing: true,
-        };
+        let loss = Violation::new(Property::HolderKeepsLock, Time::ZERO, String::new());
         let counts = |seconds, is_lease_chosen| {
             let profile = Profile { is_lease_chosen, ..Profile::default() };
             let case =

@@ -7,13 +7,16 @@
 
 use super::case::{Action, BRIEF, Phase, Start};
 use super::checker::Violation;
-use super::history::{CallKind, Disturbance, History, Message, Outcome};
+use super::history::{CallKind, Disturbance, History, Message, Origin, Outcome};
 use super::runner::Run;
 use crate::line_protocol::ReleaseOutcome;
 use crate::virtual_time::wire::CONTROL;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{Cause, Property, TestFinding};
 use std::collections::BTreeSet;
+
+/// The trait of a release that harms the next holder even if nothing goes wrong in the call.
+const ORDINARY_RELEASE: &str = "release after a loss";
 
 /// Something that a bug needs in order to show.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -35,6 +38,8 @@ enum Condition {
 pub(super) struct Signature {
     pub(super) rule: (Property, Option<Cause>),
     conditions: BTreeSet<Condition>,
+    /// What else tells it from a finding that a team may have accepted.
+    traits: Vec<&'static str>,
     /// For each interrupted acquire or release, the shape of its last request that took effect.
     sites: BTreeSet<(Phase, u64)>,
     /// The commands of those requests, if the interrupted call sent them.
@@ -77,8 +82,7 @@ pub(super) fn late_release<'a>(
     .then_some(())?;
     let pairs =
         history.records.iter().flat_map(|it| history.records.iter().map(move |other| (it, other)));
-    let pairs =
-        pairs.filter(|(a, b)| a.client != b.client && a.lock == b.lock && a.conflicts_with(b));
+    let pairs = pairs.filter(|(a, b)| a.client != b.client && a.conflicts_with(b));
     let late = pairs.filter_map(|(former, holder)| {
         let release = former.calls_of(CallKind::Release).next()?;
         let sent = release.asked..=release.answered.unwrap_or(history.end);
@@ -93,6 +97,19 @@ pub(super) fn late_release<'a>(
     late.max_by_key(|(at, _)| *at)
 }
 
+/// True if no fault can have delayed the release that sent this request, or made it fail.
+fn is_undisturbed(history: &History, request: &Message) -> bool {
+    let records = history.records.iter().filter(|record| record.client == request.client);
+    let releases = records.flat_map(|record| record.calls_of(CallKind::Release));
+    let began = releases.map(|call| call.asked).filter(|at| *at <= request.sent).max();
+    history.faults_of(request.client, request.sent + history.ticks(BRIEF)).all(|fault| match fault
+        .action
+    {
+        Action::Pause(_) => Some(fault.to) <= began,
+        action => !action.interrupts(),
+    })
+}
+
 /// The request that most likely decided a violation, when it arrived, and why it did.
 pub(super) fn decisive_request<'a>(
     history: &'a History,
@@ -101,10 +118,9 @@ pub(super) fn decisive_request<'a>(
     if let Some((at, request)) = late_release(history, violation) {
         return Some((at, request, "this release arrives after the grant to another client"));
     }
-    let fault = history
-        .disturbances
-        .iter()
-        .rfind(|it| it.from <= violation.at.min(violation.evident_at))?;
+    let fault = history.disturbances.iter().rfind(|it| {
+        it.origin != Origin::Repair && it.from <= violation.at.min(violation.evident_at)
+    })?;
     let request = site(history, fault).filter(|it| is_of_call(history, fault, it))?;
     let (at, _) = history.messages().find(|(_, it)| std::ptr::eq(*it, request))?;
     Some((at, request, "the fault interrupts the call after this request"))
@@ -112,9 +128,15 @@ pub(super) fn decisive_request<'a>(
 
 impl Signature {
     pub(super) fn of(run: &Run, violation: &Violation) -> Self {
-        let is_release = late_release(&run.history, violation).is_some();
+        let release = late_release(&run.history, violation);
+        let is_release = release.is_some();
+        let mut traits = violation.traits.clone();
+        traits.extend(
+            release.filter(|(_, it)| is_undisturbed(&run.history, it)).map(|_| ORDINARY_RELEASE),
+        );
         let is_foreign = is_release || violation.property == Property::OwnerIsolation;
         let faults = run.history.disturbances.iter().filter(|it| it.from <= violation.evident_at);
+        let faults = faults.filter(|it| it.origin != Origin::Repair);
         let phases = faults.clone().filter_map(|fault| match fault.action {
             action if action.sets_wall_clock() => Some(Condition::WrongClock),
             // What remains of a wrong speed is a wrong reading.
@@ -139,6 +161,7 @@ impl Signature {
         });
         Self {
             rule: violation.rule(),
+            traits,
             conditions: phases.chain(others).collect(),
             commands: commands.collect(),
             sites: sites.map(|(fault, request)| (fault.phase, request.shape())).collect(),
@@ -155,6 +178,7 @@ impl Signature {
         let is_leftover =
             self.is_stall() && matches!(self.cause(), None | Some(Cause::StallBounded));
         let mut parts = vec![match self.conditions.contains(&Condition::ByRelease) {
+            true if self.traits.contains(&ORDINARY_RELEASE) => ORDINARY_RELEASE.to_owned(),
             true => "late release".to_owned(),
             false if is_leftover && has_fault => "stall".to_owned(),
             false => self.rule_name(),
@@ -173,6 +197,8 @@ impl Signature {
                 _ => {}
             }
         }
+        let traits = self.traits.iter().filter(|it| **it != ORDINARY_RELEASE);
+        parts.extend(traits.map(|it| (*it).to_owned()));
         parts.join(", ")
     }
 
@@ -207,15 +233,19 @@ impl Signature {
             && self.conditions.is_subset(&other.conditions)
     }
 
+    pub(super) fn is_same_harm(&self, other: &Self) -> bool {
+        (self.rule, &self.traits) == (other.rule, &other.traits)
+    }
+
     /// True if both break the same rule after the same requests.
     pub(super) fn is_same(&self, other: &Self) -> bool {
-        (self.rule, &self.sites) == (other.rule, &other.sites)
+        self.is_same_harm(other) && self.sites == other.sites
     }
 
     /// True if shrinking the other would evidently give this case again.
     pub(super) fn covers(&self, other: &Self) -> bool {
         let has_site = !self.sites.is_empty() && self.sites.is_subset(&other.sites);
-        self.rule == other.rule && has_site || self.is_same(other)
+        self.is_same_harm(other) && has_site || self.is_same(other)
     }
 
     /// Tells its finding from another one with the same rule and the same kinds of fault.
@@ -253,8 +283,8 @@ mod tests {
 
     fn signature(property: Property, conditions: &[Condition]) -> Signature {
         let conditions = conditions.iter().copied().collect();
-        let (sites, commands) = Default::default();
-        Signature { rule: (property, None), conditions, sites, commands }
+        let (traits, sites, commands) = Default::default();
+        Signature { rule: (property, None), conditions, traits, sites, commands }
     }
 
     #[test]
@@ -288,6 +318,7 @@ mod tests {
     #[test]
     fn a_foreign_release_does_not_explain_a_foreign_renewal() {
         let release = signature(OwnerIsolation, &[ByRelease]);
+        assert!(release.explains(&signature(MutualExclusion, &[ByRelease])));
         assert!(!release.explains(&signature(OwnerIsolation, &[ByRenewal])));
     }
 }

@@ -84,7 +84,7 @@ fn session(client: usize, start: Ticks, hold: Ticks) -> Session {
     Session::new(client, start, hold)
 }
 
-fn probe(client: usize, start: Ticks) -> Session {
+pub(super) fn probe(client: usize, start: Ticks) -> Session {
     session(client, start, 10).waiting(PROBE)
 }
 
@@ -137,12 +137,18 @@ fn departures(profile: &Profile) -> Vec<Workload> {
     workloads
 }
 
-/// Holds that need renewal or extension, and locks that are taken inside a critical section.
-fn long_holds(profile: &Profile) -> Vec<Workload> {
+/// A session that keeps its lock for several leases, or for as long as it can.
+pub(super) fn long_holder(profile: &Profile, client: usize, start: Ticks) -> Session {
     let is_fixed = profile.class() == LockClass::FixedLease;
     let extend_every = (is_fixed && profile.features.extends).then_some(400);
     let hold = if is_fixed && extend_every.is_none() { 700 } else { 3200 };
-    let holder = |client, start| Session { extend_every, ..session(client, start, hold) };
+    Session { extend_every, ..session(client, start, hold) }
+}
+
+/// Holds that need renewal or extension, and locks that are taken inside a critical section.
+fn long_holds(profile: &Profile) -> Vec<Workload> {
+    let holder = |client, start| long_holder(profile, client, start);
+    let hold = holder(0, 0).hold;
     let mut workloads = Vec::new();
     if hold > LEASE {
         workloads.extend([
@@ -153,10 +159,7 @@ fn long_holds(profile: &Profile) -> Vec<Workload> {
             vec![holder(0, 0), holder(1, 50), probe(2, 6100)],
         ]);
     }
-    let nested = [
-        (profile.description.reentrant, Nested::SameLock),
-        (profile.holds_two_locks, Nested::OtherLock),
-    ];
+    let nested = [(profile.description.reentrant, Nested::SameLock), (true, Nested::OtherLock)];
     for (_, nested) in nested.into_iter().filter(|(is_supported, _)| *is_supported) {
         let outer = Session { nested: Some(nested), ..holder(0, 0) };
         workloads.push(vec![outer, probe(1, 150), probe(2, hold - 150)]);

@@ -1,7 +1,7 @@
 //! What the runs of a test have shown so far.
 
 use super::artifact::TestArtifact;
-use super::checker::Violation;
+use super::checker::{Assumption, DRIFT, Violation};
 use super::profile::Profile;
 use super::runner::Run;
 use super::schedule::Source;
@@ -104,9 +104,7 @@ impl Tally {
         *match source {
             Source::Suite => &mut self.report.suite.done,
             Source::Boundaries => &mut self.report.boundaries.done,
-            Source::FollowUp | Source::NameSweep | Source::ShortLease | Source::Search(_) => {
-                &mut self.report.search_runs
-            }
+            _ => &mut self.report.search_runs,
         } += 1;
     }
 
@@ -120,6 +118,10 @@ impl Tally {
         let (mut seen, mut firsts) = (BTreeSet::new(), Vec::new());
         for violation in &run.verdict.violations {
             let guarantee = violation.property;
+            if violation.traits.contains(&DRIFT) && violation.excuse == Some(Assumption::ClockSpeed)
+            {
+                self.warn("the deadline allows for no clock drift, so a holder whose clock is 1% slow outlasts its lease".to_owned());
+            }
             if let Some(excuse) = violation.excuse.filter(|it| seen.insert((guarantee, *it))) {
                 let (assumption, example) =
                     (excuse.describe().to_owned(), violation.summary.clone());
@@ -148,7 +150,7 @@ impl Tally {
         let explains = |group: &Group| group.members.iter().any(|it| it.explains(signature));
         let Some(position) = self.groups.iter().position(explains) else { return false };
         let group = &mut self.groups[position];
-        let has_rule = group.members.iter().any(|it| it.rule == signature.rule);
+        let has_rule = group.members.iter().any(|it| it.is_same_harm(signature));
         let is_covered = group.members.iter().any(|it| it.covers(signature));
         if !is_covered
             && (!has_rule || group.doubts < MAX_DOUBTS)

@@ -12,7 +12,7 @@ use super::network::ScenarioNetwork;
 use super::output::{Log, Tracer};
 use crate::RealError;
 use crate::adapter_process::{HeardLines, LineDecoder, request_line, with_install_hint};
-use crate::line_protocol::v2::{Features, Line, Request};
+use crate::line_protocol::v2::{Details, Features, Line, Request};
 use locklab_host::environment::{
     AdapterFailure, AdapterOutput, ClockChange, Environment, Notice, Transmission, Trap,
 };
@@ -205,8 +205,12 @@ impl Environment for VirtualEnvironment {
     }
 
     fn send(&mut self, client: usize, request: &Request) {
+        self.send_with(client, request, &Details::default());
+    }
+
+    fn send_with(&mut self, client: usize, request: &Request, details: &Details) {
         if let Some(process) = self.adapters[client].process {
-            self.world.write_stdin(process, request_line(request).as_bytes());
+            self.world.write_stdin(process, request_line(&details.added_to(request)).as_bytes());
         }
     }
 

@@ -60,7 +60,7 @@ pub(crate) enum Action {
     /// Half of those packets take up to [`BRIEF`](super::BRIEF) longer, so that connections
     /// overtake each other.
     Reorder(Ticks),
-    /// The client's wall clock jumps by this much, and stays wrong.
+    /// The client's wall clock jumps by this much, and stays wrong until all sessions have ended.
     JumpClock(i32),
     /// It jumps by this much and back, again and again.
     StrobeClock(i32, Ticks),
@@ -174,6 +174,18 @@ impl Action {
     /// True if it ends the processes of a server.
     pub(crate) fn stops_server(self) -> bool {
         matches!(self, Self::RestartServer(..) | Self::PowerOffServer(..))
+    }
+
+    /// True if it can delay a request or make it fail.
+    pub(crate) fn interrupts(self) -> bool {
+        let is_silent =
+            matches!(self, Self::JumpServerClock(..) | Self::Flush(_) | Self::Maintain(_));
+        !is_silent && !self.stops_client() && self.kind() != "clock"
+    }
+
+    /// True if it can end a connection at once.
+    pub(crate) fn breaks_connections(self) -> bool {
+        matches!(self, Self::Reset | Self::Cancel) || self.stops_server()
     }
 
     /// True if it drops packets for its duration.

@@ -1,12 +1,11 @@
 //! What every call must do, whatever its result: return in time, and fail only for a reason.
 
-use super::{Checker, Verdict, Violation};
-use crate::library_test::case::{Action, BRIEF};
+use super::{Checker, Rank, Verdict, Violation};
+use crate::library_test::case::BRIEF;
 use crate::library_test::driver::RECOVERY_PAUSES;
 use crate::library_test::history::{
-    Call, CallKind, Disturbance, Failure, History, Outcome, Record, Role, error_shape,
+    Call, CallKind, Failure, History, Outcome, Record, Role, error_shape,
 };
-use crate::library_test::profile::Profile;
 use crate::line_protocol::ReleaseOutcome;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{Cause, Property};
@@ -15,17 +14,11 @@ impl Checker<'_> {
     pub(super) fn check_calls(&self, verdict: &mut Verdict) {
         for record in &self.records {
             for call in &record.calls {
-                verdict.violations.extend(self.late_return(record, call));
-                verdict.violations.extend(self.needless_error(record, call));
+                verdict.add([self.late_return(record, call), self.needless_error(record, call)]);
             }
         }
         let clients = 0..self.profile.contenders();
         verdict.violations.extend(clients.filter_map(|client| self.lasting_failure(client)));
-    }
-
-    /// The faults of a client or of the servers that began by this time.
-    fn faults_of(&self, client: usize, until: Time) -> impl Iterator<Item = &Disturbance> {
-        self.history.disturbances.iter().filter(move |it| it.affects(client) && it.from <= until)
     }
 
     fn late_return(&self, record: &Record, call: &Call) -> Option<Violation> {
@@ -33,25 +26,17 @@ impl Checker<'_> {
         let returned = call.answered.or(record.crashed).unwrap_or(history.end);
         let (allowed, expected) = match call.kind {
             CallKind::Acquire if self.profile.lacks_timed_acquire => return None,
-            // If no wait ever times out, the library may have no timed acquire.
-            CallKind::Acquire
-                if !self.profile.times_out && !matches!(call.outcome, Outcome::Refused { .. }) =>
-            {
-                return None;
+            CallKind::Acquire => {
+                // A waiter may look at its deadline only once in each lease, if it does at all.
+                let sleep = if self.profile.ignores_timeouts { 0 } else { history.patience };
+                let allowed = record.wait * 3 / 2 + history.ticks(BRIEF) + history.lease * sleep;
+                (allowed, format!(", although it was to wait for {:.3?}", record.wait))
             }
-            CallKind::Acquire => (
-                record.wait * 3 / 2 + history.lease * history.patience,
-                format!(", although it was to wait for {:.3?}", record.wait),
-            ),
             CallKind::NestedAcquire => return None,
             _ => (history.recovery(), String::new()),
         };
         let mut deadline = call.asked + allowed;
-        for fault in self.faults_of(record.client, returned) {
-            // The adapter may time its wait by the wall clock, or never repair a broken connection.
-            if fault.is_clock_fault() || !self.profile.reconnects {
-                return None;
-            }
+        for fault in self.history.faults_of(record.client, returned) {
             // A call that is retried after a fault may start its wait again.
             let resumed = history.recovered(fault);
             deadline = deadline.max(resumed).max(history.healed(fault).max(call.asked) + allowed);
@@ -65,13 +50,13 @@ impl Checker<'_> {
             returned.since(call.asked),
         );
         (returned > deadline).then(|| Violation {
-            evident_at: returned,
+            rank: Rank::Symptom,
             ..Violation::new(Property::NoLostWakeup, returned, summary)
                 .because(Cause::ReturnsInTime)
         })
     }
 
-    /// Checks that nothing fails before the first fault of a run.
+    /// Checks that nothing fails without a recent fault, or one that may have broken a connection.
     fn needless_error(&self, record: &Record, call: &Call) -> Option<Violation> {
         let (error, at) = (call.error.as_deref()?, call.answered?);
         let is_wrong = match (call.kind, call.outcome) {
@@ -85,14 +70,13 @@ impl Checker<'_> {
             }
             _ => false,
         };
-        let has_fault = self.history.disturbances.iter().any(|fault| fault.from <= at);
+        let has_fault = self.history.unrecovered((call.asked, at)).next().is_some()
+            || self.history.last_interruption(record.client, at).is_some();
         let (name, error) = (&record.name, error.lines().next().unwrap_or_default());
         let summary = format!("{name}'s {} failed without any fault: {error}", call.kind.name());
-        // If the lock also stays taken, the leak is the better description.
-        (is_wrong && !has_fault).then(|| Violation {
-            at: self.history.end,
-            ..Violation::new(Property::UsableGrant, at, summary).because(Cause::CallsSucceed)
-        })
+        let violation = Violation::new(Property::UsableGrant, at, summary);
+        (is_wrong && !has_fault)
+            .then(|| violation.because(Cause::CallsSucceed).ranked(Rank::Symptom))
     }
 
     /// True if an acquire's error may be how the library reports a timeout or a taken lock.
@@ -117,7 +101,8 @@ impl Checker<'_> {
             self.records.iter().filter(|it| (it.client, it.role) == (client, Role::Recovery));
         let last = attempts.clone().next_back()?;
         let error = last.early_error()?.lines().next().unwrap_or_default();
-        let healed = self.faults_of(client, self.history.end).map(|fault| fault.to).max()?;
+        let healed =
+            self.history.faults_of(client, self.history.end).map(|fault| fault.to).max()?;
         let at = last.acquire()?.answered?;
         let summary = format!(
             "{} still could not acquire a free lock {:.3?} after its last fault had ended: {error}",
@@ -131,11 +116,7 @@ impl Checker<'_> {
 }
 
 /// Checks that adapters start, and keep running.
-pub(super) fn check_processes(history: &History, profile: &Profile, verdict: &mut Verdict) {
-    let faults_before = |failure: &Failure| {
-        let (client, at) = (failure.client, failure.at);
-        history.disturbances.iter().filter(move |it| it.affects(client) && it.from < at)
-    };
+pub(super) fn check_processes(history: &History, verdict: &mut Verdict) {
     let mut report = |failure: &Failure, (property, cause), what: &str| {
         let error = failure.text.lines().next().unwrap_or_default();
         let summary = format!("c{} {what} at {} ({error})", failure.client + 1, failure.at);
@@ -143,12 +124,7 @@ pub(super) fn check_processes(history: &History, profile: &Profile, verdict: &mu
         verdict.violations.push(Violation { depends_on_timing: false, ..violation });
     };
     for exit in &history.exits {
-        // An adapter that exits at any broken connection probably lacks an error handler.
-        let may_break_connection =
-            |it: &Disturbance| !it.action.stops_client() && it.action != Action::Cancel;
-        if profile.survives_reset || !faults_before(exit).any(may_break_connection) {
-            report(exit, (Property::HolderKeepsLock, Cause::ProcessSurvives), "ended");
-        }
+        report(exit, (Property::HolderKeepsLock, Cause::ProcessSurvives), "ended");
     }
     for start in &history.failed_starts {
         if history.disturbances.iter().all(|fault| fault.from > start.at) {

@@ -5,6 +5,7 @@
 //! starves does not stall, because the lock is in use.
 
 use super::holds::Hold;
+use super::servers::victims;
 use super::stalls::Stall;
 use super::{Assumption, Checker, Verdict, Violation};
 use crate::library_test::case::{Action, BRIEF, LEASE, Ticks};
@@ -43,7 +44,10 @@ impl<'a> Checker<'a> {
         stalls.sort_by_key(|stall| stall.from);
         let (sleeps, stalls): (Vec<_>, Vec<_>) =
             stalls.into_iter().partition(|it| self.may_be_sleep(it));
-        verdict.violations.extend(self.diagnose(&stalls));
+        // An excuse has an end, so an excused stall does not hide a later one.
+        let unexcused = stalls.iter().position(|stall| self.excuse_stall(stall.from).is_none());
+        let later = unexcused.filter(|first| *first > 0).map_or(&[][..], |first| &stalls[first..]);
+        verdict.add([self.diagnose(&stalls), self.diagnose(later)]);
         verdict.violations.extend(sleeps.first().map(|it| self.slow_wakeup(it)));
         verdict.violations.extend(records.iter().filter_map(|it| self.overtaken(it)));
 
@@ -53,7 +57,10 @@ impl<'a> Checker<'a> {
         verdict.exercise(Property::NoLeak, is_audited);
         verdict.exercise(Property::NoLostWakeup, has_handover);
         verdict.exercise(Property::NoDeadlock, has_queue);
-        verdict.exercise(Property::Fairness, has_queue && self.profile.features.fair);
+        verdict.exercise(
+            Property::Fairness,
+            has_queue && self.profile.features.fair && self.history.disturbances.is_empty(),
+        );
     }
 
     /// The period of a session's acquire.
@@ -69,7 +76,7 @@ impl<'a> Checker<'a> {
     }
 
     /// The period in which a holder may keep a waiter waiting.
-    fn occupation(&self, hold: &Hold<'_>, waiter: &Record) -> (Time, Time) {
+    fn occupation(&self, hold: &Hold<'a>, waiter: &Record) -> (Time, Time) {
         let recovery = self.history.recovery();
         let release = hold.record.calls_of(CallKind::Release).next_back();
         let released = release.map(|call| call.answered.unwrap_or(call.asked + recovery));
@@ -100,15 +107,10 @@ impl<'a> Checker<'a> {
         match (call.kind, call.outcome) {
             (_, Outcome::Refused { definite }) => !definite,
             (CallKind::Acquire, Outcome::Cancelled) => true,
-            // An error is an excuse only if a fault can have caused it. Without an error, the library
-            // does not report the outcome, and its one attempt may have used a broken connection.
+            // Without a fault that may have broken its connection, a release must work.
             (_, Outcome::Released(ReleaseOutcome::Unknown)) => {
-                let explains = |fault: &Disturbance| {
-                    let is_own_reset =
-                        fault.action == Action::Reset && fault.client() == Some(record.client);
-                    Some(fault.from) <= call.answered && (call.error.is_some() || is_own_reset)
-                };
-                may_have_expired || self.history.disturbances.iter().any(explains)
+                let ended = call.answered.unwrap_or(call.asked);
+                may_have_expired || self.history.last_interruption(record.client, ended).is_some()
             }
             (_, Outcome::Released(ReleaseOutcome::Failed)) => may_have_expired,
             _ => false,
@@ -117,7 +119,8 @@ impl<'a> Checker<'a> {
 
     fn obstacles(&self, waiter: &Record) -> Vec<Obstacle> {
         let (recovery, all) = (self.history.recovery(), self.profile.permits());
-        let mut obstacles = Vec::new();
+        let mut obstacles =
+            vec![Obstacle { from: Time::ZERO, to: self.history.opened, permits: all }];
         for hold in &self.holds {
             let (from, to) = self.occupation(hold, waiter);
             // A reader may have to queue behind a writer that waits for other readers.
@@ -163,17 +166,17 @@ impl<'a> Checker<'a> {
         let recovered = self.history.recovered(fault);
         let is_fixed = self.profile.class() == LockClass::FixedLease;
         let is_idle = !fault.hit_message && !fault.during_call;
+        let others = victims(self.history.unrecovered((from, to)));
+        let is_masked = self.profile.has_quorum && others.len() * 2 < self.profile.servers;
+        let start_and_end = vec![(from, from + self.history.recovery()), (to, recovered)];
         match fault.action {
             Action::Cancel | Action::Pause(..=BRIEF) | Action::Delay(..=BRIEF) => vec![(from, to)],
-            // A lock that trusts a wrong clock is reported for its safety instead.
-            Action::JumpServerClock(..) => vec![(from, self.history.end)],
-            _ if fault.is_clock_fault() => vec![(from, self.history.end)],
+            Action::RestartServer(..) if is_masked => start_and_end,
             _ if fault.affects(waiter.client) => vec![(from, recovered)],
+            action if action.sets_wall_clock() => Vec::new(),
             // Nothing was in flight, so only the client itself is affected.
-            Action::Reset if is_fixed && is_idle => vec![(from, to)],
-            _ if self.is_long_silence(fault) => {
-                vec![(from, from + self.history.recovery()), (to, recovered)]
-            }
+            Action::Reset if is_fixed && is_idle => Vec::new(),
+            _ if self.is_long_silence(fault) => start_and_end,
             _ => vec![(from, recovered)],
         }
     }
@@ -237,7 +240,9 @@ impl<'a> Checker<'a> {
         let margin = self.history.ticks(ORDER_MARGIN);
         let is_fair = self.profile.features.fair;
         // A fault can cost a waiter its place, and one that is served in the end has not starved.
-        if !self.history.disturbances.is_empty() || !is_fair && waiter.granted().is_some() {
+        let is_disturbed = self.history.unrecovered((asked, answered)).next().is_some()
+            || self.history.last_interruption(waiter.client, asked).is_some();
+        if is_disturbed || !is_fair && waiter.granted().is_some() {
             return None;
         }
         let gives_up = answered.min(asked + waiter.wait);
@@ -251,6 +256,6 @@ impl<'a> Checker<'a> {
             later.record.name, later.granted, waiter.name,
         );
         let violation = Violation::new(Property::Fairness, later.granted, summary);
-        Some(violation.excused_by((!is_fair).then_some(Assumption::LittleContention)))
+        Some(violation.excused_by((!is_fair).then_some((Assumption::LittleContention, None))))
     }
 }

@@ -1,167 +1,119 @@
-//! What a holder is told about its lock: that it keeps it, and that a loss is reported.
+//! A holder must not be told that it has lost a lock to which it is entitled.
 
 use super::holds::Hold;
-use super::{Assumption, Checker, Verdict, Violation};
-use crate::library_test::case::{Action, LEASE, Ticks};
+use super::{Assumption, Checker, REACTION, Rank, Verdict, Violation};
+use crate::library_test::case::{BRIEF, LEASE};
 use crate::library_test::history::{CallKind, Disturbance, Outcome};
-use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
-use locklab_scenarios_core::test_report::{Cause, Property};
+use locklab_scenarios_core::test_report::Property;
 
-/// A loss this soon after a grant means that the grant was never usable.
-const FRESH: Ticks = 20;
-
-/// The time that a library may take to react to something that it has observed.
-const REACTION: Ticks = 250;
-
-impl Checker<'_> {
+impl<'a> Checker<'a> {
     pub(super) fn check_ownership(&self, verdict: &mut Verdict) {
-        let is_renewed = self.profile.class() == LockClass::RenewedLease;
-        for hold in &self.holds {
-            verdict.violations.extend(self.short_validity(hold));
-            verdict.violations.extend(self.unjustified_loss(hold));
-            verdict.violations.extend(self.loss_after_release(hold));
-            verdict.violations.extend(self.loss_after_reacquire(hold));
-            verdict.violations.extend(self.concealed_loss(hold));
-            verdict.violations.extend(self.missing_notification(hold));
+        for hold @ &Hold { record, granted, until, .. } in &self.holds {
+            verdict.add([self.short_validity(hold), self.early_loss(hold), self.false_claim(hold)]);
+            verdict.add([self.loss_after_release(hold), self.loss_after_reacquire(hold)]);
 
-            let is_undisturbed = self.is_undisturbed(hold, hold.until);
-            let is_entitled = self.excuse(hold, hold.until).is_none();
-            let outlasts_fault = self
-                .interruptions(hold, hold.until)
-                .iter()
-                .any(|it| it.from >= hold.granted && it.to + self.history.lease < hold.until);
-            let was_asked = |(since, _)| {
-                !self.profile.lacks_check
-                    && hold.record.calls.iter().any(|call| call.is_query() && call.asked > since)
-            };
+            let (faults, is_entitled) =
+                (self.faults(hold, until), self.excuse(hold, until).is_none());
+            let outlasts_fault = self.profile.class() == LockClass::RenewedLease
+                && faults.iter().any(|it| it.from >= granted && it.to + self.history.lease < until);
+            let last_query =
+                record.calls.iter().rfind(|call| call.is_query()).map(|call| call.asked);
+            let was_asked = |(since, _)| !self.profile.lacks_check && last_query > Some(since);
             let has_lost =
-                hold.record.notified.is_some() || self.superseded(hold).is_some_and(was_asked);
-            verdict.exercise(Property::UsableGrant, is_undisturbed);
-            verdict.exercise(Property::HolderKeepsLock, is_undisturbed && is_entitled);
-            verdict.exercise(
-                Property::RenewalSurvivesErrors,
-                is_renewed && is_entitled && outlasts_fault,
-            );
+                record.notified.is_some() || self.superseded(hold).is_some_and(was_asked);
+            verdict.exercise(Property::UsableGrant, faults.is_empty());
+            verdict.exercise(Property::HolderKeepsLock, is_entitled && faults.is_empty());
+            verdict.exercise(Property::RenewalSurvivesErrors, is_entitled && outlasts_fault);
             verdict.exercise(Property::LossReported, has_lost);
-            verdict
-                .exercise(Property::OwnerIsolation, self.foreign_call(hold, hold.until).is_some());
+            verdict.exercise(Property::OwnerIsolation, self.foreign_call(hold, until).is_some());
         }
     }
 
     /// Checks the validity that the library reported with a grant.
-    fn short_validity(&self, hold: &Hold<'_>) -> Option<Violation> {
-        let minimum = match self.profile.class() {
-            LockClass::FixedLease => LEASE / 2,
-            LockClass::RenewedLease | LockClass::Connection => FRESH,
-        };
-        let valid = hold.valid.filter(|valid| *valid < self.history.ticks(minimum))?;
+    fn short_validity(&self, hold: &Hold<'a>) -> Option<Violation> {
+        let least = if self.profile.class() == LockClass::FixedLease { LEASE / 2 } else { BRIEF };
+        let valid = hold.valid.filter(|valid| *valid < self.history.ticks(least))?;
         let summary = format!(
             "{} waited for {:.3?} and was granted a lock that is valid for {valid:.3?} of its {:?} lease",
             hold.record.name,
             hold.granted.since(hold.asked),
             self.history.lease,
         );
-        self.is_undisturbed(hold, hold.granted)
-            .then(|| Violation::new(Property::UsableGrant, hold.granted, summary))
+        let is_undisturbed = self.faults(hold, hold.granted).is_empty();
+        is_undisturbed.then(|| Violation::new(Property::UsableGrant, hold.granted, summary))
     }
 
-    /// When and how the library first reported the loss of the lock.
-    fn reported_loss(hold: &Hold<'_>) -> Option<(Time, Option<CallKind>)> {
-        let failed = Outcome::Released(ReleaseOutcome::Failed);
-        let calls = hold.record.calls.iter();
-        let call = calls
-            .take_while(|it| !matches!(it.outcome, Outcome::Cancelled | Outcome::Unknown))
-            .find(|it| {
-                it.outcome == Outcome::Lost || it.kind == CallKind::Release && it.outcome == failed
-            });
-        let call = call.and_then(|call| Some((call.answered?, Some(call.kind))));
-        call.into_iter().chain(hold.record.notified.map(|at| (at, None))).min_by_key(|(at, _)| *at)
-    }
-
-    /// Checks that a holder is not told of a loss while it is entitled to the lock.
-    fn unjustified_loss(&self, hold: &Hold<'_>) -> Option<Violation> {
-        let (at, call) = Self::reported_loss(hold)?;
-        if self.excuse(hold, at).is_some() {
-            return None;
-        }
+    /// Checks that a loss is reported only if a correct lock could be lost, or after an error.
+    fn early_loss(&self, hold: &Hold<'a>) -> Option<Violation> {
+        let (at, call) =
+            hold.record.reported_loss().filter(|(at, _)| self.excuse(hold, *at).is_none())?;
         let (name, age) = (&hold.record.name, at.since(hold.granted));
         let source = call.map_or("a notification", CallKind::name);
-        let summary =
-            format!("{name} lost the lock {age:.3?} after its grant, according to {source}");
-        let violation =
-            |property, cause: &str| Violation::new(property, at, format!("{summary}, {cause}"));
-        if let Some(fault) = self.interruptions(hold, at).last() {
-            // A cautious library gives up at the error. This one waited for the lease to expire.
-            let is_late = self.profile.class() == LockClass::RenewedLease
-                && fault.hit_message
-                && !fault.is_clock_fault()
-                && !fault.during_call
-                && call.is_none()
-                && at > fault.to + self.history.ticks(REACTION);
-            let is_about_lease = call != Some(CallKind::Release);
-            return match is_late {
-                true => {
-                    Some(violation(Property::RenewalSurvivesErrors, "after one transient fault"))
-                }
-                false => is_about_lease.then(|| {
-                    violation(Property::HolderKeepsLock, "after a transient fault")
-                        .excused_by(Some(Assumption::NoErrors))
-                }),
-            };
-        }
-        if let Some((former, call)) = self.foreign_call(hold, at) {
-            let cause =
-                format!("after a {} by the former holder {}", call.kind.name(), former.name);
-            return Some(violation(Property::OwnerIsolation, &cause));
-        }
-        let is_fresh = age < self.history.ticks(FRESH) && call != Some(CallKind::Release);
-        let property = if is_fresh { Property::UsableGrant } else { Property::HolderKeepsLock };
-        let mut faults = self.history.disturbances.iter();
-        let was_slow = faults.any(|it| {
-            matches!(it.action, Action::Slow(_))
-                && it.client() == Some(hold.record.client)
-                && (it.from..=it.to).contains(&at)
-        });
-        let violation = match was_slow {
-            true => violation(property, "although only a steady latency affected it"),
-            false
-                if self
-                    .history
-                    .disturbances
-                    .iter()
-                    .any(|it| it.from <= at && self.is_bystander(it)) =>
-            {
-                violation(property, "although only a follower had a fault")
-            }
-            false => violation(property, "although no fault affected it"),
+        let is_release = call == Some(CallKind::Release);
+        let violation = |property, why: &str| {
+            let loss = format!("lost the lock {age:.3?} after its grant, according to {source}");
+            Violation::new(property, at, format!("{name} {loss}, {why}"))
         };
-        Some(match call {
-            // If the lock also stays taken, the leak is the better description.
-            Some(CallKind::Release) => Violation { at: self.history.end, ..violation },
-            _ => Violation { depends_on_timing: !is_fresh, ..violation },
-        })
+        if let Some(fault) = self.interruptions(hold, at).pop().or(self.unnoticed_fault(hold, at)) {
+            // A cautious library gives up at the error. This one waited for the lease to expire.
+            let hit_renewal = self.profile.class() == LockClass::RenewedLease
+                && fault.from > hold.granted
+                && fault.hit_message
+                && fault.action.interrupts()
+                && !fault.during_call;
+            if hit_renewal && call.is_none() && at > fault.to + self.history.ticks(REACTION) {
+                return Some(violation(
+                    Property::RenewalSurvivesErrors,
+                    "after one transient fault",
+                ));
+            }
+            // A release that is retried finds its own lock gone.
+            let doubt = violation(Property::HolderKeepsLock, "after a transient fault");
+            return (!is_release)
+                .then(|| doubt.excused_by(Some(Assumption::NoErrors.broken_by(fault))));
+        }
+        if let Some(call) = self.foreign_call(hold, at) {
+            return Some(violation(Property::OwnerIsolation, &call));
+        }
+        let is_fresh = age < self.history.ticks(BRIEF) && !is_release;
+        let property = if is_fresh { Property::UsableGrant } else { Property::HolderKeepsLock };
+        let rank = if is_release { Rank::Symptom } else { Rank::Cause };
+        let loss = violation(property, "although no fault could have ended it");
+        Some(Violation { rank, depends_on_timing: !is_fresh, ..loss })
+    }
+
+    /// An earlier fault that may have broken an idle connection. It explains one reported loss.
+    fn unnoticed_fault(&self, hold: &Hold<'a>, at: Time) -> Option<&'a Disturbance> {
+        let client = hold.record.client;
+        let fault = self.history.last_interruption(client, hold.asked)?;
+        let sessions = self.history.records.iter().filter(|other| other.client == client);
+        let later = sessions.filter(|other| other.granted() > Some(fault.to));
+        let mut losses = later.filter_map(|other| other.reported_loss());
+        (fault.to < at && losses.all(|(when, _)| when >= hold.asked)).then_some(fault)
     }
 
     /// Checks that a renewal which loses a race with the release is not reported as a loss.
-    fn loss_after_release(&self, hold: &Hold<'_>) -> Option<Violation> {
-        let record = hold.record;
+    fn loss_after_release(
+        &self,
+        hold @ Hold { record, until, .. }: &Hold<'a>,
+    ) -> Option<Violation> {
         let at = record.notified_after_release.filter(|_| record.release_raced)?;
         let is_false = !self.profile.notifies_on_release
-            && self.history.disturbances.is_empty()
-            && Self::reported_loss(hold).is_none();
+            && self.faults(hold, at).is_empty()
+            && record.reported_loss().is_none();
         let summary = format!(
             "{} was notified at {at} that it had lost the lock, which it held until it began its \
-             release at {}; the release raced with a renewal",
-            record.name, hold.until,
+             release at {until}; the release raced with a renewal",
+            record.name,
         );
         is_false.then(|| Violation::new(Property::HolderKeepsLock, at, summary))
     }
 
     /// Checks that a lock which is acquired again after a loss is renewed like any other. A library
     /// may instead only count the reentry, and its first check then says so.
-    fn loss_after_reacquire(&self, hold: &Hold<'_>) -> Option<Violation> {
+    fn loss_after_reacquire(&self, hold: &Hold<'a>) -> Option<Violation> {
         let acquire = hold.record.reacquire()?;
         let again = Hold { asked: acquire.asked, granted: acquire.answered?, ..*hold };
         let mut checks = hold.record.calls_of(CallKind::NestedCheck);
@@ -173,98 +125,7 @@ impl Checker<'_> {
              again by {at}, although no fault affected it",
             hold.record.name, again.granted,
         );
-        (is_lost && self.is_undisturbed(&again, at))
+        (is_lost && self.faults(&again, at).is_empty() && self.data_losses(&again, at).is_empty())
             .then(|| Violation::new(Property::HolderKeepsLock, at, summary))
-    }
-
-    /// True if a client cannot learn of a loss during this fault. A client with a lease that only
-    /// fails to reach the servers still has its clock.
-    fn prevents_noticing(&self, fault: &Disturbance) -> bool {
-        self.profile.class() == LockClass::Connection
-            || matches!(fault.action, Action::Pause(_) | Action::ClockRate(..))
-            || self.loss_of_data(fault).is_some()
-    }
-
-    /// The time from which a client must know that it lost the lock at `since`, if it cannot find
-    /// out during the faults that `delays` selects.
-    fn must_know_by(
-        &self,
-        hold: &Hold<'_>,
-        (since, now): (Time, Time),
-        delays: impl Fn(&Disturbance) -> bool,
-    ) -> Time {
-        let lease = self.history.lease;
-        let faults = self.history.disturbances.iter();
-        let faults =
-            faults.filter(|it| it.from <= now && it.affects(hold.record.client) && delays(it));
-        let healed =
-            faults.map(|it| self.history.healed(it)).max().unwrap_or(Time::ZERO).max(since);
-        match self.profile.class() {
-            // The library may only consult its clock.
-            LockClass::FixedLease => {
-                let started = hold.extensions(since).next_back().and_then(|call| call.answered);
-                healed.max(started.unwrap_or(hold.granted) + lease) + self.history.ticks(REACTION)
-            }
-            // The library may only find out with its next heartbeat.
-            LockClass::RenewedLease | LockClass::Connection => healed + lease,
-        }
-    }
-
-    /// Checks that a former holder is not told that it still holds the lock.
-    fn concealed_loss(&self, hold: &Hold<'_>) -> Option<Violation> {
-        let (since, successor) = self.superseded(hold)?;
-        let wrong = hold.record.calls.iter().filter(|call| {
-            call.is_query()
-                && call.outcome == Outcome::Held
-                && call.asked > since
-                && !(self.profile.lacks_check && call.kind == CallKind::Check)
-        });
-        let violations = wrong.filter_map(|call| {
-            let how = match successor.granted > hold.granted {
-                true => "which had passed to",
-                false => "which had already been granted to",
-            };
-            let summary = format!(
-                "{} told {} at {} that it holds the lock, {how} {} at {}",
-                call.kind.name(),
-                hold.record.name,
-                call.answered?,
-                successor.record.name,
-                successor.granted,
-            );
-            let period = (since, call.answered?);
-            let is_early =
-                call.asked < self.must_know_by(hold, period, |it| self.prevents_noticing(it));
-            let is_isolated = call.asked < self.must_know_by(hold, period, |_| true);
-            let mut reentries = hold.record.calls_of(CallKind::NestedAcquire);
-            let has_reentered =
-                reentries.any(|it| it.is_granted() && since < it.asked && it.asked <= call.asked);
-            let cause = match (has_reentered, is_isolated) {
-                (true, _) => Some(Cause::ReentryReportsLoss),
-                (false, true) if !is_early => Some(Cause::NoticesIsolation),
-                (false, _) => None,
-            };
-            let violation =
-                Violation { cause, ..Violation::new(Property::LossReported, period.1, summary) };
-            let excuse = is_early.then_some(Assumption::TimeToNotice);
-            // A call that asks the servers can see that the lock was removed.
-            let mut requests = self.history.requests(hold.record.client, (call.asked, period.1));
-            let has_asked = has_reentered || requests.any(|(_, it)| it.sent >= call.asked);
-            Some(violation.excused_by(excuse.or(self.removal(hold, since).filter(|_| !has_asked))))
-        });
-        violations.min_by_key(|it| it.excuse)
-    }
-
-    fn missing_notification(&self, hold: &Hold<'_>) -> Option<Violation> {
-        let (since, successor) =
-            self.superseded(hold).filter(|_| self.profile.features.notifies)?;
-        // A library may report a loss only once the servers have confirmed it.
-        let deadline = self.must_know_by(hold, (since, hold.until), |_| true) + self.history.lease;
-        let summary = format!(
-            "{} had not been notified by {deadline} that its lock passed to {} at {}",
-            hold.record.name, successor.record.name, successor.granted,
-        );
-        let violation = Violation::new(Property::LossReported, deadline, summary);
-        (hold.until > deadline).then(|| violation.excused_by(self.removal(hold, since)))
     }
 }

@@ -1,22 +1,16 @@
 //! Mutual exclusion and the order of fencing tokens.
 
 use super::holds::Hold;
-use super::{Checker, Verdict, Violation};
-use crate::library_test::case::{LEASE, Ticks};
+use super::{Checker, REACTION, Verdict, Violation};
 use locklab_host::declaration::LockClass;
 use locklab_scenarios_core::test_report::Property;
 
-/// No rounding of the lease explains a second grant this soon after the first.
-const IMMEDIATE: Ticks = 250;
-
-impl Checker<'_> {
+impl<'a> Checker<'a> {
     pub(super) fn check_safety(&self, verdict: &mut Verdict) {
         for hold in &self.holds {
-            verdict.violations.extend(self.exclusion(hold));
-            verdict.violations.extend(self.token_order(hold));
-            let is_contended = self
-                .waiters(hold.granted, hold.until)
-                .any(|it| !std::ptr::eq(it, hold.record) && it.conflicts_with(hold.record));
+            verdict.add([self.exclusion(hold), self.token_order(hold), self.stale_token(hold)]);
+            let mut waiters = self.waiters(hold.granted, hold.until);
+            let is_contended = waiters.any(|waiter| waiter.conflicts_with(hold.record));
             verdict.exercise(Property::MutualExclusion, is_contended);
         }
         let tokens = self.holds.iter().filter(|hold| hold.token.is_some());
@@ -24,75 +18,72 @@ impl Checker<'_> {
     }
 
     /// Checks that the lock was free when this session was granted it.
-    fn exclusion(&self, hold: &Hold<'_>) -> Option<Violation> {
+    fn exclusion(&self, hold: &Hold<'a>) -> Option<Violation> {
         let (at, permits) = (hold.granted, self.profile.permits());
-        let mut rivals = self.rivals(hold, at);
+        let mut rivals = Vec::from_iter(self.rivals(hold, at));
         // The holders with the best claim come first, so the last one needed decides.
         rivals.sort_by_key(|rival| self.excuse(rival, at));
         let victim = *rivals.get(permits - 1)?;
-        let names: Vec<&str> = rivals.iter().map(|rival| rival.record.name.as_str()).collect();
-        let mut summary = format!(
-            "{} was granted the lock at {at} while {} held it (since {})",
-            hold.record.name,
-            names.join(" and "),
-            victim.granted,
-        );
-        // A grant that was reported late may have preceded the victim's, but not if it was asked
-        // for afterwards.
-        let may_be_stale = permits > 1 || hold.asked <= victim.granted;
-        let own_excuse = || self.excuse(hold, at).filter(|_| may_be_stale);
-        if let Some(excuse) = self.excuse(victim, at).or_else(own_excuse) {
-            let violation = Violation::new(Property::MutualExclusion, at, summary);
-            return Some(violation.excused_by(Some(excuse)));
+        let names = Vec::from_iter(rivals.iter().map(|rival| &*rival.record.name)).join(" and ");
+        let (name, since) = (&hold.record.name, victim.granted);
+        let summary =
+            format!("{name} was granted the lock at {at} while {names} held it (since {since})");
+        let mut violation = Violation::new(Property::MutualExclusion, at, summary);
+        // A grant that was reported late may have preceded the victim's.
+        let may_be_stale = permits > 1 || hold.asked <= since;
+        let excuse = self.excuse(victim, at).or(self.excuse(hold, at).filter(|_| may_be_stale));
+        if excuse.is_some() {
+            return Some(violation.excused_by(excuse));
         }
-        let age = at.since(victim.granted);
-        let is_undisturbed = self.is_undisturbed(victim, at);
-        let is_renewed = self.profile.class() == LockClass::RenewedLease;
-        // A renewal that ended at an error is the client's doing.
-        let was_served =
-            self.interruptions(victim, at).iter().all(|it| self.was_served_through(victim, it, at));
-        let cause = self.blames_servers((victim.asked, at)).filter(|_| was_served || !is_renewed);
-        let property = if cause.is_some() {
-            Property::MutualExclusion
-        } else if let Some((former, call)) = self.foreign_call(victim, at) {
-            summary +=
-                &format!(", after a {} by the former holder {}", call.kind.name(), former.name);
-            Property::OwnerIsolation
-        } else if is_renewed && !is_undisturbed && age >= self.history.ticks(LEASE / 2) {
-            summary += "; one transient fault ended the renewal, and the holder was not notified";
-            Property::RenewalSurvivesErrors
-        } else {
-            Property::MutualExclusion
-        };
-        // A short lease does not explain it either if the victim's only bad luck is a foreign call.
-        let is_certain = is_undisturbed
-            && (property == Property::OwnerIsolation || self.is_undisturbed(hold, at))
-            && age < self.history.ticks(IMMEDIATE);
-        // Nor does it explain a library that promised more than the lease.
-        let is_overpromised = victim.valid.is_some_and(|it| it > self.history.lease.max(age));
-        Some(Violation {
-            cause,
-            depends_on_timing: !is_certain && !is_overpromised,
-            ..Violation::new(property, at, summary)
-        })
+        let faults = self.faults(victim, at);
+        let is_renewal_hit = self.profile.class() == LockClass::RenewedLease
+            && faults.iter().any(|fault| !self.was_served(victim, fault, at));
+        if let Some(cause) = self.blame_servers(victim, at).filter(|_| !is_renewal_hit) {
+            violation.cause = Some(cause);
+        } else if let Some(call) = self.foreign_call(victim, at) {
+            violation.summary += &format!(", {call}");
+            violation.property = Property::OwnerIsolation;
+        } else if is_renewal_hit && at >= since + self.history.lease / 2 {
+            violation.summary +=
+                "; one transient fault ended the renewal, and the holder was not notified";
+            violation.property = Property::RenewalSurvivesErrors;
+        }
+        // No rounding of a short lease explains a second grant this soon after the first.
+        violation.depends_on_timing = !faults.is_empty()
+            || may_be_stale && !self.faults(hold, at).is_empty()
+            || at >= since + self.history.ticks(REACTION);
+        Some(violation)
     }
 
     /// Checks that a token exceeds those of all grants that certainly came before.
-    fn token_order(&self, hold: &Hold<'_>) -> Option<Violation> {
-        let (token, at) = (hold.token?, hold.granted);
-        let is_reported_at_once = self.is_undisturbed(hold, at) && self.profile.permits() == 1;
-        let earlier = self.holds.iter().find(|it| {
-            it.record.conflicts_with(hold.record)
-                && it.granted < if is_reported_at_once { at } else { hold.asked }
-                && it.token >= Some(token)
-        })?;
+    fn token_order(&self, hold: &Hold<'a>) -> Option<Violation> {
+        let made = if self.profile.permits() == 1 { self.earliest_grant(hold) } else { hold.asked };
+        let earlier = self.holds.iter().filter(|other| other.granted < made);
+        earlier.filter_map(|other| self.tokens(other, hold)).min_by_key(|it| it.excuse)
+    }
+
+    /// Checks that a grant which is stale when it is reported cannot fence off the real holder.
+    fn stale_token(&self, hold: &Hold<'a>) -> Option<Violation> {
+        let (since, holder) = self.superseded(hold)?;
+        let is_stale = since == hold.granted && self.excuse(hold, since).is_some();
+        self.tokens(hold, holder).filter(|_| is_stale && self.profile.permits() == 1)
+    }
+
+    /// Compares the tokens of two grants, which the servers made in this order.
+    fn tokens(&self, first: &Hold<'a>, second: &Hold<'a>) -> Option<Violation> {
+        let (old, new, at) = (first.token?, second.token?, first.granted.max(second.granted));
+        let is_same_lock = first.record.locks().eq(second.record.locks());
+        (old >= new && is_same_lock && first.record.conflicts_with(second.record)).then_some(())?;
         let summary = format!(
-            "{} was granted token {token} at {at}, after {} had been granted token {}",
-            hold.record.name, earlier.record.name, earlier.token?,
+            "{} was granted token {new} at {}, but the earlier holder {} has token {old}",
+            second.record.name, second.granted, first.record.name,
         );
-        let excuse = self.server_excuse(earlier.asked, at);
-        let violation = Violation::new(Property::TokenOrder, at, summary).excused_by(excuse);
-        let cause = self.blames_servers((earlier.asked, at));
-        Some(Violation { cause, depends_on_timing: false, ..violation })
+        let violation = Violation::new(Property::TokenOrder, at, summary)
+            .excused_by(self.data_losses(first, at).iter().map(|loss| loss.excuse).min());
+        Some(Violation {
+            cause: self.blame_servers(first, at),
+            depends_on_timing: false,
+            ..violation
+        })
     }
 }

@@ -1,9 +1,9 @@
 //! Explains why clients could not acquire a lock that should have been free.
 
 use super::holds::Hold;
-use super::{Assumption, Checker, Violation};
+use super::{Assumption, Checker, Excuse, Rank, Violation};
 use crate::library_test::case::{Action, LEASE, Ticks};
-use crate::library_test::history::{Call, CallKind, Disturbance, Outcome, Record, Role};
+use crate::library_test::history::{Call, CallKind, Outcome, Record, Role};
 use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
@@ -28,17 +28,12 @@ impl Stall<'_> {
     }
 }
 
-impl Checker<'_> {
+impl<'a> Checker<'a> {
     /// The violation that the first of these stalls shows.
     pub(super) fn diagnose(&self, stalls: &[Stall<'_>]) -> Option<Violation> {
         let first = stalls.first()?;
         let violation = self.blame_client(first).unwrap_or_else(|| {
-            let excuses = [
-                (self.follows_failed_release(first.from), Assumption::ReleaseSucceeds),
-                (self.awaits_dead_connection(first.from), Assumption::ConnectionsClose),
-            ];
-            let excuse = excuses.into_iter().find_map(|(applies, it)| applies.then_some(it));
-            self.classify(first, &stalls[1..]).excused_by(excuse)
+            self.classify(first, &stalls[1..]).excused_by(self.excuse_stall(first.from))
         });
         Some(Violation { evident_at: first.to, ..violation })
     }
@@ -51,11 +46,14 @@ impl Checker<'_> {
             && self.blame_client(stall).is_none()
     }
 
-    /// A library may document such a sleep, so it has its own rule. It ranks after every other
-    /// violation, which it would otherwise hide in each run with a waiter.
+    /// A library may document such a sleep, so it has its own rule.
     pub(super) fn slow_wakeup(&self, stall: &Stall<'_>) -> Violation {
         let violation = Violation::new(Property::NoLostWakeup, Time(u64::MAX), stall.describe());
-        Violation { evident_at: stall.to, ..violation.because(Cause::WakesPromptly) }
+        Violation {
+            evident_at: stall.to,
+            rank: Rank::Minor,
+            ..violation.because(Cause::WakesPromptly)
+        }
     }
 
     /// Finds a client that visibly keeps the lock from the others.
@@ -91,7 +89,7 @@ impl Checker<'_> {
             })
             .or_else(|| {
                 let is_former =
-                    |it: &&Hold<'_>| it.believes_at(from) && self.superseded(it).is_some();
+                    |it: &&Hold<'a>| it.believes_at(from) && self.superseded(it).is_some();
                 let former = self.holds.iter().find(is_former)?;
                 let period = (from, to.min(former.until));
                 let requests = self.history.requests(former.record.client, period);
@@ -105,7 +103,7 @@ impl Checker<'_> {
 
     /// True if a release got as far as its last request. An earlier error may be that of a query
     /// which the adapter makes before it calls the library.
-    fn reached_library(&self, hold: &Hold<'_>) -> bool {
+    fn reached_library(&self, hold: &Hold<'a>) -> bool {
         let release = hold.record.calls_of(CallKind::Release).next_back();
         release.is_some_and(|it| it.error.is_none())
             || hold.record.release_requests() + 1 >= self.profile.release_requests
@@ -114,6 +112,10 @@ impl Checker<'_> {
     /// Who else stalls tells the causes apart.
     fn classify(&self, first: &Stall<'_>, others: &[Stall<'_>]) -> Violation {
         let (name, from, duration) = (&first.record.name, first.from, first.to.since(first.from));
+        if first.record.role == Role::Recovery {
+            return Violation::new(Property::UsableGrant, from, first.describe())
+                .because(Cause::ClientRecovers);
+        }
         let is_leak =
             first.is_fresh || others.iter().chain([first]).any(|it| it.record.role == Role::Audit);
         let partner = others.iter().find(|stall| stall.from < first.to);
@@ -163,30 +165,34 @@ impl Checker<'_> {
         ends.max().map(|(_, text)| text).unwrap_or_default()
     }
 
-    /// True if the lock is bound to a connection, and a client that was using it died silently.
-    fn awaits_dead_connection(&self, at: Time) -> bool {
-        let ended_session = |fault: &Disturbance| {
-            let mut records = self.records.iter();
-            records.any(|it| fault.client() == Some(it.client) && it.crashed == Some(fault.from))
+    /// The excuse for a lock that a live session or connection keeps at this time. It ends when the
+    /// lock has been free again, or when that client has crashed.
+    pub(super) fn excuse_stall(&self, at: Time) -> Option<Excuse> {
+        let class = self.profile.class();
+        let is_failure = |call: &&Call| match call.outcome {
+            Outcome::Released(outcome) => outcome != ReleaseOutcome::Done,
+            outcome => outcome == Outcome::Refused { definite: false },
         };
-        let mut faults = self.history.disturbances.iter();
-        self.profile.class() == LockClass::Connection
-            && faults.any(|it| it.action == Action::PowerOff && it.from <= at && ended_session(it))
-    }
-
-    /// True if a fault made a release fail before `at`, and a session or connection keeps that lock
-    /// alive.
-    fn follows_failed_release(&self, at: Time) -> bool {
-        let has_failed = |hold: &Hold<'_>| {
-            let is_failure = |call: &&Call| match call.outcome {
-                Outcome::Released(outcome) => outcome != ReleaseOutcome::Done,
-                Outcome::Refused { definite } => !definite,
-                _ => false,
+        self.records.iter().filter(|_| class != LockClass::FixedLease).find_map(|record| {
+            let faults = || self.history.faults_of(record.client, at);
+            let failure = record.calls.iter().skip(1).rfind(is_failure);
+            let ended = failure.and_then(|call| call.answered).or(record.crashed)?;
+            let stop = faults().find(|fault| fault.action.stops_client() && fault.from >= ended);
+            let was_free = self.profile.permits() == 1
+                && self.holds.iter().any(|hold| {
+                    ended < hold.asked && hold.granted < at && hold.record.conflicts_with(record)
+                });
+            let excuse = match stop {
+                None => Assumption::ReleaseSucceeds
+                    .broken_by(self.history.last_interruption(record.client, ended)?),
+                Some(fault)
+                    if fault.action == Action::PowerOff && class == LockClass::Connection =>
+                {
+                    Assumption::ConnectionsClose.broken_by(fault)
+                }
+                Some(_) => return None,
             };
-            let mut failures =
-                hold.record.calls[1..].iter().filter(is_failure).flat_map(|it| it.answered);
-            failures.any(|failed| failed <= at && !self.is_undisturbed(hold, failed))
-        };
-        self.profile.class() != LockClass::FixedLease && self.holds.iter().any(has_failed)
+            (ended <= at && !was_free).then_some(excuse)
+        })
     }
 }

@@ -2,13 +2,15 @@
 //! milliseconds.
 
 mod calls;
+mod claims;
 mod excuses;
 mod guarantees;
+mod properties;
 
 use super::{Violation, check};
 use crate::library_test::case::{Action, Phase};
 use crate::library_test::history::{
-    Call, CallKind, Disturbance, Entry, History, Message, Outcome, Record, Victim,
+    Call, CallKind, Disturbance, Entry, History, Message, Origin, Outcome, Record, Victim,
 };
 use crate::library_test::profile::Profile;
 use crate::line_protocol::ReleaseOutcome;
@@ -56,6 +58,7 @@ fn fault(from: u64, action: Action) -> Disturbance {
     let server = Victim::Server { index: 0, was_leader: true };
     Disturbance {
         victim: action.server().map_or(Victim::Client(0), |_| server),
+        origin: Origin::Case(0, 0),
         action,
         phase: Phase::Hold,
         from: time(from),
@@ -77,14 +80,8 @@ fn request(at: u64, text: &str) -> (Time, Entry) {
 }
 
 fn fixed_lease() -> Profile {
-    let mut profile = Profile {
-        servers: 1,
-        times_out: true,
-        reconnects: true,
-        survives_reset: true,
-        longest_wait: Duration::from_millis(300),
-        ..Profile::default()
-    };
+    let mut profile =
+        Profile { servers: 1, longest_wait: Duration::from_millis(300), ..Profile::default() };
     profile.description.leases = true;
     profile
 }

@@ -1,7 +1,7 @@
 //! The requests that a library sends by itself: they are bounded, and they stop after a release.
 
 use super::holds::Hold;
-use super::{Checker, Verdict, Violation};
+use super::{Checker, Rank, Verdict, Violation};
 use crate::library_test::case::{LEASE, Ticks};
 use crate::library_test::history::{CallKind, Entry, History, Message, Role};
 use locklab_protocols::time::Time;
@@ -52,8 +52,7 @@ pub(super) fn busy_loop(history: &History) -> Option<Violation> {
                 message.text,
             );
             let violation = Violation::new(Property::NoLeak, *at, summary);
-            // Any other violation in the run matters more.
-            return Some(Violation { at: history.end, ..violation.because(Cause::TrafficBounded) });
+            return Some(violation.because(Cause::TrafficBounded).ranked(Rank::Symptom));
         }
     }
     None
@@ -62,12 +61,13 @@ pub(super) fn busy_loop(history: &History) -> Option<Violation> {
 impl<'a> Checker<'a> {
     /// Checks that no client keeps using a lock in the quiet period before the audit.
     pub(super) fn check_traffic(&self, verdict: &mut Verdict) {
-        let Some(period) = self.quiet_period().filter(|_| self.history.disturbances.is_empty())
-        else {
+        let Some((from, to)) = self.quiet_period() else {
             return;
         };
         let first_talker = self.holds.iter().find_map(|hold| {
-            let requests = self.history.requests(hold.record.client, period);
+            let faults = self.history.faults_of(hold.record.client, to);
+            let from = faults.map(|fault| self.history.recovered(fault)).fold(from, Time::max);
+            let requests = self.history.requests(hold.record.client, (from, to));
             let (at, request) = requests.filter(|(_, it)| it.names(&hold.record.lock)).nth(1)?;
             Some((hold.record, at, request))
         });

@@ -5,7 +5,7 @@ use super::{Client, Driver, seconds};
 use crate::RealError;
 use crate::library_test::case::{LEASE, LOCKS, Nested, Phase, Session, Ticks};
 use crate::library_test::history::{Call, CallKind, Entry, Failure, Outcome};
-use crate::line_protocol::v2::{Features, Line, Mode, Operation, Request};
+use crate::line_protocol::v2::{Details, Features, Line, Mode, Operation, Request};
 use crate::line_protocol::{
     AdapterAnswer, AdapterEvent, AdapterLine, AdapterMessage, AdapterOperation, AdapterResult,
     ReleaseOutcome,
@@ -106,9 +106,15 @@ impl Driver<'_> {
         self.last_id += 1;
         let (id, features) = (self.last_id, self.profile.features);
         let request = request((id, kind), (lock, wait), (session, self.case.shared), features);
-        self.environment.send(session.client, &request);
+        let also = if is_other { Vec::new() } else { session.also.clone() };
+        let names = also.iter().fold(lock.to_owned(), |all, name| format!("{all}, {name}"));
+        let raises = session.raises && kind == CallKind::Release;
+        self.environment.send_with(session.client, &request, &Details::new(also, raises));
 
-        let mut text = format!("calls {}({lock})", kind.name());
+        let mut text = format!("calls {}({names})", kind.name());
+        if raises {
+            text += " by raising an error in its critical section";
+        }
         if matches!(kind, CallKind::Acquire | CallKind::NestedAcquire) {
             let mode = match (features.modes, session.mode) {
                 (false, _) => "",
@@ -180,6 +186,7 @@ impl Driver<'_> {
             (CallKind::Acquire, Outcome::Granted { .. }) => {
                 self.actors[index].script = self.critical_section(&self.actors[index].session);
                 self.enter(index, Some(Phase::Hold));
+                (self.first_live..self.actors.len()).for_each(|it| self.schedule_recheck(it));
             }
             (CallKind::Release, Outcome::Cancelled) => {
                 let now = self.now();
@@ -201,8 +208,8 @@ impl Driver<'_> {
                 }
                 calls.into_iter().for_each(|call| self.actors[index].script.push_front(call));
             }
-            (CallKind::Check | CallKind::Extend, Outcome::Held)
-            | (CallKind::NestedAcquire | CallKind::NestedCheck | CallKind::NestedRelease, _) => {}
+            (CallKind::Check | CallKind::Extend, Outcome::Held) => self.schedule_recheck(index),
+            (CallKind::NestedAcquire | CallKind::NestedCheck | CallKind::NestedRelease, _) => {}
             (CallKind::Check | CallKind::Extend, Outcome::Lost) => self.react_to_loss(index),
             (CallKind::Check | CallKind::Extend, _) => self.release_now(index),
         }
@@ -213,11 +220,13 @@ impl Driver<'_> {
         let mut calls = vec![(0, CallKind::Check)];
         let nests = matches!(session.nested, Some(Nested::SameLock | Nested::OtherLock));
         calls.extend(nests.then_some((0, CallKind::NestedAcquire)));
-        for (interval, kind) in
-            [(session.extend_every, CallKind::Extend), (session.check_every, CallKind::Check)]
-        {
+        for (interval, most, kind) in [
+            (session.extend_every, session.extensions, CallKind::Extend),
+            (session.check_every, None, CallKind::Check),
+        ] {
             let Some(interval) = interval else { continue };
-            calls.extend((interval..session.hold).step_by(interval as usize).map(|at| (at, kind)));
+            let times = (interval..session.hold).step_by(interval as usize);
+            calls.extend(times.take(most.unwrap_or(usize::MAX)).map(|at| (at, kind)));
         }
         let last = match session.nested {
             Some(Nested::Late) => Some(CallKind::NestedAcquire),
@@ -256,7 +265,7 @@ impl Driver<'_> {
         for index in 0..self.actors.len() {
             let (session, phase) = (&self.actors[index].session, self.actors[index].phase);
             let is_addressed = session.client == client
-                && notice.lock == session.lock()
+                && self.history.records[index].locks().any(|lock| lock == notice.lock)
                 && holder.is_none_or(|holder| holder == session.holder + 1);
             let is_holding = phase == Some(Phase::Hold);
             if !is_addressed || !is_holding && !self.has_just_released(index) {
@@ -269,7 +278,7 @@ impl Driver<'_> {
             };
             let record = &mut self.history.records[index];
             match (notice.event, is_holding) {
-                (AdapterEvent::Suspect, _) => {}
+                (AdapterEvent::Suspect, _) => _ = record.doubted.get_or_insert(now),
                 (AdapterEvent::Lost, false) => _ = record.notified_after_release.get_or_insert(now),
                 (AdapterEvent::Lost, true) => {
                     record.notified.get_or_insert(now);

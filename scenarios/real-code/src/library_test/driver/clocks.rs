@@ -3,6 +3,7 @@
 use super::Driver;
 use super::faults::Timer;
 use crate::library_test::case::{Action, Ticks};
+use crate::library_test::history::Disturbance;
 use locklab_host::environment::ClockChange;
 use locklab_sim::text::SignedDuration;
 
@@ -34,6 +35,28 @@ impl Driver<'_> {
             Action::FreezeClock(_) => self.change_clock(slot, ClockChange::Freeze),
             Action::ClockRate(percent, _) => self.change_clock(slot, ClockChange::Rate(percent)),
             _ => {}
+        }
+    }
+
+    /// Undoes the offsets that faults have left in wall clocks.
+    pub(super) fn correct_clocks(&mut self) {
+        for index in 0..self.history.disturbances.len() {
+            let Disturbance { victim, action, .. } = self.history.disturbances[index];
+            let correction = match action {
+                Action::JumpClock(by) => Action::JumpClock(by.saturating_neg()),
+                Action::ClockRate(percent, ticks) => {
+                    Action::JumpClock((100 - percent as i32) * ticks as i32 / 100)
+                }
+                Action::JumpServerClock(server, by) => {
+                    // The members of a cluster compare their times, and have disagreed until now.
+                    if self.profile.servers > 1 && !self.profile.has_quorum {
+                        self.history.disturbances[index].to = self.now();
+                    }
+                    Action::JumpServerClock(server, by.saturating_neg())
+                }
+                _ => continue,
+            };
+            self.repair(victim, correction, "has its wall clock corrected");
         }
     }
 

@@ -1,12 +1,19 @@
 //! The end of every case, after its sessions have finished and its faults have healed.
 //!
-//! First an auditor acquires the lock. It is a client that took no part in the case, so it finds
-//! any lock that was left behind. Then each disturbed client must be able to use the lock again.
+//! The clocks are corrected, and then an auditor acquires each lock. It is a client that took no
+//! part in the case, so it finds any lock that was left behind. Then each disturbed client must be
+//! able to use the lock again.
 
 use super::{Client, Driver};
 use crate::RealError;
-use crate::library_test::case::{LEASE, Session, Start, Ticks};
-use crate::library_test::history::Role;
+use crate::library_test::case::{Action, LEASE, LOCKS, Session, Start, Ticks};
+use crate::library_test::history::{Outcome, Record, Role, Victim};
+use crate::line_protocol::ReleaseOutcome;
+use locklab_host::declaration::LockClass;
+use locklab_protocols::time::Time;
+
+/// A case with more names uses them all alike.
+const MAX_AUDITED_NAMES: usize = 8;
 
 /// The pauses before the attempts of an auditor, whose idle connection may have broken.
 const AUDIT_PAUSES: [Ticks; 3] = [10, LEASE, LEASE];
@@ -18,14 +25,18 @@ pub(in super::super) const RECOVERY_PAUSES: [Ticks; 7] =
 
 impl Driver<'_> {
     pub(super) fn run_epilogue(&mut self) -> Result<(), RealError> {
-        if !self.audit()? {
-            return Ok(());
+        self.correct_clocks();
+        let (mut names, quiet) = (self.case.contended_locks(), self.after(self.case.quiet));
+        names.insert(LOCKS[0]);
+        for name in names.into_iter().take(MAX_AUDITED_NAMES) {
+            if !self.audit(name, quiet)? && !self.audit_again(name)? {
+                return Ok(());
+            }
         }
         for client in 0..self.profile.contenders() {
             let is_used = self.case.sessions.iter().any(|it| it.client == client);
             let is_disturbed = self.case.start == Start::Cold
-                || self.profile.reconnects
-                    && self.history.disturbances.iter().any(|fault| fault.affects(client));
+                || self.history.disturbances.iter().any(|fault| fault.affects(client));
             if is_used && is_disturbed {
                 self.recover(client)?;
             }
@@ -33,15 +44,42 @@ impl Driver<'_> {
         Ok(())
     }
 
+    /// Repeats a failed audit once nothing is left that could excuse it.
+    fn audit_again(&mut self, lock: &str) -> Result<bool, RealError> {
+        for client in 0..self.profile.contenders() {
+            let has_failed_release = |record: &Record| {
+                let outcome = record.calls.last().map(|call| call.outcome);
+                record.client == client
+                    && matches!(outcome, Some(Outcome::Released(it)) if it != ReleaseOutcome::Done)
+            };
+            if self.profile.class() != LockClass::FixedLease
+                && self.clients[client] == Client::Running
+                && self.history.records.iter().any(has_failed_release)
+            {
+                self.repair(
+                    Victim::Client(client),
+                    Action::Crash,
+                    "is stopped, to end its session",
+                );
+            }
+        }
+        let faults = self.history.disturbances.iter();
+        let recovered =
+            faults.map(|it| self.history.recovered(it)).fold(self.history.opened, Time::max);
+        Ok(recovered + self.history.recovery() / 2 > self.now() && self.audit(lock, recovered)?)
+    }
+
     /// Returns true if the auditors were granted the lock.
-    fn audit(&mut self) -> Result<bool, RealError> {
+    fn audit(&mut self, lock: &str, from: Time) -> Result<bool, RealError> {
         // The auditors of a semaphore must overlap for long enough to notice one missing permit.
         let hold = if self.profile.permits() > 1 { 700 } else { 10 };
-        let mut quiet = self.case.quiet;
         for pause in AUDIT_PAUSES {
-            let (first, start) = (self.actors.len(), pause + std::mem::take(&mut quiet));
+            let (first, start) =
+                (self.actors.len(), from.max(self.now()) + self.history.ticks(pause));
             for client in self.profile.contenders()..self.profile.clients() {
-                self.add_session(Session::new(client, start, hold), Role::Audit);
+                let session =
+                    Session { lock: Some(lock.to_owned()), ..Session::new(client, 0, hold) };
+                self.add_session(session, Role::Audit, start);
             }
             self.finish_sessions()?;
             let audits = &self.history.records[first..];
@@ -59,13 +97,9 @@ impl Driver<'_> {
             if self.clients[client] != Client::Running {
                 break;
             }
-            self.add_session(Session::new(client, pause, 10), Role::Recovery);
-            if attempt + 1 == RECOVERY_PAUSES.len() {
-                let script = self.actors.last_mut().and_then(|actor| actor.script.front_mut());
-                script
-                    .into_iter()
-                    .for_each(|(at, _)| *at = recovered.map_or(*at, |it| it.max(*at)));
-            }
+            let earliest = recovered.filter(|_| attempt + 1 == RECOVERY_PAUSES.len());
+            let start = self.after(pause).max(earliest.unwrap_or(Time::ZERO));
+            self.add_session(Session::new(client, 0, 10), Role::Recovery, start);
             self.finish_sessions()?;
             if self.history.records.last().is_none_or(|record| record.early_error().is_none()) {
                 break;

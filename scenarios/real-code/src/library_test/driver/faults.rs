@@ -4,7 +4,7 @@ use super::start::with_stderr;
 use super::{Client, Driver};
 use crate::RealError;
 use crate::library_test::case::{Action, BRIEF, Fault, Phase, SLOW_LATENCY, Ticks, Trigger};
-use crate::library_test::history::{Disturbance, Entry, Failure, Victim};
+use crate::library_test::history::{Disturbance, Entry, Failure, Origin, Victim};
 use crate::line_protocol::v2::{Operation, Request};
 use locklab_host::environment::Trap;
 use locklab_sim::aim::NodeSet;
@@ -110,10 +110,22 @@ impl Driver<'_> {
         if !is_applicable {
             return;
         }
-        self.record((client, victim), (action, phase), message.is_some());
+        self.record(
+            (client, victim),
+            (action, phase),
+            (Origin::Case(index, number), message.is_some()),
+        );
         let text = self.describe(action, client, message);
         self.log(Entry::Fault(node_name(victim), text));
         self.apply(action, (client, victim), pending.map_or(0, |(id, _)| id));
+    }
+
+    /// Undoes the lasting effect of a fault. The repair is a disturbance too.
+    pub(super) fn repair(&mut self, victim: Victim, action: Action, text: &str) {
+        let client = if let Victim::Client(client) = victim { client } else { 0 };
+        self.record((client, victim), (action, Phase::Hold), (Origin::Repair, false));
+        self.log(Entry::Fault(node_name(victim), text.to_owned()));
+        self.apply(action, (client, victim), 0);
     }
 
     pub(super) fn victim_slot(&self, victim: Victim) -> usize {
@@ -178,7 +190,7 @@ impl Driver<'_> {
         &mut self,
         (client, victim): (usize, Victim),
         (action, phase): (Action, Phase),
-        hit_message: bool,
+        (origin, hit_message): (Origin, bool),
     ) {
         let (from, to) = (self.now(), self.after(action.duration()));
         if to > from || action.stops_server() {
@@ -186,9 +198,8 @@ impl Driver<'_> {
         }
         let during_call =
             self.actors.iter().any(|it| it.session.client == client && it.pending.is_some());
-        // A wrong wall clock delays nothing, however long it lasts.
-        let to = if action.sets_wall_clock() { from } else { to };
-        let fault = Disturbance { victim, action, phase, from, to, hit_message, during_call };
+        let fault =
+            Disturbance { origin, victim, action, phase, from, to, hit_message, during_call };
         self.history.disturbances.push(fault);
         self.extend_deadlines(fault);
     }
@@ -250,7 +261,7 @@ impl Driver<'_> {
         self.history.exits.push(Failure { client, at: self.now(), text });
         let victim = Victim::Client(client);
         self.log(Entry::Fault(node_name(victim), how.trim_start_matches("it ").to_owned()));
-        self.record((client, victim), (Action::Crash, Phase::Hold), false);
+        self.record((client, victim), (Action::Crash, Phase::Hold), (Origin::Exit, false));
         self.crash(client);
     }
 

@@ -22,6 +22,7 @@ pub(in super::super) struct Setup<'a> {
     pub(in super::super) name: &'a str,
     pub(in super::super) options: &'a Map<String, Value>,
     pub(in super::super) lease: Duration,
+    pub(in super::super) start_delay: Duration,
     pub(in super::super) locks: Vec<String>,
 }
 
@@ -89,7 +90,12 @@ pub(in super::super) fn warm_up(
     let description = initialise(environment, setup, client, events)?;
     let (features, session) = (environment.features(client), Session::default());
     for (id, kind) in (2..).zip([CallKind::Acquire, CallKind::Check, CallKind::Release]) {
-        let call = request((id, kind), (LOCKS[1], setup.lease * 2), (&session, false), features);
+        let call = request(
+            (id, kind),
+            (LOCKS[1], setup.lease * 2 + setup.start_delay),
+            (&session, false),
+            features,
+        );
         if let AdapterResult::Refused { .. } =
             exchange(environment, setup, (client, &call), events)?
         {
@@ -106,7 +112,7 @@ pub(in super::super) fn exchange(
     (client, request): (usize, &Request),
     events: &mut Vec<AdapterMessage>,
 ) -> Result<AdapterResult, RealError> {
-    let deadline = environment.now() + setup.lease * 2 + RESPONSE_TIMEOUT;
+    let deadline = environment.now() + setup.lease * 2 + setup.start_delay + RESPONSE_TIMEOUT;
     environment.send(client, request);
     loop {
         let AdapterOutput { lines, failure } = environment.receive(client);

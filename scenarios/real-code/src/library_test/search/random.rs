@@ -64,25 +64,23 @@ impl Generator<'_> {
         let wait =
             self.pick(&[None, None, None, Some(PROBE), Some(300), Some(until_release.max(BRIEF))]);
         let longest = self.pick(&[20, 100, 100, 700, 700, suite::long_hold(self.profile) + 900]);
-        let nested = [
-            self.profile.description.reentrant.then_some(Nested::SameLock),
-            self.profile.holds_two_locks.then_some(Nested::OtherLock),
-        ];
+        let nested = self.profile.description.reentrant.then_some(Nested::SameLock);
         let extends = features.extends
             && (self.profile.class() == LockClass::FixedLease || self.rng.percent(30));
         Session {
             client: self.rng.below(self.profile.contenders() as u64) as usize,
             holder: u32::from(features.concurrent && self.rng.percent(30)),
             mode: if features.modes && self.rng.percent(50) { Mode::Read } else { Mode::Write },
-            lock: None,
             start,
             wait,
             hold: self.ticks(longest / 2, longest),
             check_every: self.pick(&[None, None, Some(300)]),
             extend_every: self.pick(&[None, Some(50), Some(400), Some(1200)]).filter(|_| extends),
             skips_last_check: self.rng.percent(25),
-            nested: self.pick(&nested).filter(|_| self.rng.percent(25)),
-            faults: Vec::new(),
+            nested: nested.filter(|_| self.rng.percent(15)),
+            rechecks: self.rng.percent(50),
+            raises: self.rng.percent(10),
+            ..Session::default()
         }
     }
 

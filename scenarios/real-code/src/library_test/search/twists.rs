@@ -216,7 +216,7 @@ impl Generator<'_> {
             session.hold = session.hold.max(action.duration() + 2 * LEASE);
             session.check_every = Some(self.pick(&[LEASE / 2, LEASE, 2 * LEASE]));
         }
-        session.faults = vec![fault];
+        (session.faults, session.rechecks) = (vec![fault], self.rng.percent(50));
         self.add_rival(case, index, 50, None);
     }
 

@@ -23,11 +23,11 @@ fn an_acquire_returns_near_its_deadline() {
 }
 
 #[test]
-fn a_late_grant_is_no_bug_if_the_adapter_never_times_out() {
-    let late = Record { wait: Duration::from_millis(300), ..holder(0, (50, 3010, 3020)) };
-    let history = history(vec![holder(1, (0, 0, 3000)), late], &[]);
-    assert_eq!(cause(&history, &renewed_lease()), Some(Cause::ReturnsInTime));
-    assert_eq!(cause(&history, &Profile { times_out: false, ..renewed_lease() }), None);
+fn a_library_that_ignores_timeouts_gets_no_time_for_a_last_sleep() {
+    let late = Record { wait: Duration::from_millis(300), ..holder(0, (50, 710, 720)) };
+    let history = history(vec![holder(1, (0, 0, 700)), late], &[]);
+    let with = |ignores_timeouts| cause(&history, &Profile { ignores_timeouts, ..fixed_lease() });
+    assert_eq!([false, true].map(with), [None, Some(Cause::ReturnsInTime)]);
 }
 
 #[test]
@@ -57,12 +57,11 @@ fn a_client_must_recover_within_its_attempts() {
 }
 
 #[test]
-fn an_exit_is_a_bug_unless_the_adapter_exits_at_any_reset() {
+fn an_exit_is_a_bug_but_a_start_may_fail_during_a_fault() {
     let failure = Failure { client: 0, at: time(3000), text: "exit code 1".to_owned() };
     let history =
         History { exits: vec![failure.clone()], ..history(Vec::new(), &[pause(100, 2600)]) };
     assert_eq!(cause(&history, &renewed_lease()), Some(Cause::ProcessSurvives));
-    assert_eq!(cause(&history, &Profile { survives_reset: false, ..renewed_lease() }), None);
 
     let start = |faults| History {
         failed_starts: vec![failure.clone()],

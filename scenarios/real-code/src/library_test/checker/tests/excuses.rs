@@ -131,43 +131,62 @@ fn servers_without_disks_must_keep_a_lock_while_most_of_them_stay_up() {
 }
 
 #[test]
-fn a_lock_that_all_independent_servers_granted_survives_the_restart_of_a_minority() {
-    let crash = |index| Disturbance {
-        victim: Victim::Server { index, was_leader: false },
-        ..fault(200, Action::RestartServer(Server::At(index), 50))
-    };
-    let is_bug = |asked_servers, rival_asks, faults: &[Disturbance]| {
-        let overlap = vec![holder(0, (0, 5, 700)), holder(1, (rival_asks, 500, 600))];
-        let mut history = history(overlap, faults);
-        history.log.extend((0..asked_servers).map(|server| match request(1, "SET L1") {
-            (at, Entry::Message(it)) => (at, Entry::Message(Message { server, ..it })),
-            other => other,
-        }));
-        check(&history, &Profile { servers: 5, ..fixed_lease() }).bug().is_some()
-    };
-    assert!(is_bug(5, 300, &[crash(0), crash(3)]));
-    assert!(!is_bug(5, 300, &[crash(0), crash(1), crash(3)]));
-    assert!(!is_bug(3, 300, &[crash(0)]), "it asked only a majority");
-    assert!(!is_bug(5, 0, &[crash(0)]), "its rival may have had the other two");
-}
-
-#[test]
-fn a_later_grant_survives_a_restart_if_all_servers_replied_alike() {
-    let is_bug = |replies: [&str; 3]| {
-        let overlap =
-            vec![holder(2, (0, 0, 20)), holder(0, (50, 55, 700)), holder(1, (300, 500, 600))];
-        let mut history = history(overlap, &[fault(200, Action::RestartServer(Server::At(0), 50))]);
-        for (server, reply) in replies.into_iter().enumerate() {
-            for (at, text, is_request) in [(51, "SET L1", true), (52, reply, false)] {
-                let (at, Entry::Message(it)) = request(at, text) else { unreachable!() };
+fn a_quorum_is_excused_only_if_fewer_than_a_majority_of_its_votes_remain() {
+    let is_bug = |votes: &str, action: Action, victims: &[usize]| {
+        let overlap = vec![holder(0, (0, 5, 700)), holder(1, (300, 500, 600))];
+        let of = |&index| Disturbance {
+            victim: Victim::Server { index, was_leader: false },
+            ..fault(200, action)
+        };
+        let mut history = history(overlap, &Vec::from_iter(victims.iter().map(of)));
+        for (server, vote) in votes.split(' ').enumerate() {
+            for (text, is_request) in [("SET L1", true), (vote, false)] {
+                let (at, Entry::Message(it)) = request(1, text) else { unreachable!() };
                 history.log.push((at, Entry::Message(Message { server, is_request, ..it })));
             }
         }
-        history.log.sort_by_key(|(at, _)| *at);
-        check(&history, &Profile { servers: 3, ..fixed_lease() }).bug().is_some()
+        check(&history, &Profile { servers: 5, has_quorum: true, ..fixed_lease() }).bug().is_some()
     };
-    assert!(is_bug(["OK", "OK", "OK"]));
-    assert!(!is_bug(["OK", "OK", "(nil)"]));
+    let restart = Action::RestartServer(Server::Leader, 50);
+    assert!(is_bug("OK OK OK OK OK", restart, &[0, 3]));
+    assert!(is_bug("OK OK OK OK nil", restart, &[0]));
+    assert!(!is_bug("OK OK OK OK OK", restart, &[0, 1, 3]));
+    assert!(!is_bug("OK OK OK nil nil", restart, &[0]));
+    assert!(!is_bug("OK OK OK", restart, &[0]));
+    assert!(is_bug("OK OK OK", Action::PauseServer(Server::Leader, 900), &[0, 1, 2]));
+}
+
+#[test]
+fn a_broken_idle_connection_explains_one_reported_loss() {
+    let loses = |at| {
+        record(&[(at, CallKind::Acquire, GRANTED), (at + 400, CallKind::Check, Outcome::Lost)])
+    };
+    let after_reset = |records| bug_of(records, &[fault(50, Action::Reset)], &renewed_lease());
+    assert_eq!(after_reset(vec![loses(2000)]), None);
+    assert_eq!(after_reset(vec![loses(2000), loses(4000)]), Some(Property::HolderKeepsLock));
+}
+
+#[test]
+fn a_lock_must_become_available_after_a_cold_start() {
+    let waits_until = |to| {
+        rule(
+            &History { opened: time(5000), ..history(vec![waiter(0, 0, to)], &[]) },
+            &fixed_lease(),
+        )
+    };
+    assert_eq!([5000, 8000].map(|to| waits_until(to).is_some()), [false, true]);
+}
+
+#[test]
+fn a_failed_release_excuses_nothing_once_its_client_has_crashed() {
+    let leaks = |faults: &[Disturbance]| {
+        let mut failed = holder(0, (0, 0, 100));
+        failed.calls[1].outcome = Outcome::Released(ReleaseOutcome::Unknown);
+        let records = vec![failed, waiter(1, 200, 8200), waiter(1, 15_000, 23_000)];
+        bug_of(records, faults, &renewed_lease())
+    };
+    let faults = [fault(100, Action::Reset), fault(9000, Action::Crash)];
+    assert_eq!([leaks(&faults[..1]), leaks(&faults)], [None, Some(Property::NoLeak)]);
 }
 
 #[test]
@@ -189,18 +208,6 @@ fn one_attempt_of_a_reader_may_fail_while_another_reader_leaves() {
         bug_of(readers.map(|it| Record { mode, ..it }).into(), &[], &renewed_lease())
     };
     assert_eq!([250, 700].map(bug), [None, Some(Property::NoLeak)]);
-}
-
-#[test]
-fn a_short_lease_does_not_explain_a_validity_that_exceeds_it() {
-    let depends_on_timing = |valid| {
-        let mut victim = holder(0, (0, 0, 700));
-        victim.calls[0].outcome =
-            Outcome::Granted { token: None, valid: Some(Duration::from_millis(valid)) };
-        let history = history(vec![victim, holder(1, (50, 600, 650))], &[]);
-        check(&history, &fixed_lease()).bug().unwrap().depends_on_timing
-    };
-    assert_eq!([990, 60_000].map(depends_on_timing), [true, false]);
 }
 
 #[test]
@@ -240,22 +247,6 @@ fn a_wrong_clock_does_not_excuse_two_holders() {
     let overlap = vec![holder(1, (0, 0, 700)), holder(0, (300, 300, 600))];
     let jump = fault(300, Action::JumpClock(5000));
     assert_eq!(bug_of(overlap, &[jump], &fixed_lease()), Some(Property::MutualExclusion));
-}
-
-#[test]
-fn a_partitioned_holder_still_has_a_clock_but_a_paused_one_does_not() {
-    let told_at = |at, action| {
-        let calls = [
-            (0, CallKind::Acquire, GRANTED),
-            (at, CallKind::Check, Outcome::Held),
-            (at + 5, CallKind::Release, DONE),
-        ];
-        let records = vec![record(&calls), holder(1, (50, 1200, 1300))];
-        cause(&history(records, &[fault(100, action)]), &renewed_lease())
-    };
-    assert_eq!(told_at(4200, Action::Cut(4000)), Some(Cause::NoticesIsolation));
-    assert_eq!(told_at(4200, Action::Pause(4000)), None);
-    assert_eq!(told_at(2000, Action::Cut(4000)), None);
 }
 
 #[test]

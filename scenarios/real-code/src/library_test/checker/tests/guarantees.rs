@@ -1,7 +1,6 @@
 //! The basic rule of each guarantee.
 
 use super::*;
-use crate::library_test::case::Server;
 use crate::library_test::history::Role;
 use crate::line_protocol::v2::Mode;
 
@@ -75,25 +74,10 @@ fn a_former_holder_must_learn_of_its_loss_and_reentry_must_not_hide_it() {
     };
     let check = |at, outcome| (at, CallKind::Check, outcome);
     assert_eq!(told(&[check(2000, Outcome::Held)]), Some((Property::LossReported, None)));
-    assert_eq!(told(&[check(1100, Outcome::Held)]), None);
+    assert_eq!(told(&[check(990, Outcome::Held)]), None);
     assert_eq!(told(&[check(2000, Outcome::Lost)]), None);
     let reentry = told(&[(1990, CallKind::NestedAcquire, GRANTED), check(2000, Outcome::Held)]);
     assert_eq!(reentry, Some((Property::LossReported, Some(Cause::ReentryReportsLoss))));
-}
-
-#[test]
-fn a_session_need_not_notice_that_an_operator_has_removed_its_lock() {
-    let held = (9000, CallKind::Check, Outcome::Held);
-    let calls = [(0, CallKind::Acquire, GRANTED), held, (9100, CallKind::Release, DONE)];
-    let after =
-        |it| bug_of(vec![record(&calls), holder(1, (6999, 7000, 7010))], &[it], &renewed_lease());
-    assert_eq!(after(fault(100, Action::Flush(Server::Leader))), None);
-    assert_eq!(after(pause(100, 2600)), Some(Property::LossReported));
-
-    let records = vec![record(&calls), holder(1, (6999, 7000, 7010))];
-    let mut asks = history(records, &[fault(100, Action::Flush(Server::Leader))]);
-    asks.log.push(request(9000, "GET L1"));
-    assert_eq!(rule(&asks, &renewed_lease()), Some((Property::LossReported, None)));
 }
 
 #[test]
@@ -105,7 +89,7 @@ fn a_promised_notification_must_arrive() {
             vec![Record { notified, ..holder(0, (0, 0, 6000)) }, holder(1, (50, 1200, 1300))];
         bug_of(records, &[pause(100, 2600)], &profile)
     };
-    assert_eq!((notified(None), notified(Some(time(3000)))), (Some(Property::LossReported), None));
+    assert_eq!((notified(None), notified(Some(time(2710)))), (Some(Property::LossReported), None));
 }
 
 #[test]

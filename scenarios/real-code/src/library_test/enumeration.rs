@@ -1,0 +1,51 @@
+//! Orders the enumerated cases, so that a short test has the most promising ones of every kind.
+
+use super::boundaries::{self, Baseline};
+use super::case::Case;
+use super::history::History;
+use super::profile::Profile;
+use super::{failover, pairs, sequences};
+use crate::line_protocol::v2::Mode;
+use std::time::Duration;
+
+/// How many sequences without faults precede the first fault.
+const FAULT_FREE_FIRST: usize = 8;
+
+pub(super) fn cases(
+    profile: &Profile,
+    lease: Duration,
+    baselines: &[(Baseline, History)],
+) -> Vec<Case> {
+    let (mut first, faulty) = sequences::cases(profile, lease);
+    let in_holds = pairs::in_holds(profile, lease, baselines);
+    let originals =
+        interleave(vec![(1, first.clone()), (1, in_holds.clone()), (1, faulty.clone())]);
+    let as_reader = originals.iter().filter(|_| profile.features.modes).cloned().map(|mut case| {
+        let own = case.sessions.iter_mut().filter(|session| session.client == 0);
+        own.for_each(|session| session.mode = Mode::Read);
+        case
+    });
+    let shared = originals.iter().filter(|_| profile.features.shared_objects);
+    let plain = first.split_off(FAULT_FREE_FIRST.min(first.len()));
+    first.extend(interleave(vec![
+        (3, plain),
+        (6, boundaries::cases(profile, baselines)),
+        (3, in_holds),
+        (3, pairs::in_quorums(profile, lease)),
+        (3, faulty),
+        (1, pairs::in_calls(profile, lease, baselines)),
+        (2, failover::single_faults(profile, lease)),
+        (3, as_reader.collect()),
+        (1, shared.map(|case| Case { shared: true, ..case.clone() }).collect()),
+    ]));
+    first
+}
+
+/// Takes the given number of cases from each list in turn.
+fn interleave(lists: Vec<(usize, Vec<Case>)>) -> Vec<Case> {
+    let rounds =
+        |(share, list): (usize, Vec<Case>)| (0..).map(move |place| place / share).zip(list);
+    let mut all = Vec::from_iter(lists.into_iter().flat_map(rounds));
+    all.sort_by_key(|(round, _)| *round);
+    all.into_iter().map(|(_, case)| case).collect()
+}
