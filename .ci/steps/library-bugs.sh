@@ -13,6 +13,11 @@ trap 'rm -rf "$scratch"' EXIT
 python3 scenarios/library-bugs/run.py --locklab "$PWD/target/release/locklab" --work "$scratch" --runs 80 --first \
     redis-py-setnx-expire redis-py-async-cancel redis-py-async-cancel-fixed
 
+# A sample of the seeded mistakes, and a valid design.
+python3 scenarios/library-bugs/seeded/score.py --locklab target/release/locklab --work "$scratch/seeded" --runs 100 \
+    renewed.gives-up-at-first-error renewed.trusts-two-leases renewed.error-skips-release fixed.only-first-name-tested \
+    fixed.ignores-timeout connection.check-is-a-flag
+
 # The cheapest published result on a cluster, with a server version that Locklab installs.
 need micromamba
 (
