@@ -179,10 +179,10 @@ impl Node for RowClient {
             Input::Command(Command::Release { lock }) => self.release(lock, fx),
             Input::Message { body: RowMessage::Row(lock, row), .. } => self.sees(lock, row, fx),
             Input::Fired(RowTimer::Next(lock)) => self.next(lock, fx),
-            Input::Fired(RowTimer::Stale(lock, version)) => {
-                if self.locks.get(&lock) == Some(&State::Watches(Some(version))) {
-                    self.take(lock, version, fx);
-                }
+            Input::Fired(RowTimer::Stale(lock, version))
+                if self.locks.get(&lock) == Some(&State::Watches(Some(version))) =>
+            {
+                self.take(lock, version, fx);
             }
             Input::Fired(RowTimer::Over(lock, version)) => match self.locks.get(&lock) {
                 Some(State::Holds(held, _)) if *held == version => self.lose(lock, fx),
