@@ -2,7 +2,7 @@
 
 use super::case::{Case, LEASE, MAX_PATIENCE, Session, Start};
 use super::checker::Violation;
-use super::follow_up::nearby;
+use super::follow_up::{nearby, without_late_releases};
 use super::profile::Profile;
 use super::runner::{Run, Runner};
 use crate::RealError;
@@ -29,6 +29,10 @@ pub(super) fn recurrence<'a>(run: &'a Run, like: &Violation) -> Option<&'a Viola
         None => run.verdict.bug().filter(is_alike),
         Some(_) => run.verdict.violations.iter().find(is_alike),
     }
+}
+
+pub(super) fn is_stall(property: Property) -> bool {
+    matches!(property, Property::NoLeak | Property::NoDeadlock | Property::NoLostWakeup)
 }
 
 fn shows(run: &Run, violation: &Violation) -> bool {
@@ -58,10 +62,19 @@ pub(super) fn confirm(
     {
         return Ok(true);
     }
+    // A library's timeouts may end a longer delay of a release. If the harm disappears when that
+    // release never arrives, the short lease did not cause it.
+    let control = without_late_releases(&run.case);
+    if bug.property == Property::OwnerIsolation && control != run.case {
+        let Run { verdict, .. } = runner.run(control)?;
+        if verdict.violations.iter().all(|it| it.excuse.is_some() || is_stall(it.property)) {
+            return Ok(true);
+        }
+    }
     let longer = run.case.clone().with_lease(long_lease);
     let mut variants = vec![longer.clone()];
     // Another lease changes the schedule, and may miss a race. Waiting for longer does not.
-    if matches!(bug.property, Property::NoLeak | Property::NoDeadlock | Property::NoLostWakeup) {
+    if is_stall(bug.property) {
         let patience = MAX_PATIENCE.min(run.case.patience * CONFIRMATION_FACTOR);
         variants.push(Case { patience, ..run.case.clone() });
     }

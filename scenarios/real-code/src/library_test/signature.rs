@@ -85,6 +85,7 @@ pub(super) fn late_release<'a>(
     let pairs = pairs.filter(|(a, b)| a.client != b.client && a.conflicts_with(b));
     let late = pairs.filter_map(|(former, holder)| {
         let release = former.calls_of(CallKind::Release).next()?;
+        holder.granted().filter(|at| former.acquire().is_some_and(|call| call.asked < *at))?;
         let sent = release.asked..=release.answered.unwrap_or(history.end);
         // A holder that has released its lock since then was not harmed.
         let has_ended = holder.calls_of(CallKind::Release).any(|it| {
@@ -212,7 +213,7 @@ impl Signature {
     }
 
     fn is_stall(&self) -> bool {
-        matches!(self.rule.0, Property::NoLeak | Property::NoDeadlock | Property::NoLostWakeup)
+        super::shrink::is_stall(self.rule.0)
     }
 
     /// True if the bug with this signature, that of a shrunk case, may account for the other.

@@ -50,7 +50,9 @@ impl<'a> Checker<'a> {
             traits: traits.into_iter().filter_map(|(is_so, name)| is_so.then_some(name)).collect(),
             rank: if is_brief { Rank::Minor } else { Rank::Cause },
             evident_at: last + self.history.ticks(1),
-            depends_on_timing: !blind.is_empty(),
+            // Except after a pause, a blind period ends with a heartbeat, whose interval may be fixed.
+            depends_on_timing: self.profile.class() == LockClass::Connection
+                || blind.iter().any(|(_, excuse)| excuse.0 != Assumption::TimeToNotice),
             ..Violation::new(Property::LossReported, at, summary)
         };
         Some(violation.excused_by(cover(at).map(|(_, excuse)| *excuse)))

@@ -47,8 +47,10 @@ impl<'a> Checker<'a> {
 
     /// Checks that a loss is reported only if a correct lock could be lost, or after an error.
     fn early_loss(&self, hold: &Hold<'a>) -> Option<Violation> {
-        let (at, call) =
-            hold.record.reported_loss().filter(|(at, _)| self.excuse(hold, *at).is_none())?;
+        let (at, call) = hold.record.reported_loss()?;
+        // The rule of mutual exclusion decides on a loss to another holder.
+        let was_taken = self.superseded(hold).is_some_and(|(since, _)| since < hold.until);
+        (!was_taken && self.excuse(hold, at).is_none()).then_some(())?;
         let (name, age) = (&hold.record.name, at.since(hold.granted));
         let source = call.map_or("a notification", CallKind::name);
         let is_release = call == Some(CallKind::Release);
