@@ -101,7 +101,8 @@ impl<'a> Checker<'a> {
                 let delays = faults.filter(|fault| matches!(fault.action, Action::Delay(_)));
                 matches!(call.kind, CallKind::Release | CallKind::Extend)
                     && call.asked <= at
-                    && delays.map(|delay| delay.to).fold(ended, Time::max) > settled
+                    && (call.asked > hold.granted
+                        || delays.map(|delay| delay.to).fold(ended, Time::max) > settled)
             })?;
             Some(format!("after a {} by the former holder {}", call.kind.name(), record.name))
         })
