@@ -373,7 +373,7 @@ fn a_test_finding_replays_until_the_library_is_fixed() {
 #[test]
 fn one_bug_is_one_finding_that_can_be_filed_edited_and_accepted() {
     let project = Project::new("exec $0 adapter --mistake frees-for-others");
-    let output = project.run("test small --runs 90 --time 10m --jobs 1 --out all", 1);
+    let output = project.run("test small --runs 160 --time 10m --jobs 1 --out all", 1);
     assert_contains(&output, &["Found 1 bug in", "Variant", "owner-isolation VIOLATED"]);
     let test = "test small --runs 30 --time 10m --jobs 1 --quiet --first --junit junit.xml";
     project.run(test, 1);
