@@ -12,7 +12,9 @@ use locklab_formats::visible::visible;
 use locklab_protocols::spec::Verdict;
 use locklab_scenarios::artifact::{self, Artifact};
 use locklab_scenarios::recorded_run::RecordedRun;
+use locklab_scenarios::sim::text::parse_duration;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// Replays a recorded failure and reports whether it still reproduces.
 #[derive(Args, Debug)]
@@ -23,27 +25,37 @@ use std::path::PathBuf;
 pub(super) struct Replay {
     /// Directory of a failure saved by `search`, `test` or `check`, such as findings/raft-lease-kept
     #[arg(value_name = "DIR")]
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
     #[command(flatten)]
     run_budget: BudgetOptions,
     #[command(flatten)]
-    library: LibraryOptions,
+    pub(super) library: LibraryOptions,
+    /// For a finding of `test`: give up after this time, such as `30s`
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pub(super) time: Option<Duration>,
+    /// For a finding of `test`: run at most N similar cases once the recorded one passes
+    #[arg(long, value_name = "N")]
+    pub(super) runs: Option<usize>,
     /// Print only the verdict
     #[arg(long, short)]
-    quiet: bool,
+    pub(super) quiet: bool,
 }
 
 impl Replay {
     pub(super) fn run(&self) -> Result<Exit, CliError> {
         end_on_ctrl_c()?;
         #[cfg(unix)]
-        if let Some(exit) = crate::test::artifact::replay(&self.folder, &self.library, self.quiet)?
-        {
+        if let Some(exit) = crate::test::artifact::replay(self)? {
             return Ok(exit);
         }
         let shelf = self.library.for_artifact(&self.folder)?;
         let known = shelf.known().within(self.run_budget.budget());
         let artifact = Artifact::load(&self.folder, &known).map_err(CliError::asked)?;
+        if self.time.is_some() || self.runs.is_some() {
+            return Err(CliError::asked(
+                "`--time` and `--runs` are for a finding of `test`; limit this one with `--max-events`",
+            ));
+        }
         let finding = &artifact.finding;
         let entry = shelf.entry(&finding.protocol).map_err(CliError::asked)?;
         let file = self.folder.join("scenario.toml");

@@ -6,6 +6,7 @@ pub(super) mod artifact;
 pub(super) mod endpoint;
 mod failure;
 pub(super) mod merge;
+mod reporter;
 mod requirements;
 pub(super) mod scenario;
 
@@ -13,29 +14,25 @@ use super::adapter_options::{AdapterOptions, lease};
 use super::error::CliError;
 use super::jobs::Jobs;
 use super::named::library::{find_library, new_site, open_library};
-use super::note;
 use super::output::{self, Output};
 use super::require::Require;
 use super::stop::stop_runs_on_ctrl_c;
 use accepted::Accepted;
 use clap::{Args, value_parser};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use locklab_formats::exit::Exit;
 use locklab_formats::merge::Shard;
-use locklab_formats::terminal::{Terminal, is_watched, many};
+use locklab_formats::terminal::Terminal;
 use locklab_formats::{html, test_report};
-use locklab_scenarios::real::library_test::{self, Progress, TestArtifact, TestOptions};
+use locklab_scenarios::real::campaign::{Settings, TestOptions};
+use locklab_scenarios::real::library_test;
 use locklab_scenarios::real::{VirtualLibrary, WallClockLibrary};
 use locklab_scenarios::sim::text::parse_duration;
-use locklab_scenarios::test_report::{TestFinding, TestReport};
+use locklab_scenarios::test_report::TestReport;
+use reporter::Reporter;
 use requirements::Unmet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-
-/// Without a terminal, progress is logged at this interval.
-const LOG_INTERVAL_SECONDS: u64 = 30;
 
 /// Finds bugs in a lock library.
 #[derive(Args, Debug)]
@@ -50,9 +47,10 @@ pub(super) struct Test {
     /// @VERSION [default: the first that the adapter lists]
     #[arg(long, value_name = "CONFIG")]
     server: Option<String>,
-    /// How long to test, such as `60s` or `5m`
-    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
-    time: Duration,
+    /// How long to test, such as `60s` or `5m` [default: a minute, or up to ten for the standard
+    /// cases or --runs]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    time: Option<Duration>,
     /// Stop after N runs, even if time remains
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
     runs: Option<u64>,
@@ -104,8 +102,20 @@ fn short_lease(text: &str) -> Result<Duration, String> {
     (lease.as_secs() < 3600).then_some(lease).ok_or("the lease must be under one hour".to_owned())
 }
 
+/// The report, in which the findings and rows of an application also name their `invariant`.
 fn json(report: &TestReport) -> String {
-    serde_json::to_string_pretty(report).expect("a report can be written as JSON") + "\n"
+    if !report.is_of_application() {
+        return serde_json::to_string_pretty(report).expect("a report can be written as JSON")
+            + "\n";
+    }
+    let mut json = serde_json::json!(report);
+    for (position, finding) in report.findings.iter().enumerate() {
+        json["findings"][position]["invariant"] = finding.invariant().map(|(name, _)| name).into();
+    }
+    for (position, row) in report.guarantees.iter().enumerate() {
+        json["guarantees"][position]["invariant"] = report.name_of(row).into();
+    }
+    format!("{json:#}\n")
 }
 
 impl Test {
@@ -150,123 +160,27 @@ impl Test {
         let report = if self.wall_clock || unavailable.is_some() {
             let library =
                 WallClockLibrary::open(new_site()?, find_library(&self.adapter, server, options)?);
-            let (library, reporter) =
-                (library.map_err(CliError::asked)?, Reporter::new(self, accepted, None));
-            library_test::test_in_wall_clock_time(&library, &self.test_options(), &reporter)
+            let library = library.map_err(CliError::asked)?;
+            let reporter = Reporter::new(self, accepted, None::<&VirtualLibrary>);
+            library_test::test_in_wall_clock_time(&library, &self.settings(), &reporter)
         } else {
             let library = open_library(&self.adapter, server, options)?;
-            library_test::test(
-                &library,
-                &self.test_options(),
-                &Reporter::new(self, accepted, Some(&library)),
-            )
+            let reporter = Reporter::new(self, accepted, Some(&library));
+            library_test::test_in_virtual_time(&library, &self.settings(), &reporter)
         };
         report.map_err(CliError::asked)
     }
 
-    fn test_options(&self) -> TestOptions {
-        TestOptions {
-            time: self.time,
+    fn settings(&self) -> Settings {
+        let options = TestOptions {
+            time: self.time.unwrap_or(TestOptions::default().time),
             max_runs: self.runs,
             lease: self.lease,
             jobs: rayon::current_num_threads(),
             seed: self.seed,
             shard: self.shard.map_or((1, 1), |shard| (shard.number, shard.of)),
             stops_at_first: self.first,
-        }
-    }
-}
-
-/// Shows progress, and saves each finding as soon as it is made.
-struct Reporter<'a> {
-    /// `None` in wall-clock time, where nothing can be replayed.
-    library: Option<&'a VirtualLibrary>,
-    accepted: &'a Accepted,
-    out: &'a Path,
-    quiet: bool,
-    bar: ProgressBar,
-    logged_intervals: AtomicU64,
-}
-
-impl<'a> Reporter<'a> {
-    fn new(command: &'a Test, accepted: &'a Accepted, library: Option<&'a VirtualLibrary>) -> Self {
-        let bar = ProgressBar::with_draw_target(
-            Some(command.time.as_secs()),
-            ProgressDrawTarget::hidden(),
-        );
-        if !command.quiet && is_watched() {
-            bar.set_draw_target(ProgressDrawTarget::stderr());
-            let style = ProgressStyle::with_template("{bar:30} {pos} of {len} s  {msg}");
-            bar.set_style(style.expect("the template is valid"));
-            bar.set_message("checking the adapter");
-        }
-        Self {
-            library,
-            accepted,
-            out: &command.out,
-            quiet: command.quiet,
-            bar,
-            logged_intervals: AtomicU64::new(0),
-        }
-    }
-
-    /// Returns the command that replays the finding.
-    fn save(&self, report: &TestReport, finding: &TestFinding, artifact: &TestArtifact) -> String {
-        let directory = self.out.join(format!("{}-{}", report.lock, finding.id()));
-        let save = |library| artifact::save(&directory, library, artifact, finding);
-        self.library.map(save).unwrap_or_default()
-    }
-}
-
-impl Drop for Reporter<'_> {
-    fn drop(&mut self) {
-        self.bar.finish_and_clear();
-    }
-}
-
-impl Progress for Reporter<'_> {
-    fn ran(&self, report: &TestReport) {
-        let seconds = self.bar.elapsed().as_secs();
-        let status =
-            format!("{}, {}", many(report.runs(), "run"), many(report.findings.len(), "bug"));
-        let intervals = seconds / LOG_INTERVAL_SECONDS;
-        if !is_watched()
-            && self.logged_intervals.fetch_max(intervals, Ordering::Relaxed) < intervals
-        {
-            note(self.quiet, &format!("{seconds} s: {status}"));
-        }
-        self.bar.set_position(seconds);
-        self.bar.set_message(status);
-    }
-
-    fn found(&self, report: &TestReport, finding: &TestFinding, artifact: &TestArtifact) -> String {
-        let replay = self.save(report, finding, artifact);
-        self.bar
-            .suspend(|| note(self.quiet, &format!("found {}: {}", finding.id(), finding.summary)));
-        replay
-    }
-
-    fn extended(&self, report: &TestReport, finding: &TestFinding, artifact: &TestArtifact) {
-        self.save(report, finding, artifact);
-    }
-
-    fn is_accepted(&self, finding: &TestFinding) -> bool {
-        self.accepted.reason_for(finding).is_some()
-    }
-
-    fn noted(
-        &self,
-        report: &TestReport,
-        finding: &TestFinding,
-        artifact: &TestArtifact,
-    ) -> Option<String> {
-        let number = report.design_limits.len() + report.warnings.len();
-        let name = format!("{}-{number}-{}", report.lock, finding.guarantee);
-        Some(artifact::save_note(
-            &self.out.join("not-bugs").join(name),
-            self.library?,
-            artifact,
-            finding,
-        ))
+        };
+        if self.time.is_some() { Settings::timed(options) } else { Settings::untimed(options) }
     }
 }

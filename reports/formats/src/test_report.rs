@@ -54,7 +54,7 @@ pub(crate) fn conclusion(report: &TestReport) -> String {
     }
 }
 
-/// What was run, in one sentence.
+/// What was run, and what that covers.
 pub(crate) fn coverage(report: &TestReport) -> String {
     let TestReport { suite, boundaries, search_runs, seconds, .. } = report;
     let boundaries = match boundaries.planned {
@@ -65,13 +65,14 @@ pub(crate) fn coverage(report: &TestReport) -> String {
         true => "single faults at message boundaries",
         false => "enumerated cases",
     };
-    format!(
+    let runs = format!(
         "{} in {seconds:.0} s: {} of {} standard cases, {boundaries} {kind}, \
          and {search_runs} randomized runs.",
         many(report.runs(), "run"),
         suite.done,
         suite.planned,
-    )
+    );
+    report.coverage().fold(runs, |text, sentence| text + " " + sentence)
 }
 
 /// The verdict on one guarantee.

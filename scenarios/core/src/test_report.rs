@@ -3,6 +3,7 @@
 mod accepted;
 mod application;
 mod cause;
+mod remarks;
 mod signatures;
 mod variants;
 
@@ -94,7 +95,8 @@ pub struct TestReport {
     pub findings: Vec<TestFinding>,
     /// Violations that any lock of this design can have.
     pub design_limits: Vec<DesignLimit>,
-    /// Problems that do not fail the test.
+    /// Problems that do not fail the test, and remarks that start with `accepted`, `coverage:` or
+    /// `inconclusive:`.
     pub warnings: Vec<String>,
     /// True if the user stopped the test.
     pub interrupted: bool,
@@ -263,7 +265,7 @@ impl TestReport {
     /// Why the absence of findings would mean little, if that is so.
     pub fn why_inconclusive(&self) -> Option<String> {
         let Coverage { done, planned } = self.suite;
-        if let Some(doubt) = self.doubt() {
+        if let Some(doubt) = self.stated_doubt().or_else(|| self.doubt()) {
             Some(doubt)
         } else if done < planned {
             Some(format!(

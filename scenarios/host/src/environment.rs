@@ -99,6 +99,10 @@ pub trait Environment {
     /// Removes the rules of one injection of a fault.
     fn lift_rules(&mut self, strike: u64);
 
+    /// Chooses whether TCP waits for its next retransmission when rules are lifted. Only virtual time
+    /// drops packets.
+    fn set_backoff(&mut self, _has_backoff: bool) {}
+
     /// Resets the connections between two groups, notifying the given ends.
     fn reset_connections(&mut self, fault: usize, from: &NodeSet, to: &NodeSet, ends: ResetEnds);
 

@@ -27,6 +27,8 @@ mod adapter_process;
 pub mod against_model;
 #[doc(hidden)]
 pub mod application_test;
+#[doc(hidden)]
+pub mod campaign;
 mod clock;
 mod commands;
 pub mod conformance;

@@ -22,9 +22,9 @@
 mod adapter_checks;
 mod artifact;
 mod boundaries;
-mod campaign;
-pub(crate) mod case;
+mod case;
 mod checker;
+mod confirm;
 pub(crate) mod conformance;
 mod driver;
 mod enumeration;
@@ -33,18 +33,64 @@ mod finding;
 mod follow_up;
 mod history;
 mod pairs;
+mod plan;
 mod profile;
+mod progress;
 mod runner;
 mod scenario_file;
-mod schedule;
 mod search;
 mod sequences;
-mod shrink;
 mod signature;
+mod simplify;
 mod sources;
 mod story;
 mod suite;
-mod tally;
+mod workload;
 
+pub use crate::campaign::TestOptions;
 pub use artifact::{Replay, TestArtifact};
-pub use campaign::{Progress, TestOptions, test, test_in_wall_clock_time};
+pub use progress::Progress;
+
+use crate::campaign::budget::Budget;
+use crate::campaign::{Observer, Settings};
+use crate::{RealError, VirtualLibrary, WallClockLibrary};
+use locklab_scenarios_core::test_report::TestReport;
+use runner::Subject;
+use std::time::Duration;
+
+/// Checks the adapter, and then looks for bugs in its library.
+///
+/// # Errors
+///
+/// If the servers or adapters do not start, or an adapter violates the line protocol while it is
+/// checked.
+pub fn test(
+    library: &VirtualLibrary,
+    options: &TestOptions,
+    progress: &dyn Progress,
+) -> Result<TestReport, RealError> {
+    test_in_virtual_time(library, &Settings::timed(options.clone()), &progress)
+}
+
+#[doc(hidden)]
+pub fn test_in_virtual_time(
+    library: &VirtualLibrary,
+    settings: &Settings,
+    observer: &dyn Observer<TestArtifact>,
+) -> Result<TestReport, RealError> {
+    Budget::enforce(settings, library.timing(), |budget| {
+        plan::test(Subject::Virtual(library), budget, observer)
+    })
+}
+
+/// Like [`test`], for machines without virtual time. It runs only the standard cases.
+#[doc(hidden)]
+pub fn test_in_wall_clock_time(
+    library: &WallClockLibrary,
+    settings: &Settings,
+    observer: &dyn Observer<TestArtifact>,
+) -> Result<TestReport, RealError> {
+    Budget::enforce(settings, (&library.stop, Duration::ZERO), |budget| {
+        plan::test(Subject::WallClock(library), budget, observer)
+    })
+}

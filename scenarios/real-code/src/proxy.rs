@@ -60,7 +60,8 @@ struct State {
     resets: BTreeMap<LinkEnds, (u64, ResetEnds)>,
     /// The number of open connections of each link.
     open: BTreeMap<LinkEnds, u64>,
-    bites: Vec<u64>,
+    /// By fault.
+    hits: BTreeMap<usize, u64>,
 }
 
 /// The fate of some bytes.
@@ -73,8 +74,8 @@ enum Forwarding {
 }
 
 impl Proxy {
-    /// Begins to work for these nodes, in a run with so many faults.
-    pub(super) fn start(nodes: &[NodeId], faults: usize, seed: u64) -> io::Result<Self> {
+    /// Starts a proxy between these nodes.
+    pub(super) fn start(nodes: &[NodeId], seed: u64) -> io::Result<Self> {
         // The loopback interface has its own delays, which are real.
         let network = Network { delay: Delay::Constant(Duration::ZERO), ..Network::default() };
         let state = State {
@@ -83,7 +84,7 @@ impl Proxy {
             leads_to: BTreeMap::new(),
             resets: BTreeMap::new(),
             open: BTreeMap::new(),
-            bites: vec![0; faults],
+            hits: BTreeMap::new(),
         };
         let shared = Arc::new(Shared { state: Mutex::new(state), changed: watch::Sender::new(0) });
         let (opens, opened) = mpsc::unbounded_channel();
@@ -145,14 +146,14 @@ impl Proxy {
             state
                 .resets
                 .insert(*link, (state.resets.get(link).map_or(1, |(times, _)| times + 1), told));
-            state.bites[fault] += open;
+            *state.hits.entry(fault).or_default() += open;
         }
         self.shared.tell();
     }
 
-    /// The number of times that each fault was felt on a link.
-    pub(super) fn bites(&self) -> Vec<u64> {
-        self.state().bites.clone()
+    /// How often each fault has had an effect since the last call.
+    pub(super) fn take_hits(&self) -> BTreeMap<usize, u64> {
+        std::mem::take(&mut self.state().hits)
     }
 }
 
@@ -169,8 +170,9 @@ impl Shared {
 impl State {
     /// Decides what becomes of bytes that come now. `again` says that it was asked of them before.
     fn forwarding(&mut self, from: usize, to: usize, again: bool) -> Forwarding {
-        let Self { links, chance, bites, .. } = self;
-        let fate = links.fate(from, to, chance, |fault| bites[fault] += u64::from(!again));
+        let Self { links, chance, hits, .. } = self;
+        let fate = links
+            .fate(from, to, chance, |fault| *hits.entry(fault).or_default() += u64::from(!again));
         match fate {
             Ok((delay, _)) => Forwarding::After(delay),
             Err(Fate::Cut) => Forwarding::Waits,

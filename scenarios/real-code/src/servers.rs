@@ -170,7 +170,7 @@ impl Servers {
             .map(|slot| ServerId::at(slot).into())
             .chain([NodeId::Storage])
             .collect();
-        let proxy = Proxy::start(&nodes, 0, 1).map_err(RealError::io("start a proxy"))?;
+        let proxy = Proxy::start(&nodes, 1).map_err(RealError::io("start a proxy"))?;
         Self::start(recipe, folders, &Arc::new(proxy))
     }
 

@@ -43,8 +43,6 @@ pub(crate) struct WallClockEnvironment<'a> {
     servers: Servers,
     clients: Vec<ClientProcess>,
     paused: BTreeSet<usize>,
-    /// The proxy's hits that were already reported, by fault.
-    reported_hits: Vec<u64>,
     pending: Vec<Notice>,
 }
 
@@ -62,8 +60,7 @@ impl<'a> WallClockEnvironment<'a> {
     ) -> Result<Self, RealError> {
         let nodes = node_ids(recipe.each().count(), plan.clients);
         // Scripted cases have no plan, and count all hits against the first fault.
-        let faults = plan.faults.len().max(1);
-        let proxy = Proxy::start(&nodes, faults, seed);
+        let proxy = Proxy::start(&nodes, seed);
         let proxy = Arc::new(proxy.map_err(RealError::io("start a proxy"))?);
         let servers = Servers::start(recipe, folders, &proxy)?;
         let client = |index| {
@@ -80,7 +77,6 @@ impl<'a> WallClockEnvironment<'a> {
             servers,
             clients: (0..plan.clients).map(client).collect::<Result<_, _>>()?,
             paused: BTreeSet::new(),
-            reported_hits: vec![0; faults],
             pending: Vec::new(),
         })
     }
@@ -152,8 +148,7 @@ impl Environment for WallClockEnvironment<'_> {
     fn wait(&mut self, deadline: Time, notices: &mut Vec<Notice>) -> Result<(), RealError> {
         self.poll_adapters(deadline.since(self.now()).min(MAX_POLL_INTERVAL));
         notices.append(&mut self.pending);
-        for (fault, total) in self.proxy.bites().into_iter().enumerate() {
-            let count = total - std::mem::replace(&mut self.reported_hits[fault], total);
+        for (fault, count) in self.proxy.take_hits() {
             notices.extend((count > 0).then_some(Notice::Hits { fault, count }));
         }
         for (slot, server) in self.servers.all.iter_mut().enumerate() {

@@ -9,6 +9,8 @@ use std::convert::Infallible;
 use std::env::consts::{ARCH, OS};
 use std::net::SocketAddrV4;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 fn unavailable() -> Error {
     let reason = if (OS, ARCH) == ("linux", "x86_64") {
@@ -65,6 +67,7 @@ impl World {
         fn signal(&mut Self, ProcessId, i32);
         fn kill(&mut Self, ProcessId);
         fn run_until(&mut Self, Time, &mut dyn Network) -> Result<Option<Event>, Error>;
+        fn interrupt_on(&mut Self, Arc<AtomicBool>);
         fn pause(&mut Self, NodeId);
         fn resume(&mut Self, NodeId);
         fn crash(&mut Self, NodeId);

@@ -1,20 +1,20 @@
 //! `locklab test DIR` for a directory with an `app.toml`, and the replay of its findings.
 
+use super::Test;
 use super::accepted::Accepted;
-use super::{Reporter, Test};
+use super::artifact::replay_within;
+use super::reporter::{Reporter, Subject, command, save};
 use crate::error::CliError;
 use crate::named::library::{LibraryOptions, new_site, open_application, warn_of_changes};
-use crate::{note, output};
+use crate::output;
+use crate::replay::Replay;
 use locklab_formats::exit::Exit;
 use locklab_formats::terminal::Terminal;
+use locklab_formats::test_report;
 use locklab_formats::visible::{visible, visible_path};
-use locklab_formats::{ReplayCommands, test_report};
 use locklab_scenarios::artifact::Programs;
 use locklab_scenarios::program;
-use locklab_scenarios::real::application_test::{
-    self, APP_FILE, Application, ApplicationArtifact, Observer,
-};
-use locklab_scenarios::real::library_test::Progress;
+use locklab_scenarios::real::application_test::{self, APP_FILE, Application, ApplicationArtifact};
 use locklab_scenarios::real::{self, VirtualLibrary};
 use locklab_scenarios::test_report::{TestFinding, TestReport};
 use std::path::Path;
@@ -47,14 +47,6 @@ pub(super) fn reject_undescribed(argument: &str) -> Result<(), CliError> {
         visible_path(path),
         program::call()
     )))
-}
-
-fn command(name: &str, directory: &Path) -> String {
-    format!(
-        "{} {name} {}",
-        program::call(),
-        ReplayCommands::quote(&directory.display().to_string())
-    )
 }
 
 /// Creates an example.
@@ -93,87 +85,39 @@ pub(super) fn test(
         )));
     }
     VirtualLibrary::check_platform().map_err(CliError::asked)?;
-    let reporter = Reporter::new(test, accepted, None);
-    reporter.bar.set_message("running without faults");
     let application = open_application(new_site()?, directory)?;
-    let saver = Saver { application: &application, reporter };
-    application_test::test(&application, &test.test_options(), &saver).map_err(CliError::asked)
+    let reporter = Reporter::new(test, accepted, Some(&application));
+    application_test::test(&application, &test.settings(), &reporter).map_err(CliError::asked)
 }
 
-struct Saver<'a> {
-    application: &'a Application,
-    reporter: Reporter<'a>,
-}
+impl Subject for Application {
+    type Artifact = ApplicationArtifact;
 
-/// Returns the command that replays the artifact.
-fn save(
-    directory: &Path,
-    application: &Application,
-    artifact: &ApplicationArtifact,
-    finding: Option<&TestFinding>,
-) -> String {
-    let replay = command("replay", directory);
-    let finding = finding.map(|it| TestFinding { replay: replay.clone(), ..it.clone() });
-    let text = finding
-        .map(|it| test_report::finding(&visible(&application.name()), &it, &Terminal::plain(100)));
-    output::write_folder(directory, |directory| {
-        artifact.save(directory, application)?;
-        text.iter().try_for_each(|text| std::fs::write(directory.join("report.txt"), text))
-    });
-    replay
-}
-
-impl Observer for Saver<'_> {
-    fn ran(&self, report: &TestReport) {
-        self.reporter.ran(report);
+    fn save(&self, directory: &Path, artifact: &ApplicationArtifact, finding: &TestFinding) {
+        let text = test_report::finding(&visible(&self.name()), finding, &Terminal::plain(100));
+        output::write_folder(directory, |directory| {
+            artifact.save(directory, self)?;
+            std::fs::write(directory.join("report.txt"), &text)
+        });
     }
 
-    fn shrinks(&self, check: &str) {
-        let Reporter { quiet, bar, .. } = &self.reporter;
-        let text =
-            format!("{check:?} is violated; looking for the smallest fault, even past --time");
-        bar.suspend(|| note(*quiet, &text));
-    }
-
-    fn found(
-        &self,
-        report: &TestReport,
-        finding: &TestFinding,
-        artifact: &ApplicationArtifact,
-    ) -> String {
-        let Reporter { out, quiet, bar, .. } = &self.reporter;
-        let observed = finding.invariant().map_or("", |(_, observed)| observed);
-        bar.suspend(|| note(*quiet, &format!("found {}: {observed}", finding.id())));
-        save(
-            &out.join(format!("{}-{}", report.library, finding.id())),
-            self.application,
-            artifact,
-            Some(finding),
-        )
-    }
-
-    fn undecided(&self, report: &TestReport, artifact: &ApplicationArtifact) -> String {
-        let directory = self
-            .reporter
-            .out
-            .join("not-bugs")
-            .join(format!("{}-check-did-not-run", report.library));
-        save(&directory, self.application, artifact, None)
+    fn save_note(&self, directory: &Path, artifact: &ApplicationArtifact, _: &TestFinding) {
+        output::write_folder(directory, |directory| artifact.save(directory, self));
     }
 }
 
 /// Replays a finding. Returns `None` if it is not one of an application.
-pub(super) fn replay(
-    directory: &Path,
-    options: &LibraryOptions,
-    quiet: bool,
-) -> Result<Option<Exit>, CliError> {
+pub(super) fn replay(command: &Replay) -> Result<Option<Exit>, CliError> {
+    let Replay { folder: directory, library: options, quiet, .. } = command;
     let Some(artifact) = ApplicationArtifact::load(directory).map_err(CliError::asked)? else {
         return Ok(None);
     };
     let recorded = Programs::load(directory).map_err(CliError::asked)?;
     let application = options.recorded_application(recorded.as_ref())?;
-    let replay = artifact.replay(&application).map_err(CliError::asked)?;
+    let Some(replay) = replay_within(command, |limits| artifact.replay(&application, limits))?
+    else {
+        return Ok(Some(Exit::Undecided));
+    };
     recorded.iter().for_each(|recorded| warn_of_changes(recorded, &application.programs()));
     if !quiet {
         output::print(&(test_report::story(&replay.story, &Terminal::of_stdout()) + "\n"));
@@ -215,8 +159,7 @@ pub(super) fn shrink(
     };
     let (shrunk, finding) =
         artifact.shrink(&application, max_runs).map_err(CliError::asked)?.ok_or_else(gone)?;
-    let finding =
-        TestFinding { replay: save(directory, &application, &shrunk, Some(&finding)), ..finding };
+    let finding = save(&application, directory, &shrunk, &finding);
     output::print(&test_report::finding(
         &visible(&application.name()),
         &finding,

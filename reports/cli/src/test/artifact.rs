@@ -1,39 +1,42 @@
 //! Saves, replays and shrinks the findings of `locklab test`.
 
 use super::accepted::Accepted;
+use super::reporter::{Status, Subject, save};
 use crate::error::CliError;
 use crate::named::library::{LibraryOptions, SHRINK_RUNS};
 use crate::output;
+use crate::replay::Replay;
 use locklab_formats::exit::Exit;
 use locklab_formats::markdown::finding_markdown;
 use locklab_formats::terminal::Terminal;
+use locklab_formats::test_report;
 use locklab_formats::visible::visible;
-use locklab_formats::{ReplayCommands, test_report};
-use locklab_scenarios::program;
-use locklab_scenarios::real::VirtualLibrary;
+use locklab_scenarios::real::campaign::ReplayLimits;
 use locklab_scenarios::real::library_test::TestArtifact;
+use locklab_scenarios::real::{RealError, VirtualLibrary};
 use locklab_scenarios::test_report::TestFinding;
 use std::path::Path;
 
-/// Writes the artifact and its bug report, and returns the command that replays it.
-pub(super) fn save(
-    directory: &Path,
-    library: &VirtualLibrary,
-    artifact: &TestArtifact,
-    finding: &TestFinding,
-) -> String {
-    let path = ReplayCommands::quote(&directory.display().to_string());
-    let finding =
-        TestFinding { replay: format!("{} replay {path}", program::call()), ..finding.clone() };
-    let text = test_report::finding(
-        &visible(&library.programs().library),
-        &finding,
-        &Terminal::plain(100),
-    );
-    let versions = (&*library.programs().library, &*library.versions().1);
-    let issue = finding_markdown(&finding, versions, &artifact.scenario());
-    write(directory, library, artifact, &[("report.txt", &text), ("issue.md", &issue)]);
-    finding.replay
+impl Subject for VirtualLibrary {
+    type Artifact = TestArtifact;
+
+    fn save(&self, directory: &Path, artifact: &TestArtifact, finding: &TestFinding) {
+        let versions = (&*self.programs().library, &*self.versions().1);
+        let text = test_report::finding(&visible(versions.0), finding, &Terminal::plain(100));
+        let issue = finding_markdown(finding, versions, &artifact.scenario());
+        write(directory, self, artifact, &[("report.txt", &text), ("issue.md", &issue)]);
+    }
+
+    fn save_note(&self, directory: &Path, artifact: &TestArtifact, finding: &TestFinding) {
+        let reason = match artifact.assumption() {
+            Some(assumption) => format!("{} assumes that {assumption}", finding.guarantee),
+            None => "it did not recur with a longer lease".to_owned(),
+        };
+        let story = test_report::story(&finding.story, &Terminal::plain(100));
+        let text =
+            format!("{}\nThis is not a bug: {reason}.\n\n{story}", visible(&finding.summary));
+        write(directory, self, artifact, &[("report.txt", &text)]);
+    }
 }
 
 /// Writes the artifact, its scenario file, and these other files.
@@ -56,39 +59,40 @@ fn write(
     });
 }
 
-/// Writes the artifact and the story of a violation that is not a bug, and returns the command that
-/// replays it.
-pub(super) fn save_note(
-    directory: &Path,
-    library: &VirtualLibrary,
-    artifact: &TestArtifact,
-    finding: &TestFinding,
-) -> String {
-    let reason = match artifact.assumption() {
-        Some(assumption) => format!("{} assumes that {assumption}", finding.guarantee),
-        None => "it did not recur with a longer lease".to_owned(),
+/// Calls `replay` with the command's budget, and shows its progress. Returns `None` if the time ends
+/// before the recorded case does.
+pub(super) fn replay_within<T>(
+    command: &Replay,
+    replay: impl FnOnce(&ReplayLimits<'_>) -> Result<T, RealError>,
+) -> Result<Option<T>, CliError> {
+    let status = Status::new(command.quiet, "running the recorded case");
+    let progress = |passed, total| {
+        status.set(format!(
+            "the recorded case passes; running similar case {} of {total}",
+            passed + 1
+        ));
     };
-    let story = test_report::story(&finding.story, &Terminal::plain(100));
-    let text = format!("{}\nThis is not a bug: {reason}.\n\n{story}", visible(&finding.summary));
-    write(directory, library, artifact, &[("report.txt", &text)]);
-    format!(
-        "{} replay {}",
-        program::call(),
-        ReplayCommands::quote(&directory.display().to_string())
-    )
+    let result = replay(&ReplayLimits::new(command.time, command.runs, &progress));
+    drop(status);
+    if let Err(RealError::Stopped) = result {
+        output::print("the replay is inconclusive, because it did not finish within `--time`\n");
+        return Ok(None);
+    }
+    result.map(Some).map_err(CliError::asked)
 }
 
 /// Replays the finding in a directory. Returns `None` if it is not one of `locklab test`.
-pub(crate) fn replay(
-    directory: &Path,
-    options: &LibraryOptions,
-    quiet: bool,
-) -> Result<Option<Exit>, CliError> {
+pub(crate) fn replay(command: &Replay) -> Result<Option<Exit>, CliError> {
+    let Replay { folder: directory, library: options, quiet, .. } = command;
     let Some(artifact) = TestArtifact::load(directory).map_err(CliError::asked)? else {
-        return super::application::replay(directory, options, quiet);
+        return super::application::replay(command);
     };
     let library = options.open_recorded(directory, artifact.options.clone())?;
-    let (replay, notes) = artifact.replay_with_notes(&library).map_err(CliError::asked)?;
+    let Some((replay, notes)) =
+        replay_within(command, |limits| artifact.replay_within(&library, limits))?
+    else {
+        return Ok(Some(Exit::Undecided));
+    };
     if !quiet {
         output::print(&(test_report::story(&replay.story, &Terminal::of_stdout()) + "\n"));
     }
@@ -133,7 +137,7 @@ pub(crate) fn shrink(
         ))
     };
     let (artifact, finding) = shrunk.ok_or_else(gone)?;
-    let finding = TestFinding { replay: save(directory, &library, &artifact, &finding), ..finding };
+    let finding = save(&library, directory, &artifact, &finding);
     output::print(&test_report::finding(
         &visible(&library.programs().library),
         &finding,

@@ -111,7 +111,9 @@ fn table(report: &TestReport, page: &mut String) {
         format!("Limit of the design: {} assumes that {}", limit.guarantee, limit.assumption)
     });
     let problems = report.adapter_checks.iter().filter_map(|check| check.problem.clone());
-    for note in limits.chain(problems).chain(report.warnings.iter().cloned()).take(MAX_LISTED) {
+    let warnings = report.named_warnings().map(|(_, warning)| warning.to_owned());
+    let accepted = report.accepted().map(|(name, reason)| format!("accepted {name}: {reason}"));
+    for note in limits.chain(problems).chain(warnings).chain(accepted).take(MAX_LISTED) {
         let _ = write!(page, "\n- {}", escaped(&note));
     }
     page.push('\n');

@@ -2,6 +2,7 @@
 //!
 //! An acceptance is a warning of the form `accepted NAME: REASON`, so it stays with a saved report.
 
+use super::remarks::is_remark;
 use super::{DesignLimit, TestFinding, TestReport};
 
 /// The most words of a text that its name has.
@@ -37,7 +38,7 @@ impl TestReport {
     /// Accepts what has this name. Returns false if nothing has.
     pub fn accept(&mut self, name: &str, reason: &str) -> bool {
         let warnings = self.warnings.len();
-        self.warnings.retain(|it| name_of(it) != name);
+        self.warnings.retain(|it| name_of(it) != name || is_remark(it));
         let is_known = self.warnings.len() < warnings
             || self.findings.iter().any(|it| it.id() == name)
             || self.design_limits.iter().any(|it| it.name() == name);
@@ -70,6 +71,7 @@ impl TestReport {
 
     /// The warnings that were not accepted, each after its name.
     pub fn named_warnings(&self) -> impl Iterator<Item = (String, &str)> {
-        self.warnings.iter().filter(|it| parse(it).is_none()).map(|it| (name_of(it), it.as_str()))
+        let warnings = self.warnings.iter().filter(|it| parse(it).is_none() && !is_remark(it));
+        warnings.map(|it| (name_of(it), it.as_str()))
     }
 }

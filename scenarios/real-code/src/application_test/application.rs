@@ -2,6 +2,7 @@
 
 use super::config::{AppFile, Endpoint, Variable, Words, WorkerSpec};
 use super::variables;
+use crate::supervision::clocks::Epoch;
 use crate::virtual_time::machines::Machines;
 use crate::virtual_time::scripted::Conditions;
 use crate::virtual_time::topology::Topology;
@@ -10,9 +11,12 @@ use locklab_scenarios_core::artifact::Programs;
 use locklab_virtual_time::Command;
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::OnceLock;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
 /// The subcommand of the running program that serves an `[[endpoint]]`, given a port and a reply.
 pub const ENDPOINT_COMMAND: &str = "record-requests";
@@ -34,6 +38,11 @@ pub struct Application {
     pub(super) files: OnceLock<Vec<PathBuf>>,
     /// Why runs are slow, if they are.
     pub(super) slowness: OnceLock<&'static str>,
+    /// Whether an invariant has been seen to fail on work in progress, and whether a run has looked.
+    pub(super) has_flickered: AtomicBool,
+    pub(super) is_sampled: AtomicBool,
+    /// When the build ended.
+    built: Epoch,
 }
 
 /// The error for a command of the application that failed.
@@ -72,9 +81,20 @@ impl Application {
             );
             *count += spec.count;
         }
-        let (files, slowness) = (OnceLock::new(), OnceLock::new());
-        let application =
-            Self { file, topology, directory, servers, workers, variables, files, slowness };
+        let (files, slowness, has_flickered, is_sampled) = Default::default();
+        let application = Self {
+            file,
+            topology,
+            directory,
+            servers,
+            workers,
+            variables,
+            files,
+            slowness,
+            has_flickered,
+            is_sampled,
+            built: Epoch::now(),
+        };
         if application.topology.needs_preparation() {
             application.start_servers(Conditions::default()).map_err(|why| why.to_string())?;
         }
@@ -106,6 +126,16 @@ impl Application {
         };
         let conditions = Conditions { clients: self.workers.len(), ..conditions };
         Machines::start(&self.topology, conditions, &Vec::from_iter(self.workers.iter().map(names)))
+    }
+
+    /// The flag that interrupts its runs, and the time that it has already taken.
+    pub(super) fn timing(&self) -> (&AtomicBool, Duration) {
+        (self.topology.stop(), self.built.elapsed())
+    }
+
+    /// The servers that come from the same configuration as this node. A worker stands alone.
+    pub(super) fn service_of(&self, slot: usize) -> Range<usize> {
+        if slot < self.slot(0) { self.topology.cluster_of(slot) } else { slot..slot + 1 }
     }
 
     pub(super) fn spec(&self, worker: usize) -> &WorkerSpec {

@@ -1,16 +1,18 @@
 //! The file from which a finding in an application is replayed.
 
 use super::application::{Application, failure};
-use super::case::{Case, Fault, MAX_EXTRA_ATTEMPTS, resized, size};
+use super::case::{Case, Fault, MAX_EXTRA_ATTEMPTS};
 use super::driver::Mode;
 use super::outcome::Verdict;
-use super::plan::single_faults;
-use super::runner::{Run, Runner};
-use super::shrink::shrink;
+use super::plan::{single_faults, standard_cases};
+use super::runner::{Check, Run, Runner};
 use super::story::{finding, story};
 use super::survey::Survey;
 use crate::RealError;
-use locklab_scenarios_core::input::read_input;
+use crate::campaign::replay::Outcome;
+use crate::campaign::shrink::shrink;
+use crate::campaign::workload::Runner as _;
+use crate::campaign::{ReplayLimits, artifact};
 use locklab_scenarios_core::test_report::{StoryLine, TestFinding};
 use serde::{Deserialize, Serialize};
 use std::io;
@@ -65,13 +67,7 @@ impl ApplicationArtifact {
     ///
     /// If the file is unreadable or invalid.
     pub fn load(directory: &Path) -> Result<Option<Self>, String> {
-        let file = directory.join(FILE);
-        let invalid = |why: &dyn std::fmt::Display| format!("`{}`: {why}", file.display());
-        let read = || {
-            serde_json::from_slice(&read_input(&file).map_err(|why| invalid(&why))?)
-                .map_err(|why| invalid(&why))
-        };
-        file.exists().then(read).transpose()
+        artifact::load(&directory.join(FILE))
     }
 
     /// Writes the artifact, and the hashes of the application's programs, into a directory.
@@ -80,13 +76,16 @@ impl ApplicationArtifact {
     ///
     /// If a file cannot be written.
     pub fn save(&self, directory: &Path, application: &Application) -> io::Result<()> {
-        std::fs::write(directory.join(FILE), serde_json::to_string_pretty(self)? + "\n")?;
-        let programs = serde_json::to_string_pretty(&application.programs())? + "\n";
-        std::fs::write(directory.join("programs.json"), programs)
+        artifact::save(&directory.join(FILE), self, &application.programs())
     }
 
-    /// Returns the first run in which the check fails or cannot run, or else one that passes, and the number of runs.
-    fn find(&self, runner: &mut Runner<'_>) -> Result<(Run, Option<Survey>, usize), RealError> {
+    /// Returns the first run in which the check fails or cannot run, or else one that passes. If
+    /// similar cases pass too, it also returns how many, or why they prove nothing.
+    fn find(
+        &self,
+        runner: &mut Runner<'_>,
+        limits: &ReplayLimits<'_>,
+    ) -> Result<(Run, Result<usize, String>), RealError> {
         let application = runner.application;
         self.case
             .validate(application)
@@ -95,16 +94,16 @@ impl ApplicationArtifact {
             let verdict = run.history.verdicts.get(&self.check);
             matches!(verdict, Some((_, Verdict::Violated(_) | Verdict::Failed(_))))
         };
-        let run = runner.run(self.case.clone(), Mode::Full)?;
+        let run = runner.run_in(self.case.clone(), Mode::Full)?;
         if fails(&run) || hash(&run) == self.hash {
-            return Ok((run, None, 1));
+            return Ok((run, Ok(0)));
         }
         // The programs have changed, so the faults may have missed their messages. A shrunk fault
         // is barely long enough, so each is tried longer too.
         let survey = Survey::take(runner, self.case.seed)?;
         let longer = |it: &Fault| {
             let limit = application.file.limit(it.action.kind()).unwrap_or_default();
-            resized(it.action, size(it.action).saturating_mul(2).min(limit).max(size(it.action)))
+            it.action.resized(it.action.size().saturating_mul(2).min(limit).max(it.action.size()))
         };
         let faults = self.case.faults.iter().map(|it| Fault { action: longer(it), ..it.clone() });
         let mut cases = vec![
@@ -113,18 +112,23 @@ impl ApplicationArtifact {
         ];
         let is_alike =
             |new: &Fault| self.case.faults.iter().any(|old| old.action.kind() == new.action.kind());
-        let singles = single_faults(application, &survey).into_iter().flatten();
+        let singles = single_faults(application, &survey).0.into_iter().map(|job| job.case);
         cases.extend(singles.filter(|case| case.faults.iter().all(is_alike)).take(NEARBY_RUNS));
-        let (mut first, count) = (None, cases.len());
-        for case in cases {
-            let other =
-                runner.run(Case { extra_attempts: MAX_EXTRA_ATTEMPTS, ..case }, Mode::Full)?;
-            if fails(&other) {
-                return Ok((other, None, count));
+        cases.iter_mut().for_each(|case| case.extra_attempts = MAX_EXTRA_ATTEMPTS);
+        let mut first = None;
+        let outcome = limits.search(runner, cases, |_, other, _| {
+            first.get_or_insert_with(|| other.clone());
+            Ok(Some(other).filter(fails))
+        })?;
+        let run = first.unwrap_or(run);
+        let similar = match outcome {
+            Outcome::Fails(other) => return Ok((other, Ok(0))),
+            Outcome::Passes(count) => {
+                survey.why_idle(application, &run.history).map_or(Ok(count), Err)
             }
-            first.get_or_insert(other);
-        }
-        Ok((first.unwrap_or(run), Some(survey), count))
+            Outcome::Unfinished(why) => Err(why),
+        };
+        Ok((run, similar))
     }
 
     /// Runs the case again. If the run differs from the recorded one and passes, the faults are also
@@ -133,19 +137,25 @@ impl ApplicationArtifact {
     /// # Errors
     ///
     /// If the case does not fit the application, or a run ends early.
-    pub fn replay(&self, application: &Application) -> Result<ApplicationReplay, RealError> {
-        let (run, survey, count) = self.find(&mut Runner::new(application))?;
+    pub fn replay(
+        &self,
+        application: &Application,
+        limits: &ReplayLimits<'_>,
+    ) -> Result<ApplicationReplay, RealError> {
+        let (run, similar) = limits
+            .enforce(application.timing(), || self.find(&mut Runner::new(application), limits))?;
         let mut names = [&self.check].into_iter().chain(run.history.verdicts.keys());
-        let finding = names.find_map(|name| finding(application, &run, name));
+        let violated = names.find(|name| run.history.violation(name).is_some());
+        let finding = violated.map(|name| finding(application, &run, name));
         let doubt = match run.history.verdicts.get(&self.check) {
             Some((_, Verdict::Failed(why))) => Some(format!("it could not be checked: {why}")),
             Some((_, Verdict::Held | Verdict::Violated(_))) => None,
             _ => Some("it was not checked".to_owned()),
         };
-        let doubt = doubt.or_else(|| survey.as_ref()?.why_idle(application, &run.history));
+        let doubt = doubt.or(similar.clone().err());
         let notes = [
             (hash(&run) != self.hash).then(|| "this run differs from the recorded one".to_owned()),
-            survey.map(|_| {
+            similar.ok().filter(|count| *count > 0).map(|count| {
                 format!("{count} similar cases pass too, with longer faults or at other messages")
             }),
         ];
@@ -170,14 +180,13 @@ impl ApplicationArtifact {
         application: &Application,
         max_runs: u64,
     ) -> Result<Option<(Self, TestFinding)>, RealError> {
-        let (mut runner, mut runs) = (Runner::new(application), 0..max_runs);
-        let (run, ..) = self.find(&mut runner)?;
-        if run.history.violation(&self.check).is_none() {
-            return Ok(None);
-        }
-        let [standard, _] = single_faults(application, &Survey::take(&mut runner, run.case.seed)?);
-        let run =
-            shrink(&mut runner, (&run, &self.check), &standard, &mut || runs.next().is_some());
-        Ok(finding(application, &run, &self.check).map(|it| (Self::new(&run, &self.check), it)))
+        let mut runner = Runner::new(application);
+        let (run, _) = self.find(&mut runner, &ReplayLimits::new(None, None, &|_, _| {}))?;
+        let Some(witness) = run.witness(&Check(self.check.clone())) else { return Ok(None) };
+        let survey = Survey::take(&mut runner, witness.case().seed)?;
+        runner.standard = standard_cases(&single_faults(application, &survey).0);
+        let shrunk = shrink(&mut runner, witness, max_runs);
+        let (finding, artifact) = runner.explain(&shrunk);
+        Ok(Some((artifact, finding)))
     }
 }

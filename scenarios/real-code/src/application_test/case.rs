@@ -2,7 +2,8 @@
 
 use super::application::Application;
 use super::traffic::Message;
-use crate::library_test::case::{Action, Server, Ticks};
+use crate::campaign::fault::{Action, Server, Ticks};
+use crate::campaign::workload;
 use locklab_protocols::time::Time;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -30,10 +31,6 @@ pub(super) fn duration(ticks: Ticks) -> Duration {
 
 pub(super) fn ticks(duration: Duration) -> Ticks {
     duration.as_millis().min(MAX_SIZE.into()) as Ticks
-}
-
-pub(super) fn seconds(ticks: Ticks) -> String {
-    format!("{} s", f64::from(ticks) / 1000.0)
 }
 
 /// Everything that determines a run, apart from the programs.
@@ -75,19 +72,6 @@ pub(super) struct Fault {
     pub(super) backoff: bool,
 }
 
-/// How long a fault lasts, or how far it moves a clock.
-pub(super) fn size(action: Action) -> Ticks {
-    if let Action::JumpClock(by) = action { by.unsigned_abs() } else { action.duration() }
-}
-
-pub(super) fn resized(mut action: Action, size: Ticks) -> Action {
-    if let Action::JumpClock(by) = &mut action {
-        *by = by.signum() * size.min(MAX_SIZE) as i32;
-    }
-    action.duration_mut().into_iter().for_each(|it| *it = size.min(MAX_SIZE));
-    action
-}
-
 impl Fault {
     /// Only a partition can have `backoff`.
     pub(super) fn at(message: &Message, action: Action, backoff: bool) -> Self {
@@ -109,29 +93,31 @@ impl Fault {
     }
 
     pub(super) fn end(&self) -> Time {
-        self.start() + duration(size(self.action))
+        self.start() + duration(self.action.size())
     }
 
     /// How long it can hold up a worker. TCP doubles its timeout with every loss.
     pub(super) fn outage(&self) -> Duration {
-        let size = size(self.action);
+        let size = self.action.size();
         let wait =
             if self.backoff { (size + MIN_RETRANSMISSION).min(MAX_RETRANSMISSION) } else { 0 };
         duration(size + wait)
     }
+}
 
-    /// Such as "a pause of 2 s".
-    pub(super) fn describe(&self) -> String {
-        let size = seconds(size(self.action));
-        match self.action {
-            Action::Crash => "a crash".to_owned(),
-            Action::Reset => "a connection reset".to_owned(),
-            Action::JumpClock(_) => format!("a clock jump of {size}"),
-            Action::RestartServer(..) => format!("a server crash for {size}"),
-            Action::PauseServer(..) => format!("a server pause of {size}"),
-            Action::IsolateServer(..) => format!("a server partition of {size}"),
-            action => format!("a {} of {size}", action.kind()),
-        }
+impl workload::Case for Case {
+    fn actions(&mut self) -> Vec<&mut Action> {
+        self.faults.iter_mut().map(|fault| &mut fault.action).collect()
+    }
+
+    fn tick(&self) -> Duration {
+        duration(1)
+    }
+
+    fn repeats(&self, known: &Self) -> bool {
+        let is_alike =
+            |a: &Fault, b: &Fault| a.message == b.message && a.action.kind() == b.action.kind();
+        known.faults.iter().all(|old| self.faults.iter().any(|new| is_alike(old, new)))
     }
 }
 
@@ -140,12 +126,21 @@ impl Case {
         Self { faults, ..self.clone() }
     }
 
+    /// Such as "after a pause of 2 s and a crash".
+    pub(super) fn describe(&self) -> String {
+        let names = Vec::from_iter(self.faults.iter().map(|fault| fault.action.name(duration(1))));
+        match names.is_empty() {
+            true => "without any fault".to_owned(),
+            false => format!("after {}", names.join(" and ")),
+        }
+    }
+
     /// Whether the application must tolerate these faults. Those with a limit add up.
     pub(super) fn is_tolerated(&self, application: &Application) -> bool {
         let share = |fault: &Fault| match application.file.limit(fault.action.kind()) {
             None => f64::INFINITY,
             Some(MAX_SIZE) => 0.0,
-            Some(limit) => f64::from(size(fault.action)) / f64::from(limit),
+            Some(limit) => f64::from(fault.action.size()) / f64::from(limit),
         };
         self.faults.iter().map(share).sum::<f64>() <= 1.0
     }
@@ -163,12 +158,17 @@ impl Case {
                 && server.is_none_or(|slot| application.is_fallible_server(slot))
         };
         let times = [self.length_ms, self.settle_ms, self.recovery_ms].into_iter();
-        let mut times = times.chain(self.faults.iter().map(|fault| size(fault.action)));
+        let mut times = times.chain(self.faults.iter().map(|fault| fault.action.size()));
         let is_late = |fault: &Fault| Duration::from_nanos(fault.sent_ns) > duration(MAX_SIZE) * 10;
         if times.any(|it| it > MAX_SIZE) || self.faults.iter().any(is_late) {
             Err("a duration is out of range")
         } else if self.faults.len() > MAX_FAULTS || self.extra_attempts > MAX_EXTRA_ATTEMPTS {
             Err("it has too many faults or attempts")
+        } else if self.faults.iter().any(|it| matches!(it.action, Action::Cancel | Action::Release))
+        {
+            Err("only the call of a library can be cancelled or released")
+        } else if !self.faults.iter().all(|fault| fault.action.has_valid_percentage()) {
+            Err("a percentage is out of range")
         } else if !self.faults.iter().all(fits) {
             Err("it was recorded with other workers or servers")
         } else {

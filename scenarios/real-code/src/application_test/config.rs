@@ -1,7 +1,7 @@
 //! The description of an application: `app.toml`.
 
 use super::case::{KINDS, MAX_SIZE};
-use crate::library_test::case::Ticks;
+use crate::campaign::fault::Ticks;
 use crate::{Recipe, recipe, recipe_text};
 use locklab_scenarios_core::input::read_input;
 use locklab_scenarios_core::scenario::ScenarioError;

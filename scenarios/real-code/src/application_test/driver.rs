@@ -7,13 +7,14 @@ mod workers;
 pub(super) use checks::Mode;
 
 use super::application::{Application, SHARED_DIRECTORY, failure};
-use super::case::Case;
+use super::case::{Case, Fault};
 use super::config::APP_FILE;
 use super::outcome::{Outcome, Verdict, refusal};
 use super::traffic::{Message, effect, reply_shape, request_shape};
 use crate::RealError;
+use crate::campaign::injector::Injector;
+use crate::campaign::workload::{MAX_ENTRIES, too_costly};
 use crate::virtual_time::machines::{Activity, Machines};
-use faults::Timer;
 use locklab_host::environment::Notice;
 use locklab_protocols::time::Time;
 use locklab_virtual_time::{Command, ConnectionId, Delivery, ProcessId};
@@ -21,9 +22,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 use workers::Worker;
-
-/// The limit on the entries of one run.
-const MAX_ENTRIES: usize = 190_000;
 
 /// The number of bytes that are kept from the end of a command's output.
 const MAX_OUTPUT: usize = 16 << 10;
@@ -61,6 +59,8 @@ pub(super) struct History {
     pub(super) has_flickered: bool,
     pub(super) end: Time,
     pub(super) hash: u64,
+    pub(super) steps: u64,
+    pub(super) effective_faults: usize,
     /// Whether a worker is still running or scheduled at the end.
     pub(super) has_work_left: bool,
     /// When the final checks began.
@@ -79,6 +79,19 @@ impl History {
             .filter_map(|(_, entry)| if let Entry::Message(it) = entry { Some(it) } else { None })
     }
 
+    /// The name and state of a worker that has only ever failed, as have all with its command.
+    pub(super) fn broken_worker<'a>(
+        &self,
+        application: &'a Application,
+    ) -> Option<(&'a str, &Worker)> {
+        let machines = || application.workers.iter().zip(&self.workers);
+        let is_broken = |spec| {
+            let mut alike = machines().filter(|((_, own), _)| *own == spec);
+            alike.all(|(_, it)| it.successes == 0 && it.failures >= it.starts.clamp(1, 2))
+        };
+        machines().find(|((_, spec), _)| is_broken(*spec)).map(|((name, _), it)| (&**name, it))
+    }
+
     pub(super) fn violation(&self, name: &str) -> Option<(Time, &str)> {
         match self.verdicts.get(name)? {
             (at, Verdict::Violated(reason)) => Some((*at, reason)),
@@ -92,9 +105,9 @@ pub(super) struct Driver<'a> {
     pub(super) machines: Machines,
     pub(super) history: History,
     case: Case,
-    timers: Vec<(Time, Timer)>,
-    /// The nodes that are paused, and the servers that are not ready.
-    unavailable: BTreeSet<usize>,
+    /// The faults of the case that are still to come.
+    armed: Vec<Fault>,
+    injector: Injector,
     /// The running setup command or check.
     command: Option<(ProcessId, Outcome)>,
     /// The workers that have tried to send something, before the snapshot.
@@ -104,18 +117,16 @@ pub(super) struct Driver<'a> {
 
 impl<'a> Driver<'a> {
     pub(super) fn new(application: &'a Application, machines: Machines, history: History) -> Self {
-        let (unavailable, loaded, leaders) = (BTreeSet::new(), BTreeSet::new(), machines.leaders());
-        let (case, timers) = (Case::default(), Vec::new());
         Self {
             application,
+            leaders: machines.leaders(),
             machines,
             history,
-            case,
-            timers,
-            unavailable,
+            case: Case::default(),
+            armed: Vec::new(),
+            injector: faults::injector(application, 0),
             command: None,
-            loaded,
-            leaders,
+            loaded: BTreeSet::new(),
         }
     }
 
@@ -187,7 +198,7 @@ impl<'a> Driver<'a> {
     fn tick(&mut self, deadline: Time) -> Result<(), RealError> {
         self.fire_timers()?;
         self.start_workers()?;
-        let timers = self.timers.iter().map(|(at, _)| *at).chain(self.next_start());
+        let timers = self.next_change().into_iter().chain(self.next_start());
         match self.machines.next(timers.fold(deadline, Time::min))? {
             Some(Activity::Message(delivery, text)) => self.message(&delivery, text),
             Some(Activity::Output { process, bytes, is_stderr }) => match &mut self.command {
@@ -205,15 +216,14 @@ impl<'a> Driver<'a> {
                 _ => self.worker_exited(process, status),
             },
             Some(Activity::Notice(Notice::ServerReady(slot))) => self.server_ready(slot),
-            Some(Activity::Notice(Notice::Hits { fault, .. })) => _ = self.loaded.insert(fault),
+            Some(Activity::Notice(Notice::Hits { fault, count })) => {
+                self.loaded.insert(fault);
+                self.injector.record_hits(fault, count);
+            }
             Some(Activity::Notice(_)) | None => {}
         }
         self.note_leaders();
-        if self.history.log.len() > MAX_ENTRIES {
-            let why = format!("the workers exceeded {MAX_ENTRIES} messages and lines of output");
-            return Err(failure("continue the run", why));
-        }
-        Ok(())
+        if self.history.log.len() > MAX_ENTRIES { Err(too_costly()) } else { Ok(()) }
     }
 
     fn note_leaders(&mut self) {
@@ -233,7 +243,7 @@ impl<'a> Driver<'a> {
         let Some(worker) = client.checked_sub(self.application.slot(0)) else { return };
         if worker >= self.history.workers.len() {
             // The servers' own health checks run on the same machine, but not for long.
-            let is_healthy = self.unavailable.iter().all(|slot| *slot >= self.application.slot(0));
+            let is_healthy = self.are_servers_running();
             if let Some((_, outcome)) = &mut self.command {
                 self.history.checked_nodes.insert(peer);
                 outcome.has_reply |= !is_request;

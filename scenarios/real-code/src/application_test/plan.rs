@@ -1,19 +1,21 @@
 //! Chooses the cases: single faults at each message of the survey, and then random combinations.
 
 use super::application::Application;
-use super::case::{Case, Fault, MAX_FAULTS, SECOND, resized, size};
+use super::case::{Case, Fault, MAX_FAULTS, SECOND};
 use super::driver::History;
-use super::runner::Run;
+use super::steps::steps;
 use super::survey::Survey;
 use super::traffic::{Effect, Message};
-use crate::library_test::case::{Action, Server, Ticks};
+use crate::campaign::fault::{Action, Links, Server, Ticks};
+use crate::campaign::schedule::{Job, Source};
+use crate::campaign::tally::step_claim;
 use locklab_protocols::time::Time;
 use locklab_sim::chance::Chance;
 use std::collections::BTreeSet;
 
 /// The faults, most likely to find a bug first. Each has a rank, and whether it is for a request or
 /// a reply. A size of 1 stands for each of the survey's sizes.
-const FAULTS: [(usize, bool, Action); 16] = [
+const FAULTS: [(usize, bool, Action); 23] = [
     (0, false, Action::Pause(1)),
     (0, false, Action::Crash),
     (0, false, Action::Reset),
@@ -30,14 +32,17 @@ const FAULTS: [(usize, bool, Action); 16] = [
     (4, false, Action::PauseServer(Server::Leader, 1)),
     (4, true, Action::PauseServer(Server::Leader, 1)),
     (4, false, Action::CutReplies(1)),
+    (2, false, Action::PowerOff),
+    (2, false, Action::PowerOffServer(Server::Leader, SECOND / 10)),
+    (3, true, Action::StallDisk(Server::Leader, 1)),
+    (2, true, Action::PartitionServer(Server::Leader, Links::Peers, 1)),
+    (3, true, Action::PartitionServer(Server::Leader, Links::ToPeers, 1)),
+    (4, true, Action::PartitionServer(Server::Leader, Links::All, 1)),
+    (4, true, Action::Loss(30, 1)),
 ];
 
-/// The limits on the messages of one run that get faults: of new kinds, and others.
-const MAX_KINDS: usize = 120;
+/// How many repetitions of known kinds of message get faults too.
 const MAX_REPEATS: usize = 120;
-
-/// The limit on the messages that get the standard faults.
-const MAX_STANDARD: usize = 12;
 
 /// The number of runs from which the random search continues.
 const MAX_PARENTS: usize = 64;
@@ -67,8 +72,8 @@ fn boundaries<'a>(
         let last = ranked.iter_mut().rev().filter(|(_, it)| seen.insert(&it.shape));
         last.for_each(|(rank, _)| *rank = 1.min(*rank));
     }
-    let (mut kinds, mut repeats) = (0..MAX_KINDS, 0..MAX_REPEATS);
-    ranked.retain(|(rank, _)| if *rank < 3 { kinds.next() } else { repeats.next() }.is_some());
+    let mut repeats = 0..MAX_REPEATS;
+    ranked.retain(|(rank, _)| *rank < 3 || repeats.next().is_some());
     ranked
         .into_iter()
         .map(|(rank, it)| (2 * rank + if it.effect == Effect::Chatter { 5 } else { 0 }, it))
@@ -84,24 +89,58 @@ fn fault(
 ) -> Option<Fault> {
     let is_cluster = || application.topology.cluster_of(message.peer).len() > 1;
     let applies = match action {
-        Action::IsolateServer(..) => application.is_fallible_server(message.peer) && is_cluster(),
+        Action::IsolateServer(..) | Action::PartitionServer(..) => {
+            application.is_fallible_server(message.peer) && is_cluster()
+        }
         _ => action.server().is_none() || application.is_fallible_server(message.peer),
     };
     let limit = application.file.limit(action.kind()).filter(|_| applies)?;
-    Some(Fault::at(message, resized(action, size(action).min(limit)), backoff))
+    Some(Fault::at(message, action.resized(action.size().min(limit)), backoff))
 }
 
-/// The single faults in order of promise: the standard cases, and the others.
-pub(super) fn single_faults(application: &Application, survey: &Survey) -> [Vec<Case>; 2] {
-    let (mut ranked, mut seen) = (Vec::new(), BTreeSet::new());
+/// The cases with one fault, and what the standard ones cover. Those hit every step with the first
+/// three faults, and have one fault of each other kind.
+pub(super) fn single_faults(
+    application: &Application,
+    survey: &Survey,
+) -> (Vec<Job<Case, ()>>, Option<String>) {
     let start = Time::ZERO + application.file.warm_up.unwrap_or_default();
+    let steps = steps(application, &survey.history, start);
+    let job = |source: Source, fault| source.job(survey.base.with_faults(vec![fault]));
+    let (mut jobs, mut kinds) = (Vec::new(), Vec::new());
+    for step in &steps {
+        let actions = FAULTS[..3].iter().map(|(.., action)| action.resized(survey.sizes[0]));
+        for fault in actions.filter_map(|action| fault(application, step, action, false)) {
+            kinds.extend(Some(fault.action.kind()).filter(|kind| !kinds.contains(kind)));
+            jobs.push(Job { step: Some(step.shape.clone()), ..job(Source::Standard, fault) });
+        }
+    }
+    let claim = step_claim(&kinds, "worker", steps.len()).map(|claim| claim + " of the work");
+    let mut others = all_faults(application, survey, start);
+    others.retain(|fault| jobs.iter().all(|job| job.case.faults[0] != *fault));
+    for fault in others {
+        let is_first = !kinds.contains(&fault.action.kind());
+        kinds.extend(is_first.then(|| fault.action.kind()));
+        jobs.push(job(if is_first { Source::Standard } else { Source::Enumerated }, fault));
+    }
+    jobs.sort_by_key(|job| job.source);
+    (jobs, claim)
+}
+
+pub(super) fn standard_cases(jobs: &[Job<Case, ()>]) -> Vec<Case> {
+    jobs.iter().filter(|job| job.source == Source::Standard).map(|job| job.case.clone()).collect()
+}
+
+/// Each fault at each message after a time, in order of promise.
+fn all_faults(application: &Application, survey: &Survey, start: Time) -> Vec<Fault> {
+    let (mut ranked, mut seen) = (Vec::new(), BTreeSet::new());
     let boundaries = boundaries(application, &survey.history, start);
     for (rank, is_request, action) in FAULTS {
-        let sizes = if size(action) == 1 { survey.sizes.clone() } else { vec![size(action)] };
+        let sizes = if action.size() == 1 { survey.sizes.clone() } else { vec![action.size()] };
         for (size_rank, size) in sizes.into_iter().enumerate() {
             let messages = boundaries.iter().filter(|(_, it)| it.is_request == is_request);
             for (position, (message_rank, message)) in messages.enumerate() {
-                let fault = fault(application, message, resized(action, size), position % 2 == 0);
+                let fault = fault(application, message, action.resized(size), position % 2 == 0);
                 let is_new = |it: &Fault| seen.insert((position, is_request, it.action));
                 let rank = rank + message_rank + 2 * size_rank;
                 ranked.extend(fault.filter(is_new).map(|fault| (rank, fault)));
@@ -109,15 +148,7 @@ pub(super) fn single_faults(application: &Application, survey: &Survey) -> [Vec<
         }
     }
     ranked.sort_by_key(|(rank, _)| *rank);
-    let mut kinds: Vec<&str> = Vec::new();
-    let (standard, others): (Vec<_>, Vec<_>) = ranked.into_iter().partition(|(rank, fault)| {
-        let count = kinds.iter().filter(|it| **it == fault.action.kind()).count();
-        let is_standard = count == 0 || *rank == 0 && count < MAX_STANDARD;
-        kinds.extend(is_standard.then(|| fault.action.kind()));
-        is_standard
-    });
-    [standard, others]
-        .map(|all| all.into_iter().map(|(_, it)| survey.base.with_faults(vec![it])).collect())
+    ranked.into_iter().map(|(_, fault)| fault).collect()
 }
 
 /// Adds random faults to earlier runs.
@@ -138,10 +169,7 @@ impl Search {
         let usual = survey.history.messages().map(|it| it.shape.clone()).collect();
         let mut search =
             Self { chance: Chance::new(seed, &("application", shard)), parents: Vec::new(), usual };
-        search.observe(
-            application,
-            &Run { case: survey.base.clone(), history: survey.history.clone() },
-        );
+        search.observe(application, &survey.base, &survey.history);
         search
     }
 
@@ -149,7 +177,7 @@ impl Search {
         all.get(chance.below(all.len().max(1) as u64) as usize)
     }
 
-    pub(super) fn observe(&mut self, application: &Application, Run { case, history }: &Run) {
+    pub(super) fn observe(&mut self, application: &Application, case: &Case, history: &History) {
         let start = Time::ZERO + application.file.warm_up.unwrap_or_default();
         let after = case.faults.last().map_or(start, |it| Time(it.sent_ns + 2));
         let messages = boundaries(application, history, after).into_iter().map(|(_, it)| it);
@@ -194,7 +222,7 @@ impl Search {
         let mut action = Self::pick(chance, &faults[..likely])?.2;
         let likely = if chance.percent(70) { 1 } else { sizes.len() };
         let typical = f64::from(*Self::pick(chance, &sizes[..likely])?);
-        action = resized(action, (typical * (0.3 + 1.2 * chance.unit())) as Ticks);
+        action = action.resized((typical * (0.3 + 1.2 * chance.unit())) as Ticks);
         if let Action::RestartServer(server, _) | Action::PauseServer(server, _) = &mut action
             && application.is_fallible_server(message.peer)
             && chance.percent(30)

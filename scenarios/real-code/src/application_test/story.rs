@@ -6,6 +6,7 @@ use super::config::PROGRESS;
 use super::driver::Entry;
 use super::runner::Run;
 use super::traffic::{Effect, Message};
+use crate::campaign::story::{self, Step};
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{Property, StoryLine, StoryLineKind, TestFinding};
 use std::collections::BTreeSet;
@@ -28,30 +29,15 @@ pub(super) fn guarantee(name: &str) -> Property {
     if name == PROGRESS { Property::NoLeak } else { Property::MutualExclusion }
 }
 
-/// Describes the violation of a check, if the run has one.
-pub(super) fn finding(application: &Application, run: &Run, name: &str) -> Option<TestFinding> {
-    let (at, reason) = run.history.violation(name)?;
-    let faults = Vec::from_iter(run.case.faults.iter().map(Fault::describe));
-    let cause = match faults.is_empty() {
-        true => "without any fault".to_owned(),
-        false => format!("after {}", faults.join(" and ")),
-    };
-    let kinds = BTreeSet::from_iter(run.case.faults.iter().map(|it| it.action.kind().to_owned()));
+/// Describes a check that is violated, or could not run.
+pub(super) fn finding(application: &Application, run: &Run, name: &str) -> TestFinding {
+    let (at, reason) = run.history.violation(name).unwrap_or((run.history.end, "it could not run"));
     let mut story = story(application, run, at);
     let text = format!("{name:?} is violated: {reason}");
     story.push(StoryLine { at: at.0, node: "check".to_owned(), kind: StoryLineKind::Call, text });
-    Some(TestFinding {
-        guarantee: guarantee(name),
-        faults: kinds.into_iter().collect(),
-        summary: TestFinding::invariant_summary(name, &format!("{reason}, {cause}")),
-        lease_ms: 0,
-        found_after_seconds: 0.0,
-        found_after_runs: 0,
-        occurrences: 1,
-        reproducible: true,
-        story,
-        replay: String::new(),
-    })
+    let summary =
+        TestFinding::invariant_summary(name, &format!("{reason}, {}", run.case.describe()));
+    story::finding((guarantee(name), summary), run.case.faults.iter().map(|it| it.action), story)
 }
 
 /// The entries up to `until` that explain a run: those of a worker around its faults, and the first
@@ -62,23 +48,8 @@ pub(super) fn story(application: &Application, run: &Run, until: Time) -> Vec<St
         |entry: &Entry| matches!(entry, Entry::Message(it) if it.effect == Effect::Chatter);
     let log = Vec::from_iter(log.iter().filter(|(_, entry)| !is_chatter(entry)));
     let shown = select(application, run, &log);
-    let (mut lines, mut omitted) = (Vec::new(), (Time::ZERO, 0));
-    let gap = |(at, count): (Time, usize)| {
-        let text = format!("({count} message{} not shown)", if count == 1 { "" } else { "s" });
-        (count > 0).then(|| StoryLine {
-            at: at.0,
-            node: String::new(),
-            kind: StoryLineKind::Detail,
-            text,
-        })
-    };
+    let mut steps = Vec::new();
     for (&(at, entry), is_shown) in log.iter().zip(shown) {
-        if !is_shown {
-            let is_message = matches!(entry, Entry::Message(_));
-            omitted =
-                (if omitted.1 == 0 { *at } else { omitted.0 }, omitted.1 + usize::from(is_message));
-            continue;
-        }
         let (slot, kind, text) = match entry {
             Entry::Fault(slot, text) => (*slot, StoryLineKind::Fault, text.clone()),
             Entry::Event(slot, text) => (*slot, StoryLineKind::Call, text.clone()),
@@ -89,11 +60,11 @@ pub(super) fn story(application: &Application, run: &Run, until: Time) -> Vec<St
                 (application.slot(it.worker), StoryLineKind::Detail, describe(application, it, *at))
             }
         };
-        lines.extend(gap(std::mem::take(&mut omitted)));
-        lines.push(StoryLine { at: at.0, node: application.node_name(slot), kind, text });
+        let step = Step::event(*at, &application.node_name(slot), kind, &text);
+        let noun = if matches!(entry, Entry::Message(_)) { "message" } else { "" };
+        steps.push(if is_shown { step } else { Step { text: Err(noun), ..step } });
     }
-    lines.extend(gap(omitted));
-    lines
+    story::lines(steps)
 }
 
 fn describe(application: &Application, message: &Message, arrived: Time) -> String {

@@ -6,7 +6,7 @@ use super::driver::{History, Mode};
 use super::runner::Runner;
 use super::traffic::{Effect, Message, timeouts};
 use crate::RealError;
-use crate::library_test::case::Ticks;
+use crate::campaign::fault::Ticks;
 use locklab_protocols::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -42,16 +42,21 @@ fn changes(history: &History) -> impl DoubleEndedIterator<Item = &Message> {
 
 impl Survey {
     pub(super) fn take(runner: &mut Runner<'_>, seed: u64) -> Result<Self, RealError> {
-        let (case, file) = (Case { seed, ..Case::default() }, &runner.application.file);
+        let application = runner.application;
+        let (case, file) = (Case { seed, ..Case::default() }, &application.file);
         let schedule = file.workers.iter().filter_map(|it| it.every).max().unwrap_or_default();
         let mut survey = |length: Duration| {
             let end = Time::ZERO + file.warm_up.unwrap_or_default() + length.max(schedule * 5 / 2);
             runner
-                .run(case.clone(), Mode::Survey(end))
+                .run_in(case.clone(), Mode::Survey(end))
                 .map(|run| (run.history.end >= end, run.history))
         };
         let (was_complete, mut history) = survey(LENGTHS[0])?;
-        if was_complete && file.duration.is_none() && changes(&history).next().is_none() {
+        if was_complete
+            && history.broken_worker(application).is_none()
+            && file.duration.is_none()
+            && changes(&history).next().is_none()
+        {
             history = survey(LENGTHS[1])?.1;
         }
         let times = Vec::from_iter(changes(&history).map(|it| it.sent));
@@ -101,22 +106,18 @@ impl Survey {
         Ok(Self { history, base, sizes })
     }
 
+    /// How a worker fails, if it cannot start.
+    pub(super) fn why_broken(&self, application: &Application) -> Option<String> {
+        let (name, worker) = self.history.broken_worker(application)?;
+        Some(format!("{name} fails without any fault: {}", worker.last_failure))
+    }
+
     /// Why the workers seem to do nothing that the checks could notice, if they do not.
     pub(super) fn why_idle(&self, application: &Application, checked: &History) -> Option<String> {
-        let machines = || application.workers.iter().zip(&self.history.workers);
-        for spec in 0..application.file.workers.len() {
-            let mut alike = machines().filter(|((_, own), _)| *own == spec);
-            let never_works = alike
-                .clone()
-                .all(|(_, it)| it.successes == 0 && it.failures >= it.starts.clamp(1, 2));
-            if let Some(((name, _), worker)) = alike.next().filter(|_| never_works) {
-                return Some(format!("{name} fails without any fault: {}", worker.last_failure));
-            }
+        if let Some(why) = self.why_broken(application) {
+            return Some(why);
         }
-        let cluster = |slot: usize| match slot < application.slot(0) {
-            true => application.topology.cluster_of(slot).start,
-            false => slot,
-        };
+        let cluster = |slot| application.service_of(slot).start;
         let read = BTreeSet::from_iter(checked.checked_nodes.iter().map(|it| cluster(*it)));
         let is_seen = |it: &Message| read.is_empty() || read.contains(&cluster(it.peer));
         let has_asserted =

@@ -1,7 +1,7 @@
 //! What the workers' messages reveal: their kinds, their effects, and the timeouts in them.
 
 use super::case::{MAX_SIZE, SECOND};
-use crate::library_test::case::Ticks;
+use crate::campaign::fault::Ticks;
 use locklab_protocols::time::Time;
 
 /// The number of words that make up the shape of a request, and of a reply.

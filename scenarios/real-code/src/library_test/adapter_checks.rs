@@ -11,6 +11,7 @@ use super::runner::{Run, Runner};
 use super::story::story;
 use super::suite;
 use crate::RealError;
+use crate::campaign::workload::Runner as _;
 use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
@@ -131,7 +132,7 @@ pub(super) fn run_confirmed<P>(
     let run = runner.run(suite::case(&runner.profile, lease, sessions))?;
     let mut problem = evaluate(&run, &runner.profile);
     if problem.is_some() {
-        let longer = runner.run(run.case.clone().with_lease(runner.profile.long_lease(lease)))?;
+        let longer = runner.run(run.case.clone().with_lease(runner.profile.long_lease()))?;
         problem = problem.filter(|_| evaluate(&longer, &runner.profile).is_some());
     }
     Ok((run, problem))

@@ -3,16 +3,20 @@
 use super::adapter_checks;
 use super::case::{Action, Case, Trigger};
 use super::checker::Violation;
+use super::confirm::confirm;
 use super::finding::finding;
 use super::follow_up::{nearby, without_excuses};
 use super::runner::{Run, Runner, Subject};
 use super::scenario_file;
-use super::shrink::{confirm, shrink};
 use super::signature::Signature;
 use super::sources::with_sources;
 use super::story::{story, story_of};
+use crate::campaign::findings::Cause as _;
+use crate::campaign::replay::Outcome;
+use crate::campaign::shrink::shrink;
+use crate::campaign::workload::{Runner as _, Witness};
+use crate::campaign::{ReplayLimits, artifact};
 use crate::{Adapter, RealError, VirtualLibrary};
-use locklab_scenarios_core::input::read_input;
 use locklab_scenarios_core::test_report::{Property, StoryLine, TestFinding};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -50,7 +54,7 @@ pub struct TestArtifact {
     case: Case,
     /// Other cases that seemed to have the same cause. The finding is fixed only if they pass too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    variants: Vec<Self>,
+    pub(super) variants: Vec<Self>,
 }
 
 /// The result of replaying a finding.
@@ -71,7 +75,9 @@ fn hash(run: &Run) -> String {
 }
 
 fn signed(run: &Run, bug: &Violation) -> TestFinding {
-    Signature::of(run, bug).sign(finding(run, bug), false)
+    let mut finding = finding(run, bug);
+    Signature::of(run, bug).sign(&mut finding, false);
+    finding
 }
 
 /// A run that shows an excused violation as a bug, because it lacks the excusing fault.
@@ -90,7 +96,7 @@ fn unexcused(runner: &mut Runner<'_>, run: &Run) -> Result<Option<Run>, RealErro
 impl TestArtifact {
     pub(super) fn new(
         adapter: &Adapter,
-        test_lease_ms: u64,
+        test_lease: Duration,
         run: &Run,
         violation: &Violation,
     ) -> Self {
@@ -98,15 +104,12 @@ impl TestArtifact {
             guarantee: violation.property,
             options: adapter.about.options.clone(),
             assumption: violation.excuse.map(|it| it.describe().to_owned()),
-            test_lease_ms: Some(test_lease_ms).filter(|it| *it != run.case.lease_ms),
+            test_lease_ms: Some(test_lease.as_millis() as u64)
+                .filter(|it| *it != run.case.lease_ms),
             hash: hash(run),
             case: run.case.clone(),
             variants: Vec::new(),
         }
-    }
-
-    pub(super) fn add_variant(&mut self, variant: Self) {
-        self.variants.push(variant);
     }
 
     /// The case as a scenario file.
@@ -156,15 +159,12 @@ impl TestArtifact {
     /// If the file is unreadable or invalid.
     pub fn load(directory: &Path) -> Result<Option<Self>, String> {
         let file = directory.join(FILE);
-        if !file.exists() {
-            return Ok(None);
-        }
-        let invalid = |why: &dyn std::fmt::Display| format!("`{}`: {why}", file.display());
-        let bytes = read_input(&file).map_err(|error| invalid(&error))?;
-        let artifact: Self = serde_json::from_slice(&bytes).map_err(|error| invalid(&error))?;
-        match artifact.has_valid_leases() {
-            true => Ok(Some(artifact)),
-            false => Err(invalid(&"`lease_ms` must be between 100 ms and one day")),
+        let artifact = artifact::load::<Self>(&file)?;
+        match artifact.iter().all(Self::has_valid_leases) {
+            true => Ok(artifact),
+            false => {
+                Err(format!("`{}`: `lease_ms` must be between 100 ms and one day", file.display()))
+            }
         }
     }
 
@@ -174,9 +174,7 @@ impl TestArtifact {
     ///
     /// If a file cannot be written.
     pub fn save(&self, directory: &Path, library: &VirtualLibrary) -> io::Result<()> {
-        std::fs::write(directory.join(FILE), serde_json::to_string_pretty(self)? + "\n")?;
-        let programs = serde_json::to_string_pretty(library.programs())? + "\n";
-        std::fs::write(directory.join("programs.json"), programs)
+        artifact::save(&directory.join(FILE), self, library.programs())
     }
 
     fn test_lease(&self) -> Duration {
@@ -205,14 +203,24 @@ impl TestArtifact {
     ///
     /// If the adapter lacks a feature that the case needs, or the run ends early.
     pub fn replay(&self, library: &VirtualLibrary) -> Result<Replay, RealError> {
-        self.replay_with_notes(library).map(|(replay, _)| replay)
+        self.replay_within(library, &ReplayLimits::new(None, None, &|_, _| {}))
+            .map(|(replay, _)| replay)
     }
 
     /// Like [`replay`](Self::replay), and also describes how the run relates to the recorded one.
     #[doc(hidden)]
-    pub fn replay_with_notes(
+    pub fn replay_within(
         &self,
         library: &VirtualLibrary,
+        limits: &ReplayLimits<'_>,
+    ) -> Result<(Replay, Vec<String>), RealError> {
+        limits.enforce(library.timing(), || self.replay_with_notes(library, limits))
+    }
+
+    fn replay_with_notes(
+        &self,
+        library: &VirtualLibrary,
+        limits: &ReplayLimits<'_>,
     ) -> Result<(Replay, Vec<String>), RealError> {
         let (mut runner, run) = self.run(library)?;
         let (is_identical, mut notes) = (hash(&run) == self.hash, Vec::new());
@@ -222,7 +230,8 @@ impl TestArtifact {
         }
         let mut found = None;
         if run.verdict.bug().is_none() && self.assumption.is_none() && !self.hash.is_empty() {
-            found = self.search(&mut runner, is_identical, &mut is_exercised, &mut notes)?;
+            found =
+                self.search(&mut runner, limits, is_identical, &mut is_exercised, &mut notes)?;
         }
         let run = with_sources(&runner, &found.unwrap_or(run));
         let mut violations = run.verdict.violations.iter();
@@ -249,6 +258,7 @@ impl TestArtifact {
     fn search(
         &self,
         runner: &mut Runner<'_>,
+        limits: &ReplayLimits<'_>,
         is_identical: bool,
         is_exercised: &mut bool,
         notes: &mut Vec<String>,
@@ -257,33 +267,38 @@ impl TestArtifact {
             let (cases, guarantee) = (nearby(&artifact.case).into_iter(), artifact.guarantee);
             cases
                 .take(if is_identical { 0 } else { count })
-                .map(move |case| (case, guarantee, true))
+                .map(move |case| (case, (guarantee, true)))
         };
         let mut cases: Vec<_> =
-            self.variants.iter().map(|it| (it.case.clone(), it.guarantee, false)).collect();
+            self.variants.iter().map(|it| (it.case.clone(), (it.guarantee, false))).collect();
         cases.splice(0..0, near(self, NEARBY_RUNS));
         cases.extend(self.variants.iter().flat_map(|it| near(it, NEARBY_RUNS_OF_VARIANT)));
-        let count = cases.len();
-        for (case, guarantee, is_nearby) in cases {
-            let run = runner.run(case)?;
+        let (cases, origins): (Vec<_>, Vec<_>) = cases.into_iter().unzip();
+        let outcome = limits.search(runner, cases, |runner, run, position| {
+            let (guarantee, is_nearby) = origins[position];
             *is_exercised |= run.verdict.exercised.contains(&self.guarantee);
-            if run.verdict.bug().is_some_and(|bug| bug.property == guarantee)
-                && confirm(runner, &run, runner.profile.long_lease(self.test_lease()))?
-            {
-                notes.push(match is_nearby {
-                    true => format!(
-                        "the recorded case passes, but a nearby one fails, with {}",
-                        self.difference(&run.case)
-                    ),
-                    false => "the recorded case passes, but one of its variants fails".to_owned(),
-                });
+            let fails = run.verdict.bug().is_some_and(|bug| bug.property == guarantee);
+            Ok((fails && confirm(runner, &run)?).then_some((run, is_nearby)))
+        })?;
+        let variants = if self.variants.is_empty() { "" } else { "the finding's variants, and " };
+        match outcome {
+            Outcome::Fails((run, is_nearby)) => {
+                let other = match is_nearby {
+                    true => format!("a nearby one fails, with {}", self.difference(&run.case)),
+                    false => "one of its variants fails".to_owned(),
+                };
+                notes.push(format!("the recorded case passes, but {other}"));
                 return Ok(Some(run));
             }
+            Outcome::Passes(0) => {}
+            Outcome::Passes(count) => notes.push(format!(
+                "{count} nearby cases pass too: {variants}the faults at other messages or with other schedules"
+            )),
+            Outcome::Unfinished(why) => {
+                *is_exercised = false;
+                notes.push(why);
+            }
         }
-        let variants = if self.variants.is_empty() { "" } else { "the finding's variants, and " };
-        notes.extend((count > 0).then(|| {
-            format!("{count} nearby cases pass too: {variants}the faults at other messages or with other schedules")
-        }));
         Ok(None)
     }
 
@@ -330,8 +345,7 @@ impl TestArtifact {
         }));
         let mut bug = run.verdict.bug();
         runner.profile.is_lease_chosen = true;
-        let long_lease = runner.profile.long_lease(self.test_lease());
-        let is_confirmed = bug.is_none() || confirm(&mut runner, &run, long_lease)?;
+        let is_confirmed = bug.is_none() || confirm(&mut runner, &run)?;
         notes.extend(bug.take_if(|_| !is_confirmed).map(|it| {
             format!(
                 "{}. This did not recur with a longer lease, so it is not counted as a bug",
@@ -355,16 +369,10 @@ impl TestArtifact {
         max_runs: u64,
     ) -> Result<Option<(Self, TestFinding)>, RealError> {
         let (mut runner, run) = self.run(library)?;
-        let mut runs = 0..max_runs;
-        let Some(bug) = run.verdict.bug() else { return Ok(None) };
-        let run =
-            shrink(&mut runner, (&run, bug, self.test_lease()), &mut || runs.next().is_some())
-                .unwrap_or(run);
-        let run = with_sources(&runner, &run);
-        Ok(run.verdict.bug().map(|bug| {
-            let smaller =
-                Self::new(library.adapter(), self.test_lease().as_millis() as u64, &run, bug);
-            (Self { variants: self.variants.clone(), ..smaller }, signed(&run, bug))
-        }))
+        let Some(violation) = run.verdict.bug().cloned() else { return Ok(None) };
+        let shrunk = shrink(&mut runner, Witness { run, violation }, max_runs);
+        let (mut finding, smaller) = runner.explain(&shrunk);
+        Runner::cause(&shrunk.simplest).sign(&mut finding, false);
+        Ok(Some((Self { variants: self.variants.clone(), ..smaller }, finding)))
     }
 }

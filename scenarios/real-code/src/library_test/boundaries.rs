@@ -1,6 +1,8 @@
 //! Enumerates single faults at the message boundaries of a few fault-free workloads.
 
-use super::case::{Action, BRIEF, Case, LEASE, Phase, RECOVERY, Server, Session, Ticks, Trigger};
+use super::case::{
+    Action, BRIEF, Case, Fault, LEASE, Phase, RECOVERY, Server, Session, Ticks, Trigger,
+};
 use super::checker::TRANSIENT;
 use super::history::{History, MessageKind};
 use super::profile::Profile;
@@ -104,6 +106,48 @@ pub(super) fn positions(
     let baseline = baselines.iter().find(|(baseline, _)| baseline.targets.contains(&(0, phase)));
     let messages = baseline.map_or(&[][..], |(_, history)| &history.records[0].messages);
     boundaries(messages, phase, is_request).into_iter().map(|(nth, _)| nth).collect()
+}
+
+/// A crash, a reset and a pause at each step, with the step's request. A step is a kind of request in
+/// a phase. The reset and the pause strike at its reply, when the request has taken effect.
+pub(super) fn steps(baselines: &[(Baseline, History)]) -> Vec<(String, [Case; 3])> {
+    let (mut steps, mut seen) = (Vec::new(), BTreeSet::new());
+    for (Baseline { case, targets }, history) in baselines {
+        let (index, messages) = (targets[0].0, &history.records[targets[0].0].messages);
+        for (at, kind) in messages.iter().enumerate() {
+            if !kind.is_request || !seen.insert(*kind) {
+                continue;
+            }
+            let count = |all: &[MessageKind], is_request| {
+                let alike =
+                    all.iter().filter(|it| it.phase == kind.phase && it.is_request == is_request);
+                alike.count() as u32
+            };
+            let request = Trigger::Request(count(&messages[..=at], true));
+            let reply = match count(&messages[at..], false) {
+                0 => request,
+                _ => Trigger::Reply(count(&messages[..at], false) + 1),
+            };
+            let faults =
+                [(request, Action::Crash), (reply, Action::Reset), (reply, Action::Pause(1600))];
+            let cases = faults.map(|(trigger, action)| {
+                let mut case = case.clone();
+                case.sessions[index].faults.push(Fault { phase: kind.phase, trigger, action });
+                // Only a rival shows what a paused client does after its lease. It arrives once that
+                // has ended, so that a flaw in waiting cannot keep it away.
+                let rival = Session::new(1, case.sessions[index].hold + 1250, 700);
+                let is_alone = case.sessions.iter().all(|session| session.client != rival.client);
+                case.sessions.extend((is_alone && action.duration() > 0).then_some(rival));
+                case
+            });
+            let message = history.messages().find(|(_, message)| message.shape() == kind.shape);
+            steps.push((
+                message.map(|(_, message)| message.text.clone()).unwrap_or_default(),
+                cases,
+            ));
+        }
+    }
+    steps
 }
 
 /// The same pause of each other server, if they may have different roles. In a sharded cluster, few of

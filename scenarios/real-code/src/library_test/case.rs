@@ -1,18 +1,13 @@
 //! A test case: scripted sessions, and faults that are tied to their calls and messages.
 
-mod fault;
-
-pub(crate) use fault::{Action, Links, Server};
-pub(super) use fault::{Fault, Phase, Trigger};
+pub(super) use crate::campaign::fault::{Action, BRIEF, Links, Server, Ticks};
 
 use super::profile::Profile;
+use crate::campaign::workload;
 use crate::line_protocol::v2::Mode;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::time::Duration;
-
-/// A duration in thousandths of the lease.
-pub(crate) type Ticks = u32;
 
 /// One lease.
 pub(super) const LEASE: Ticks = 1000;
@@ -20,12 +15,6 @@ pub(super) const LEASE: Ticks = 1000;
 /// The time that any correct lock may take to recover from a fault. Consul, for example, expires a
 /// session after twice its TTL and then adds a lock delay.
 pub(super) const RECOVERY: Ticks = 5 * LEASE;
-
-/// A delay or pause up to this long is too short to trigger a library's timeouts.
-pub(super) const BRIEF: Ticks = 20;
-
-/// The latency of a slow network, in each direction.
-pub(super) const SLOW_LATENCY: Ticks = 15;
 
 /// The lock that is tested by default, and the one for warming up and for nesting.
 pub(super) const LOCKS: [&str; 2] = ["L1", "L2"];
@@ -124,6 +113,36 @@ pub(super) struct Session {
     pub(super) faults: Vec<Fault>,
 }
 
+/// A fault. It is not injected if its phase ends before the trigger.
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Fault {
+    pub(super) phase: Phase,
+    pub(super) trigger: Trigger,
+    pub(super) action: Action,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Phase {
+    Acquire,
+    Hold,
+    Release,
+}
+
+/// A point in a phase. Messages are those of the session's client, counted from 1.
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Trigger {
+    After(Ticks),
+    /// While this request is in flight.
+    Request(u32),
+    /// While this reply is in flight.
+    Reply(u32),
+    /// When another server has become the leader.
+    Election,
+}
+
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
@@ -156,6 +175,22 @@ impl Session {
 
     pub(super) fn lock(&self) -> &str {
         self.lock.as_deref().unwrap_or(LOCKS[0])
+    }
+}
+
+impl workload::Case for Case {
+    fn actions(&mut self) -> Vec<&mut Action> {
+        let faults = self.sessions.iter_mut().flat_map(|session| &mut session.faults);
+        faults.map(|fault| &mut fault.action).collect()
+    }
+
+    fn tick(&self) -> Duration {
+        self.lease() / LEASE
+    }
+
+    fn repeats(&self, known: &Self) -> bool {
+        let place = |fault: &Fault| (fault.phase, fault.trigger, fault.action.kind());
+        known.faults().all(|old| self.faults().any(|new| place(new) == place(old)))
     }
 }
 
@@ -229,11 +264,7 @@ impl Case {
             Some(Server::Follower) => profile.servers == 1,
             Some(Server::Leader) | None => false,
         };
-        let has_wrong_percent = |fault: &Fault| match fault.action {
-            Action::Loss(percent, _) => !(1..=100).contains(&percent),
-            Action::ClockRate(percent, _) => !(1..=1000).contains(&percent),
-            _ => false,
-        };
+        let has_wrong_percent = |fault: &Fault| !fault.action.has_valid_percentage();
         let has_own_names = self.locks().len() > LOCKS.len();
         let problems = [
             (self.sessions.len() > MAX_SESSIONS, "it has too many sessions"),

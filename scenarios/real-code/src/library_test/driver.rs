@@ -1,35 +1,39 @@
 //! Runs one case in an environment and records its history.
 
 mod calls;
-mod clocks;
-mod descriptions;
 mod epilogue;
 mod faults;
 mod rechecks;
-mod server_faults;
 mod start;
 
 pub(super) use epilogue::RECOVERY_PAUSES;
 pub(super) use start::{Setup, exchange, initialise, warm_up};
 
 use super::case::{Case, LEASE, Phase, Session, Start, Ticks};
+use super::checker::check;
 use super::history::{CallKind, Entry, History, Message, MessageKind, Record, Role};
 use super::profile::Profile;
 use crate::RealError;
-use faults::Timer;
+use crate::campaign::fault::seconds;
+use crate::campaign::injector::Injector;
+use crate::campaign::workload::{Case as _, MAX_ENTRIES, too_costly};
 use locklab_host::environment::{
     AdapterFailure, AdapterOutput, Environment, Notice, OPERATOR_FAULT,
 };
 use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::time::Time;
+use locklab_scenarios_core::test_report::Cause;
 use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use locklab_sim::trace::STDERR_PREFIX;
 use std::collections::{BTreeSet, VecDeque};
-use std::time::Duration;
+use std::sync::atomic::Ordering;
 
 /// How long patient sessions and auditors wait at least. Both exceed the checker's bounds.
 const PATIENT_WAIT: Ticks = 12 * LEASE;
 const AUDIT_WAIT: Ticks = 8 * LEASE;
+
+/// A run with this many messages is costly, and ends as soon as it has shown a bug.
+const COSTLY_ENTRIES: usize = 4000;
 
 struct Driver<'a> {
     environment: &'a mut dyn Environment,
@@ -43,7 +47,12 @@ struct Driver<'a> {
     clients: Vec<Client>,
     /// The number of times that each client has been started.
     lives: Vec<u32>,
-    timers: Vec<(Time, Timer)>,
+    /// The faults that strike after a time, each as the position of its session and its own.
+    timers: Vec<(Time, (usize, usize))>,
+    /// Its faults are in the order of `history.disturbances`.
+    injector: Injector,
+    /// The length of the log at which the run is next checked for a reason to end it.
+    next_checkpoint: usize,
     leader: Option<ServerId>,
     /// The faults that an election has triggered.
     elected: BTreeSet<(usize, usize)>,
@@ -87,7 +96,10 @@ pub(super) fn run(
     environment.start_run();
     let (client, life) =
         if case.start == Start::Cold { (Client::Down, 0) } else { (Client::Running, 1) };
+    let names = (0..profile.servers + profile.clients()).map(|slot| profile.node_name(slot));
     let mut driver = Driver {
+        injector: Injector::new(names.collect(), profile.servers, case.tick(), case.seed),
+        next_checkpoint: COSTLY_ENTRIES,
         leader: environment.leaders().first().copied(),
         environment,
         setup,
@@ -116,8 +128,11 @@ pub(super) fn run(
     for session in &case.sessions {
         driver.add_session(session.clone(), Role::Scripted, driver.after(session.start));
     }
-    driver.finish_sessions()?;
-    driver.run_epilogue()?;
+    let ended = driver.finish_sessions().and_then(|()| driver.run_epilogue());
+    if !driver.history.is_cut_short {
+        ended?;
+    }
+    driver.history.effective_faults += driver.effective_faults();
     let Driver { environment, history, .. } = driver;
     let (end, hash, steps) = (environment.now(), environment.trace_hash(), environment.steps());
     Ok(History { end, hash, steps, traffic: environment.take_traffic(), ..history })
@@ -186,7 +201,7 @@ impl Driver<'_> {
 
     /// Runs the programs until the driver may have something to do.
     fn wait(&mut self, deadline: Time) -> Result<(), RealError> {
-        if locklab_sim::runs_are_stopped() {
+        if locklab_sim::runs_are_stopped() || self.setup.stop.load(Ordering::Relaxed) {
             return Err(RealError::Stopped);
         }
         let (mut notices, mut caught) = (Vec::new(), Vec::new());
@@ -197,7 +212,7 @@ impl Driver<'_> {
                 Notice::ServerReady(server) => self.server_ready(server),
                 Notice::Caught(fault) => caught.push(fault),
                 Notice::Hits { fault: OPERATOR_FAULT, count: 0 } => self.command_failed()?,
-                _ => {}
+                Notice::Hits { fault, count } => self.injector.record_hits(fault, count),
             }
         }
         for client in 0..self.clients.len() {
@@ -208,7 +223,24 @@ impl Driver<'_> {
         // The adapters wrote their lines before any of these faults.
         caught.into_iter().for_each(|fault| self.inject(fault));
         self.watch_leader();
-        Ok(())
+        self.limit_cost()
+    }
+
+    /// Fails if a costly run has shown a bug, or has reached its limit.
+    fn limit_cost(&mut self) -> Result<(), RealError> {
+        let (entries, now) = (self.history.log.len(), self.now());
+        if entries < self.next_checkpoint {
+            return Ok(());
+        }
+        (self.next_checkpoint, self.history.end) = (MAX_ENTRIES.min(entries * 3 / 2), now);
+        // A call that is still pending may yet explain a recent violation.
+        self.history.is_cut_short = check(&self.history, self.profile).bug().is_some_and(|bug| {
+            bug.cause == Some(Cause::TrafficBounded) || bug.evident_at + self.history.lease < now
+        });
+        match self.history.is_cut_short || entries >= MAX_ENTRIES {
+            true => Err(too_costly()),
+            false => Ok(()),
+        }
     }
 
     fn read_adapter(&mut self, client: usize) -> Result<(), RealError> {
@@ -293,12 +325,8 @@ impl Driver<'_> {
             Client::Starting(limit) => Some(*limit),
             _ => None,
         });
-        let timers = self.timers.iter().map(|(at, _)| *at);
+        let timers = self.timers.iter().map(|(at, _)| *at).chain(self.injector.next_timer());
         let actors = self.actors.iter().enumerate().skip(self.first_live);
         actors.filter_map(of_actor).chain(starts).chain(timers).min()
     }
-}
-
-fn seconds(duration: Duration) -> String {
-    format!("{} s", duration.as_millis() as f64 / 1000.0)
 }

@@ -7,6 +7,7 @@ use super::profile::Profile;
 use super::runner::Runner;
 use super::suite::{self, Workload};
 use crate::RealError;
+use crate::campaign::workload::Runner as _;
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
 use std::time::Duration;

@@ -4,8 +4,8 @@ use super::checker::Violation;
 use super::runner::Run;
 use super::signature::{Signature, late_release};
 use super::story::{sharing, story_of};
+use crate::campaign::story;
 use locklab_scenarios_core::test_report::{Cause, TestFinding};
-use std::collections::BTreeSet;
 
 /// Describes a violation of a run.
 pub(super) fn finding(run: &Run, violation: &Violation) -> TestFinding {
@@ -31,17 +31,7 @@ pub(super) fn finding(run: &Run, violation: &Violation) -> TestFinding {
     });
     let summary =
         release.into_iter().chain(sharing(run)).fold(summary, |all, it| format!("{all}; {it}"));
-    let faults = BTreeSet::from_iter(run.history.injected().map(|fault| fault.action.kind()));
-    TestFinding {
-        guarantee: violation.property,
-        faults: faults.into_iter().map(str::to_owned).collect(),
-        summary,
-        lease_ms: run.case.lease_ms,
-        found_after_seconds: 0.0,
-        found_after_runs: 0,
-        occurrences: 1,
-        reproducible: true,
-        story: story_of(run, violation),
-        replay: String::new(),
-    }
+    let faults = run.history.injected().map(|fault| fault.action);
+    let finding = story::finding((violation.property, summary), faults, story_of(run, violation));
+    TestFinding { lease_ms: run.case.lease_ms, ..finding }
 }

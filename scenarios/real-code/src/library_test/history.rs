@@ -36,6 +36,12 @@ pub(super) struct History {
     pub(super) opened: Time,
     /// Whether TCP kept its backoff after a partition.
     pub(super) backoff: bool,
+    /// The number of the case's faults that had an effect.
+    pub(super) effective_faults: usize,
+    /// True if even a new attempt was refused the lock at the end.
+    pub(super) stays_taken: bool,
+    /// True if the run was ended at a bug, to save its cost.
+    pub(super) is_cut_short: bool,
     pub(super) end: Time,
     pub(super) hash: u64,
     /// A deterministic measure of the work that the run cost.

@@ -1,6 +1,6 @@
 //! What is known about the library under test.
 
-use super::shrink::CONFIRMATION_FACTOR;
+use super::confirm::CONFIRMATION_FACTOR;
 use crate::deployment::KeepsLocks;
 use crate::line_protocol::AdapterDescription;
 use crate::line_protocol::v2::Features;
@@ -24,6 +24,8 @@ pub(super) struct Profile {
     pub(super) lacks_timed_acquire: bool,
     /// True if the lease is the same whatever a case asks for.
     pub(super) lacks_lease_setting: bool,
+    /// The lease of the test.
+    pub(super) lease: Duration,
     /// True if the user chose the lease, which is then not too short for the library.
     pub(super) is_lease_chosen: bool,
     /// True if one acquire can take several locks.
@@ -70,8 +72,15 @@ impl Profile {
     }
 
     /// The lease with which a violation must recur: one for which a library's fixed delays do not matter.
-    pub(super) fn long_lease(&self, lease: Duration) -> Duration {
-        if self.lacks_lease_setting { lease } else { lease * CONFIRMATION_FACTOR }
+    pub(super) fn long_lease(&self) -> Duration {
+        if self.lacks_lease_setting { self.lease } else { self.lease * CONFIRMATION_FACTOR }
+    }
+
+    pub(super) fn node_name(&self, slot: usize) -> String {
+        match slot.checked_sub(self.servers) {
+            Some(client) => format!("c{}", client + 1),
+            None => format!("s{}", slot + 1),
+        }
     }
 
     /// The number of writers that may hold the lock at once.

@@ -1,21 +1,33 @@
 //! Runs cases on the library under test, and checks their histories.
 
+use super::artifact::TestArtifact;
 use super::case::{Case, LOCKS, Start};
-use super::checker::{Verdict, check};
+use super::checker::{Verdict, Violation, check};
+use super::confirm::{confirm, recurrence};
 use super::driver::{self, Setup, warm_up};
+use super::finding::finding;
 use super::history::History;
 use super::profile::Profile;
+use super::signature::Signature;
+use super::simplify::simplifications;
+use super::sources::with_sources;
+use crate::campaign::shrink::Shrunk;
+use crate::campaign::workload::{self, Case as _, Summary, Witness};
 use crate::deployment::Deployment;
 use crate::virtual_time::scripted::{Conditions, PreparedSnapshot};
 use crate::wall_clock::WallClockLibrary;
 use crate::{Adapter, RealError, VirtualLibrary};
 use locklab_host::environment::Environment;
+use locklab_scenarios_core::test_report::TestFinding;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 /// The option that tells an adapter how to call its library.
 const ENTRY_POINT: &str = "entry_point";
+
+static NEVER: AtomicBool = AtomicBool::new(false);
 
 /// The library under test, and the kind of time in which it runs.
 #[derive(Clone, Copy)]
@@ -25,6 +37,7 @@ pub(super) enum Subject<'a> {
 }
 
 /// A finished run.
+#[derive(Clone)]
 pub(super) struct Run {
     pub(super) case: Case,
     pub(super) history: History,
@@ -75,6 +88,7 @@ impl<'a> Subject<'a> {
             lacks_lease_setting: adapter.lacks_lease_setting(),
             several_names: adapter.takes_several_names(),
             start_delay: adapter.start_delay(),
+            lease,
             description,
             features,
             servers,
@@ -93,20 +107,6 @@ impl<'a> Runner<'a> {
         Self { subject, profile, snapshots: BTreeMap::new() }
     }
 
-    pub(super) fn is_deterministic(&self) -> bool {
-        matches!(self.subject, Subject::Virtual(_))
-    }
-
-    pub(super) fn run(&mut self, case: Case) -> Result<Run, RealError> {
-        let history = match self.subject {
-            Subject::Virtual(library) => self.simulate(library, &case)?,
-            Subject::WallClock(library) => library.run(self.profile.clients(), |environment| {
-                run_fresh(environment, &library.adapter, &self.profile, &case)
-            })?,
-        };
-        Ok(Run { verdict: check(&history, &self.profile), case, history })
-    }
-
     /// Runs a case with one more option, if the adapter loads a file whose path contains one of
     /// these words.
     pub(super) fn run_with_option(
@@ -120,7 +120,9 @@ impl<'a> Runner<'a> {
         let (mut adapter, profile) = (library.adapter().clone(), self.profile.clone());
         adapter.about.options.insert(option.to_owned(), true.into());
         let (conditions, case) = (conditions(&profile, case), case.clone());
-        library.run_fresh(conditions, move |it| run_fresh(it, &adapter, &profile, &case)).ok()
+        library
+            .run_fresh(conditions, move |it| run_fresh(it, (&adapter, &NEVER), &profile, &case))
+            .ok()
     }
 
     fn simulate(&mut self, library: &VirtualLibrary, case: &Case) -> Result<History, RealError> {
@@ -141,7 +143,74 @@ impl<'a> Runner<'a> {
             }
         }
         let (adapter, profile, case) = (library.adapter().clone(), profile.clone(), case.clone());
-        library.run_fresh(conditions, move |it| run_fresh(it, &adapter, &profile, &case))
+        library.run_fresh(conditions, move |it| run_fresh(it, (&adapter, &NEVER), &profile, &case))
+    }
+}
+
+impl workload::Runner for Runner<'_> {
+    type Case = Case;
+    type Run = Run;
+    type Violation = Violation;
+    type Cause = Signature;
+    type Artifact = TestArtifact;
+
+    fn is_deterministic(&self) -> bool {
+        matches!(self.subject, Subject::Virtual(_))
+    }
+
+    fn run(&mut self, case: Case) -> Result<Run, RealError> {
+        let history = match self.subject {
+            Subject::Virtual(library) => self.simulate(library, &case)?,
+            Subject::WallClock(library) => library.run(self.profile.clients(), |environment| {
+                run_fresh(environment, (&library.adapter, &library.stop), &self.profile, &case)
+            })?,
+        };
+        Ok(Run { verdict: check(&history, &self.profile), case, history })
+    }
+
+    fn summary(Run { case, history, .. }: &Run) -> Summary<'_, Case> {
+        let History { hash, steps, effective_faults, .. } = *history;
+        Summary { case, hash, steps, effective_faults }
+    }
+
+    fn confirm(&mut self, witness: Witness<Self>) -> Result<Option<Witness<Self>>, RealError> {
+        Ok((witness.violation.excuse.is_some() || confirm(self, &witness.run)?).then_some(witness))
+    }
+
+    fn reproduce(&mut self, case: Case, like: &Witness<Self>) -> Option<Witness<Self>> {
+        let run = self.run(case).ok()?;
+        let violation = recurrence(&run, &like.violation)?.clone();
+        (violation.rank <= like.violation.rank).then_some(Witness { run, violation })
+    }
+
+    fn simpler(&self, case: &Case) -> Vec<Case> {
+        simplifications(case, self.profile.lease)
+    }
+
+    fn cause(Witness { run, violation }: &Witness<Self>) -> Signature {
+        Signature::of(run, violation)
+    }
+
+    fn describe(&self, Witness { run, violation }: &Witness<Self>) -> (TestFinding, TestArtifact) {
+        let artifact =
+            TestArtifact::new(self.subject.adapter(), self.profile.lease, run, violation);
+        (finding(run, violation), artifact)
+    }
+
+    /// The story keeps the longer faults, because the shortest ones understate an overlap.
+    fn explain(&self, Shrunk { simplest, shortest }: &Shrunk<Self>) -> (TestFinding, TestArtifact) {
+        let (run, violation) = (with_sources(self, &simplest.run), simplest.violation.clone());
+        let (mut finding, artifact) = self.describe(&Witness { run, violation });
+        let pairs = shortest.case().faults().zip(simplest.case().faults());
+        for (shorter, _) in pairs.filter(|(shorter, longer)| shorter != longer) {
+            finding.summary +=
+                &format!("; {} is enough", shorter.action.name(shortest.case().tick()));
+        }
+        (finding, artifact)
+    }
+
+    fn add_variant(artifact: &mut TestArtifact, variant: TestArtifact) {
+        artifact.variants.push(variant);
     }
 }
 
@@ -151,13 +220,14 @@ pub(super) fn setup(adapter: &Adapter, lease: Duration, locks: Vec<String>) -> S
         options: &adapter.about.options,
         lease,
         locks,
+        stop: &NEVER,
         start_delay: adapter.start_delay(),
     }
 }
 
 fn conditions(profile: &Profile, case: &Case) -> Conditions {
-    let Case { seed, jitter, backoff, .. } = *case;
-    Conditions { clients: profile.clients(), seed, jitter, backoff }
+    let Case { seed, jitter, .. } = *case;
+    Conditions { clients: profile.clients(), seed, jitter }
 }
 
 fn uses(profile: &Profile, case: &Case, client: usize) -> bool {
@@ -167,13 +237,13 @@ fn uses(profile: &Profile, case: &Case, client: usize) -> bool {
 /// Runs a case with adapters that have not received `init`.
 fn run_fresh(
     environment: &mut dyn Environment,
-    adapter: &Adapter,
+    (adapter, stop): (&Adapter, &AtomicBool),
     profile: &Profile,
     case: &Case,
 ) -> Result<History, RealError> {
     let mut options = adapter.about.options.clone();
     options.extend(case.entry_point.clone().map(|it| (ENTRY_POINT.to_owned(), it.into())));
-    let setup = Setup { options: &options, ..setup(adapter, case.lease(), case.locks()) };
+    let setup = Setup { options: &options, stop, ..setup(adapter, case.lease(), case.locks()) };
     if case.start != Start::Cold {
         for client in (0..profile.clients()).filter(|it| uses(profile, case, *it)) {
             warm_up(environment, &setup, client)?;

@@ -2,13 +2,15 @@
 //!
 //! Two violations are taken to have one cause if they break the same rule and need a fault in the
 //! same phase, if they follow from a call that was interrupted after the same request, or if both
-//! follow from a wrong clock or a late release. That is a guess, so a case that differs in its
-//! rule or its request is kept as a variant of the finding.
+//! follow from a wrong clock, a late release or a waiter that oversleeps. That is a guess, so a case
+//! that differs in its rule or its request is kept as a variant of the finding.
 
 use super::case::{Action, BRIEF, Phase, Start};
 use super::checker::Violation;
+use super::confirm::is_stall;
 use super::history::{CallKind, Disturbance, History, Message, Origin, Outcome};
 use super::runner::Run;
+use crate::campaign::findings;
 use crate::line_protocol::ReleaseOutcome;
 use crate::virtual_time::wire::CONTROL;
 use locklab_protocols::time::Time;
@@ -44,6 +46,9 @@ pub(super) struct Signature {
     sites: BTreeSet<(Phase, u64)>,
     /// The commands of those requests, if the interrupted call sent them.
     commands: BTreeSet<(Phase, String)>,
+    /// True for a stall that a new attempt ends. The flaw is then in how the library waits, whichever
+    /// fault freed the lock.
+    oversleeps: bool,
 }
 
 fn site<'a>(history: &'a History, fault: &Disturbance) -> Option<&'a Message> {
@@ -162,6 +167,13 @@ impl Signature {
         });
         Self {
             rule: violation.rule(),
+            oversleeps: is_stall(violation.property)
+                && matches!(
+                    violation.cause,
+                    None | Some(Cause::WakesPromptly | Cause::StallBounded)
+                )
+                && !run.history.stays_taken
+                && !run.history.is_cut_short,
             traits,
             conditions: phases.chain(others).collect(),
             commands: commands.collect(),
@@ -174,7 +186,7 @@ impl Signature {
     }
 
     /// The rule and the conditions in words, without what depends on the other clients.
-    pub(super) fn name(&self) -> String {
+    fn name(&self) -> String {
         let has_fault = self.conditions.iter().any(|it| matches!(it, Condition::FaultIn(_)));
         let is_leftover =
             self.is_stall() && matches!(self.cause(), None | Some(Cause::StallBounded));
@@ -203,54 +215,12 @@ impl Signature {
         parts.join(", ")
     }
 
-    /// Records it in a finding. A systematic case is one that every seed runs.
-    pub(super) fn sign(&self, mut finding: TestFinding, is_systematic: bool) -> TestFinding {
-        let name = self.name();
-        let is_stall = name.starts_with("stall,");
-        let traits = if is_stall { format!("{}, {name}", self.rule_name()) } else { name.clone() };
-        finding.add_signature(&name, (!is_systematic).then_some(&traits));
-        finding
-    }
-
     fn is_stall(&self) -> bool {
-        super::shrink::is_stall(self.rule.0)
-    }
-
-    /// True if the bug with this signature, that of a shrunk case, may account for the other.
-    pub(super) fn explains(&self, other: &Self) -> bool {
-        let are_plain =
-            [self, other].iter().all(|it| matches!(it.rule.1, None | Some(Cause::WakesPromptly)));
-        // Who happens to be waiting decides how the same leftover is described.
-        let is_same_stall =
-            are_plain && self.is_stall() && other.is_stall() && !self.conditions.is_empty();
-        let is_same_site = self.is_stall() == other.is_stall()
-            && !self.sites.is_empty()
-            && self.sites.is_subset(&other.sites);
-        // These harm whichever guarantee comes first.
-        let is_same_cause = [Condition::ByRelease, Condition::WrongClock]
-            .iter()
-            .any(|it| self.conditions.contains(it));
-        (self.rule == other.rule || is_same_stall || is_same_site || is_same_cause)
-            && self.conditions.is_subset(&other.conditions)
-    }
-
-    pub(super) fn is_same_harm(&self, other: &Self) -> bool {
-        (self.rule, &self.traits) == (other.rule, &other.traits)
-    }
-
-    /// True if both break the same rule after the same requests.
-    pub(super) fn is_same(&self, other: &Self) -> bool {
-        self.is_same_harm(other) && self.sites == other.sites
-    }
-
-    /// True if shrinking the other would evidently give this case again.
-    pub(super) fn covers(&self, other: &Self) -> bool {
-        let has_site = !self.sites.is_empty() && self.sites.is_subset(&other.sites);
-        self.is_same_harm(other) && has_site || self.is_same(other)
+        is_stall(self.rule.0)
     }
 
     /// Tells its finding from another one with the same rule and the same kinds of fault.
-    pub(super) fn qualifier(&self) -> &'static str {
+    fn qualifier(&self) -> &'static str {
         match self.conditions.last() {
             Some(Condition::ByRelease) => "by-release",
             Some(Condition::ByRenewal) => "by-renewal",
@@ -275,17 +245,65 @@ impl Signature {
     }
 }
 
+impl findings::Cause for Signature {
+    fn explains(&self, other: &Self) -> bool {
+        let are_plain =
+            [self, other].iter().all(|it| matches!(it.rule.1, None | Some(Cause::WakesPromptly)));
+        // Who happens to be waiting decides how the same leftover is described.
+        let is_same_stall =
+            are_plain && self.is_stall() && other.is_stall() && !self.conditions.is_empty();
+        let is_same_site = self.is_stall() == other.is_stall()
+            && !self.sites.is_empty()
+            && self.sites.is_subset(&other.sites);
+        // These harm whichever guarantee comes first.
+        let is_same_cause = [Condition::ByRelease, Condition::WrongClock]
+            .iter()
+            .any(|it| self.conditions.contains(it));
+        (self.rule == other.rule || is_same_stall || is_same_site || is_same_cause)
+            && self.conditions.is_subset(&other.conditions)
+            || self.oversleeps && other.oversleeps
+    }
+
+    fn is_same_harm(&self, other: &Self) -> bool {
+        (self.rule, &self.traits) == (other.rule, &other.traits)
+    }
+
+    fn covers(&self, other: &Self) -> bool {
+        let has_site = !self.sites.is_empty() && self.sites.is_subset(&other.sites);
+        self.is_same_harm(other) && (has_site || self.sites == other.sites)
+    }
+
+    fn signature(&self) -> Option<String> {
+        Some(self.name())
+    }
+
+    fn sign(&self, finding: &mut TestFinding, is_exact: bool) {
+        let name = self.name();
+        let is_stall = name.starts_with("stall,");
+        let traits = if is_stall { format!("{}, {name}", self.rule_name()) } else { name.clone() };
+        finding.add_signature(&name, (!is_exact).then_some(&traits));
+    }
+
+    fn distinguish(&self, finding: &mut TestFinding, others: &[TestFinding]) {
+        while others.iter().any(|other| other.id() == finding.id()) {
+            let kind = finding.faults.pop().map(|kind| kind + "-").unwrap_or_default();
+            finding.faults.push(kind + self.qualifier());
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::Condition::{ByRelease, ByRenewal, FaultIn, WrongClock};
     use super::Phase::{Acquire, Release};
     use super::Property::{MutualExclusion, NoDeadlock, NoLeak, OwnerIsolation};
     use super::*;
+    use crate::campaign::findings::Cause as _;
 
     fn signature(property: Property, conditions: &[Condition]) -> Signature {
         let conditions = conditions.iter().copied().collect();
         let (traits, sites, commands) = Default::default();
-        Signature { rule: (property, None), conditions, traits, sites, commands }
+        Signature { rule: (property, None), conditions, traits, sites, commands, oversleeps: false }
     }
 
     #[test]
@@ -307,6 +325,14 @@ mod tests {
         assert!(after(1, None).explains(&after(1, Some(Cause::StallBounded))));
         assert!(!after(1, None).explains(&after(2, Some(Cause::StallBounded))));
         assert!(!after(1, None).covers(&after(2, None)));
+    }
+
+    #[test]
+    fn a_waiter_that_oversleeps_is_one_bug_but_a_leak_is_another() {
+        let stall =
+            |phase, oversleeps| Signature { oversleeps, ..signature(NoLeak, &[FaultIn(phase)]) };
+        assert!(stall(Acquire, true).explains(&stall(Release, true)));
+        assert!(!stall(Acquire, true).explains(&stall(Release, false)));
     }
 
     #[test]

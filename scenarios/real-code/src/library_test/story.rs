@@ -14,34 +14,10 @@ use super::checker::Violation;
 use super::history::{Entry, History, Role};
 use super::runner::Run;
 use super::signature::decisive_request;
-use crate::virtual_time::wire::abbreviate_scripts;
+use crate::campaign::story::{Rank, Step, lines};
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::{StoryLine, StoryLineKind};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The order of the steps at one instant: a reply leads to a result, and a call to a request.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Rank {
-    Arrival,
-    Event,
-    Departure,
-}
-
-/// A line, or something that is left out.
-struct Step {
-    at: Time,
-    rank: Rank,
-    node: String,
-    kind: StoryLineKind,
-    /// The text of the line, or else the noun by which it is counted.
-    text: Result<String, &'static str>,
-}
-
-impl Step {
-    fn event(at: Time, node: &str, kind: StoryLineKind, text: &str) -> Self {
-        Self { at, rank: Rank::Event, node: node.to_owned(), kind, text: Ok(text.to_owned()) }
-    }
-}
 
 fn client_name(client: usize) -> String {
     format!("c{}", client + 1)
@@ -122,42 +98,9 @@ fn events(log: &[(Time, Entry)]) -> Vec<Step> {
     for three_calls in by_node.values().flat_map(|all| all.windows(6)) {
         let repeats = three_calls.iter().zip(&three_calls[2..]).all(|(a, b)| a.1 == b.1);
         if repeats && three_calls[0].1.starts_with("calls ") {
-            steps[three_calls[2].0].text = Err("call");
+            steps[three_calls[2].0].text = Err("similar call");
             steps[three_calls[3].0].text = Err("");
         }
     }
     steps
-}
-
-fn lines(steps: Vec<Step>) -> Vec<StoryLine> {
-    let (mut lines, mut scripts) = (Vec::new(), BTreeSet::new());
-    for group in steps.chunk_by(|a, b| a.text.is_err() && b.text.is_err()) {
-        let Step { at, ref node, kind, ref text, .. } = group[0];
-        lines.extend(match text {
-            Ok(text) => {
-                let text = abbreviate_scripts(text, |it| !scripts.insert(it.to_owned()));
-                Some(StoryLine { at: at.0, node: node.clone(), kind, text })
-            }
-            Err(_) => gap(group),
-        });
-    }
-    lines
-}
-
-/// The remark that stands for consecutive steps that are left out.
-fn gap(steps: &[Step]) -> Option<StoryLine> {
-    let mut counts: BTreeMap<(&str, &str), usize> = BTreeMap::new();
-    for step in steps {
-        if let Err(noun @ ("call" | "request")) = step.text {
-            *counts.entry((&step.node, noun)).or_default() += 1;
-        }
-    }
-    let count = |((node, noun), count)| {
-        format!("{count} similar {noun}{} of {node}", if count == 1 { "" } else { "s" })
-    };
-    let counts: Vec<String> = counts.into_iter().map(count).collect();
-    let text = format!("(not shown: {}, until {})", counts.join(", "), steps.last()?.at);
-    let line =
-        StoryLine { at: steps[0].at.0, node: String::new(), kind: StoryLineKind::Detail, text };
-    (!counts.is_empty()).then_some(line)
 }

@@ -7,10 +7,10 @@ const CLIENT: usize = 1;
 const SERVER: usize = 0;
 const A_LITTLE: Duration = Duration::from_millis(100);
 
-/// A server that sends back what it gets, behind a proxy with two faults.
+/// A server that sends back what it gets, behind a proxy.
 fn echo() -> (Proxy, u16) {
     let nodes = [ServerId(1).into(), ClientId(1).into(), NodeId::Storage];
-    let proxy = Proxy::start(&nodes, 2, 1).expect("it starts");
+    let proxy = Proxy::start(&nodes, 1).expect("it starts");
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
     let port = listener.local_addr().expect("an address").port();
     std::thread::spawn(move || {
@@ -56,7 +56,7 @@ fn bytes_wait_while_a_link_is_cut_and_come_when_it_is_not() {
     stream.set_read_timeout(None).expect("no time");
     let mut byte = [0];
     stream.read_exact(&mut byte).expect("it was on its way");
-    assert_eq!(proxy.bites(), [0, 1]);
+    assert_eq!(proxy.take_hits(), [(1, 1)].into());
 }
 
 #[test]
@@ -72,5 +72,5 @@ fn a_reset_is_told_to_whom_it_says() {
     std::thread::sleep(A_LITTLE);
     let silent = asks(&mut stream).expect_err("no answer comes");
     assert!(matches!(silent.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut), "{silent}");
-    assert_eq!(proxy.bites(), [2, 0]);
+    assert_eq!(proxy.take_hits(), [(0, 2)].into());
 }

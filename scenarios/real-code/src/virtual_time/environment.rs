@@ -69,7 +69,7 @@ struct AdapterGuest {
 
 impl VirtualEnvironment {
     /// Runs the world until one event or the cluster's next deadline, at most until `deadline`.
-    /// Returns true if an adapter has output for the host.
+    /// Returns true if there is output for the host.
     fn step(&mut self, deadline: Time, notices: &mut Vec<Notice>) -> Result<bool, RealError> {
         let limit = self.cluster.next_deadline().map_or(deadline, |at| at.min(deadline));
         let limit = limit.max(self.world.now());
@@ -79,6 +79,9 @@ impl VirtualEnvironment {
                 Some(Event::Delivered(delivery)) => {
                     let sent = self.run_time(delivery.sent);
                     self.tracer.delivery(self.world.now(), &delivery, sent);
+                    if self.tracer.is_batch_full() {
+                        return Ok(true);
+                    }
                 }
                 Some(Event::Written(write)) => self.tracer.write(&write),
                 Some(event) => break self.handle(event)?,
@@ -318,6 +321,10 @@ impl Environment for VirtualEnvironment {
             });
         }
         self.cluster.set_cuts(&mut self.world, |from, to| self.network.is_cut(from, to));
+    }
+
+    fn set_backoff(&mut self, has_backoff: bool) {
+        self.has_backoff = has_backoff;
     }
 
     fn reset_connections(&mut self, fault: usize, from: &NodeSet, to: &NodeSet, ends: ResetEnds) {

@@ -8,6 +8,7 @@ use crate::adapter::AdapterFiles;
 use crate::commands::first_line;
 use crate::line_protocol::AdapterDescription;
 use crate::line_protocol::v2::Features;
+use crate::supervision::clocks::Epoch;
 use crate::{Adapter, RealError, RealLock, Recipe, Site, known_name, recipe_text, server_version};
 use locklab_host::DEFAULT_LEASE;
 use locklab_host::declaration::Declaration;
@@ -23,7 +24,9 @@ use locklab_virtual_time::Config;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
 
 /// Receives a problem that ended a run or made it irreproducible.
 type Warn = dyn Fn(&str) + Send + Sync;
@@ -46,6 +49,8 @@ pub struct VirtualLibrary {
     /// The files that the servers and an adapter read while starting.
     files: Vec<PathBuf>,
     programs: OnceLock<Programs>,
+    /// How long its first start took, after the build.
+    startup: Duration,
     warn: Box<Warn>,
     /// The shapes of the warnings so far.
     warned: Mutex<BTreeSet<String>>,
@@ -66,6 +71,11 @@ impl VirtualLibrary {
 
     pub(crate) fn adapter(&self) -> &Adapter {
         &self.layout.adapter
+    }
+
+    /// The flag that interrupts its runs, and the time that it has already taken.
+    pub(crate) fn timing(&self) -> (&AtomicBool, Duration) {
+        (&self.layout.folders.stop, self.startup)
     }
 
     pub(crate) fn recipe(&self) -> &Recipe {
@@ -95,6 +105,7 @@ impl VirtualLibrary {
         site.check_installed(&adapter, &recipe)?;
         let name = known_name(&Self::name_of(&adapter, &recipe));
         let folders = site.folders(site.folder_of(&adapter)?, false)?;
+        let built = Epoch::now();
         let layout = Arc::new(Layout::new(adapter, recipe, folders)?);
         let plan = Arc::new(Plan { clients: 1, ..Plan::default() });
         let describe = |workers: &Workers| {
@@ -131,6 +142,7 @@ impl VirtualLibrary {
             workers,
             layout,
             programs: OnceLock::new(),
+            startup: built.elapsed(),
             warn: Box::new(warn),
             warned: Mutex::default(),
             _site: site,

@@ -20,6 +20,8 @@ const TAIL_SIZE: usize = 2_000;
 /// Maximum number of log lines and wire messages in one trace.
 const MAX_TRACED: usize = 200_000;
 
+const BATCH: usize = 1000;
+
 /// A kit writes this to standard error, followed by the lines of the library that are about to send.
 const SOURCE_PREFIX: &str = "locklab-source: ";
 
@@ -151,6 +153,11 @@ impl Tracer {
             let timer = format!("{STDERR_PREFIX}{line}");
             self.push(now, TraceEvent::Fired { node: self.nodes[slot], timer });
         }
+    }
+
+    /// True if the driver of a case should see the events so far, so that it can end a busy loop.
+    pub(super) fn is_batch_full(&self) -> bool {
+        self.only_clients && self.events.len() >= BATCH
     }
 
     /// The sender and the receiver, if their traffic is traced.

@@ -45,8 +45,6 @@ pub(crate) struct Conditions {
     pub(crate) seed: u64,
     /// Whether latencies vary and threads are preempted often.
     pub(crate) jitter: bool,
-    /// Whether TCP keeps its backoff after a partition.
-    pub(crate) backoff: bool,
 }
 
 impl Conditions {
@@ -83,7 +81,7 @@ impl PreparedSnapshot {
         run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError>,
     ) -> Result<T, RealError> {
         let environment = self.0.fork_without(&conditions.plan(), conditions.config(), unused)?;
-        run(&mut scripted(environment, conditions))
+        run(&mut scripted(environment))
     }
 }
 
@@ -109,16 +107,11 @@ impl VirtualLibrary {
         run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError> + Send + 'static,
     ) -> Result<T, RealError> {
         let simulation = (Arc::new(conditions.plan()), conditions.config());
-        self.workers
-            .run(simulation, move |environment| run(&mut scripted(environment?, conditions)))
+        self.workers.run(simulation, move |environment| run(&mut scripted(environment?)))
     }
 }
 
-pub(super) fn scripted(
-    mut environment: VirtualEnvironment,
-    conditions: Conditions,
-) -> VirtualEnvironment {
-    environment.has_backoff = conditions.backoff;
+pub(super) fn scripted(mut environment: VirtualEnvironment) -> VirtualEnvironment {
     environment.network.spares_resets = true;
     environment.tracer.only_clients = true;
     environment

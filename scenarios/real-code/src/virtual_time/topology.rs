@@ -12,6 +12,7 @@ use std::num::NonZeroU16;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 /// By the name of the process.
 const USUAL_PORTS: [(&str, u16); 11] = [
@@ -75,6 +76,11 @@ impl Topology {
         }
         let layout = Layout::of_groups(adapter, groups, site.folders(directory.to_owned(), false)?);
         Ok(Self { layout: Arc::new(layout), _site: site })
+    }
+
+    /// The flag that interrupts its runs.
+    pub(crate) fn stop(&self) -> &AtomicBool {
+        &self.layout.folders.stop
     }
 
     /// The number of servers.

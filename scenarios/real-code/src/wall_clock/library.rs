@@ -3,12 +3,16 @@
 use super::WallClockEnvironment;
 use crate::{Adapter, RealError, Recipe, Site};
 use locklab_sim::Plan;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 /// An adapter on its servers, for machines without virtual time.
 #[derive(Debug)]
 pub struct WallClockLibrary {
     pub(crate) adapter: Adapter,
     pub(crate) recipe: Recipe,
+    /// Interrupts its runs.
+    pub(crate) stop: Arc<AtomicBool>,
     site: Site,
 }
 
@@ -20,7 +24,7 @@ impl WallClockLibrary {
     /// Returns what is missing.
     pub fn open(site: Site, (adapter, recipe): (Adapter, Recipe)) -> Result<Self, RealError> {
         site.check_installed(&adapter, &recipe)?;
-        Ok(Self { adapter, recipe, site })
+        Ok(Self { adapter, recipe, stop: Arc::default(), site })
     }
 
     /// Starts the servers, calls `run`, and stops all programs.
@@ -29,7 +33,8 @@ impl WallClockLibrary {
         clients: usize,
         run: impl FnOnce(&mut WallClockEnvironment<'_>) -> Result<T, RealError>,
     ) -> Result<T, RealError> {
-        let folders = self.site.folders(self.site.folder_of(&self.adapter)?, false)?;
+        let mut folders = self.site.folders(self.site.folder_of(&self.adapter)?, false)?;
+        folders.stop = Arc::clone(&self.stop);
         let plan = Plan { clients, ..Plan::default() };
         let mut environment =
             WallClockEnvironment::start((&self.adapter, &self.recipe), (&plan, 0), &folders)?;

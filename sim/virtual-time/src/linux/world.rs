@@ -16,6 +16,8 @@ use locklab_core::contract::Clock;
 use locklab_sim::chance::Chance;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Nodes with real processes, which run deterministically in virtual time.
 ///
@@ -38,6 +40,7 @@ pub struct World {
     pub(super) has_failed: bool,
     /// The error of a method that cannot return one. The next `run_until` does.
     pub(super) deferred_error: Option<Error>,
+    pub(super) interrupt: Arc<AtomicBool>,
 }
 
 impl World {
@@ -66,6 +69,7 @@ impl World {
             launcher: Rc::new(launcher),
             first_slot: 0,
             has_failed: false,
+            interrupt: Arc::default(),
             deferred_error: None,
         })
     }
@@ -188,6 +192,12 @@ impl World {
         self.kill_doomed();
     }
 
+    /// Makes [`run_until`](Self::run_until) fail with [`Error::Interrupted`] once a flag is set. A
+    /// fork does not inherit the flag.
+    pub fn interrupt_on(&mut self, flag: Arc<AtomicBool>) {
+        self.interrupt = flag;
+    }
+
     /// Runs until the next event, or returns `None` at `limit`.
     ///
     /// The guest that causes an event does not continue before the next call, so a fault that is
@@ -206,7 +216,7 @@ impl World {
         self.deferred_error.take().map_or(Ok(()), Err)?;
         self.publish_names()?;
         loop {
-            if locklab_sim::runs_are_stopped() {
+            if locklab_sim::runs_are_stopped() || self.interrupt.load(Ordering::Relaxed) {
                 return Err(Error::Interrupted);
             }
             self.kernel.apply_tcp_effects(network);

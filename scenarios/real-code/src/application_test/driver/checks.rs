@@ -6,9 +6,10 @@
 use super::{Driver, Entry};
 use crate::RealError;
 use crate::application_test::application::SHARED_DIRECTORY;
-use crate::application_test::case::{Case, Fault, duration, seconds, ticks};
+use crate::application_test::case::{Case, Fault, duration};
 use crate::application_test::config::{Invariant, PROGRESS, Words};
 use crate::application_test::outcome::{Outcome, Verdict};
+use crate::campaign::fault::seconds;
 use locklab_protocols::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -67,6 +68,7 @@ impl<'a> Driver<'a> {
     pub(in super::super) fn run(&mut self, case: &Case, mode: Mode) -> Result<(), RealError> {
         self.case = case.clone();
         self.arm_faults();
+        let steps = self.machines.control().steps();
         // Checks shift the timing slightly, so they start only when the run leaves its survey.
         let first = case.faults.first().map(|it| it.start());
         let first = first.or(matches!(mode, Mode::Full | Mode::Quick).then(|| self.now()));
@@ -95,6 +97,8 @@ impl<'a> Driver<'a> {
         (self.history.has_work_left, self.history.has_leaders) =
             (!self.are_workers_done(), !self.leaders.is_empty());
         (self.history.end, self.history.hash) = (self.now(), self.machines.control().trace_hash());
+        self.history.steps = self.machines.control().steps() - steps;
+        self.history.effective_faults = self.injector.effective();
         Ok(())
     }
 
@@ -106,7 +110,11 @@ impl<'a> Driver<'a> {
                 || self.history.log.len() - entries > SURVEY_ENTRIES
                 || self.history.workers.iter().all(|it| it.starts > SURVEY_STARTS)
                 || self.history.workers.iter().any(|it| it.starts > 3 * SURVEY_STARTS);
-            if is_spent && self.now() > least {
+            let cannot_start = self
+                .history
+                .broken_worker(self.application)
+                .is_some_and(|(_, it)| it.failures >= SURVEY_STARTS);
+            if cannot_start || is_spent && self.now() > least {
                 break;
             }
             self.advance_with_checks(periodic, self.now() + Duration::from_millis(500))?;
@@ -121,7 +129,7 @@ impl<'a> Driver<'a> {
     ) -> Result<(), RealError> {
         let start = self.now();
         self.advance_with_checks(periodic, self.end_of_faults())?;
-        while !self.timers.is_empty() {
+        while self.next_change().is_some() {
             self.advance_with_checks(periodic, self.now() + Duration::from_millis(100))?;
         }
         let (healed, before) = (self.now(), self.count()?);
@@ -156,7 +164,7 @@ impl<'a> Driver<'a> {
             let invariant = next.invariant;
             // A server may be down, so a periodic check that cannot run means nothing.
             if self.history.violation(&invariant.name).is_none()
-                && self.unavailable.iter().all(|slot| *slot >= self.application.slot(0))
+                && self.are_servers_running()
                 && let Verdict::Violated(_) = self.check(&invariant.command)?
                 && let verdict @ Verdict::Violated(_) = self.check(&invariant.command)?
             {
@@ -220,7 +228,7 @@ impl<'a> Driver<'a> {
         let (mut before, mut verdict) = (before.ok(), Verdict::Unreached);
         for wait in [Duration::ZERO, recovery / 8, recovery - recovery / 8] {
             self.advance(self.now() + wait)?;
-            let since = seconds(ticks(self.now().since(healed)));
+            let since = seconds(self.now().since(healed));
             verdict = match (self.count()?, before) {
                 (Some(Ok(count)), Some(before)) if count > before => Verdict::Held,
                 (Some(Ok(count)), Some(_)) => Verdict::Violated(format!(

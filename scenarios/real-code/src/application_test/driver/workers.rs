@@ -49,7 +49,7 @@ impl Driver<'_> {
         let worker = &self.history.workers[index];
         let is_scheduled = worker.starts == 0 || self.application.spec(index).every.is_some();
         let start = worker.restart_at.into_iter().chain(is_scheduled.then_some(worker.due)).min();
-        start.filter(|_| !self.unavailable.contains(&self.application.slot(index)))
+        start.filter(|_| self.injector.is_running(self.application.slot(index)))
     }
 
     pub(super) fn next_start(&self) -> Option<Time> {

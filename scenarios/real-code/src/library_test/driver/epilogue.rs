@@ -6,8 +6,9 @@
 
 use super::{Client, Driver};
 use crate::RealError;
-use crate::library_test::case::{Action, LEASE, LOCKS, Session, Start, Ticks};
-use crate::library_test::history::{Outcome, Record, Role, Victim};
+use crate::library_test::case::{Action, LEASE, LOCKS, Server, Session, Start, Ticks};
+use crate::library_test::history::{Outcome, Record, Role};
+use crate::library_test::suite::PROBE;
 use crate::line_protocol::ReleaseOutcome;
 use locklab_host::declaration::LockClass;
 use locklab_protocols::time::Time;
@@ -30,7 +31,7 @@ impl Driver<'_> {
         names.insert(LOCKS[0]);
         for name in names.into_iter().take(MAX_AUDITED_NAMES) {
             if !self.audit(name, quiet)? && !self.audit_again(name)? {
-                return Ok(());
+                return self.probe(name);
             }
         }
         for client in 0..self.profile.contenders() {
@@ -42,6 +43,31 @@ impl Driver<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Undoes the offsets that faults have left in wall clocks.
+    fn correct_clocks(&mut self) {
+        for index in 0..self.history.disturbances.len() {
+            let fault = self.history.disturbances[index];
+            let correction = match fault.action {
+                Action::JumpClock(by) => Action::JumpClock(by.saturating_neg()),
+                Action::ClockRate(percent, ticks) => {
+                    Action::JumpClock((100 - percent as i32) * ticks as i32 / 100)
+                }
+                Action::JumpServerClock(server, by) => {
+                    // The members of a cluster compare their times, and have disagreed until now.
+                    if self.profile.servers > 1 && !self.profile.has_quorum {
+                        self.history.disturbances[index].to = self.now();
+                    }
+                    Action::JumpServerClock(
+                        fault.server().map_or(server, Server::At),
+                        by.saturating_neg(),
+                    )
+                }
+                _ => continue,
+            };
+            self.repair(fault.client().unwrap_or(0), correction, "has its wall clock corrected");
+        }
     }
 
     /// Repeats a failed audit once nothing is left that could excuse it.
@@ -56,17 +82,27 @@ impl Driver<'_> {
                 && self.clients[client] == Client::Running
                 && self.history.records.iter().any(has_failed_release)
             {
-                self.repair(
-                    Victim::Client(client),
-                    Action::Crash,
-                    "is stopped, to end its session",
-                );
+                self.repair(client, Action::Crash, "is stopped, to end its session");
             }
         }
         let faults = self.history.disturbances.iter();
         let recovered =
             faults.map(|it| self.history.recovered(it)).fold(self.history.opened, Time::max);
         Ok(recovered + self.history.recovery() / 2 > self.now() && self.audit(lock, recovered)?)
+    }
+
+    /// Finds out whether a failed auditor merely overslept. The checker does not see this session.
+    fn probe(&mut self, lock: &str) -> Result<(), RealError> {
+        let session = Session::new(self.profile.contenders(), 0, 0).waiting(4 * PROBE);
+        self.add_session(
+            Session { lock: Some(lock.to_owned()), ..session },
+            Role::Audit,
+            self.after(1),
+        );
+        self.finish_sessions()?;
+        self.history.stays_taken =
+            self.history.records.pop().is_some_and(|it| it.granted().is_none());
+        Ok(())
     }
 
     /// Returns true if the auditors were granted the lock.

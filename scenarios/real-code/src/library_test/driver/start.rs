@@ -11,6 +11,7 @@ use crate::line_protocol::{
 };
 use locklab_host::environment::{AdapterFailure, AdapterOutput, Environment};
 use serde_json::{Map, Value};
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 /// The time that an adapter may take to answer a request while it starts, besides its wait.
@@ -24,6 +25,8 @@ pub(in super::super) struct Setup<'a> {
     pub(in super::super) lease: Duration,
     pub(in super::super) start_delay: Duration,
     pub(in super::super) locks: Vec<String>,
+    /// Interrupts a run in wall-clock time.
+    pub(in super::super) stop: &'a AtomicBool,
 }
 
 impl Setup<'_> {

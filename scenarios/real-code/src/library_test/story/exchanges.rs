@@ -69,7 +69,7 @@ pub(super) fn steps(history: &History, events: &[Step], until: Time) -> Vec<Step
         match shown.contains(&index) {
             true => teller.tell(exchange, &mut steps),
             false => steps.extend(first.is_request.then(|| Step {
-                text: Err("request"),
+                text: Err("similar request"),
                 ..step(first, (first.sent, Rank::Departure), "")
             })),
         }

@@ -49,7 +49,7 @@ impl Machines {
     ) -> Result<Self, RealError> {
         let started =
             VirtualEnvironment::start(&topology.layout, &conditions.plan(), conditions.config());
-        let mut environment = scripted(started?, conditions);
+        let mut environment = scripted(started?);
         let leaders = environment.cluster.elected();
         topology.publish(&mut environment.world, &leaders);
         for (slot, names) in (topology.servers()..).zip(names) {
@@ -70,11 +70,9 @@ impl Machines {
         &mut self.environment
     }
 
-    /// Ends a link fault. With `backoff`, TCP waits for its next retransmission.
-    pub(crate) fn lift_rules(&mut self, strike: u64, backoff: bool) {
-        let usual = std::mem::replace(&mut self.environment.has_backoff, backoff);
-        self.environment.lift_rules(strike);
-        self.environment.has_backoff = usual;
+    /// Makes what a machine has written survive a power loss.
+    pub(crate) fn sync_disk(&mut self, slot: usize) {
+        self.environment.world.sync_disk(NodeId(slot));
     }
 
     pub(crate) fn now(&self) -> Time {
@@ -152,7 +150,7 @@ impl Machines {
 impl FrozenMachines {
     pub(crate) fn fork(&mut self, conditions: Conditions) -> Result<Machines, RealError> {
         let fork = self.template.fork(&conditions.plan(), conditions.config());
-        let mut environment = scripted(fork?, conditions);
+        let mut environment = scripted(fork?);
         environment.start_run();
         environment.origin = self.origin;
         Ok(Machines { environment, commands: self.commands.clone(), notices: Vec::new() })

@@ -123,11 +123,12 @@ impl VirtualEnvironment {
     }
 
     fn new(
-        world: World,
+        mut world: World,
         cluster: Cluster,
         layout: &Arc<Layout>,
         (plan, config): (&Plan, &Config),
     ) -> Self {
+        world.interrupt_on(Arc::clone(&layout.folders.stop));
         let nodes = node_ids(layout.servers.len(), plan.clients);
         Self {
             world,

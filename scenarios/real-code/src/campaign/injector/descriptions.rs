@@ -1,13 +1,33 @@
 //! How a story describes each fault.
 
-use super::{Driver, seconds};
-use crate::library_test::case::{Action, Links, SLOW_LATENCY};
+use super::{Injection, Injector};
+use crate::campaign::fault::{Action, Links, SLOW_LATENCY, seconds};
 
-impl Driver<'_> {
-    /// `message` names the message that triggered the fault.
-    pub(super) fn describe(&self, action: Action, client: usize, message: Option<&str>) -> String {
-        let duration = seconds(self.history.ticks(action.duration()));
-        let what = match (action, message) {
+/// What the victim does when a fault ends, if that is worth telling.
+pub(super) fn end(&Injection { action, backoff, .. }: &Injection) -> Option<&'static str> {
+    Some(match action {
+        Action::Delay(_) => return None,
+        Action::Pause(_) | Action::PauseServer(..) => "resumes",
+        Action::Slow(_) | Action::Reorder(_) | Action::Loss(..) => "has a good network again",
+        Action::StallDisk(..) => "has a working disk again",
+        _ if action.stops_server() => "restarts",
+        _ if action.kind() == "clock" => "has a steady clock again",
+        _ if backoff => "is no longer partitioned; TCP resumes at its next retransmission",
+        _ => "is no longer partitioned",
+    })
+}
+
+impl Injector {
+    /// What happens to the victim of a fault.
+    pub(crate) fn describe(&self, fault: &Injection) -> String {
+        let duration = seconds(self.tick * fault.action.duration());
+        let message = fault.message.map(|message| {
+            let (noun, direction) =
+                if message.is_request { ("request", "to") } else { ("reply", "from") };
+            let peer = message.peer.map(|slot| format!(" {direction} {}", self.names[slot]));
+            format!("{noun}{}", peer.unwrap_or_default())
+        });
+        let what = match (fault.action, &message) {
             (Action::Reset, Some(message)) => {
                 return format!("loses a {message}: its connections are reset");
             }
@@ -23,12 +43,11 @@ impl Driver<'_> {
             (Action::Delay(_) | Action::Cut(_), _) => format!("is partitioned for {duration}"),
             (Action::CutReplies(_), _) => format!("receives no packets for {duration}"),
             (Action::Slow(_), _) => {
-                let percent = f64::from(SLOW_LATENCY) / 10.0;
-                format!("has a latency of {percent}% of the lease for {duration}")
+                format!("has a latency of {} for {duration}", seconds(self.tick * SLOW_LATENCY))
             }
             (Action::JumpClock(by) | Action::JumpServerClock(_, by), _) => {
                 let direction = if by < 0 { "back" } else { "forward" };
-                let by = seconds(self.history.ticks(by.unsigned_abs()));
+                let by = seconds(self.tick * by.unsigned_abs());
                 format!("has its wall clock set {direction} by {by}")
             }
             (Action::Loss(percent, _), _) => {
@@ -36,7 +55,7 @@ impl Driver<'_> {
             }
             (Action::Reorder(_), _) => format!("has its packets reordered for {duration}"),
             (Action::StrobeClock(by, _), _) => {
-                let by = seconds(self.history.ticks(by.unsigned_abs()));
+                let by = seconds(self.tick * by.unsigned_abs());
                 format!("has a wall clock that jumps by {by} and back for {duration}")
             }
             (Action::FreezeClock(_), _) => format!("has its wall clock stopped for {duration}"),
@@ -59,9 +78,14 @@ impl Driver<'_> {
                 format!("{what} for {duration}")
             }
             (Action::IsolateServer(..), _) => {
-                format!("and c{} are partitioned from all others for {duration}", client + 1)
+                format!(
+                    "and {} are partitioned from the others for {duration}",
+                    self.names[fault.client]
+                )
             }
         };
-        what + &message.map(|message| format!(", with a {message} in flight")).unwrap_or_default()
+        let is_unsent = fault.message.is_some_and(|it| it.is_request && it.peer.is_some());
+        let state = if is_unsent { "about to be sent" } else { "in flight" };
+        what + &message.map(|message| format!(", with a {message} {state}")).unwrap_or_default()
     }
 }

@@ -1,46 +1,30 @@
-//! The faults of a case, and what triggers them.
+//! The faults of both workloads.
 
-use super::Ticks;
 use serde::{Deserialize, Serialize};
+use std::time::Duration;
 
-/// A fault. It is not injected if its phase ends before the trigger.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(in super::super) struct Fault {
-    pub(in super::super) phase: Phase,
-    pub(in super::super) trigger: Trigger,
-    pub(in super::super) action: Action,
+/// A duration in the unit of a case: a thousandth of a library's lease, or a millisecond for an
+/// application. A library's case thus keeps its meaning when it is confirmed with a longer lease.
+pub(crate) type Ticks = u32;
+
+/// A delay or pause up to this long is too short to trigger a library's timeouts.
+pub(crate) const BRIEF: Ticks = 20;
+
+/// The latency of a slow network, in each direction.
+pub(crate) const SLOW_LATENCY: Ticks = 15;
+
+pub(crate) fn seconds(duration: Duration) -> String {
+    format!("{} s", duration.as_millis() as f64 / 1000.0)
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(in super::super) enum Phase {
-    Acquire,
-    Hold,
-    Release,
-}
-
-/// A point in a phase. Messages are those of the session's client, counted from 1.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(in super::super) enum Trigger {
-    After(Ticks),
-    /// While this request is in flight.
-    Request(u32),
-    /// While this reply is in flight.
-    Reply(u32),
-    /// When another server has become the leader.
-    Election,
-}
-
-/// What happens to the session's client, or to a server.
+/// What happens to a client, or to a server.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Action {
     Crash,
     /// The client's machine dies, and its peers are not told.
     PowerOff,
-    /// The message is lost, and the client's connections are reset.
+    /// The message is lost, and the client's connections to that service are reset.
     Reset,
     /// The pending call is cancelled.
     Cancel,
@@ -49,18 +33,18 @@ pub(crate) enum Action {
     Pause(Ticks),
     /// The message is delayed, and with it the rest of its connection. Others are unaffected.
     Delay(Ticks),
-    /// Every message of the client takes [`SLOW_LATENCY`](super::SLOW_LATENCY) longer.
+    /// Every message of the client takes [`SLOW_LATENCY`] longer.
     Slow(Ticks),
-    /// The client is partitioned from all servers.
+    /// The client is partitioned from all other nodes.
     Cut(Ticks),
     /// The client's packets reach the servers, but theirs do not reach it.
     CutReplies(Ticks),
     /// This percentage of the packets between the client and the servers is lost.
     Loss(u32, Ticks),
-    /// Half of those packets take up to [`BRIEF`](super::BRIEF) longer, so that connections
+    /// Half of those packets take up to [`BRIEF`] longer, so that connections
     /// overtake each other.
     Reorder(Ticks),
-    /// The client's wall clock jumps by this much, and stays wrong until all sessions have ended.
+    /// The client's wall clock jumps by this much.
     JumpClock(i32),
     /// It jumps by this much and back, again and again.
     StrobeClock(i32, Ticks),
@@ -70,7 +54,7 @@ pub(crate) enum Action {
     ClockRate(u32, Ticks),
     RestartServer(Server, Ticks),
     PauseServer(Server, Ticks),
-    /// The server and the session's client are partitioned from all other nodes.
+    /// The server and the client are partitioned from the other clients and the rest of its service.
     IsolateServer(Server, Ticks),
     PartitionServer(Server, Links, Ticks),
     /// The server loses what it has not synced, and its peers are not told.
@@ -143,6 +127,56 @@ impl Action {
             | Self::PartitionServer(_, _, ticks)
             | Self::PowerOffServer(_, ticks)
             | Self::StallDisk(_, ticks) => Some(ticks),
+        }
+    }
+
+    /// How long it lasts, or how far it moves a clock.
+    pub(crate) fn size(self) -> Ticks {
+        match self {
+            Self::JumpClock(by) | Self::JumpServerClock(_, by) => by.unsigned_abs(),
+            _ => self.duration(),
+        }
+    }
+
+    pub(crate) fn resized(mut self, size: Ticks) -> Self {
+        if let Self::JumpClock(by) | Self::JumpServerClock(_, by) = &mut self {
+            *by = by.signum() * i32::try_from(size).unwrap_or(i32::MAX);
+        }
+        self.duration_mut().into_iter().for_each(|ticks| *ticks = size);
+        self
+    }
+
+    /// Such as "a pause of 2 s".
+    pub(crate) fn name(self, tick: Duration) -> String {
+        let name = match self {
+            Self::PowerOff => "power loss",
+            Self::Reset => "connection reset",
+            Self::Cancel => "cancellation",
+            Self::Slow(_) | Self::Reorder(_) => "network slowdown",
+            Self::Loss(..) => "packet loss",
+            Self::JumpClock(_) => "clock jump",
+            Self::StrobeClock(..) | Self::FreezeClock(_) | Self::ClockRate(..) => "clock fault",
+            Self::RestartServer(..) => "server crash",
+            Self::PauseServer(..) => "server pause",
+            Self::IsolateServer(..) | Self::PartitionServer(..) => "server partition",
+            Self::PowerOffServer(..) => "server power loss",
+            Self::StallDisk(..) => "disk stall",
+            Self::JumpServerClock(..) => "server clock jump",
+            Self::Flush(_) | Self::Maintain(_) => "command of an operator",
+            _ => self.kind(),
+        };
+        match self.size() {
+            0 => format!("a {name}"),
+            size if self.stops_server() => format!("a {name} for {}", seconds(tick * size)),
+            size => format!("a {name} of {}", seconds(tick * size)),
+        }
+    }
+
+    pub(crate) fn has_valid_percentage(self) -> bool {
+        match self {
+            Self::Loss(percent, _) => (1..=100).contains(&percent),
+            Self::ClockRate(percent, _) => (1..=1000).contains(&percent),
+            _ => true,
         }
     }
 

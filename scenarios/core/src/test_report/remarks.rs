@@ -1,0 +1,33 @@
+//! What a test has covered, and why it is inconclusive. A report stores these among its warnings.
+
+use super::TestReport;
+
+const COVERAGE: &str = "coverage: ";
+const DOUBT: &str = "inconclusive: ";
+
+pub(super) fn is_remark(warning: &str) -> bool {
+    warning.starts_with(COVERAGE) || warning.starts_with(DOUBT)
+}
+
+#[doc(hidden)]
+impl TestReport {
+    pub fn add_coverage(&mut self, sentence: &str) {
+        self.warnings.push(format!("{COVERAGE}{sentence}"));
+    }
+
+    /// Sentences on what the runs have covered.
+    pub fn coverage(&self) -> impl Iterator<Item = &str> {
+        self.warnings.iter().filter_map(|warning| warning.strip_prefix(COVERAGE))
+    }
+
+    /// Makes the test inconclusive, unless it finds a bug. Only the first reason is kept.
+    pub fn add_doubt(&mut self, reason: &str) {
+        if self.stated_doubt().is_none() {
+            self.warnings.push(format!("{DOUBT}{reason}"));
+        }
+    }
+
+    pub(super) fn stated_doubt(&self) -> Option<String> {
+        self.warnings.iter().find_map(|warning| warning.strip_prefix(DOUBT)).map(str::to_owned)
+    }
+}

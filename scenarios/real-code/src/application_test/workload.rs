@@ -1,0 +1,164 @@
+//! Surveys an application, plans its test, and keeps what its runs have shown.
+
+use super::application::Application;
+use super::artifact::ApplicationArtifact;
+use super::baseline::{baseline, diagnose};
+use super::case::{Case, KINDS, MAX_EXTRA_ATTEMPTS, MAX_SIZE, duration};
+use super::config::PROGRESS;
+use super::outcome::Verdict;
+use super::plan::{Search, single_faults, standard_cases};
+use super::runner::{Check, Run, Runner};
+use super::story::guarantee;
+use super::survey::Survey;
+use crate::RealError;
+use crate::campaign::budget::Budget;
+use crate::campaign::fault::seconds;
+use crate::campaign::run::{Plan, run, stamp, unprepared};
+use crate::campaign::tally::Tally;
+use crate::campaign::workload::{Observation, Witness, Workload};
+use crate::campaign::{Observer, Settings, TestOptions};
+use locklab_scenarios_core::test_report::{AdapterCheckRow, TestReport};
+use std::sync::atomic::Ordering::Relaxed;
+
+struct Workers<'a> {
+    application: &'a Application,
+    survey: Survey,
+    search: Search,
+    leader_changes: u64,
+    /// Whether a check has failed to run.
+    has_failed_check: bool,
+}
+
+/// Looks for faults that violate the application's invariants. It ends early once all are violated.
+///
+/// # Errors
+///
+/// If the servers or workers do not start, or `setup` fails.
+pub fn test(
+    application: &Application,
+    settings: &Settings,
+    observer: &dyn Observer<ApplicationArtifact>,
+) -> Result<TestReport, RealError> {
+    Budget::enforce(settings, application.timing(), |budget| {
+        let mut runner = Runner::new(application);
+        let (plan, mut report) = (plan(&mut runner, budget.options), empty_report(application));
+        match plan {
+            Ok(Ok(plan)) => {
+                let standard = runner.standard.clone();
+                let new_runner = || {
+                    let mut runner = Runner::new(application);
+                    runner.standard.clone_from(&standard);
+                    runner
+                };
+                Ok(run(plan, report, (runner, new_runner), budget, observer))
+            }
+            Ok(Err(problem)) => {
+                report.adapter_checks.push(doubt("the application works", problem));
+                Ok(stamp(report, budget))
+            }
+            Err(error) => unprepared(error, report, budget),
+        }
+    })
+}
+
+/// The inner error is why a test would prove nothing.
+fn plan<'a>(
+    runner: &mut Runner<'a>,
+    options: &TestOptions,
+) -> Result<Result<Plan<Runner<'a>, Workers<'a>>, String>, RealError> {
+    let (application, mut survey) = (runner.application, Survey::take(runner, options.seed)?);
+    if let Some(problem) = survey.why_broken(application) {
+        return Ok(Err(problem));
+    }
+    let baseline = baseline(runner, &mut survey)?;
+    if let Some(problem) = diagnose(runner, &survey, &baseline)? {
+        return Ok(Err(problem));
+    }
+    let (jobs, claim) = single_faults(application, &survey);
+    runner.standard = standard_cases(&jobs);
+    let search = Search::new(application, &survey, (options.seed, options.shard.0));
+    let workload =
+        Workers { application, survey, search, leader_changes: 0, has_failed_check: false };
+    Ok(Ok(Plan { workload, jobs, first: Some(runner.recheck(baseline)?), claim }))
+}
+
+fn empty_report(application: &Application) -> TestReport {
+    let file = &application.file;
+    let mut report = TestReport {
+        lock: format!("{}@{}", application.name(), application.servers),
+        library: application.name(),
+        warnings: Vec::from_iter(application.slowness.get().map(|why| (*why).to_owned())),
+        ..TestReport::default()
+    };
+    let declared = file.invariants.iter().map(|invariant| &*invariant.name);
+    for name in declared.chain(file.progress.as_ref().map(|_| PROGRESS)) {
+        report.count_check((name, guarantee(name)), 0);
+    }
+    let limits = KINDS.into_iter().filter_map(|kind| match file.limit(kind) {
+        None => Some(format!("no {kind} faults")),
+        Some(MAX_SIZE) => None,
+        Some(limit) => Some(format!("{kind} faults of at most {}", seconds(duration(limit)))),
+    });
+    let limits = Vec::from_iter(limits).join(", ");
+    if !limits.is_empty() {
+        report.warnings.push(format!("the faults are limited, as `[faults]` states: {limits}"));
+    }
+    report
+}
+
+fn doubt(name: &str, problem: String) -> AdapterCheckRow {
+    AdapterCheckRow { name: name.to_owned(), problem: Some(problem), is_fatal: false }
+}
+
+impl<'a> Workload<Runner<'a>> for Workers<'a> {
+    type Purpose = ();
+
+    fn random(&mut self) -> Option<((), Case)> {
+        Some(((), self.search.next(self.application, &self.survey)))
+    }
+
+    fn adapt(&self, case: &mut Case) {
+        let has_flickered = self.application.has_flickered.load(Relaxed);
+        case.extra_attempts = if has_flickered { MAX_EXTRA_ATTEMPTS } else { 0 };
+    }
+
+    fn observe(&mut self, (): (), run: &Run, tally: &mut Tally) -> Observation<Runner<'a>, ()> {
+        let mut seen = Observation::default();
+        self.leader_changes += run.history.leader_changes;
+        for (name, (_, verdict)) in &run.history.verdicts {
+            tally.report.count_check((name, guarantee(name)), u64::from(*verdict == Verdict::Held));
+            match verdict {
+                Verdict::Violated(_) => seen.bugs.push(Check(name.clone())),
+                Verdict::Failed(_) if !self.has_failed_check => {
+                    self.has_failed_check = true;
+                    seen.notes.push((Check(name.clone()), 0));
+                }
+                _ => {}
+            }
+        }
+        if seen.bugs.is_empty() {
+            self.search.observe(self.application, &run.case, &run.history);
+        }
+        seen
+    }
+
+    fn report_note(&self, witness: &Witness<Runner<'a>>, see: &str, tally: &mut Tally) {
+        let Witness { run, violation: Check(name) } = witness;
+        if let Some((_, Verdict::Failed(why))) = run.history.verdicts.get(name) {
+            let problem =
+                format!("the check {name:?} could not run {}: {why}{see}", run.case.describe());
+            tally.report.adapter_checks.push(doubt("every check runs", problem));
+        }
+    }
+
+    fn is_exhausted(&self, report: &TestReport) -> bool {
+        report.findings.len() >= report.declares.len()
+    }
+
+    fn finish(self, report: &mut TestReport) {
+        if self.survey.history.has_leaders && self.leader_changes == 0 && report.findings.is_empty()
+        {
+            report.warnings.push("no leader changed, so failover was not tested".to_owned());
+        }
+    }
+}

@@ -1,0 +1,265 @@
+//! Runs a workload on several threads.
+
+use super::budget::Budget;
+use super::findings::{Cause, Finding, Findings};
+use super::schedule::{FAILED_RUN_STEPS, Job, Schedule, Source};
+use super::shrink::{Shrinker, Shrunk};
+use super::tally::Tally;
+use super::workload::{Case, Observer, Runner, Witness, Workload};
+use crate::RealError;
+use locklab_scenarios_core::test_report::{SCHEMA, TestReport};
+use locklab_sim::runs_are_stopped;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// How often a random case is drawn again because it has the faults of a known bug.
+const REDRAWS: usize = 4;
+
+/// What a workload has prepared.
+pub(crate) struct Plan<R: Runner, W: Workload<R>> {
+    pub(crate) workload: W,
+    /// The standard and enumerated cases of all shards.
+    pub(crate) jobs: Vec<Job<R::Case, W::Purpose>>,
+    /// A standard case that the preparation has already run.
+    pub(crate) first: Option<R::Run>,
+    /// Completes the sentence "The standard cases ...".
+    pub(crate) claim: Option<String>,
+}
+
+struct State<R: Runner, W: Workload<R>> {
+    workload: W,
+    schedule: Schedule<R::Case, W::Purpose>,
+    findings: Findings<R>,
+    tally: Tally,
+    /// The number of cases that have been started.
+    issued: u64,
+}
+
+struct Campaign<'a, R: Runner, W: Workload<R>> {
+    budget: &'a Budget<'a>,
+    observer: &'a dyn Observer<R::Artifact>,
+    state: Mutex<State<R, W>>,
+}
+
+/// Fills in what every report has.
+pub(crate) fn stamp(report: TestReport, budget: &Budget<'_>) -> TestReport {
+    TestReport {
+        schema: SCHEMA.to_owned(),
+        shards: vec![budget.options.shard.0],
+        shard_count: budget.options.shard.1,
+        seconds: budget.elapsed().as_secs_f64(),
+        interrupted: runs_are_stopped(),
+        ..report
+    }
+}
+
+/// The result of a test whose preparation failed, perhaps because its time was over.
+pub(crate) fn unprepared(
+    error: RealError,
+    mut report: TestReport,
+    budget: &Budget<'_>,
+) -> Result<TestReport, RealError> {
+    if runs_are_stopped() || !budget.is_interrupted() {
+        return Err(error);
+    }
+    report.add_doubt("its time ended before the first case; raise `--time`");
+    Ok(stamp(report, budget))
+}
+
+/// Runs a plan, and completes a report that names what is tested.
+/// `runner` serves this thread, and `new_runner` is called on each other one.
+pub(crate) fn run<R: Runner, W: Workload<R>>(
+    Plan { workload, jobs, first, claim }: Plan<R, W>,
+    report: TestReport,
+    (mut runner, new_runner): (R, impl Fn() -> R + Sync),
+    budget: &Budget<'_>,
+    observer: &dyn Observer<R::Artifact>,
+) -> TestReport {
+    let schedule = Schedule::new(jobs, budget.options.shard);
+    let (mut tally, issued) = (Tally::new(stamp(report, budget)), u64::from(first.is_some()));
+    tally.report.suite.planned = schedule.remaining(Source::Standard) + issued;
+    tally.report.boundaries.planned = schedule.remaining(Source::Enumerated);
+    let state = Mutex::new(State { workload, schedule, findings: Findings::new(), tally, issued });
+    let campaign = Campaign { budget, observer, state };
+    if let Some(run) = first {
+        campaign.evaluate(&mut runner, Source::Standard.job(R::summary(&run).case.clone()), &run);
+    }
+    std::thread::scope(|scope| {
+        for _ in 1..budget.options.jobs {
+            scope.spawn(|| campaign.work(new_runner()));
+        }
+        campaign.work(runner);
+    });
+    let has_stopped_early = campaign.has_found_enough(&campaign.state());
+    let State { workload, schedule, tally, .. } =
+        campaign.state.into_inner().unwrap_or_else(PoisonError::into_inner);
+    if has_stopped_early {
+        return stamp(tally.report, budget);
+    }
+    let mut report = tally.into_report(claim, schedule.remaining(Source::Verification));
+    workload.finish(&mut report);
+    stamp(report, budget)
+}
+
+impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
+    fn state(&self) -> MutexGuard<'_, State<R, W>> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn has_found_enough(&self, state: &State<R, W>) -> bool {
+        let is_last = self.budget.options.stops_at_first;
+        state.findings.has_unaccepted()
+            && (is_last || state.workload.is_exhausted(&state.tally.report))
+    }
+
+    /// The next job, or `None` if the test is over.
+    fn next_job(&self) -> Option<Job<R::Case, W::Purpose>> {
+        let state = &mut *self.state();
+        let is_standard = state.schedule.remaining(Source::Standard) > 0;
+        if self.has_found_enough(state) || !self.budget.allows(state.issued, is_standard) {
+            return None;
+        }
+        let mut job = state.schedule.next().or_else(|| {
+            let draws = std::iter::from_fn(|| state.workload.random());
+            let (_, (purpose, case)) = draws.enumerate().find(|(draw, (_, case))| {
+                *draw == REDRAWS || !state.findings.is_repeated_by(case)
+            })?;
+            Some(Job { purpose, ..Source::Random.job(case) })
+        })?;
+        state.workload.adapt(&mut job.case);
+        state.issued += 1;
+        Some(job)
+    }
+
+    fn work(&self, mut runner: R) {
+        while let Some(job) = self.next_job() {
+            match runner.run(job.case.clone()) {
+                Ok(run) => self.evaluate(&mut runner, job, &run),
+                Err(_) if self.budget.is_interrupted() => {}
+                Err(error) => self.record_error(job, &error),
+            }
+            self.observer.ran(&self.state().tally.report);
+        }
+    }
+
+    fn record_error(&self, job: Job<R::Case, W::Purpose>, error: &RealError) {
+        let State { workload, schedule, tally, .. } = &mut *self.state();
+        tally.count(job.source);
+        tally.missed_steps.extend(job.step);
+        if !workload.ended_early(job.purpose) {
+            schedule.charge(job.source, FAILED_RUN_STEPS);
+            tally.ended_early(error);
+        }
+    }
+
+    fn evaluate(&self, runner: &mut R, mut job: Job<R::Case, W::Purpose>, run: &R::Run) {
+        let (bugs, notes) = {
+            let State { workload, schedule, tally, .. } = &mut *self.state();
+            let (summary, faults) = (R::summary(run), job.case.actions().len());
+            let exercised = tally.report.guarantees.clone();
+            let seen = workload.observe(job.purpose, run, tally);
+            schedule.charge(job.source, summary.steps);
+            seen.follow_ups.into_iter().for_each(|job| schedule.add(job));
+            // A random case is as good as any other while one of its faults has an effect.
+            let needed = if job.source.is_systematic() { faults } else { faults.min(1) };
+            if summary.effective_faults >= needed || !seen.bugs.is_empty() {
+                tally.count(job.source);
+            } else {
+                tally.report.guarantees[..exercised.len()].copy_from_slice(&exercised);
+                tally.count_miss(job.source);
+                tally.missed_steps.extend(job.step.take());
+            }
+            (seen.bugs, seen.notes)
+        };
+        for violation in bugs {
+            self.investigate(runner, &job, Witness { run: run.clone(), violation });
+        }
+        for (violation, runs) in notes {
+            let (witness, mut runs) = (Witness { run: run.clone(), violation }, 0..runs);
+            let witness = Shrinker::new(runner, witness, &mut || runs.next().is_some()).simplest();
+            self.note(runner, &witness);
+        }
+    }
+
+    /// Saves and reports a violation that is not a bug.
+    fn note(&self, runner: &R, witness: &Witness<R>) {
+        let (finding, artifact) = runner.describe(witness);
+        let State { workload, tally, .. } = &mut *self.state();
+        let replay = self.observer.save_note(&tally.report, &finding, &artifact);
+        let see = replay.map(|command| format!("; see `{command}`")).unwrap_or_default();
+        workload.report_note(witness, &see, tally);
+    }
+
+    /// Counts a violation as an occurrence of a known bug, dismisses it, or reports it.
+    fn investigate(&self, runner: &mut R, job: &Job<R::Case, W::Purpose>, witness: Witness<R>) {
+        let (cause, mut state) = (R::cause(&witness), self.state());
+        if state.findings.pending.contains(&cause) || self.has_found_enough(&state) {
+            return;
+        }
+        if let Some(position) = state.findings.recognise(&cause, job.source) {
+            state.tally.report.findings[position].occurrences += 1;
+            return;
+        }
+        let is_new = state.findings.explanation(&cause).is_none();
+        let found_after = (self.budget.elapsed().as_secs_f64(), state.tally.report.runs());
+        drop(state);
+        match runner.confirm(witness.clone()) {
+            Ok(Some(bug)) => {
+                if self.state().findings.pending.insert(cause.clone()) {
+                    is_new.then(|| self.observer.confirmed(&runner.describe(&bug).0));
+                    self.report(runner, bug, job.source, found_after);
+                    self.state().findings.pending.remove(&cause);
+                }
+            }
+            Ok(None) => {
+                let is_worth_saving = {
+                    let State { workload, tally, .. } = &mut *self.state();
+                    workload.dismiss(job.purpose, &witness.violation, tally)
+                };
+                is_worth_saving.then(|| self.note(runner, &witness));
+            }
+            // A test that has seen an unexplained violation must not pass.
+            Err(error) if is_new => {
+                let summary = runner.describe(&witness).0.summary;
+                self.state()
+                    .tally
+                    .report
+                    .add_doubt(&format!("a violation could not be confirmed ({error}): {summary}"));
+            }
+            Err(_) => {}
+        }
+    }
+
+    /// Shrinks a confirmed bug, checks that it replays, and adds it to the report.
+    fn report(&self, runner: &mut R, bug: Witness<R>, source: Source, found_after: (f64, u64)) {
+        let mut may_continue = self.budget.for_shrinking();
+        let mut shrinker = Shrinker::new(runner, bug, &mut may_continue);
+        let simplest = shrinker.simplest();
+        let (cause, is_simplest) = (R::cause(&simplest), !shrinker.is_cut_short);
+        let (mut text, mut artifact) = shrinker.runner.describe(&simplest);
+        let is_exact = source.is_systematic() && is_simplest;
+        cause.sign(&mut text, is_exact);
+        let is_accepted = self.observer.is_accepted(&text);
+        let case = simplest.case().clone();
+        // A variant adds only one line to its finding, which is not worth further runs.
+        let is_new = self.state().findings.group_for(&cause, is_accepted).is_none();
+        if is_new {
+            let shortest = if is_accepted { simplest.clone() } else { shrinker.shortest() };
+            let is_cut_short = shrinker.is_cut_short;
+            let reproducible = runner.is_deterministic()
+                && runner.run(shortest.case().clone()).map_or(self.budget.is_interrupted(), |it| {
+                    R::summary(&it).hash == R::summary(&shortest.run).hash
+                });
+            (text, artifact) = runner.explain(&Shrunk { simplest, shortest });
+            cause.sign(&mut text, is_exact);
+            text.reproducible = reproducible;
+            let warning = "shrinking was cut short, so a smaller fault may be enough";
+            is_cut_short.then(|| self.state().tally.warn(warning.to_owned()));
+        }
+        (text.found_after_seconds, text.found_after_runs) = found_after;
+        let State { findings, tally: Tally { report, .. }, .. } = &mut *self.state();
+        let finding = Finding { cause, case, artifact, is_accepted };
+        if let Some((position, artifact)) = findings.add(finding, text, &mut report.findings) {
+            report.findings[position].replay = self.observer.save(report, position, artifact);
+        }
+    }
+}

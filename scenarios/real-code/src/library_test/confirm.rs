@@ -1,0 +1,103 @@
+//! Confirms that a violation is not an effect of a short lease.
+
+use super::case::{Case, MAX_PATIENCE};
+use super::checker::Violation;
+use super::follow_up::{nearby, without_late_releases};
+use super::profile::Profile;
+use super::runner::{Run, Runner};
+use crate::RealError;
+use crate::campaign::workload::Runner as _;
+use locklab_scenarios_core::test_report::Property;
+use std::time::Duration;
+
+/// The factor by which the lease, or the liveness bounds, grow for a confirmation.
+pub(super) const CONFIRMATION_FACTOR: u32 = 5;
+
+/// Applications use leases of this length, so a library that loses one without any fault has a bug.
+const ORDINARY_LEASE: Duration = Duration::from_secs(10);
+
+/// The number of nearby cases in which a violation may recur with the longer lease.
+const NEARBY_CONFIRMATIONS: usize = 6;
+
+/// The violation of the same kind as `like` in a run. A bug counts only if it is the run's first.
+pub(super) fn recurrence<'a>(run: &'a Run, like: &Violation) -> Option<&'a Violation> {
+    let is_alike = |it: &&Violation| (it.rule(), it.excuse) == (like.rule(), like.excuse);
+    match like.excuse {
+        None => run.verdict.bug().filter(is_alike),
+        Some(_) => run.verdict.violations.iter().find(is_alike),
+    }
+}
+
+pub(super) fn is_stall(property: Property) -> bool {
+    matches!(property, Property::NoLeak | Property::NoDeadlock | Property::NoLostWakeup)
+}
+
+fn shows(run: &Run, violation: &Violation) -> bool {
+    recurrence(run, violation).is_some()
+}
+
+/// True if a lock was lost without any fault, at a lease that an application would use.
+fn is_plain_loss(case: &Case, bug: &Violation, profile: &Profile) -> bool {
+    matches!(bug.property, Property::HolderKeepsLock | Property::MutualExclusion)
+        && (profile.is_lease_chosen || case.lease() >= ORDINARY_LEASE)
+        && case.faults().next().is_none()
+}
+
+/// Returns true if the run's bug cannot be blamed on a short lease.
+pub(super) fn confirm(runner: &mut Runner<'_>, run: &Run) -> Result<bool, RealError> {
+    let Some(bug) = run.verdict.bug() else { return Ok(false) };
+    let long_lease = runner.profile.long_lease();
+    // On the real clock, a busy machine can delay a report.
+    let is_exact = runner.is_deterministic() || bug.property != Property::LossReported;
+    if !bug.depends_on_timing && is_exact
+        || run.case.lease() >= long_lease
+        || is_plain_loss(&run.case, bug, &runner.profile)
+    {
+        return Ok(true);
+    }
+    // A library's timeouts may end a longer delay of a release. If the harm disappears when that
+    // release never arrives, the short lease did not cause it.
+    let control = without_late_releases(&run.case);
+    if bug.property == Property::OwnerIsolation && control != run.case {
+        let Run { verdict, .. } = runner.run(control)?;
+        if verdict.violations.iter().all(|it| it.excuse.is_some() || is_stall(it.property)) {
+            return Ok(true);
+        }
+    }
+    let longer = run.case.clone().with_lease(long_lease);
+    let mut variants = vec![longer.clone()];
+    // Another lease changes the schedule, and may miss a race. Waiting for longer does not.
+    if is_stall(bug.property) {
+        let patience = MAX_PATIENCE.min(run.case.patience * CONFIRMATION_FACTOR);
+        variants.push(Case { patience, ..run.case.clone() });
+    }
+    if runner.is_deterministic() {
+        variants.extend(nearby(&longer).into_iter().take(NEARBY_CONFIRMATIONS));
+    }
+    for case in variants {
+        if shows(&runner.run(case)?, bug) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::library_test::case::Session;
+    use crate::library_test::suite;
+    use locklab_protocols::time::Time;
+
+    #[test]
+    fn a_loss_without_faults_counts_at_a_short_lease_only_if_the_user_chose_it() {
+        let loss = Violation::new(Property::HolderKeepsLock, Time::ZERO, String::new());
+        let counts = |seconds, is_lease_chosen| {
+            let profile = Profile { is_lease_chosen, ..Profile::default() };
+            let case =
+                suite::case(&profile, Duration::from_secs(seconds), vec![Session::new(0, 0, 50)]);
+            is_plain_loss(&case, &loss, &profile)
+        };
+        assert_eq!([counts(5, false), counts(5, true), counts(10, false)], [false, true, true]);
+    }
+}
