@@ -48,6 +48,8 @@ static void socket_files(char **) {
     SHOW(connect(other, (void *)&name, sizeof name));
     SHOW(bind(server, (void *)&name, sizeof name));
     SHOW(!stat("socket", &status) && S_ISSOCK(status.st_mode));
+    SHOW(syscall(SYS_newfstatat, server, NULL, &status, 0));
+    SHOW(fstatat(server, "", &status, 0));
     SHOW(listen(server, 1));
     snprintf(name.sun_path, sizeof name.sun_path, "%s/socket", directory);
     SHOW(connect(socket(AF_UNIX, SOCK_STREAM, 0), (void *)&name, sizeof name));

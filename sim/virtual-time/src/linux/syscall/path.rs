@@ -152,7 +152,11 @@ impl Turn<'_> {
         let path =
             if self.arg(index) == 0 { PathBuf::new() } else { self.read_path(self.arg(index))? };
         if path.as_os_str().is_empty() && self.request.number == SYS_newfstatat as u64 {
-            return self.stat(self.arg(2));
+            // Rust's standard library relies on this error when it probes for `statx`.
+            return match self.int(3) & AT_EMPTY_PATH {
+                0 => fail(if self.arg(index) == 0 { EFAULT } else { ENOENT }),
+                _ => self.stat(self.arg(2)),
+            };
         }
         let mut found = self.find(self.start_of(index), &path, follows)?;
         if found.place.layer == Layer::Generated {
