@@ -26,10 +26,12 @@ pub(super) struct Session {
     sides: [Side; 2],
     /// True if the last request went to etcd's JSON gateway.
     is_etcd: bool,
+    /// True if it asked only for the headers.
+    is_head: bool,
 }
 
 pub(super) fn is_request(bytes: &[u8]) -> bool {
-    let methods = ["GET /", "POST /", "PUT /", "PATCH /", "DELETE /"];
+    let methods = ["GET /", "POST /", "PUT /", "PATCH /", "DELETE /", "HEAD /", "OPTIONS /"];
     methods.iter().any(|method| bytes.starts_with(method.as_bytes()))
 }
 
@@ -41,7 +43,9 @@ impl Session {
             Expected::Bytes(length) => (input.frame(length)?.0, true),
             Expected::Anything => (input.rest(), false),
             Expected::Chunk => {
-                let length = u64::from_str_radix(&input.line()?, 16).map_err(|_| Stuck::Malformed);
+                let line = input.line()?;
+                let size = line.split_once(';').map_or(&*line, |(size, _extensions)| size.trim());
+                let length = u64::from_str_radix(size, 16).map_err(|_| Stuck::Malformed);
                 let data = input.frame(length?)?.0;
                 while !input.line()?.is_empty() {}
                 (data, data.is_empty())
@@ -69,9 +73,10 @@ impl Session {
         }
         let mut words: Vec<String> =
             start.split(' ').filter(|it| !it.starts_with("HTTP/1.")).map(str::to_owned).collect();
-        let has_body = |status: &String| !status.starts_with('1') && !status.ends_with("04");
+        let has_body =
+            |status: &String| !status.starts_with('1') && !["204", "304"].contains(&&**status);
         let mut side = Side::default();
-        if sender == Sender::Server && words.first().is_some_and(has_body) {
+        if sender == Sender::Server {
             side.expected = Expected::Anything;
         }
         while let Some((name, value)) = input.line()?.split_once(':') {
@@ -91,6 +96,9 @@ impl Session {
         }
         if sender == Sender::Client {
             self.is_etcd = start.contains(" /v3");
+            self.is_head = start.starts_with("HEAD ");
+        } else if self.is_head || !words.first().is_some_and(has_body) {
+            side = Side::default();
         }
         self.sides[sender as usize] = side;
         Ok(words.join(" "))

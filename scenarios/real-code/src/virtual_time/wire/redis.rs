@@ -36,7 +36,7 @@ pub(super) fn next(sender: Sender, input: &mut Reader<'_>, scripts: &mut Scripts
 /// Consumes and renders one value.
 fn value(input: &mut Reader<'_>, depth: usize) -> Decoded {
     let kind = input.byte().ok_or(Stuck::Incomplete)?;
-    if !b"+:,(#-_$=!*~>%".contains(&kind) {
+    if !b"+:,(#-_$=!*~>%|".contains(&kind) {
         return Err(Stuck::Malformed);
     }
     let line = input.line()?;
@@ -44,12 +44,16 @@ fn value(input: &mut Reader<'_>, depth: usize) -> Decoded {
         b'-' => Ok(format!("(error) {line}")),
         b'_' => Ok("(nil)".to_owned()),
         b'$' | b'*' if line == "-1" => Ok("(nil)".to_owned()),
-        b'$' | b'=' | b'!' => input.block(&line).map(super::value),
-        b'*' | b'~' | b'>' | b'%' => {
+        b'!' => input.block(&line).map(|text| format!("(error) {}", super::value(text))),
+        b'$' | b'=' => input.block(&line).map(super::value),
+        b'*' | b'~' | b'>' | b'%' | b'|' => {
             let count = line.parse::<u32>().ok().filter(|_| depth < MAX_DEPTH);
-            let count = u64::from(count.ok_or(Stuck::Malformed)?) << u8::from(kind == b'%');
+            let count =
+                u64::from(count.ok_or(Stuck::Malformed)?) << u8::from(b"%|".contains(&kind));
             let items = (0..count).map(|_| value(input, depth + 1));
-            Ok(format!("[{}]", items.collect::<Result<Vec<_>, _>>()?.join(" ")))
+            let items = items.collect::<Result<Vec<_>, _>>()?.join(" ");
+            // Attributes only annotate the value that follows them.
+            if kind == b'|' { value(input, depth + 1) } else { Ok(format!("[{items}]")) }
         }
         _ => Ok(line),
     }

@@ -49,6 +49,25 @@ fn captured_traffic_is_decoded() {
     }
 }
 
+#[test]
+fn http_knows_which_replies_have_a_body() {
+    let get = (Client, &b"GET /a HTTP/1.1\r\n\r\n"[..], "GET /a");
+    check(&[
+        (Client, b"HEAD /a HTTP/1.1\r\n\r\n", "HEAD /a"),
+        (Server, b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n", "200 OK"),
+        get,
+        (Server, b"HTTP/1.1 304 Same\r\nContent-Length: 9\r\n\r\n", "304 Same"),
+        get,
+        (
+            Server,
+            b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;a=b\r\nx\r\n0\r\n\r\n",
+            "200 OK; x",
+        ),
+        get,
+        (Server, b"HTTP/1.1 404 Missing\r\n\r\nwhy", "404 Missing; why"),
+    ]);
+}
+
 fn sized(body: &[u8]) -> Vec<u8> {
     [&(body.len() as u32).to_be_bytes(), body].concat()
 }
@@ -69,6 +88,7 @@ fn redis_shows_the_script_of_a_hash_and_joins_a_split_command() {
             "OK; (nil); (nil); 1; (error) NOSCRIPT no",
         ),
         (Server, b"%1\r\n+a\r\n*2\r\n:1\r\n:2\r\n", "[a [1 2]]"),
+        (Server, b"|1\r\n+ttl\r\n:9\r\n:1\r\n!2\r\nno\r\n", "1; (error) no"),
         (Client, b"*3\r\n$4\r\nEVAL\r\n$8\r\nretu", CONTROL),
         (Client, b"rn 1\r\n$1\r\n0\r\n", "EVAL \u{201c}return 1\u{201d} 0"),
         (Client, by_hash.as_bytes(), &format!("EVALSHA {hash} 0 \u{201c}return 1\u{201d}")),
