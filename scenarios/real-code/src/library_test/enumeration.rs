@@ -4,7 +4,7 @@ use super::boundaries::{self, Baseline};
 use super::case::Case;
 use super::history::History;
 use super::profile::Profile;
-use super::{failover, pairs, sequences};
+use super::{failover, pairs, sequences, suite};
 use crate::line_protocol::v2::Mode;
 use std::time::Duration;
 
@@ -20,7 +20,8 @@ pub(super) fn cases(
     let in_holds = pairs::in_holds(profile, lease, baselines);
     let originals =
         interleave(vec![(1, first.clone()), (1, in_holds.clone()), (1, faulty.clone())]);
-    let as_reader = originals.iter().filter(|_| profile.features.modes).cloned().map(|mut case| {
+    let as_reader = interleave(vec![(2, suite::cases(profile, lease)), (1, originals.clone())]);
+    let as_reader = as_reader.into_iter().filter(|_| profile.features.modes).map(|mut case| {
         let own = case.sessions.iter_mut().filter(|session| session.client == 0);
         own.for_each(|session| session.mode = Mode::Read);
         case

@@ -201,10 +201,9 @@ impl workload::Runner for Runner<'_> {
     fn explain(&self, Shrunk { simplest, shortest }: &Shrunk<Self>) -> (TestFinding, TestArtifact) {
         let (run, violation) = (with_sources(self, &simplest.run), simplest.violation.clone());
         let (mut finding, artifact) = self.describe(&Witness { run, violation });
-        let pairs = shortest.case().faults().zip(simplest.case().faults());
-        for (shorter, _) in pairs.filter(|(shorter, longer)| shorter != longer) {
-            finding.summary +=
-                &format!("; {} is enough", shorter.action.name(shortest.case().tick()));
+        if shortest.case() != simplest.case() {
+            let names = shortest.case().faults().map(|it| it.action.name(shortest.case().tick()));
+            finding.summary += &format!("; it takes only {}", Vec::from_iter(names).join(" and "));
         }
         (finding, artifact)
     }

@@ -49,7 +49,33 @@ pub(super) fn cases(profile: &Profile, lease: Duration) -> (Vec<Case>, Vec<Case>
             plain_outcomes(profile).into_iter().map(|it| sequence(profile, lease, &it, Idles));
         plain.splice(0..0, cases.map(|it| Case { entry_point: Some(entry_point.clone()), ..it }));
     }
-    (plain, follow(faulty_outcomes(profile)))
+    let (mut faulty, to_case) =
+        (follow(faulty_outcomes(profile)), |it| suite::case(profile, lease, it));
+    faulty.splice(0..0, queues_with_wrong_clocks(profile).map(to_case));
+    plain.extend(long_waits(profile).map(to_case));
+    (plain, faulty)
+}
+
+/// Waits of several leases, in which a backoff without a limit outgrows the lease. The lengths
+/// differ, so that one of them ends early in a sleep.
+fn long_waits(profile: &Profile) -> impl Iterator<Item = Workload> {
+    let holder = long_holder(profile, 0, 0);
+    let can_hold = holder.hold > LEASE && profile.permits() == 1;
+    let holds = [4400, 5400, 6600, 7900].into_iter().filter(move |_| can_hold);
+    holds.map(move |hold| vec![Session { hold, ..holder.clone() }, Session::new(1, 50, 50)])
+}
+
+/// The clocks of two waiters of a fair lock disagree about which came first.
+fn queues_with_wrong_clocks(profile: &Profile) -> impl Iterator<Item = Workload> {
+    let waiter = |client, by| {
+        Session::new(client, 100 * client as Ticks, 50).with(
+            Phase::Acquire,
+            Trigger::After(0),
+            Action::JumpClock(by),
+        )
+    };
+    let queue = vec![Session::new(0, 0, 600), waiter(1, 150), waiter(2, -150)];
+    profile.features.fair.then_some(queue).into_iter()
 }
 
 fn second_lock(session: Session) -> Session {

@@ -240,8 +240,9 @@ impl<'a> Checker<'a> {
         let margin = self.history.ticks(ORDER_MARGIN);
         let is_fair = self.profile.features.fair;
         // A fault can cost a waiter its place, and one that is served in the end has not starved.
-        let is_disturbed = self.history.unrecovered((asked, answered)).next().is_some()
-            || self.history.last_interruption(waiter.client, asked).is_some();
+        let is_disturbed =
+            self.history.unrecovered((asked, answered)).any(|it| !it.action.sets_wall_clock())
+                || self.history.last_interruption(waiter.client, asked).is_some();
         if is_disturbed || !is_fair && waiter.granted().is_some() {
             return None;
         }

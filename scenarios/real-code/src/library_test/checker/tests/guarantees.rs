@@ -133,5 +133,10 @@ fn only_a_fair_lock_must_serve_waiters_in_order() {
     let mut fair = fixed_lease();
     fair.features.fair = true;
     assert_eq!(bug_of(records(), &[], &fair), Some(Property::Fairness));
+    assert_eq!(
+        bug_of(records(), &[fault(0, Action::JumpClock(-200))], &fair),
+        Some(Property::Fairness)
+    );
+    assert_eq!(bug_of(records(), &[pause(0, 100)], &fair), None);
     assert_eq!(bug_of(records(), &[], &fixed_lease()), None);
 }
