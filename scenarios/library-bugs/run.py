@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Runs `locklab test` on the pinned libraries of cases.toml and prints a table of the results.
 
+A case ends once its known bug is found.
 A case that already has a result for the same limits is skipped, so an interrupted campaign resumes.
 The CPU time of a case excludes its installation, and is meaningful on a shared machine too.
 Exits with 1 if a result differs from the expected one. Needs Python 3.11.
@@ -15,6 +16,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+import time
 import tomllib
 from pathlib import Path
 from typing import Any
@@ -119,6 +121,26 @@ def children_cpu_seconds() -> float:
     return usage.ru_utime + usage.ru_stime
 
 
+def has_saved(findings: Path, guarantees: list[str]) -> bool:
+    """Whether a finding in this directory, or a variant of one, violates one of the guarantees."""
+    try:
+        saved = [json.loads(file.read_text()) for file in findings.glob("[!.]*/case.json")]
+    except (OSError, ValueError):  # A finding is being replaced.
+        return False
+    cases = [case for finding in saved for case in [finding, *finding.get("variants", [])]]
+    return any(case["guarantee"] in guarantees for case in cases)
+
+
+def wait_for(test: subprocess.Popen[bytes], findings: Path, expected: list[str]) -> bool:
+    """Waits until a test ends or has found the expected bug. Returns whether it has a result."""
+    while test.poll() is None:
+        if has_saved(findings, expected):
+            test.terminate()
+            return test.wait() in (1, 130)
+        time.sleep(0.2)
+    return test.returncode in (0, 1, 3)
+
+
 def run_case(case: Case, arguments: argparse.Namespace, limits: list[str]) -> Case | None:
     """Returns the case's JSON report, or None if the test could not run."""
     directory = arguments.work / case["name"]
@@ -132,10 +154,11 @@ def run_case(case: Case, arguments: argparse.Namespace, limits: list[str]) -> Ca
         command = [arguments.locklab, "test", adapter, "--server", case["server"], *limits]
         command += ["--json", str(partial), "--out", str(directory / "findings")]
         command += [f"--option={option}" for option in case.get("options", [])]
+        shutil.rmtree(directory / "findings", ignore_errors=True)
         cpu_before = children_cpu_seconds()
         with report.with_suffix(".log").open("w") as log:
-            code = subprocess.call(command, env=environment, stdout=log, stderr=log)
-        if code not in (0, 1, 3):
+            test = subprocess.Popen(command, env=environment, stdout=log, stderr=log)
+        if not wait_for(test, directory / "findings", case.get("expect", [])):
             print(report.with_suffix(".log").read_text(), file=sys.stderr)
             return None
         cpu = {"cpu_seconds": children_cpu_seconds() - cpu_before}
@@ -161,7 +184,7 @@ def replay(finding: Path, case: Case, arguments: argparse.Namespace) -> int:
 
 def check_replays(case: Case, report: Case, arguments: argparse.Namespace) -> str | None:
     """Returns what is wrong, unless the known bug replays until the library is fixed."""
-    found = next(it for it in report["findings"] if it["guarantee"] in case["expect"])
+    found = next(it for it in report["findings"] if violates(it, case["expect"]))
     finding = Path(shlex.split(found["replay"])[-1])
     if (code := replay(finding, case, arguments)) != 1:
         return f"the replay on the buggy version exits with {code}"
@@ -170,9 +193,20 @@ def check_replays(case: Case, report: Case, arguments: argparse.Namespace) -> st
     return None
 
 
-def rule(finding: Case) -> str:
-    """The narrower rule with which a finding's summary begins, if it has one."""
-    return str(finding["summary"]).partition(": ")[0]
+def remarks(finding: Case, prefix: str) -> list[str]:
+    texts = [line["text"] for line in finding["story"] if not line["node"]]
+    return [text.removeprefix(prefix) for text in texts if text.startswith(prefix)]
+
+
+def violates(finding: Case, guarantees: list[str]) -> bool:
+    variants = [variant.partition(" ")[0] for variant in remarks(finding, "also violates ")]
+    return any(guarantee in guarantees for guarantee in [finding["guarantee"], *variants])
+
+
+def is_tolerated(finding: Case, names: list[str]) -> bool:
+    """Whether each of a finding's signatures has all the parts of one of the names."""
+    signatures = [text.partition(";")[0].split(", ") for text in remarks(finding, "signature: ")]
+    return all(any({*name.split(", ")} <= {*parts} for name in names) for parts in signatures)
 
 
 def evaluate(case: Case, report: Case) -> tuple[bool, str]:
@@ -180,9 +214,11 @@ def evaluate(case: Case, report: Case) -> tuple[bool, str]:
     findings = {"-".join([it["guarantee"], *it["faults"]]): it for it in report["findings"]}
     runs = report["suite"]["done"] + report["boundaries"]["done"] + report["search_runs"]
     expected = case.get("expect", [])
-    found = [it for it in findings.values() if it["guarantee"] in expected]
-    tolerated = {*case.get("tolerate", [])}
-    others = [it for it in findings.values() if not tolerated & {it["guarantee"], rule(it)}]
+    found = [it for it in findings.values() if violates(it, expected)]
+    tolerated = case.get("tolerate", [])
+    if any(row["guarantee"] in tolerated for row in report["guarantees"]):
+        sys.exit(f"{case['name']}: `tolerate` names a whole guarantee; list a signature instead")
+    others = [it for it in findings.values() if not is_tolerated(it, tolerated)]
     is_complete = report["suite"]["done"] == report["suite"]["planned"]
     is_expected = bool(found) if expected else is_complete and not others
     first = "-"
