@@ -103,8 +103,8 @@ for kit; do
     (
         cd "$scratch/$kit"
         "create_$kit" > /dev/null
-        expect 40 '1 > 0' fails 'test 1'
-        expect 40 '1 < 0' passes 'replay 0' 'test 0'
+        expect 50 '1 > 0' fails 'test 1'
+        expect 50 '1 < 0' passes 'replay 0' 'test 0'
         expect 1 '1 > 0' fails 'replay 1'
     )
     echo "$kit project: ok"

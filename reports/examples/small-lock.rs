@@ -27,17 +27,22 @@ type Locks = Arc<Mutex<(BTreeMap<String, (String, Instant)>, u64)>>;
 fn main() {
     let words: Vec<String> = std::env::args().skip(1).collect();
     match words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["server", port] => serve(port),
+        ["server", port] => serve(port, 0),
+        ["server", port, delay] => serve(port, delay.parse().expect("a number of seconds")),
         ["adapter"] => adapt(""),
         ["adapter", "--mistake", mistake] => adapt(mistake),
-        _ => eprintln!("small-lock server PORT | small-lock adapter [--mistake NAME]"),
+        _ => eprintln!("small-lock server PORT [DELAY] | small-lock adapter [--mistake NAME]"),
     }
 }
 
 /// Serves until it is killed. Commands are lines: `take LOCK OWNER MILLIS`, `owner LOCK`, `free LOCK OWNER`.
-fn serve(port: &str) {
+/// After a restart, it keeps `L1` taken for `delay` seconds, because it may have forgotten a holder.
+fn serve(port: &str, delay: u64) {
     let listener = TcpListener::bind(format!("127.0.0.1:{port}")).expect("the port is free");
     let locks = Locks::default();
+    if delay > 0 && std::fs::File::create_new("started").is_err() {
+        answer(&locks, &["take", "L1", "unknown", &(delay * 1000).to_string()]);
+    }
     for stream in listener.incoming().flatten() {
         let locks = locks.clone();
         std::thread::spawn(move || {
@@ -206,7 +211,11 @@ impl Client {
             let asked = Instant::now();
             match self.ask(&format!("take {lock} {} {lease}", self.me)).as_deref() {
                 Some("no") if Instant::now() < until => {
-                    std::thread::sleep(Duration::from_millis(5))
+                    std::thread::sleep(Duration::from_millis(if self.mistake == "spins" {
+                        0
+                    } else {
+                        5
+                    }))
                 }
                 Some("no") => return json!({ "result": "refused", "definite": true }),
                 Some(_) if self.mistake == "same-token" => {

@@ -106,7 +106,7 @@ mod with_python {
             assert!([0, 3].contains(&outcome.code), "{outcome:?}");
             assert!(outcome.stdout.contains("held in"), "{outcome:?}");
         }
-        let outcome = locklab(&directory, &format!("{test} --runs 24 --option bug=writers-share"));
+        let outcome = locklab(&directory, &format!("{test} --runs 60 --option bug=writers-share"));
         assert_eq!(outcome.code, 1, "{outcome:?}");
         assert_keeps_keys("test-1.json", &read(directory.join("test.json")));
     }

@@ -1,14 +1,16 @@
-//! Builds `examples/small-lock.rs`, which Cargo skips when a test target is selected.
+//! Builds the examples that tests run, which Cargo skips when a test target is selected.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| {
+static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| example("small-lock"));
+
+pub(crate) fn example(example: &str) -> PathBuf {
     let directory = Path::new(env!("CARGO_BIN_EXE_locklab")).parent().expect("a directory");
     let name = directory.file_name().expect("a profile's directory");
     let output = Command::new(env!("CARGO"))
-        .args(["build", "--locked", "--example", "small-lock", "--profile"])
+        .args(["build", "--locked", "--example", example, "--profile"])
         .arg(if name == "debug" { "dev".as_ref() } else { name })
         .arg("--target-dir")
         .arg(directory.parent().expect("a target directory"))
@@ -16,8 +18,8 @@ static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| {
         .output()
         .expect("cargo runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    directory.join("examples/small-lock")
-});
+    directory.join("examples").join(example)
+}
 
 /// Returns the path of the program, built with the profile of the tests.
 pub(crate) fn small_lock() -> PathBuf {

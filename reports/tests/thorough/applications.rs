@@ -91,6 +91,7 @@ fn a_finding_is_reported_replayed_and_gated() {
     let story = ["2 charges, after a crash", "worker-1 -> payments POST /charge"];
     project.test("--json bug.json --junit bug.xml --html bug.html", 1, &story);
     assert!(project.read("bug.json").contains(r#""reproducible": true"#));
+    assert_eq!(project.read("bug.json").matches(r#""invariant": "one charge""#).count(), 2);
     assert!(project.read("bug.xml").contains(r#"failures="1""#));
     assert!(project.read("bug.html").contains("POST /charge"));
     project.expect("replay findings/shop-one-charge", 1, &["is still violated: 2 charges"]);
@@ -119,7 +120,7 @@ fn shards_are_merged() {
 fn only_the_stated_faults_are_injected() {
     let faults = "[faults]\ncrash = false\nreset = false\n";
     let project = Project::new(&[("[[worker]]", &format!("{faults}[[worker]]"))]);
-    project.test("", 0, &["no crash faults"]);
+    project.test("", 0, &["no crash faults", "The standard cases pause a worker at the only step"]);
 }
 
 #[test]
@@ -156,6 +157,66 @@ fn workers_that_do_nothing_are_inconclusive() {
         3,
         &["fails without any fault", "oops"],
     );
+}
+
+#[test]
+fn a_worker_that_cannot_start_is_reported_before_any_check_runs() {
+    let edits = [(WORK, r#""echo ImportError; false""#), (CHECK, r#"["no-such-tool"]"#)];
+    Project::new(&edits).test("", 3, &["fails without any fault", "ImportError"]);
+}
+
+#[test]
+fn faults_that_could_only_follow_the_work_are_inconclusive() {
+    Project::new(&[("\n", "warm_up = '5s'\n")]).test("", 3, &["no step of the work", "`warm_up`"]);
+}
+
+#[test]
+fn the_standard_cases_reach_the_work_behind_a_long_start() {
+    let work = "[ -e $SHARED_DIR/ready ] || for it in a b c d e f g h i j k l m n; do bash http.sh PUT /$it; done; \
+                touch $SHARED_DIR/ready; bash http.sh POST /charge";
+    let faults = "[faults]\npause = false\nreset = false\n[[worker]]";
+    let project = Project::new(&[(WORK, &format!("{work:?}")), ("[[worker]]", faults)]);
+    project.expect("test shop --jobs 1 --runs 16", 1, &["2 charges, after a crash"]);
+}
+
+/// A worker whose start takes a lock file, which a crash leaves behind. It then runs `if_locked`.
+fn with_lock_file(if_locked: &str, work: &str) -> String {
+    let start = "bash http.sh POST /migrate; rmdir $SHARED_DIR/lock";
+    format!("{:?}", format!("mkdir $SHARED_DIR/lock || {{ {if_locked}; }}; {start}; {work}"))
+}
+
+#[test]
+fn a_worker_may_fail_for_a_while_but_not_at_every_start() {
+    let project = |if_locked| Project::new(&[(WORK, &with_lock_file(if_locked, "sleep 1d"))]);
+    project("exit 1").test("--first", 1, &["BUG workers-recover", "fails at every start"]);
+    let expires = "echo >> $SHARED_DIR/tries; [ $(wc -l < $SHARED_DIR/tries) -gt 3 ] || exit 1";
+    project(expires).test("", 0, &["workers recover held"]);
+}
+
+#[test]
+fn a_service_that_stays_down_is_a_violation_but_a_wrong_port_is_not() {
+    let serve =
+        format!("exec {} server 3000 -", crate::small_lock::example("fault-probe").display());
+    let project = |if_locked, port: u16| {
+        let check = format!("bash once.sh && bash -c ': <> /dev/tcp/worker/{port}'");
+        Project::new(&[(WORK, &with_lock_file(if_locked, &serve)), (CHECK, &format!("{check:?}"))])
+    };
+    project("sleep 1d", 3000).test("", 1, &["worker-1 does not serve", "after a crash"]);
+    project("true", 3000).test("", 0, &[]);
+    project("true", 3001).test("", 3, &["cannot run"]);
+}
+
+#[test]
+fn an_invariant_is_checked_again_if_the_work_has_stopped() {
+    let check = r#""[ $(($(date +%s) - $(tail -1 $SHARED_DIR/exports))) -lt 100 ]""#;
+    let project = |on_error: &str| {
+        let work = format!(
+            r#""while :; do date +%s >> $SHARED_DIR/exports; bash http.sh POST /export || {on_error}; sleep 20; done""#
+        );
+        Project::new(&[(WORK, &work), (CHECK, check)])
+    };
+    project("sleep 1d").test("", 1, &["after a connection reset"]);
+    project("true").test("", 0, &[]);
 }
 
 #[test]

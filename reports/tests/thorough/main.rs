@@ -8,6 +8,7 @@ mod applications;
 mod browser;
 mod commands;
 mod comparison;
+mod fault_effects;
 mod fuzz;
 mod hostile;
 mod long_run;

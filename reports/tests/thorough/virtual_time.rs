@@ -256,9 +256,57 @@ fn test_passes_a_correct_lock_and_lists_the_limits_of_its_design() {
     let project = Project::plain();
     let output = project.run("test small --runs 60 --time 10m --junit junit.xml", 0);
     assert_contains(&output, &["No bugs were found", "assumes that a holder finishes within"]);
+    assert_contains(
+        &output,
+        &["standard cases take", "crash, reset and pause a client at each of the"],
+    );
     assert!(!output.contains("not exercised"), "{output}");
     assert_contains(&project.read("junit.xml"), &["failures=\"0\"", "expected violation"]);
     assert_contains(&project.run("test small --runs 2", 3), &["is inconclusive"]);
+    assert_contains(&project.run("test small --time 1ms", 3), &["is inconclusive", "`--time`"]);
+}
+
+#[test]
+fn a_run_with_a_busy_loop_ends_once_it_has_shown_that() {
+    let output = Project::plain().run("test small --option mistake=spins --first --jobs 1", 1);
+    assert_contains(&output, &["BUG traffic-bounded", "was too costly to finish"]);
+}
+
+#[test]
+fn a_finding_does_not_overwrite_another_with_its_name() {
+    let project = Project::new("exec $0 adapter --mistake always-held");
+    let (test, finding) = ("test small --first --jobs 1", "findings/small@one-loss-reported");
+    project.run(test, 1);
+    let report = format!("{finding}/report.txt");
+    let other = project.read(&report).replace("Signature \"", "Signature \"another ");
+    project.write(&report, &other);
+    for _ in 0..2 {
+        assert_contains(&project.run(test, 1), &[&format!("replay {finding}-2 ")]);
+    }
+    assert_eq!(project.read(&report), other);
+}
+
+#[test]
+fn a_lock_may_refuse_grants_for_its_start_delay() {
+    let case = r#"lease = "2s"
+        [[session]]
+        hold = "100ms"
+        [[session.fault]]
+        when = { during = "hold", after = "10ms" }
+        crash = { target = "leader", for = "100ms" }"#;
+    let project = Project::plain();
+    project.write("case.toml", case);
+    project.write(
+        "servers.toml",
+        &project.read("servers.toml").replace(r#""{port}""#, r#""{port}", "100""#),
+    );
+    let adapter = project.read("small/adapter.toml");
+    for (delay, code, text) in
+        [("100s", 0, "no bug"), ("1s", 1, "no-leak"), ("2days", 2, "start_delay")]
+    {
+        project.write("small/adapter.toml", &format!("start_delay = '{delay}'\n{adapter}"));
+        assert_contains(&project.run("run case.toml --adapter small", code), &[text]);
+    }
 }
 
 #[test]
@@ -363,7 +411,11 @@ fn a_test_finding_replays_until_the_library_is_fixed() {
 
     let adapter = project.read("small/adapter.toml");
     project.write("small/adapter.toml", &adapter.replace(" --mistake frees-for-others", ""));
-    assert_contains(&project.run(&format!("replay {finding}"), 0), &["now holds"]);
+    assert_contains(
+        &project.run(&format!("replay {finding}"), 0),
+        &["now holds", "similar case 1 of"],
+    );
+    assert_contains(&project.run(&format!("replay {finding} --runs 2"), 3), &["only 2 of"]);
 
     let case = format!("{finding}/case.json");
     project.write(&case, &project.read(&case).replace("\"client\": 1", "\"client\": 99"));
@@ -375,7 +427,7 @@ fn one_bug_is_one_finding_that_can_be_filed_edited_and_accepted() {
     let project = Project::new("exec $0 adapter --mistake frees-for-others");
     let output = project.run("test small --runs 160 --time 10m --jobs 1 --out all", 1);
     assert_contains(&output, &["Found 1 bug in", "Variant", "owner-isolation VIOLATED"]);
-    let test = "test small --runs 30 --time 10m --jobs 1 --quiet --first --junit junit.xml";
+    let test = "test small --runs 45 --time 10m --jobs 1 --quiet --first --junit junit.xml";
     project.run(test, 1);
     let finding = "findings/small@one-owner-isolation";
     let issue = project.read(&format!("{finding}/issue.md"));
@@ -421,11 +473,16 @@ fn one_bug_is_one_finding_that_can_be_filed_edited_and_accepted() {
 fn the_shards_of_a_test_cover_the_suite_between_them() {
     let project = Project::plain();
     for shard in [1, 2] {
-        let limits = "--runs 15 --time 10m --jobs 1";
+        let limits = "--runs 22 --time 10m --jobs 1";
         project.run(&format!("test small {limits} --shard {shard}/2 --json {shard}.json"), 0);
     }
     assert_contains(&project.run("merge 1.json -o all.json", 2), &["shard 2/2 is missing"]);
-    assert_contains(&project.run("merge 2.json 1.json -o all.json", 0), &["26 of 26 standard"]);
+    project.run("merge 2.json 1.json -o all.json", 0);
+    project.run("test small --runs 44 --jobs 1 --json whole.json", 0);
+    let suite = |file| {
+        serde_json::from_str::<serde_json::Value>(&project.read(file)).unwrap()["suite"].take()
+    };
+    assert_eq!(suite("all.json"), suite("whole.json"));
 }
 
 #[test]
@@ -472,7 +529,7 @@ fn an_option_reaches_the_adapter_and_every_replay() {
 #[test]
 fn the_gate_compares_two_tests_and_a_requirement_overrides_the_design() {
     let project = Project::plain();
-    let test = "test small --runs 30 --time 10m --jobs 1 --quiet";
+    let test = "test small --runs 45 --time 10m --jobs 1 --quiet";
     let required = "--require no-leak,mutual-exclusion --junit junit.xml";
     let output = project.run(&format!("{test} --json old.json {required}"), 1);
     assert_contains(&output, &["No bugs were found", "BREAKS mutual-exclusion required"]);

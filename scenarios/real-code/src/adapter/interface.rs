@@ -45,8 +45,13 @@ pub(super) struct WrittenAdapter {
     lacks: Vec<Lack>,
     #[serde(default)]
     several_names: bool,
-    #[serde(default, with = "duration")]
+    #[serde(default, deserialize_with = "start_delay", serialize_with = "duration::serialize")]
     start_delay: Duration,
+}
+
+fn start_delay<'de, D: serde::Deserializer<'de>>(input: D) -> Result<Duration, D::Error> {
+    let delay = Some(duration::deserialize(input)?).filter(|delay| delay.as_secs() < 3600);
+    delay.ok_or_else(|| serde::de::Error::custom("`start_delay` must be under one hour"))
 }
 
 fn default_lease() -> Duration {

@@ -6,6 +6,7 @@ use super::config::PROGRESS;
 use super::driver::Mode;
 use super::outcome::Verdict;
 use super::runner::{Run, Runner};
+use super::steps::steps;
 use super::survey::Survey;
 use crate::RealError;
 use locklab_protocols::time::Time;
@@ -59,5 +60,7 @@ pub(super) fn diagnose(
             )));
         }
     }
-    Ok(None)
+    let why = "a fault could strike no step of the work; shorten `warm_up`, or give work to a worker \
+               that is not `reliable`";
+    Ok(steps(application, &survey.history).is_empty().then(|| why.to_owned()))
 }

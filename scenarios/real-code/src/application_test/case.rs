@@ -49,6 +49,9 @@ pub(super) struct Case {
     /// How many more times a failing invariant is tried in that time, because it sees work in progress.
     #[serde(default)]
     pub(super) extra_attempts: u32,
+    /// The shapes of the changes that go on for as long as a run without faults does.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) recurring: Vec<String>,
     /// In order of time.
     pub(super) faults: Vec<Fault>,
 }

@@ -18,6 +18,9 @@ pub const APP_FILE: &str = "app.toml";
 /// The name of the progress check in reports.
 pub(super) const PROGRESS: &str = "work resumes";
 
+/// The name of the built-in check that no worker ends in a crash loop.
+pub(super) const RECOVERY: &str = "workers recover";
+
 const MAX_WORKERS: usize = 32;
 const TIMES: std::ops::RangeInclusive<Duration> =
     Duration::from_millis(100)..=Duration::from_secs(86_400);

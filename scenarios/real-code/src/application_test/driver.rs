@@ -2,6 +2,7 @@
 
 mod checks;
 mod faults;
+mod recovery;
 mod workers;
 
 pub(super) use checks::Mode;
@@ -246,7 +247,10 @@ impl<'a> Driver<'a> {
             let is_healthy = self.are_servers_running();
             if let Some((_, outcome)) = &mut self.command {
                 self.history.checked_nodes.insert(peer);
-                outcome.has_reply |= !is_request;
+                if !is_request {
+                    *outcome.answers.entry(peer).or_insert(true) &=
+                        refusal(&delivery.bytes).is_none();
+                }
                 if let Some(why) = refusal(&delivery.bytes).filter(|_| !is_request && is_healthy) {
                     let server = self.application.node_name(peer);
                     outcome.refusal = Some(format!("{server} answers: {why}"));

@@ -5,6 +5,7 @@
 
 use super::exception;
 use locklab_virtual_time::ExitStatus;
+use std::collections::BTreeMap;
 
 /// The exit codes by which a command or its shell says that it could not check anything.
 const CANNOT_CHECK: std::ops::RangeInclusive<i32> = 125..=192;
@@ -27,9 +28,9 @@ const SQL_TROUBLE: [&[u8]; 9] = [b"08", b"0A", b"28", b"3D", b"3F", b"42", b"53"
 
 /// The starts of the replies by which Redis and HTTP servers refuse to answer.
 #[rustfmt::skip]
-const REFUSALS: [&str; 9] = [
+const REFUSALS: [&str; 10] = [
     "-BUSY", "-CLUSTERDOWN", "-ERR syntax", "-ERR wrong number", "-LOADING", "-MASTERDOWN", "-NOAUTH", "-WRONGTYPE",
-    "HTTP/1.1 5",
+    "HTTP/1.0 5", "HTTP/1.1 5",
 ];
 
 /// What a check shows.
@@ -52,8 +53,8 @@ pub(super) struct Outcome {
     pub(super) stderr: Vec<u8>,
     /// Both streams.
     pub(super) output: Vec<u8>,
-    /// Whether another machine has sent it anything.
-    pub(super) has_reply: bool,
+    /// The nodes that have sent it anything, each with whether it never refused to answer.
+    pub(super) answers: BTreeMap<usize, bool>,
     /// The last request that a server refused to answer.
     pub(super) refusal: Option<String>,
 }
@@ -61,6 +62,13 @@ pub(super) struct Outcome {
 impl Outcome {
     pub(super) fn is_success(&self) -> bool {
         self.status.is_some_and(ExitStatus::success)
+    }
+
+    /// Whether it has failed or hangs, without saying that it cannot check anything.
+    pub(super) fn is_failure(&self) -> bool {
+        self.status.is_none_or(
+            |it| matches!(it, ExitStatus::Code(code @ 1..) if !CANNOT_CHECK.contains(&code)),
+        )
     }
 
     /// The gist of the output.

@@ -105,7 +105,7 @@ pub(super) fn single_faults(
     survey: &Survey,
 ) -> (Vec<Job<Case, ()>>, Option<String>) {
     let start = Time::ZERO + application.file.warm_up.unwrap_or_default();
-    let steps = steps(application, &survey.history, start);
+    let steps = steps(application, &survey.history);
     let job = |source: Source, fault| source.job(survey.base.with_faults(vec![fault]));
     let (mut jobs, mut kinds) = (Vec::new(), Vec::new());
     for step in &steps {

@@ -10,13 +10,10 @@ use super::traffic::{Effect, Message};
 use locklab_protocols::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The reply that ends the first occurrence of each step after a time.
-pub(super) fn steps<'a>(
-    application: &Application,
-    history: &'a History,
-    after: Time,
-) -> Vec<&'a Message> {
+/// The reply that ends the first occurrence of each step after the warm-up.
+pub(super) fn steps<'a>(application: &Application, history: &'a History) -> Vec<&'a Message> {
     let (mut steps, mut last_reads) = (Vec::new(), BTreeMap::new());
+    let after = Time::ZERO + application.file.warm_up.unwrap_or_default();
     let is_target = |it: &&Message| it.sent > after && !application.spec(it.worker).reliable;
     for reply in history.messages().filter(is_target).filter(|message| !message.is_request) {
         // Whatever an endpoint or another worker is asked, the outside world has seen it.

@@ -2,7 +2,7 @@
 
 use super::application::Application;
 use super::case::Fault;
-use super::config::PROGRESS;
+use super::config::{PROGRESS, RECOVERY};
 use super::driver::Entry;
 use super::runner::Run;
 use super::traffic::{Effect, Message};
@@ -26,7 +26,7 @@ const SLOW: Duration = Duration::from_millis(60);
 
 /// The guarantee of a lock that is closest to a check, for readers of reports who know only those.
 pub(super) fn guarantee(name: &str) -> Property {
-    if name == PROGRESS { Property::NoLeak } else { Property::MutualExclusion }
+    if [PROGRESS, RECOVERY].contains(&name) { Property::NoLeak } else { Property::MutualExclusion }
 }
 
 /// Describes a check that is violated, or could not run.

@@ -40,6 +40,19 @@ fn changes(history: &History) -> impl DoubleEndedIterator<Item = &Message> {
     history.messages().filter(|it| !it.is_request && it.effect == Effect::Change)
 }
 
+/// The shapes of the changes that have kept their pace until the end.
+fn recurring(history: &History) -> Vec<String> {
+    let mut times: BTreeMap<&String, Vec<Time>> = BTreeMap::new();
+    changes(history).for_each(|change| times.entry(&change.shape).or_default().push(change.sent));
+    times.retain(|_, times| {
+        let gap = times.windows(2).map(|pair| pair[1].since(pair[0])).max().unwrap_or_default();
+        history.has_work_left
+            && times.len() > 2
+            && times.last().is_some_and(|last| *last + gap * 2 >= history.end)
+    });
+    times.into_keys().cloned().collect()
+}
+
 impl Survey {
     pub(super) fn take(runner: &mut Runner<'_>, seed: u64) -> Result<Self, RealError> {
         let application = runner.application;
@@ -101,6 +114,7 @@ impl Survey {
                 file.recovery
                     .unwrap_or(duration(2 * (longest + period)).max(duration(MIN_RECOVERY))),
             ),
+            recurring: recurring(&history),
             ..case
         };
         Ok(Self { history, base, sizes })

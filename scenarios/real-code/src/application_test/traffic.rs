@@ -11,14 +11,14 @@ const SHAPE_WORDS: (usize, usize) = (6, 3);
 #[rustfmt::skip]
 const CHATTER: [&str; 14] = [
     "auth", "begin", "client", "deallocate", "hello", "info", "login", "ping", "quit", "script", "show",
-    "sslrequest", "startup", "terminate",
+    "startup", "terminate", "encryption",
 ];
 
 /// The first words of the requests that change no data.
 #[rustfmt::skip]
-const READS: [&str; 19] = [
-    "commit", "exists", "get", "gets", "hget", "hgetall", "keys", "llen", "lrange", "mget", "pttl", "range",
-    "rollback", "scan", "sismember", "smembers", "ttl", "watch", "zrangebyscore",
+const READS: [&str; 21] = [
+    "commit", "exists", "get", "gets", "hget", "hgetall", "keys", "llen", "lrange", "mget", "pttl", "kv/range",
+    "rollback", "scan", "sismember", "smembers", "ttl", "watch", "zrangebyscore", "getdata", "getchildren",
 ];
 
 /// One write between a worker and a node to which it has connected.
@@ -64,7 +64,7 @@ pub(super) fn reply_shape(request: &str, text: &str) -> String {
 /// `reply` is empty for the request itself.
 pub(super) fn effect(request: &str, reply: &str) -> Effect {
     let (request, reply) = (request.to_lowercase(), reply.to_lowercase());
-    let words = Vec::from_iter(request.split([' ', ';']).filter(|it| !it.is_empty()));
+    let words = Vec::from_iter(request.split([' ', ';']).filter(|it| !["", "--"].contains(it)));
     let first = words.first().copied().unwrap_or_default();
     let is_setting = first == "set" && words.get(2).is_some_and(|it| ["=", "to"].contains(it));
     let is_query = first == "select" || reply.starts_with("select ") || reply.contains("; select ");
@@ -102,6 +102,9 @@ pub(super) fn timeouts(text: &str) -> Vec<Ticks> {
     let words = Vec::from_iter(words);
     let word = |at: Option<usize>| at.and_then(|at| words.get(at)).copied().unwrap_or_default();
     let is_script = word(Some(0)).starts_with("eval") || word(Some(0)) == "fcall";
+    // These are the commands of etcd and memcached.
+    let counts_seconds = text.contains("lease/")
+        || ["add", "cas", "set", "touch"].contains(&word(Some(0))) && text.contains(" ttl=");
     let mut found = Vec::new();
     for (at, own) in words.iter().enumerate() {
         let (number, suffix) =
@@ -118,6 +121,7 @@ pub(super) fn timeouts(text: &str) -> Vec<Ticks> {
             _ if !suffix.is_empty() => continue,
             (_, "px", _) | (_, _, "pexpire" | "psetex") => 1.0,
             (_, "ex" | "secs", _) | (_, _, "expire" | "setex") => 1000.0,
+            _ if is_named && counts_seconds => 1000.0,
             _ if (is_named || is_script) && number >= 500.0 && number % 100.0 == 0.0 => 1.0,
             _ if is_named => 1000.0,
             _ => continue,
@@ -161,12 +165,16 @@ mod tests {
         assert_eq!(timeouts("UPDATE l SET until = now() + interval '5 minutes'"), [300_000]);
         assert_eq!(timeouts(r#"PUT /v1/session/create {"TTL":"10s"}"#), [10_000]);
         assert_eq!(timeouts("(2027-01-15 08:00:31.5+00, 2027-01-15 08:00:01.5+00)"), [30_000]);
+        assert_eq!(timeouts("Lease/LeaseGrant {TTL: 600}"), [600_000]);
+        assert_eq!(timeouts("add job x ttl=600"), [600_000]);
         assert!(timeouts("INSERT INTO payments VALUES (2000)").is_empty());
     }
 
     #[test]
     fn only_a_write_that_may_have_succeeded_is_a_change() {
         assert_eq!(effect("CLIENT SETINFO LIB-VER 5", "OK"), Effect::Chatter);
+        let others = ["encryption request", "-- ping", "KV/Range {}"].map(|it| effect(it, ""));
+        assert_eq!(others, [Effect::Chatter, Effect::Chatter, Effect::Read]);
         assert_eq!(
             effect("SELECT count(*) FROM jobs FOR UPDATE", "row (0); SELECT 1"),
             Effect::Read

@@ -26,7 +26,7 @@ const USUAL: [(&[&str], Variables); 8] = [
         ],
     ),
     (
-        &["postgres", "pgbouncer"],
+        &["postgres", "pgbouncer", "patroni"],
         &[
             ("DATABASE_URL", "postgresql://postgres@{host}:{port}/postgres"),
             ("PGHOST", "{host}"),

@@ -4,7 +4,7 @@ use super::application::Application;
 use super::artifact::ApplicationArtifact;
 use super::baseline::{baseline, diagnose};
 use super::case::{Case, KINDS, MAX_EXTRA_ATTEMPTS, MAX_SIZE, duration};
-use super::config::PROGRESS;
+use super::config::{PROGRESS, RECOVERY};
 use super::outcome::Verdict;
 use super::plan::{Search, single_faults, standard_cases};
 use super::runner::{Check, Run, Runner};
@@ -152,7 +152,8 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
     }
 
     fn is_exhausted(&self, report: &TestReport) -> bool {
-        report.findings.len() >= report.declares.len()
+        let mut own = report.declares.iter().filter(|name| *name != RECOVERY);
+        own.all(|name| report.findings.iter().any(|finding| finding.is_of_check(name)))
     }
 
     fn finish(self, report: &mut TestReport) {

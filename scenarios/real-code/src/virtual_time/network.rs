@@ -7,7 +7,7 @@ use locklab_sim::chance::Chance;
 use locklab_sim::fault::LinkFault;
 use locklab_sim::links::Links;
 use locklab_virtual_time::{Network, Packet, PacketKind};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The latency of the operator's links, and of all links while the programs start.
@@ -29,6 +29,8 @@ pub(super) struct ScenarioNetwork {
     pub(super) traps: Vec<Trap>,
     /// The ids of the traps that have caught their message.
     pub(super) sprung: Vec<(usize, usize)>,
+    /// The nodes to which the operator has tried to connect.
+    pub(super) dialled: BTreeSet<usize>,
     /// The first slot after the clients. Of the nodes from there on, only the operator's is in use.
     operator: usize,
     seed: u64,
@@ -48,6 +50,7 @@ impl ScenarioNetwork {
             messages: 0,
             traps: Vec::new(),
             sprung: Vec::new(),
+            dialled: BTreeSet::new(),
             operator: nodes.len() - 1,
             seed,
             streams: BTreeMap::new(),
@@ -91,6 +94,9 @@ impl ScenarioNetwork {
 impl Network for ScenarioNetwork {
     fn transit(&mut self, packet: Packet) -> Option<Duration> {
         let (from, to) = (packet.from.0, packet.to.0);
+        if from == self.operator && to < from && packet.kind == PacketKind::Handshake {
+            self.dialled.insert(to);
+        }
         let is_spared = self.spares_resets && packet.kind == PacketKind::Reset;
         if !self.is_active || is_spared || from.max(to) >= self.operator {
             return Some(LOCAL_LATENCY);

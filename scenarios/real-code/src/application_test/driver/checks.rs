@@ -142,8 +142,17 @@ impl<'a> Driver<'a> {
         let mut times = vec![Duration::ZERO, RETRY_DELAY, RETRY_DELAY + recovery / 8, recovery];
         times.extend(spread(self.case.extra_attempts, recovery));
         times.sort();
-        self.check_invariants(&times[..if mode == Mode::Quick { 1 } else { times.len() }])?;
-        before.map_or(Ok(()), |before| self.check_progress((healed, before), recovery))
+        times.truncate(if mode == Mode::Quick { 1 } else { times.len() });
+        self.check_invariants(&times)?;
+        before.map_or(Ok(()), |before| self.check_progress((healed, before), recovery))?;
+        self.check_recovery(healed)?;
+        let mut invariants = self.application.file.invariants.iter();
+        let any_holds =
+            invariants.any(|invariant| self.history.violation(&invariant.name).is_none());
+        if any_holds && !self.case.faults.is_empty() && self.await_recurring_work()? {
+            self.check_invariants(&times)?;
+        }
+        Ok(())
     }
 
     fn advance_with_checks(
@@ -255,10 +264,24 @@ impl<'a> Driver<'a> {
     }
 
     fn check(&mut self, words: &Words) -> Result<Verdict, RealError> {
+        self.machines.take_dialled();
         let outcome = self.execute(words)?;
+        // The check has worked without faults, so a worker that no longer serves it is at fault.
+        let is_final = self.history.checked_from.is_some() && !self.case.faults.is_empty();
+        let mut dialled = self.machines.take_dialled().into_iter();
+        let silent = dialled.find(|slot| {
+            *slot >= self.application.slot(0) && outcome.answers.get(slot) != Some(&true)
+        });
+        if let Some(slot) = silent.filter(|_| is_final && outcome.is_failure()) {
+            let worker = self.application.node_name(slot);
+            return Ok(Verdict::Violated(format!(
+                "{worker} does not serve it ({})",
+                outcome.describe()
+            )));
+        }
         // It can learn of the workers only through the network and the shared directory.
         let shared = self.machines.host_path(Path::new(SHARED_DIRECTORY)).read_dir();
-        let is_blind = !outcome.has_reply && shared.is_ok_and(|mut it| it.next().is_none());
+        let is_blind = outcome.answers.is_empty() && shared.is_ok_and(|mut it| it.next().is_none());
         Ok(match outcome.verdict() {
             Verdict::Held | Verdict::Violated(_) if is_blind => Verdict::Failed(format!(
                 "no server answered it and `SHARED_DIR` is empty, so it saw nothing ({})",

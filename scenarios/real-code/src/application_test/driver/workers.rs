@@ -39,6 +39,8 @@ pub(in super::super) struct Worker {
     pub(in super::super) starts: u32,
     pub(in super::super) successes: u32,
     pub(in super::super) failures: u32,
+    /// The start and the end of each process that has failed since the last success.
+    failed: Vec<(Time, Time)>,
     /// The end of the output of the last process that failed.
     pub(in super::super) last_failure: String,
 }
@@ -54,6 +56,20 @@ impl Driver<'_> {
 
     pub(super) fn next_start(&self) -> Option<Time> {
         (0..self.history.workers.len()).filter_map(|index| self.start_of(index)).min()
+    }
+
+    /// How many of a worker's starts since a time have failed in a row. That is none if it will not
+    /// start again, or if a process has now run for much longer than the last one that failed.
+    pub(super) fn failures_since(&self, index: usize, since: Time) -> usize {
+        let Worker { processes, failed, .. } = &self.history.workers[index];
+        let Some((started, ended)) = failed.last() else { return 0 };
+        let is_stable =
+            |it: &Process| self.now().since(it.started) > STABLE + ended.since(*started) * 2;
+        let has_ended = processes.is_empty() && self.start_of(index).is_none();
+        match has_ended || processes.iter().any(is_stable) {
+            true => 0,
+            false => failed.iter().filter(|(started, _)| *started >= since).count(),
+        }
     }
 
     /// Whether every worker has exited for good.
@@ -87,6 +103,7 @@ impl Driver<'_> {
         let assertions = AssertionFile::new(&directory);
         let mut command = self.application.command(&spec.command, &spec.env);
         let own = [
+            ("HOSTNAME", self.application.node_name(slot)),
             ("WORKER_NAME", self.application.node_name(slot)),
             ("ANTITHESIS_OUTPUT_DIR", directory.display().to_string()),
             ("ANTITHESIS_SDK_LOCAL_OUTPUT", assertions.path.display().to_string()),
@@ -124,11 +141,14 @@ impl Driver<'_> {
 
     pub(super) fn worker_exited(&mut self, id: ProcessId, status: ExitStatus) {
         let Some((index, position)) = self.find(id) else { return };
+        let life = (self.history.workers[index].processes[position].started, self.now());
         let output = self.end_process(index, position, status.success());
         let worker = &mut self.history.workers[index];
         if status.success() {
             worker.successes += 1;
+            worker.failed.clear();
         } else {
+            worker.failed.push(life);
             let outcome = Outcome { status: Some(status), output, ..Outcome::default() };
             (worker.failures, worker.last_failure) = (worker.failures + 1, outcome.describe());
         }

@@ -75,6 +75,11 @@ impl Machines {
         self.environment.world.sync_disk(NodeId(slot));
     }
 
+    /// The nodes to which the last machine has tried to connect since the last call.
+    pub(crate) fn take_dialled(&mut self) -> BTreeSet<usize> {
+        std::mem::take(&mut self.environment.network.dialled)
+    }
+
     pub(crate) fn now(&self) -> Time {
         self.environment.now()
     }

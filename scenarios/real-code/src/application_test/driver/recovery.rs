@@ -1,0 +1,65 @@
+//! Finds out whether the workers and their work come back after the faults.
+
+use super::Driver;
+use crate::RealError;
+use crate::application_test::case::duration;
+use crate::application_test::config::RECOVERY;
+use crate::application_test::outcome::Verdict;
+use locklab_protocols::time::Time;
+use std::time::Duration;
+
+/// How often a worker must fail in a row to be in a crash loop.
+const CRASH_LOOP: usize = 3;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+impl Driver<'_> {
+    /// A worker whose starts since `healed` have failed, as have those of all with its command, and the
+    /// fewest such failures among them. A standby may exit while another copy works.
+    fn failing_worker(&self, healed: Time) -> Option<(usize, usize)> {
+        let workers = &self.application.workers;
+        (0..workers.len()).find_map(|index| {
+            let copies = (0..workers.len()).filter(|other| workers[*other].1 == workers[index].1);
+            let failures = copies.map(|copy| self.failures_since(copy, healed)).min()?;
+            (failures > 0).then_some((index, failures))
+        })
+    }
+
+    /// The built-in check that no worker fails at every start.
+    pub(super) fn check_recovery(&mut self, healed: Time) -> Result<(), RealError> {
+        // The application may have a check of its own with this name.
+        if self.case.faults.is_empty() || self.history.verdicts.contains_key(RECOVERY) {
+            return Ok(());
+        }
+        let deadline = healed + duration(self.case.settle_ms) + duration(self.case.recovery_ms);
+        let mut verdict = Verdict::Held;
+        while let Some((index, failures)) = self.failing_worker(healed) {
+            // A backoff must not use up the time, so only a start after the deadline decides.
+            if failures >= CRASH_LOOP && self.failures_since(index, deadline) > 0 {
+                let (name, why) =
+                    (&self.application.workers[index].0, &self.history.workers[index].last_failure);
+                verdict = Verdict::Violated(format!("{name} fails at every start ({why})"));
+                break;
+            }
+            self.advance(self.now() + POLL_INTERVAL)?;
+        }
+        self.history.verdicts.insert(RECOVERY.to_owned(), (self.now(), verdict));
+        Ok(())
+    }
+
+    /// Waits for work that recurs without faults, but has not been seen lately. Returns true if there
+    /// was some, because an invariant about recent work may then have ceased to hold.
+    pub(super) fn await_recurring_work(&mut self) -> Result<bool, RealError> {
+        let (start, lately) = (self.now(), duration(self.case.settle_ms) / 2);
+        let deadline = start + duration(self.case.recovery_ms) * 2;
+        let is_missing = |driver: &Self| {
+            let recent =
+                || driver.history.messages().rev().take_while(|it| it.sent + lately >= start);
+            driver.case.recurring.iter().any(|shape| recent().all(|it| it.shape != *shape))
+        };
+        while self.now() < deadline && is_missing(self) {
+            self.advance(self.now() + lately.max(POLL_INTERVAL))?;
+        }
+        Ok(self.now() > start)
+    }
+}
