@@ -68,6 +68,7 @@ impl World {
         fn kill(&mut Self, ProcessId);
         fn run_until(&mut Self, Time, &mut dyn Network) -> Result<Option<Event>, Error>;
         fn interrupt_on(&mut Self, Arc<AtomicBool>);
+        fn limit_steps_per_second(&mut Self, u64);
         fn pause(&mut Self, NodeId);
         fn resume(&mut Self, NodeId);
         fn crash(&mut Self, NodeId);

@@ -32,6 +32,9 @@ use std::time::Duration;
 const MAX_LINES_PER_WINDOW: usize = 10_000;
 const FLOOD_WINDOW: Duration = Duration::from_secs(1);
 
+/// Threads that wake each other in a loop can take minutes for a simulated second of a test.
+const MAX_STEPS_PER_SECOND: u64 = 100_000;
+
 /// The programs of one run.
 pub(super) struct VirtualEnvironment {
     pub(super) world: World,
@@ -159,6 +162,9 @@ impl Environment for VirtualEnvironment {
     fn start_run(&mut self) {
         self.origin = self.world.now();
         self.network.is_active = true;
+        if self.tracer.only_clients {
+            self.world.limit_steps_per_second(MAX_STEPS_PER_SECOND);
+        }
         for slot in 0..self.layout.servers.len() + self.adapters.len() {
             self.world.sync_disk(NodeId(slot));
         }

@@ -23,6 +23,7 @@ mod file;
 mod image;
 mod kernel;
 mod launch;
+mod limits;
 mod machine;
 mod mapped;
 mod os;

@@ -159,7 +159,7 @@ impl Snapshot {
             pin,
             first_slot: MAX_THREADS,
             has_failed: false,
-            interrupt: std::sync::Arc::default(),
+            limits: super::limits::Limits::default(),
             deferred_error: None,
         };
         world.kernel.configure(config);

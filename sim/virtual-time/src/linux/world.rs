@@ -8,6 +8,7 @@ use super::directory::Directory;
 use super::file::FileKind;
 use super::kernel::{Kernel, Task};
 use super::launch::{Launcher, find_program, working_directory};
+use super::limits::Limits;
 use super::process::{INIT, Process, Spawned, Thread, ThreadState, Tid};
 use super::scheduler::Turn;
 use super::syscall::Outcome;
@@ -16,8 +17,6 @@ use locklab_core::contract::Clock;
 use locklab_sim::chance::Chance;
 use std::collections::BTreeMap;
 use std::rc::Rc;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Nodes with real processes, which run deterministically in virtual time.
 ///
@@ -40,7 +39,7 @@ pub struct World {
     pub(super) has_failed: bool,
     /// The error of a method that cannot return one. The next `run_until` does.
     pub(super) deferred_error: Option<Error>,
-    pub(super) interrupt: Arc<AtomicBool>,
+    pub(super) limits: Limits,
 }
 
 impl World {
@@ -69,7 +68,7 @@ impl World {
             launcher: Rc::new(launcher),
             first_slot: 0,
             has_failed: false,
-            interrupt: Arc::default(),
+            limits: Limits::default(),
             deferred_error: None,
         })
     }
@@ -192,12 +191,6 @@ impl World {
         self.kill_doomed();
     }
 
-    /// Makes [`run_until`](Self::run_until) fail with [`Error::Interrupted`] once a flag is set. A
-    /// fork does not inherit the flag.
-    pub fn interrupt_on(&mut self, flag: Arc<AtomicBool>) {
-        self.interrupt = flag;
-    }
-
     /// Runs until the next event, or returns `None` at `limit`.
     ///
     /// The guest that causes an event does not continue before the next call, so a fault that is
@@ -216,9 +209,7 @@ impl World {
         self.deferred_error.take().map_or(Ok(()), Err)?;
         self.publish_names()?;
         loop {
-            if locklab_sim::runs_are_stopped() || self.interrupt.load(Ordering::Relaxed) {
-                return Err(Error::Interrupted);
-            }
+            self.check_limits()?;
             self.kernel.apply_tcp_effects(network);
             self.kernel.send_datagrams(network);
             if let Some(event) = self.kernel.events.pop_front() {

@@ -1,0 +1,50 @@
+//! Ends a world that is no longer worth its cost.
+
+use super::world::World;
+use crate::{Error, Time};
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+#[derive(Debug, Default)]
+pub(super) struct Limits {
+    interrupt: Arc<AtomicBool>,
+    steps_per_second: Option<u64>,
+    /// When the current second ends.
+    second_end: Time,
+    /// The numbers of steps and of commands before it began.
+    before: (u64, usize),
+}
+
+impl World {
+    /// Makes [`run_until`](Self::run_until) fail with [`Error::Interrupted`] once a flag is set. A
+    /// fork does not inherit the flag.
+    pub fn interrupt_on(&mut self, flag: Arc<AtomicBool>) {
+        self.limits.interrupt = flag;
+    }
+
+    /// Makes [`run_until`](Self::run_until) fail if one second takes more [`steps`](Self::steps) than
+    /// this, and as many again for each command that starts in it. A fork does not inherit the limit.
+    pub fn limit_steps_per_second(&mut self, steps: u64) {
+        self.limits.steps_per_second = Some(steps);
+    }
+
+    pub(super) fn check_limits(&mut self) -> Result<(), Error> {
+        let Self { kernel, limits, .. } = self;
+        if locklab_sim::runs_are_stopped() || limits.interrupt.load(Ordering::Relaxed) {
+            return Err(Error::Interrupted);
+        }
+        let Some(most) = limits.steps_per_second else { return Ok(()) };
+        if kernel.now >= limits.second_end {
+            limits.second_end = kernel.now + Duration::from_secs(1);
+            limits.before = (kernel.steps, kernel.commands.len());
+        }
+        let starts = (kernel.commands.len() - limits.before.1) as u64;
+        if kernel.steps - limits.before.0 > most.saturating_mul(1 + starts) {
+            let why = format!("threads had over {most} turns in one second, as in a busy loop");
+            return Err(Error::io("continue")(io::Error::other(why)));
+        }
+        Ok(())
+    }
+}
