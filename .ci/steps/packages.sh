@@ -73,7 +73,8 @@ check_node() {
     cd "$scratch/node"
     npm install --silent "$OUT"/locklab-adapter-*.tgz
     npm run --silent lint
-    node_modules/.bin/oxlint --deny-warnings "$root/scenarios/library-bugs"
+    node_modules/.bin/oxlint --deny-warnings "$root/scenarios/library-bugs" "$kits/node/kit.test.js"
+    node --test "$kits/node/kit.test.js"
     node --eval 'require("locklab-adapter")'
 }
 

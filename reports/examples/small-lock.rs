@@ -169,6 +169,14 @@ impl Client {
                 if self.mistake == "frees-for-others" {
                     me = self.ask(&format!("owner {lock}")).unwrap_or_default();
                 }
+                // It checks the owner first, and gives up if that has taken five seconds.
+                let began = Instant::now();
+                if self.mistake == "checks-then-frees"
+                    && self.ask(&format!("owner {lock}")) == Some(me.clone())
+                    && began.elapsed().as_secs() < 5
+                {
+                    me = self.ask(&format!("owner {lock}")).unwrap_or_default();
+                }
                 let asks = if self.mistake == "never-frees" { "owner" } else { "free" };
                 let outcome = match self.ask(&format!("{asks} {lock} {me}")).as_deref() {
                     _ if self.mistake == "never-frees" => "done",

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs `locklab test` on the pinned libraries of cases.toml and prints a table of the results.
 
-A case ends once its known bug is found.
+Outside the blind group, a case ends once its known bug is found.
 A case that already has a result for the same limits is skipped, so an interrupted campaign resumes.
 The CPU time of a case excludes its installation, and is meaningful on a shared machine too.
 Exits with 1 if a result differs from the expected one. Needs Python 3.11.
@@ -158,7 +158,9 @@ def run_case(case: Case, arguments: argparse.Namespace, limits: list[str]) -> Ca
         cpu_before = children_cpu_seconds()
         with report.with_suffix(".log").open("w") as log:
             test = subprocess.Popen(command, env=environment, stdout=log, stderr=log)
-        if not wait_for(test, directory / "findings", case.get("expect", [])):
+        # The libraries of the blind trial have other bugs that violate the same guarantees.
+        expected = [] if case["group"] == "blind" else case.get("expect", [])
+        if not wait_for(test, directory / "findings", expected):
             print(report.with_suffix(".log").read_text(), file=sys.stderr)
             return None
         cpu = {"cpu_seconds": children_cpu_seconds() - cpu_before}

@@ -272,6 +272,15 @@ fn a_run_with_a_busy_loop_ends_once_it_has_shown_that() {
     assert_contains(&output, &["BUG traffic-bounded", "was too costly to finish"]);
 }
 
+/// With five times the lease, the library's timeout would end this release.
+#[test]
+fn a_late_release_is_a_bug_with_a_shortest_fault_although_a_long_lease_hides_it() {
+    let output = Project::plain()
+        .run("test small --option mistake=checks-then-frees --first --jobs 1 --runs 44", 1);
+    assert_contains(&output, &["Signature \"late release\"", "it takes only a pause of 2."]);
+    assert!(!output.contains("not counted as a bug"), "{output}");
+}
+
 #[test]
 fn a_finding_does_not_overwrite_another_with_its_name() {
     let project = Project::new("exec $0 adapter --mistake always-held");

@@ -5,7 +5,7 @@ import logging
 import kazoo.version
 from kazoo.client import KazooClient, KazooState
 from kazoo.exceptions import LockTimeout
-from locklab_adapter import Adapter, Refused, Settings, current_call, lost, run
+from locklab_adapter import Adapter, Refused, Settings, current_call, lost, run, suspect
 
 logging.disable(logging.CRITICAL)
 
@@ -22,9 +22,11 @@ class ReadWrite(Adapter):
         self.client.ensure_path("/locks")
 
     def state_changed(self, state: str) -> None:
-        if state == KazooState.LOST:
-            for lock in list(self.locks):
+        for lock in list(self.locks):
+            if state == KazooState.LOST:
                 lost(lock)
+            elif state == KazooState.SUSPENDED:
+                suspect(lock)
 
     def acquire(self, lock: str, wait: float) -> None:
         kind = self.client.ReadLock if current_call().mode == "read" else self.client.WriteLock

@@ -1,5 +1,6 @@
 // rueidislock 1.0.80: after one slow reply, a waiter sleeps although the lock is free. A client
-// whose clock is behind the server's is granted a lock that has expired already.
+// whose clock is behind the server's is granted a lock that has expired already. A holder
+// that is cut off keeps its context after the lock has passed on.
 //
 // Usage: go run rueidis_lock.go PORT AHEAD_PORT, with disposable Redis servers on 127.0.0.1. The
 // second one's clock must be ahead: start it with FAKETIME=+10s and
@@ -22,18 +23,35 @@ import (
 
 var delaysNextWrite atomic.Bool
 
+// lastConn is the newest connection, and cutConn one whose traffic is lost.
+var lastConn, cutConn atomic.Value
+
 type slowConn struct{ net.Conn }
 
 func (c slowConn) Write(bytes []byte) (int, error) {
+	if cutConn.Load() == c.Conn {
+		return len(bytes), nil
+	}
 	if delaysNextWrite.Swap(false) {
 		time.Sleep(40 * time.Millisecond)
 	}
 	return c.Conn.Write(bytes)
 }
 
+func (c slowConn) Read(bytes []byte) (int, error) {
+	for {
+		if count, err := c.Conn.Read(bytes); err != nil || cutConn.Load() != c.Conn {
+			return count, err
+		}
+	}
+}
+
 func connect(port string) rueidislock.Locker {
 	dial := func(address string, dialer *net.Dialer, _ *tls.Config) (net.Conn, error) {
 		conn, err := dialer.Dial("tcp", address)
+		if err == nil {
+			lastConn.Store(conn)
+		}
 		return slowConn{conn}, err
 	}
 	locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
@@ -57,6 +75,17 @@ func main() {
 	delaysNextWrite.Store(true)
 	if _, _, err := waiter.WithContext(deadline, "job"); err != nil {
 		fmt.Println("BUG: the only client was not granted the lock:", err)
+	} else {
+		fmt.Println("ok")
+	}
+
+	held, _, err := connect(os.Args[1]).WithContext(context.Background(), "cut")
+	if err != nil {
+		log.Fatal(err)
+	}
+	cutConn.Store(lastConn.Load())
+	if _, _, err := connect(os.Args[1]).WithContext(context.Background(), "cut"); err == nil && held.Err() == nil {
+		fmt.Println("BUG: the former holder's context is still live")
 	} else {
 		fmt.Println("ok")
 	}

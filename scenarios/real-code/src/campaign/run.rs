@@ -170,6 +170,9 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
             }
             (seen.bugs, seen.notes)
         };
+        if self.has_found_enough(&self.state()) {
+            return;
+        }
         for violation in bugs {
             self.investigate(runner, &job, Witness { run: run.clone(), violation });
         }
@@ -192,7 +195,7 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
     /// Counts a violation as an occurrence of a known bug, dismisses it, or reports it.
     fn investigate(&self, runner: &mut R, job: &Job<R::Case, W::Purpose>, witness: Witness<R>) {
         let (cause, mut state) = (R::cause(&witness), self.state());
-        if state.findings.pending.contains(&cause) || self.has_found_enough(&state) {
+        if state.findings.pending.contains(&cause) {
             return;
         }
         if let Some(position) = state.findings.recognise(&cause, job.source) {

@@ -19,12 +19,13 @@ const STALL: Ticks = RECOVERY + 3 * LEASE;
 const FAULTS: [(bool, Action); 18] = [
     (true, Action::Release),
     (false, Action::Release),
-    (true, Action::Crash),
-    (true, Action::Reset),
-    (false, Action::Reset),
-    (true, Action::Cancel),
-    (false, Action::Pause(1200)),
     (true, Action::Delay(BRIEF)),
+    (true, Action::Reset),
+    (true, Action::Cancel),
+    // The standard cases have tried these three at each step.
+    (true, Action::Crash),
+    (false, Action::Reset),
+    (false, Action::Pause(1200)),
     (false, Action::Delay(500)),
     (false, Action::Cancel),
     (true, Action::Delay(1200)),

@@ -145,6 +145,13 @@ impl Signature {
         let faults = faults.filter(|it| it.origin != Origin::Repair);
         let phases = faults.clone().filter_map(|fault| match fault.action {
             action if action.sets_wall_clock() => Some(Condition::WrongClock),
+            // A jump of a server's clock is excused at once, so later harm is due to the skew.
+            Action::JumpServerClock(..)
+                if fault.to + run.history.lease < violation.evident_at
+                    && violation.property == Property::MutualExclusion =>
+            {
+                Some(Condition::WrongClock)
+            }
             // What remains of a wrong speed is a wrong reading.
             Action::ClockRate(..) if fault.to + run.history.lease < violation.evident_at => {
                 Some(Condition::WrongClock)
