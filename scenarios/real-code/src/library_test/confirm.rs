@@ -1,6 +1,6 @@
 //! Confirms that a violation is not an effect of a short lease.
 
-use super::case::{Case, MAX_PATIENCE};
+use super::case::{Case, LEASE, MAX_PATIENCE, Ticks};
 use super::checker::Violation;
 use super::follow_up::{nearby, without_late_releases};
 use super::profile::Profile;
@@ -43,6 +43,19 @@ fn is_plain_loss(case: &Case, bug: &Violation, profile: &Profile) -> bool {
         && case.faults().next().is_none()
 }
 
+/// Gives the times of under a lease the real length that they had with the old one. A race depends
+/// on a library's fixed delays, which do not grow with the lease.
+fn at_old_pace(mut case: Case, old_lease_ms: u64) -> Case {
+    for session in &mut case.sessions {
+        let faults = session.faults.iter_mut().filter_map(|fault| fault.action.duration_mut());
+        let times = [&mut session.start, &mut session.hold].into_iter().chain(&mut session.wait);
+        for ticks in times.chain(faults).filter(|ticks| **ticks < LEASE) {
+            *ticks = (u64::from(*ticks) * old_lease_ms).div_ceil(case.lease_ms) as Ticks;
+        }
+    }
+    case
+}
+
 /// Returns true if the run's bug cannot be blamed on a short lease.
 pub(super) fn confirm(runner: &mut Runner<'_>, run: &Run) -> Result<bool, RealError> {
     let Some(bug) = run.verdict.bug() else { return Ok(false) };
@@ -72,6 +85,7 @@ pub(super) fn confirm(runner: &mut Runner<'_>, run: &Run) -> Result<bool, RealEr
         variants.push(Case { patience, ..run.case.clone() });
     }
     if runner.is_deterministic() {
+        variants.push(at_old_pace(longer.clone(), run.case.lease_ms));
         variants.extend(nearby(&longer).into_iter().take(NEARBY_CONFIRMATIONS));
     }
     for case in variants {
@@ -88,6 +102,12 @@ mod tests {
     use crate::library_test::case::Session;
     use crate::library_test::suite;
     use locklab_protocols::time::Time;
+
+    #[test]
+    fn a_race_keeps_its_real_times_while_a_long_hold_grows_with_the_lease() {
+        let case = Case::new(Duration::from_secs(10), vec![Session::new(0, 500, 3200).waiting(60)]);
+        assert_eq!(at_old_pace(case, 2000).sessions, [Session::new(0, 100, 3200).waiting(12)]);
+    }
 
     #[test]
     fn a_loss_without_faults_counts_at_a_short_lease_only_if_the_user_chose_it() {
