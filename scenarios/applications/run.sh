@@ -14,7 +14,7 @@ trap 'rm -rf "$scratch"' EXIT
 # expect CODE DIRECTORY
 expect() {
     local status=0
-    "$locklab" test "$2" --first --quiet --time 30m --runs "${RUNS:-60}" --out "$scratch/findings" || status=$?
+    "$locklab" test "$2" --first --quiet ${RUNS:+--runs "$RUNS"} --out "$scratch/findings" || status=$?
     [ "$status" = "$1" ] || { echo "expected exit code $1, but got $status" >&2 && return 1; }
 }
 

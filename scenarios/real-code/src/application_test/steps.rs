@@ -8,7 +8,11 @@ use super::application::Application;
 use super::driver::History;
 use super::traffic::{Effect, Message};
 use locklab_protocols::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+
+/// If more steps than this occur once and begin with the same word, their other words are probably
+/// data, such as names. Only this many count: the first ones and the last ones.
+const MAX_LOOKALIKES: usize = 24;
 
 /// The reply that ends the first occurrence of each step after the warm-up.
 pub(super) fn steps<'a>(application: &Application, history: &'a History) -> Vec<&'a Message> {
@@ -28,7 +32,49 @@ pub(super) fn steps<'a>(application: &Application, history: &'a History) -> Vec<
     let command = |message: &Message| application.workers[message.worker].1;
     last_reads.retain(|_, read| steps.iter().all(|step| command(step) != command(read)));
     steps.extend(last_reads.into_values());
-    let mut seen = BTreeSet::new();
-    steps.retain(|step| seen.insert((command(step), &step.shape)));
+    distinct(steps, command)
+}
+
+fn distinct(mut steps: Vec<&Message>, command: impl Fn(&Message) -> usize) -> Vec<&Message> {
+    let (mut counts, mut lookalikes) = (BTreeMap::new(), BTreeMap::<_, Vec<_>>::new());
+    steps.retain(|step| {
+        *counts.entry((command(step), &step.shape)).and_modify(|count| *count += 1).or_insert(1)
+            == 1
+    });
+    for step in steps.iter().filter(|step| counts[&(command(step), &step.shape)] == 1) {
+        lookalikes.entry((command(step), step.shape.split(' ').next())).or_default().push(*step);
+    }
+    for all in lookalikes.values().filter(|all| all.len() > MAX_LOOKALIKES) {
+        let middle = &all[MAX_LOOKALIKES / 2..all.len() - MAX_LOOKALIKES / 2];
+        steps.retain(|step| !middle.iter().any(|other| std::ptr::eq(*step, *other)));
+    }
     steps
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_names_do_not_make_many_steps_or_hide_one() {
+        let mut shapes =
+            Vec::from_iter((1..=100).map(|length| format!("SET {}", "a".repeat(length))));
+        shapes.splice(50..50, ["SET lock", "SET lock", "DEL lock"].map(str::to_owned));
+        let (sent, effect) = (Time::ZERO, Effect::Change);
+        let reply = |shape| Message {
+            worker: 0,
+            peer: 0,
+            is_request: false,
+            sent,
+            text: String::new(),
+            shape,
+            effect,
+        };
+        let replies = Vec::from_iter(shapes.into_iter().map(reply));
+        let steps = distinct(replies.iter().collect(), |_| 0);
+        assert_eq!(
+            (steps.len(), &*steps[12].shape, &*steps[13].shape),
+            (26, "SET lock", "DEL lock")
+        );
+    }
 }

@@ -192,8 +192,10 @@ pub(super) fn cases(profile: &Profile, baselines: &[(Baseline, History)]) -> Vec
                     };
                     // Only a second client shows the effect of a delay.
                     let has_company = case.sessions.len() > profile.permits();
+                    // A brief delay looks for a race, which depends on what that client is doing.
+                    let context = (action == Action::Delay(BRIEF)).then_some(case.sessions[0].hold);
                     let is_new = (has_company || action.duration() == 0)
-                        && seen.insert((index, kind, action));
+                        && seen.insert((index, kind, action, context));
                     ranked.push((!is_new, with(action)));
                     if is_new && phase != Phase::Release {
                         ranked.extend(other_followers(profile, action).map(|it| (false, with(it))));

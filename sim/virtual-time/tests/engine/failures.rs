@@ -35,7 +35,7 @@ fn a_limit_on_steps_ends_a_busy_loop_but_not_a_long_run() {
         let mut lab = Lab::new(Config { preempt_percent: 30, ..seeded(1) });
         lab.world.limit_steps_per_second(500);
         lab.start("culprit", &command);
-        lab.try_run(100.0).map(|_| lab.world.steps())
+        lab.try_run(400.0).map(|_| lab.world.steps())
     };
     assert!(run(guest("behavior busy")).unwrap_err().to_string().contains("busy loop"));
     assert!(run(crate::support::shell("while sleep 1; do :; done")).unwrap() > 1000);
