@@ -92,7 +92,10 @@ pub(crate) fn a_pause_past_its_lease_breaks_it_and_a_fence_saves_the_data() {
     let paused = row(&page, "gc-pause-past-lease");
     assert!(paused.contains("mutual-exclusion"), "{page}");
     assert_eq!(output.status.code(), Some(0), "{page}");
-    assert_eq!(paused.matches("no-lost-update").count(), 1, "only without a fence: {page}");
+    // The row wraps if a waiter happens to starve too.
+    let table = page.lines().take_while(|line| !line.starts_with("note:"));
+    let losses = table.flat_map(|line| line.matches("no-lost-update"));
+    assert_eq!(losses.count(), 1, "only without a fence: {page}");
 }
 
 pub(crate) fn what_happens_to_its_connections_and_servers_is_felt() {
