@@ -10,7 +10,7 @@ command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-serve
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-python3 scenarios/library-bugs/run.py --locklab "$PWD/target/release/locklab" --work "$scratch" --runs 80 --first \
+python3 scenarios/library-bugs/run.py --locklab "$PWD/target/release/locklab" --work "$scratch" --runs 110 --first \
     redis-py-setnx-expire redis-py-async-cancel redis-py-async-cancel-fixed
 
 # A sample of the seeded mistakes, and a valid design.
