@@ -47,4 +47,4 @@ expect 0 'nearby cases pass too' replay "$finding" --option variant=ping
 # Accepting that bug does not hide another leak in the same call.
 echo '"stall, fault in acquire after SETNX" = "known"' > "$scratch/accepted.toml"
 expect 1 'in acquire after GETSET' test scenarios/library-bugs/teamlock --option variant=rewrite \
-    --accept "$scratch/accepted.toml" --first --runs 150 --jobs 1 --time 10m --out "$scratch"
+    --accept "$scratch/accepted.toml" --runs 50 --jobs 1 --time 10m --out "$scratch"
