@@ -8,7 +8,7 @@
 use super::case::{Action, BRIEF, Phase, Start};
 use super::checker::Violation;
 use super::confirm::is_stall;
-use super::history::{CallKind, Disturbance, History, Message, Origin, Outcome};
+use super::history::{CallKind, Disturbance, History, Message, Origin, Outcome, Record};
 use super::runner::Run;
 use crate::campaign::findings;
 use crate::line_protocol::ReleaseOutcome;
@@ -91,6 +91,7 @@ pub(super) fn late_release<'a>(
     let late = pairs.filter_map(|(former, holder)| {
         let release = former.calls_of(CallKind::Release).next()?;
         holder.granted().filter(|at| former.acquire().is_some_and(|call| call.asked < *at))?;
+        (!is_granted_over(history, former, holder)).then_some(())?;
         let sent = release.asked..=release.answered.unwrap_or(history.end);
         // A holder that has released its lock since then was not harmed.
         let has_ended = holder.calls_of(CallKind::Release).any(|it| {
@@ -101,6 +102,14 @@ pub(super) fn late_release<'a>(
         requests.filter(|(_, it)| sent.contains(&it.sent) && it.text != CONTROL).last()
     });
     late.max_by_key(|(at, _)| *at)
+}
+
+/// True if an acquire succeeded with a request that arrived while another client held the lock. That
+/// request did the harm, and not the release that follows it.
+fn is_granted_over(history: &History, taker: &Record, holder: &Record) -> bool {
+    holder.granted().zip(taker.granted()).is_some_and(|span| {
+        history.requests(taker.client, span).any(|(_, request)| request.text != CONTROL)
+    })
 }
 
 /// True if no fault can have delayed the release that sent this request, or made it fail.
