@@ -143,6 +143,20 @@ fn a_setting_that_its_node_does_not_read_is_a_warning_with_line_and_fix() {
         "5: `reentrant` has no effect on client 2: all nodes of `redisson` share one value\n\
          help: set it in `[lock]`"
     );
+    for (name, node, setting, is_ignored) in [
+        ("etcd", "server", "lease = '4s'", true),
+        ("zookeeper", "server", "lease = '4s'", true),
+        ("consul", "server", "lease = '20s'", true),
+        ("dynamodb", "server", "lease = '4s'", true),
+        ("postgres", "server", "client_keepalive = '4s'", true),
+        ("postgres", "client", "acquire_timeout = '4s'", true),
+        ("etcd", "client", "lease = '4s'", false),
+        ("raft", "server", "lease = '4s'", false),
+        ("postgres", "server", "acquire_timeout = '4s'", false),
+    ] {
+        let text = warnings(name, &format!("[{node}.1.lock]\n{setting}"));
+        assert_eq!(text.contains(&format!("no effect on {node} 1")), is_ignored, "{name}: {text}");
+    }
     let two_tables = "[server.1.lock.ttl]\nlease = '3s'\n[server.1.lock.shedlock]\nlease = '3s'";
     assert!(warnings("cron", two_tables).starts_with("7: `lease`"));
     let timeouts = |side| warnings("shedlock", &format!("[{side}.1.lock]\ntimeouts = 'product'"));

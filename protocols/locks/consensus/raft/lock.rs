@@ -97,7 +97,7 @@ pub use state::{AnswerRecord, IncomingSnapshot, Leader, OutgoingSnapshot, Progre
 
 use lock_table::Operation;
 use locklab_contract::contract::{
-    AgreementResult, Facts, Mode, Promise, Protocol, Role, Semantics, Servers,
+    AgreementResult, Facts, Mode, Promise, Protocol, Role, Semantics, Servers, Side,
 };
 use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
 use locklab_contract::id::{ClientId, LockId, Owner, ServerId};
@@ -328,6 +328,18 @@ impl Protocol for Raft {
 
     fn client(&self, id: ClientId, (): &()) -> RaftClient {
         RaftClient::new(id, self.servers, self.settings)
+    }
+
+    fn settings_ignored_by(&self, side: Side) -> Vec<&'static str> {
+        if side == Side::Client {
+            return Vec::new();
+        }
+        let mut keys = vec!["read_timeout_percent", "token"];
+        // A server compares its own lease with the interval between checkpoints.
+        if self.settings.client_sets_lease && self.settings.checkpoint_every.is_none() {
+            keys.extend(["lease", "max_session"]);
+        }
+        keys
     }
 
     fn has_account(&self, servers: Servers<'_, Self>) -> bool {

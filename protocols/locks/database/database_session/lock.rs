@@ -64,6 +64,7 @@ pub use message::{
 };
 pub use state::{DatabaseServer, PairState, SessionTimer};
 
+use locklab_contract::contract::Side;
 use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
@@ -524,6 +525,15 @@ impl Protocol for DatabaseLock {
         let Role::Leader = role;
         let primaries = servers.live().filter(|(_, server)| server.is_primary());
         primaries.filter(|_| self.nodes == 1).map(|(id, _)| id).collect()
+    }
+
+    fn settings_ignored_by(&self, side: Side) -> Vec<&'static str> {
+        match side {
+            // A timeout ends a transaction, unless it is that of a try-lock.
+            Side::Client if self.in_transaction() => vec!["random_order", "shared"],
+            Side::Client => vec!["acquire_timeout", "random_order", "shared"],
+            Side::Server => vec!["client_keepalive", "nodes", "shared"],
+        }
     }
 
     fn promises(&self) -> Vec<Promise> {

@@ -50,7 +50,7 @@ pub use client::{RecordClient, RecordStage, RecordTimer};
 pub use message::{ConditionalWrite, RecordMessage, WriteCondition};
 pub use server::{LeaseRecord, LeaseRecords, ReadLagTimer, RecordHolder, RecordServer};
 
-use locklab_contract::contract::Pace;
+use locklab_contract::contract::{Pace, Side};
 use locklab_contract::family::{CompiledFamily, Draw, DrawnValues, Family, ListedLock};
 use locklab_contract::model::{ModelConfig, ModelSize};
 use locklab_contract::prelude::*;
@@ -448,6 +448,14 @@ impl Protocol for RecordLock {
     fn owners(&self, servers: Servers<'_, Self>, lock: LockId) -> Vec<Owner> {
         let holders = servers.live().filter_map(|(_, server)| server.record(lock).holder);
         holders.map(|holder| holder.owner).collect()
+    }
+
+    fn settings_ignored_by(&self, side: Side) -> Vec<&'static str> {
+        match side {
+            Side::Client => Vec::new(),
+            // The clients time the lease. The database only reports it to the monitors.
+            Side::Server => vec!["lease", "never_expires"],
+        }
     }
 
     fn promises(&self) -> Vec<Promise> {
