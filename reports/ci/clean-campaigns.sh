@@ -26,8 +26,8 @@ for name in FIRST_SEED BATCH RUNS JOBS; do
     [[ ${!name:-1} =~ ^[1-9][0-9]{0,17}$ ]] || fail "$name is \`${!name}\`; set it to a positive whole number"
 done
 if [[ -z ${LOCKLAB:-} ]]; then
-    (cd "$root" && cargo build --locked --bin locklab)
-    LOCKLAB=${CARGO_TARGET_DIR:-$root/target}/debug/locklab
+    (cd "$root" && cargo build --locked --release --bin locklab)
+    LOCKLAB=${CARGO_TARGET_DIR:-$root/target}/release/locklab
 fi
 program=$(command -v "$LOCKLAB") || fail "cannot run \`$LOCKLAB\`; set LOCKLAB to the path of the program"
 build=$(cksum <"$program" | tr ' ' -)

@@ -1,6 +1,7 @@
 //! The advice of `choose`, `lease`, `envelope` and `compare` holds at the worst timing.
 
 mod attack;
+mod combinations;
 mod evidence;
 mod limits;
 mod random;

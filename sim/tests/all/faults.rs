@@ -36,6 +36,26 @@ fn pause(target: Targets) -> FaultSpec {
     FaultSpec::Pause(Pause { target, lasting: FaultDuration::For(5 * SECOND) })
 }
 
+#[test]
+fn a_write_that_a_crash_interrupts_is_reported_only_if_it_survives() {
+    for disk in [DiskLoss::Kept, DiskLoss::UnsyncedLost] {
+        let (target, lasting) = (Targets::from(Target::Storage), FaultDuration::For(SECOND));
+        let before_write = |after| StrikeTime::Event {
+            event: Trigger::Checked,
+            nth: 1,
+            at: Target::Clients.into(),
+            after,
+        };
+        let stall = DiskStall { target: target.clone(), lasting };
+        let crash = Crash { target, lasting, disk, flush: false };
+        let outcome = play(vec![
+            Fault { when: before_write(Duration::ZERO), kind: stall.into() },
+            Fault { when: before_write(SECOND / 2), kind: crash.into() },
+        ]);
+        assert_eq!(outcome.verdicts[&Guarantee::NoLostUpdate], Verdict::Held, "{disk:?}");
+    }
+}
+
 /// One of each kind that a single server can feel, and of those that few locks can.
 fn one_of_each() -> Vec<FaultSpec> {
     let lasting = FaultDuration::For(5 * SECOND);

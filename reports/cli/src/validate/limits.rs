@@ -7,14 +7,15 @@ use crate::{note, read_text};
 use locklab_formats::exit::Exit;
 use locklab_formats::merge::Shard;
 use locklab_formats::visible::visible;
-use locklab_scenarios::limits::measured::{Measurement, arguments};
+use locklab_scenarios::limits::measured::{Measurement, arguments, setups};
 use locklab_scenarios::sim::runs_are_stopped;
 use locklab_scenarios::validation::Pair;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-type Measurements = BTreeMap<String, Measurement>;
+/// The measurements by product and arguments.
+type Measurements = BTreeMap<(String, String), Measurement>;
 
 /// Measures this shard's products that the directory lacks, and saves after each one.
 pub(super) fn measure(
@@ -24,14 +25,21 @@ pub(super) fn measure(
     quiet: bool,
 ) -> Result<Exit, CliError> {
     let mut all = load(directory)?;
+    for pair in pairs {
+        let current: Vec<String> = setups(pair).iter().map(arguments).collect();
+        all.retain(|(product, arguments), _| {
+            *product != pair.product || current.contains(arguments)
+        });
+    }
     let suffix = shard.map(|Shard { number, of }| format!(".{number}-of-{of}"));
     let path = directory.join(format!("limits{}.json", suffix.unwrap_or_default()));
     let output = Output::anew(&path)?;
     let (skipped, step) = shard.map_or((0, 1), |shard| (shard.number - 1, shard.of));
     let mut exit = Exit::Fine;
-    for pair in pairs.iter().skip(skipped as usize).step_by(step as usize) {
-        let product = &pair.product;
-        if !all.get(product).is_some_and(|known| is_current(known, pair)) {
+    for pair in pairs.iter().skip(skipped as usize).step_by(step as usize).flat_map(setups) {
+        let (pair, product) = (&pair, &pair.product);
+        let key = (product.clone(), arguments(pair));
+        if all.get(&key).is_none_or(|known| u128::from(known.lease_ms) != pair.lease.as_millis()) {
             let progress = |step: &str| note(quiet, &format!("{product}: {}", visible(step)));
             progress("starting");
             let library = Library::open(pair, true).map_err(|why| why.to_string());
@@ -40,7 +48,7 @@ pub(super) fn measure(
                     output::tell("interrupted; the same command continues with this product");
                     return Ok(Exit::Stopped);
                 }
-                Ok(measurement) => all.insert(product.clone(), measurement),
+                Ok(measurement) => all.insert(key.clone(), measurement),
                 Err(why) => {
                     output::tell(&format!("skipped: {product}: {why}"));
                     exit = Exit::Undecided;
@@ -50,14 +58,9 @@ pub(super) fn measure(
         }
         let list: Vec<&Measurement> = all.values().collect();
         output.write(|file| writeln!(file, "{}", serde_json::to_string_pretty(&list)?));
-        output::print(&summary(&all[product]));
+        output::print(&summary(&all[&key]));
     }
     Ok(exit)
-}
-
-fn is_current(measurement: &Measurement, pair: &Pair) -> bool {
-    measurement.arguments == arguments(pair)
-        && u128::from(measurement.lease_ms) == pair.lease.as_millis()
 }
 
 /// Reads `limits.json` and the files of shards. A shard's measurement takes precedence.
@@ -70,14 +73,19 @@ fn load(directory: &Path) -> Result<Measurements, CliError> {
         if name.starts_with("limits.") && name.ends_with(".json") {
             let list: Vec<Measurement> = serde_json::from_str(&read_text(path)?)
                 .map_err(|error| CliError::unfit("a file of measured limits", path, &error))?;
-            all.extend(list.into_iter().map(|one| (one.product.clone(), one)));
+            all.extend(
+                list.into_iter().map(|one| ((one.product.clone(), one.arguments.clone()), one)),
+            );
         }
     }
     Ok(all)
 }
 
-fn summary(Measurement { product, library, server, runs, faults, .. }: &Measurement) -> String {
-    let mut lines = vec![format!("{product}: {library} on {server}, {runs} runs")];
+fn summary(
+    Measurement { product, library, server, servers, runs, faults, .. }: &Measurement,
+) -> String {
+    let count = if *servers > 1 { format!(" ({servers} servers)") } else { String::new() };
+    let mut lines = vec![format!("{product}: {library} on {server}{count}, {runs} runs")];
     lines.extend(faults.iter().map(|(name, fault)| {
         let witness = fault.witness.as_ref();
         format!("  {name}: {}", witness.map_or("no violation found", |run| &run.description))

@@ -91,16 +91,20 @@ impl Answer {
                 "Make the storage reject reads and writes with a stale fencing token.",
                 format!("damage --fence --have {}", lock.lock),
             ),
+            (None, None) if is_leader => {
+                ("Use a lock whose fencing token the storage checks.", "damage --fence".to_owned())
+            }
             (None, None) => (
                 "Use a row lock in the database that has the data, or a lock whose fencing token \
                  the storage checks.",
                 "damage --fence".to_owned(),
             ),
         };
+        let workload = if is_leader { " --workload leader" } else { "" };
         Self {
             headline: "None of these locks meets your requirements.".to_owned(),
             points: reason.into_iter().chain([("Instead", instead.to_owned())]).collect(),
-            command: format!("{} choose --impact {options}", program::call()),
+            command: format!("{} choose --impact {options}{workload}", program::call()),
         }
     }
 }

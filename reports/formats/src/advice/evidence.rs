@@ -69,7 +69,9 @@ pub(super) fn findings(
         let finding = Finding { hazard, tolerated_ms, fails_at_ms: *size_ms, run };
         found.extend((limits.job_ms >= *job_ms).then_some(finding));
     };
-    if let Some(measured) = measurement(product, limits) {
+    for measured in
+        measured::all_of(product.name()).filter(|it| has_lease(limits, Some(it.lease_ms)))
+    {
         for (name, hazard) in FAULTS {
             if let Some(fault) = measured.faults.get(name)
                 && let Some(witness) = &fault.witness
@@ -107,7 +109,8 @@ fn measurement(product: &Product, limits: &LockLimits) -> Option<&'static Measur
 }
 
 fn label(measured: &Measurement, conditions: &Conditions, limits: &mut LockLimits) {
-    limits.takeover_ms = limits.takeover_ms.map(|time| time.max(measured.takeover_ms.unwrap_or(0)));
+    let takeovers = measured::all_of(&measured.product).filter_map(|it| it.takeover_ms);
+    limits.takeover_ms = limits.takeover_ms.map(|time| takeovers.fold(time, u64::max));
     let is_complete = FAULTS[..3].iter().all(|(name, _)| measured.faults.contains_key(*name));
     let has_same_network = conditions.round_trip.is_none() && conditions.clock_rate.is_none();
     if is_complete && has_same_network && limits.job_ms == measured.job_ms {

@@ -7,6 +7,7 @@ use locklab::scenarios::limits::{Trial, known, measured};
 use locklab::scenarios::scenario::Scenario;
 use locklab::scenarios::validation::Pair;
 use serde_json::Value;
+use std::collections::BTreeSet;
 
 const COUNTEREXAMPLES: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/validation/counterexamples");
@@ -77,6 +78,40 @@ fn no_limit_is_longer_than_a_measured_violation() {
         }
     }
     assert_prints("about etcd-mutex", 0, &["unsafe at 2.1 s"]);
+}
+
+#[test]
+fn no_limit_is_longer_than_the_fault_of_a_counterexample() {
+    for (name, product, fault, size_ms) in [
+        ("etcd-mutex-partition-of-3s", "etcd-mutex", "partition", 3_300.0),
+        ("etcd-partition-of-28s", "etcd", "partition", 28_000.0),
+        ("etcd-one-of-three-restarts", "etcd", "restart", 65_000.0),
+    ] {
+        let text =
+            std::fs::read_to_string(format!("{COUNTEREXAMPLES}/{name}.toml")).expect("it exists");
+        let system = system_of(&Scenario::from_toml(name, &text).expect("it is valid"), true);
+        assert_eq!(limits(&system, product)[fault]["verdict"], "unsafe", "{name}");
+        let page = stdout(&locklab(&["about", product])).to_lowercase();
+        let row = page.lines().find(|line| line.contains(fault) && line.contains("unsafe at"));
+        assert!(
+            row.and_then(first_duration_ms).is_some_and(|quoted| quoted <= size_ms),
+            "{name}: {page}"
+        );
+    }
+}
+
+/// `redis-py-7-late-grant` shows a violation that version 8 does not have.
+#[test]
+fn a_limit_names_its_version() {
+    for command in [
+        "about redis-py",
+        "lease redis-py --leases 10s",
+        "envelope redis-py --over partition --guarantee mutual-exclusion --seeds 1",
+        "choose --impact waste --have redis-py",
+        "choose --impact waste --have redis-py --lease 11s",
+    ] {
+        assert_prints(command, 0, &["redis-py 8.2.1"]);
+    }
 }
 
 #[test]
@@ -166,7 +201,12 @@ fn a_measurement_is_current_and_covers_only_its_own_lease() {
     assert!(measured::built_in().len() >= 12);
     for one in measured::built_in() {
         let pair = pairs.iter().find(|pair| pair.product == one.product).expect("it has a pair");
-        assert_eq!(one.arguments, measured::arguments(pair));
+        let expected: BTreeSet<_> =
+            measured::setups(pair).iter().map(measured::arguments).collect();
+        assert_eq!(
+            expected,
+            measured::all_of(&one.product).map(|it| it.arguments.clone()).collect()
+        );
         for run in one.faults.values().filter_map(|fault| fault.witness.as_ref()) {
             assert!(Trial::find(&run.scenario).is_some(), "{}", run.scenario);
         }

@@ -2,7 +2,7 @@
 
 use super::trial::HOLDER;
 use locklab_protocols::contract::{Event, LockEvent, WorkEvent};
-use locklab_protocols::id::NodeId;
+use locklab_protocols::id::{NodeId, ServerId};
 use locklab_protocols::time::Time;
 use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use std::time::Duration;
@@ -33,7 +33,9 @@ pub(super) struct Section {
     pub(super) granted: Option<Duration>,
     /// When it began to release the lock, from the start of the run.
     pub(super) released: Option<Duration>,
-    pub(super) has_leader: bool,
+    pub(super) leader: Option<ServerId>,
+    /// The server that received the holder's last request before its release.
+    pub(super) server: Option<ServerId>,
     messages: Vec<Message>,
 }
 
@@ -64,14 +66,20 @@ impl Section {
                 let is_request = from == holder && matches!(to, NodeId::Server(_));
                 let is_reply = to == holder && matches!(from, NodeId::Server(_));
                 let sent = sent.since(Time::ZERO);
+                if let NodeId::Server(server) = to
+                    && is_request
+                    && self.released.is_none()
+                {
+                    self.server = Some(server);
+                }
                 if (is_request || is_reply) && sent >= self.requested {
                     self.messages.push(Message { sent, delivered: now, is_request });
                 }
             }
-            TraceEvent::Lead { leaders } => self.has_leader |= !leaders.is_empty(),
+            TraceEvent::Lead { leaders } => self.leader = leaders.first().copied().or(self.leader),
             TraceEvent::Seen(seen) => match seen.event {
                 Event::Work(WorkEvent::Acquires { .. }) => {
-                    *self = Self { requested: now, has_leader: self.has_leader, ..Self::default() };
+                    *self = Self { requested: now, leader: self.leader, ..Self::default() };
                 }
                 Event::Lock(LockEvent::Granted { .. }) => self.granted = Some(now),
                 Event::Work(WorkEvent::Releases { .. }) => self.released = Some(now),

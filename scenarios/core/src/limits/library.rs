@@ -18,6 +18,7 @@ use locklab_protocols::time::Time;
 use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use locklab_sim::{Recording, RunOutcome, runs_are_stopped};
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::ops::{ControlFlow, Range};
 use std::time::Duration;
 
@@ -33,6 +34,9 @@ const KEEPALIVE: Duration = Duration::from_secs(8100);
 /// The longest interval between two TCP retransmissions.
 const MAX_BACKOFF: Duration = Duration::from_secs(120);
 
+/// The number of seeds that are tried in order to connect the holder to another member of a cluster.
+const PLACEMENT_SEEDS: u64 = 9;
+
 /// A place and time for a fault.
 #[derive(Clone, Copy, Debug)]
 struct Aim {
@@ -42,6 +46,8 @@ struct Aim {
     at: Duration,
     kind: BoundaryKind,
     is_in_release: bool,
+    /// The first seed of its runs, which decides the server that the holder uses.
+    seed: u64,
 }
 
 /// The search for the limits of a real library on its servers.
@@ -51,7 +57,8 @@ pub struct LibrarySearch<'a> {
     conditions: Conditions,
     semantics: Semantics,
     servers: usize,
-    has_leader: bool,
+    /// For each observed seed on servers with a leader, whether the holder used that leader.
+    uses_leader: BTreeSet<bool>,
     lease: Duration,
     job: Duration,
     seeds: Range<u64>,
@@ -90,7 +97,7 @@ impl<'a> LibrarySearch<'a> {
             conditions,
             semantics,
             servers: lock.servers(),
-            has_leader: false,
+            uses_leader: BTreeSet::new(),
             lease: scenario.lock.lease_or_default(),
             job: whole_millis(job.min(MAX_TIME)),
             seeds,
@@ -99,37 +106,75 @@ impl<'a> LibrarySearch<'a> {
             runs: Cell::default(),
         };
         // A job that outlasts the observation shows no release, so a short one is observed too.
-        if !search.observe(search.job)? {
+        let seed = search.seeds.start;
+        if !search.observe(search.job, seed)? {
             let first = search.aims.len();
-            search.observe(SHORT_JOB.min(search.lease / 2))?;
+            search.observe(SHORT_JOB.min(search.lease / 2), seed)?;
             let short = search.aims.split_off(first);
             search.aims.extend(short.into_iter().filter(|aim| aim.is_in_release));
         }
+        search.observe_other_member()?;
         search.takeover = search.measure_takeover()?;
         Ok(search)
     }
 
+    fn is_cluster(&self) -> bool {
+        self.servers > 2 && !self.uses_leader.is_empty()
+    }
+
+    /// Adds aims for a holder on a follower if it has used the leader so far, or the reverse.
+    fn observe_other_member(&mut self) -> Result<(), NotTested> {
+        let known = self.aims.len();
+        for seed in (self.seeds.start + 1..).take(PLACEMENT_SEEDS as usize) {
+            if !self.is_cluster() || self.uses_leader.len() > 1 {
+                break;
+            }
+            self.observe(self.job, seed)?;
+            if self.uses_leader.len() == 1 {
+                self.aims.truncate(known);
+            }
+        }
+        Ok(())
+    }
+
+    /// Names the members of a cluster through which the holder was seen to work.
+    pub(super) fn placements(&self) -> Vec<&'static str> {
+        let roles = self.uses_leader.iter().filter(|_| self.is_cluster());
+        roles.map(|leads| if *leads { "the leader" } else { "a follower" }).collect()
+    }
+
     /// Adds the aims of a job of this length. Returns true if they include its release.
-    fn observe(&mut self, job: Duration) -> Result<bool, NotTested> {
+    fn observe(&mut self, job: Duration, seed: u64) -> Result<bool, NotTested> {
         // A short job runs twice, so that the second acquire finds its connections open. That takes
         // too long if the library leaves its lock to expire.
-        let (mut timing, mut section) = self.section(job, (job <= self.lease).then_some(SECOND))?;
+        let (mut timing, mut section) =
+            self.section(job, (job <= self.lease).then_some(SECOND), seed)?;
         if section.granted.is_none() && timing.idle.is_some() {
-            (timing, section) = self.section(job, None)?;
+            (timing, section) = self.section(job, None, seed)?;
         }
         let granted = section.granted.ok_or(NotTested("the lock is never granted".to_owned()))?;
-        let timing = Timing { rival: Some(whole_millis(granted)), ..timing };
-        self.has_leader |= section.has_leader;
+        if job == self.job {
+            self.uses_leader.extend(section.leader.map(|leader| section.server == Some(leader)));
+        }
+        let server = section.server.filter(|_| self.is_cluster());
+        let timing = Timing { rival: Some(whole_millis(granted)), server, ..timing };
         if let Some(released) = section.released {
             // The holder's write takes one round trip, and its last check precedes that.
             let at = released.saturating_sub(self.conditions.delays().1 * 2);
-            self.aims.push(Aim { timing, at, kind: BoundaryKind::Idle, is_in_release: false });
+            self.aims.push(Aim {
+                timing,
+                at,
+                kind: BoundaryKind::Idle,
+                is_in_release: false,
+                seed,
+            });
         }
         self.aims.extend(section.boundaries().into_iter().map(|boundary| Aim {
             timing: Timing { request: Some(whole_millis(boundary.offset)), ..timing },
             at: section.requested + boundary.offset,
             kind: boundary.kind,
             is_in_release: boundary.is_in_release,
+            seed,
         }));
         Ok(section.released.is_some())
     }
@@ -139,13 +184,14 @@ impl<'a> LibrarySearch<'a> {
         &self,
         job: Duration,
         idle: Option<Duration>,
+        seed: u64,
     ) -> Result<(Timing, Section), NotTested> {
         let until = self.lease.min(job) * if idle.is_some() { 2 } else { 1 };
         let until = until + self.conditions.recovery();
         let timing = Timing { job, idle, until: Some(until), ..Timing::default() };
         let mut section = Section::default();
         let trial = self.trial(Injection::Nothing, Duration::ZERO, timing);
-        self.trace(&trial, |entry| section.record(entry))?;
+        self.trace(&trial, seed, |entry| section.record(entry))?;
         Ok((timing, section))
     }
 
@@ -160,17 +206,22 @@ impl<'a> LibrarySearch<'a> {
         let offset = Some((timing.job / 2).min(SECOND / 10));
         let timing = Timing { offset, until: Some(granted + patience), ..timing };
         let (mut failed, mut takeover) = (None, None);
-        self.trace(&self.trial(Injection::HolderLoss, patience, timing), |entry| {
-            let now = entry.at.since(Time::ZERO);
-            match entry.what {
-                TraceEvent::FaultBegins { fault: 0, .. } => failed = Some(now),
-                TraceEvent::Seen(seen) if seen.node != NodeId::Client(HOLDER) => {
-                    let is_grant = matches!(seen.event, Event::Lock(LockEvent::Granted { .. }));
-                    takeover = takeover.or(failed.filter(|_| is_grant).map(|failed| now - failed));
+        self.trace(
+            &self.trial(Injection::HolderLoss, patience, timing),
+            self.seeds.start,
+            |entry| {
+                let now = entry.at.since(Time::ZERO);
+                match entry.what {
+                    TraceEvent::FaultBegins { fault: 0, .. } => failed = Some(now),
+                    TraceEvent::Seen(seen) if seen.node != NodeId::Client(HOLDER) => {
+                        let is_grant = matches!(seen.event, Event::Lock(LockEvent::Granted { .. }));
+                        takeover =
+                            takeover.or(failed.filter(|_| is_grant).map(|failed| now - failed));
+                    }
+                    _ => {}
                 }
-                _ => {}
-            }
-        })?;
+            },
+        )?;
         Ok(takeover)
     }
 
@@ -228,7 +279,7 @@ impl<'a> LibrarySearch<'a> {
         let aims = self.aims.iter().filter(|aim| aim.kind != BoundaryKind::Reply);
         let (idle, busy): (Vec<&Aim>, _) = aims.partition(|aim| aim.kind == BoundaryKind::Idle);
         let mut limit = smallest(self.horizon(), 100, &[idle, busy].concat(), |aim, size| {
-            self.attempt(Injection::Pause, size, aim, self.seeds.clone())
+            self.attempt(Injection::Pause, size, aim)
         })?;
         if limit.witness.is_none() && !self.semantics.keeps_until_released {
             return Err(NotTested("no trial made its lease expire".to_owned()));
@@ -248,17 +299,17 @@ impl<'a> LibrarySearch<'a> {
             }
             Hazard::Restart => {
                 let brief = (self.job / 10).min(SECOND);
-                [brief, window, window * 3].map(|size| (Injection::FullRestart, size)).into()
+                let outages =
+                    [brief, window, window * 3].map(|size| (Injection::FullRestart, size));
+                let member = self.is_cluster().then_some((Injection::MemberRestart, window));
+                outages.into_iter().chain(member).collect()
             }
             Hazard::Failover if self.servers > 1 => {
-                let leader = self.has_leader.then_some(Injection::LeaderLoss);
+                let leader = (!self.uses_leader.is_empty()).then_some(Injection::LeaderLoss);
                 leader.into_iter().chain([Injection::ServerLoss]).map(|it| (it, window)).collect()
             }
             _ => return Err(NotTested("the fault does not apply to this lock".to_owned())),
         };
-        // A library's odd seeds leave TCP to its backoff, and its even seeds retransmit at once.
-        let extra = u64::from(hazard == Hazard::Partition);
-        let seeds = self.seeds.start..self.seeds.end.max(self.seeds.start + 1 + extra);
         // Servers that fail end an exchange as a whole, so only its requests are aimed at.
         let fits = |aim: &&Aim| {
             hazard == Hazard::Partition || aim.kind != BoundaryKind::Reply && !aim.is_in_release
@@ -266,17 +317,22 @@ impl<'a> LibrarySearch<'a> {
         // Most violations begin near the grant, so those boundaries come first.
         let mut aims: Vec<&Aim> = self.aims.iter().filter(fits).collect();
         aims.sort_by_key(|aim| aim.at.abs_diff(aim.timing.rival.unwrap_or_default()));
+        let mut worst =
+            Limit { tolerated: faults.iter().map(|(_, size)| *size).max(), witness: None };
         for &(injection, size) in &faults {
+            if worst.witness.as_ref().is_some_and(|found| found.trial.injection == injection) {
+                continue;
+            }
+            let size = size.min(worst.tolerated.unwrap_or(size));
             // Of a failover or a brief outage, it only matters whether it is safe.
             let parts = if hazard == Hazard::Failover || size <= SECOND { 0 } else { 8 };
-            let limit = smallest(size, parts, &aims, |aim, size| {
-                self.attempt(injection, size, aim, seeds.clone())
-            })?;
+            let limit =
+                smallest(size, parts, &aims, |aim, size| self.attempt(injection, size, aim))?;
             if limit.witness.is_some() {
-                return Ok(limit);
+                worst = limit;
             }
         }
-        Ok(Limit { tolerated: faults.iter().map(|(_, size)| *size).max(), witness: None })
+        Ok(worst)
     }
 
     fn attempt(
@@ -284,7 +340,6 @@ impl<'a> LibrarySearch<'a> {
         injection: Injection,
         size: Duration,
         aim: &Aim,
-        seeds: Range<u64>,
     ) -> Result<Option<Witness>, NotTested> {
         let (size, round_trip) = (whole_millis(size), self.conditions.delays().1 * 2);
         let end = aim.at + size;
@@ -294,13 +349,16 @@ impl<'a> LibrarySearch<'a> {
         let (late, recovery) = match injection {
             Injection::Pause => (end.saturating_sub(SECOND / 50), Duration::ZERO),
             Injection::HolderCut => (end + SECOND / 5, size.min(MAX_BACKOFF)),
+            Injection::MemberRestart => (aim.at + self.horizon(), self.conditions.recovery()),
             Injection::FullRestart => (end + SECOND / 5, self.conditions.recovery()),
             _ => (aim.at + self.slack().unwrap_or(size), Duration::ZERO),
         };
         let late = late.max(aim.timing.rival.unwrap_or_default());
         let (late, until) = (Some(whole_millis(late)), Some(whole_millis(end + recovery + rest)));
         let trial = self.trial(injection, size, Timing { late, until, ..aim.timing });
-        for seed in seeds {
+        // A library's odd seeds leave TCP to its backoff, and its even seeds retransmit at once.
+        let least = if injection == Injection::HolderCut { 2 } else { 1 };
+        for seed in (aim.seed..).take(self.seeds.clone().count().max(least)) {
             if let Some(witness) = witness(&trial, &self.run(&trial, seed, Recording::Nothing)?) {
                 return Ok(Some(witness));
             }
@@ -318,12 +376,17 @@ impl<'a> LibrarySearch<'a> {
         Trial { injection, size: whole_millis(size), timing, conditions }
     }
 
-    fn trace(&self, trial: &Trial, mut listen: impl FnMut(TraceEntry)) -> Result<(), NotTested> {
+    fn trace(
+        &self,
+        trial: &Trial,
+        seed: u64,
+        mut listen: impl FnMut(TraceEntry),
+    ) -> Result<(), NotTested> {
         let mut listen = |entry| {
             listen(entry);
             ControlFlow::Continue(())
         };
-        let run = self.run(trial, self.seeds.start, Recording::Told(&mut listen))?;
+        let run = self.run(trial, seed, Recording::Told(&mut listen))?;
         match run.verdicts.get(&Guarantee::MutualExclusion) {
             Some(Verdict::Unknown { reason }) => Err(NotTested(reason.to_string())),
             _ => Ok(()),

@@ -28,9 +28,33 @@ pub fn built_in() -> &'static [Measurement] {
     &BUILT_IN
 }
 
-/// Returns the built-in measurement of a product.
+/// Returns the built-in measurement of a product that has the most servers.
 pub fn of(product: &str) -> Option<&'static Measurement> {
-    BUILT_IN.iter().find(|measurement| measurement.product == product)
+    all_of(product).max_by_key(|measurement| measurement.servers)
+}
+
+/// Returns the built-in measurements of a product, one for each of its [`setups`].
+pub fn all_of(product: &str) -> impl Iterator<Item = &'static Measurement> {
+    BUILT_IN.iter().filter(move |measurement| measurement.product == product)
+}
+
+/// Returns the setups in which a pair's library is measured. A pair is simplified to match its profile,
+/// so the others restore a cluster of three servers, or a Redis that has not yet seen the scripts.
+pub fn setups(pair: &Pair) -> Vec<Pair> {
+    let mut deployed = pair.clone();
+    deployed.options.remove("warm_scripts");
+    if let Some(service @ ("etcd" | "zookeeper" | "consul")) =
+        pair.server.strip_suffix("-stock").or(Some(&pair.server))
+    {
+        deployed.server = format!("{service}-three");
+        // Curator asks for a longer session than the pair has, and only the stock server reduces it.
+        if pair.adapter == "curator" {
+            deployed.options.remove("defaults");
+        }
+    }
+    let mut setups = vec![pair.clone(), deployed];
+    setups.dedup();
+    setups
 }
 
 /// Returns the command-line options that select a pair's library.
@@ -114,6 +138,9 @@ impl Measurement {
     ) -> Result<Self, NotTested> {
         let conditions = Conditions { lease: Some(pair.lease), ..Conditions::default() };
         let search = LibrarySearch::new(entry, &conditions, 1..2)?;
+        for member in search.placements() {
+            progress(&format!("a holder uses {member}"));
+        }
         let mut faults = BTreeMap::new();
         for (name, hazard) in FAULTS {
             if hazard == Hazard::Failover && servers == 1 {

@@ -411,7 +411,7 @@ impl Planner {
             _ if matches!(position, Position::Request(_)) => {
                 [SECOND, self.window()].into_iter().chain(between).collect()
             }
-            LeaderRestart | QuorumRestart | FullRestart => {
+            LeaderRestart | QuorumRestart | Injection::MemberRestart | FullRestart => {
                 let may_end_early = !self.conditions.fenced && self.job < self.window() * 3;
                 let between = between.into_iter().filter(|size| may_end_early && *size < self.job);
                 [MILLI, SECOND, self.window()].into_iter().chain(between).collect()

@@ -51,6 +51,7 @@ pub(super) enum Injection {
     ServerCut,
     LeaderRestart,
     QuorumRestart,
+    MemberRestart,
     FullRestart,
     LeaderLoss,
     SlowElection,
@@ -69,7 +70,7 @@ impl Injection {
 }
 
 /// The name and description of each injection. `{}` stands for its size.
-const INJECTIONS: [(Injection, &str, &str); 18] = [
+const INJECTIONS: [(Injection, &str, &str); 19] = [
     (Injection::Nothing, "calm", "runs without any fault"),
     (Injection::Pause, "pause", "the holder pauses for {}"),
     (Injection::HolderLoss, "holderloss", "the holder's machine fails"),
@@ -84,6 +85,7 @@ const INJECTIONS: [(Injection, &str, &str); 18] = [
     ),
     (Injection::LeaderRestart, "restart", "a server restarts after {} of downtime"),
     (Injection::QuorumRestart, "quorum", "a server of the holder's majority restarts after {}"),
+    (Injection::MemberRestart, "member", "the holder's server loses power for {}"),
     (Injection::FullRestart, "outage", "all servers restart after {} of downtime"),
     (Injection::LeaderLoss, "failover", "the lead server fails"),
     (Injection::ServerLoss, "serverloss", "a server fails"),
@@ -122,6 +124,8 @@ pub(super) struct Timing {
     pub(super) rival: Option<Duration>,
     /// When the run ends, even if the holder's job has not.
     pub(super) until: Option<Duration>,
+    /// The server that a fault on one server strikes, if not the first.
+    pub(super) server: Option<ServerId>,
 }
 
 /// A holder, its waiters, and one fault of a given size at a given timing.
@@ -159,6 +163,9 @@ impl Trial {
             successor: time("next"),
             rival: time("rival"),
             until: time("until"),
+            server: values
+                .get("server")
+                .map(|number| ServerId::at((*number).clamp(1, 99) as usize - 1)),
         };
         let drift = values.get("ppm").map(|ppm| (*ppm).min(Percent::ALL.ppm() - 1));
         let conditions = Conditions {
@@ -195,6 +202,7 @@ impl Trial {
         ];
         let numbers = times.into_iter().map(|(key, time)| (key, time.map(|time| time.as_millis())));
         let numbers = numbers.chain([
+            ("server", self.timing.server.map(|server| server.0.into())),
             ("rttus", round_trip.map(|time| time.as_micros())),
             ("ppm", clock_rate.map(|rate| Percent::from_field(rate).ppm().into())),
         ]);
@@ -334,7 +342,8 @@ impl Trial {
 
     /// Returns the faults. The injection itself is the first.
     fn faults(&self, waiters: &[Target]) -> Vec<(StrikeTime, FaultSpec)> {
-        let (holder, first) = (Target::Client(HOLDER), Target::Server(ServerId::at(0)));
+        let holder = Target::Client(HOLDER);
+        let server = Target::Server(self.timing.server.unwrap_or(ServerId::at(0)));
         let lasting = FaultDuration::For(self.size);
         let cut = |from: Target, to: Target, lasting| {
             Cut { from: from.into(), to: to.into(), one_way: false, reset: None, lasting }.into()
@@ -362,14 +371,18 @@ impl Trial {
                 return vec![(at(START), split)];
             }
             Injection::MinoritySplit => split(Target::Minority, Target::Majority, lasting),
-            Injection::ServerCut => cut(first, Target::Servers, lasting),
+            Injection::ServerCut => cut(server, Target::Servers, lasting),
             Injection::LeaderRestart => crash(Target::Leader, self.size),
-            Injection::QuorumRestart => crash(first, self.size),
+            Injection::QuorumRestart => crash(server, self.size),
+            Injection::MemberRestart => {
+                Crash { target: server.into(), lasting, disk: DiskLoss::UnsyncedLost, flush: false }
+                    .into()
+            }
             Injection::FullRestart => crash(Target::Servers, self.size),
             Injection::LeaderLoss | Injection::SlowElection | Injection::UnreplicatedLoss => {
                 loss(Target::Leader)
             }
-            Injection::ServerLoss => loss(first),
+            Injection::ServerLoss => loss(server),
             Injection::ServerClockJump => jump(Target::Servers),
             Injection::ClientClockJump => jump(Target::Clients),
         };
