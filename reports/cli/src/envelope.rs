@@ -12,6 +12,7 @@ use super::stop::stop_runs_on_ctrl_c;
 use clap::builder::{ArgPredicate, PossibleValue, PossibleValuesParser};
 use clap::{Args, value_parser};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use locklab_formats::advice::LimitTable;
 use locklab_formats::ReplayCommands;
 use locklab_formats::envelope::{EnvelopeReport, EnvelopeRow, OwnAmount, SCHEMA, chart};
 use locklab_formats::exit::Exit;
@@ -120,6 +121,9 @@ impl Envelope {
     pub(super) fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let registry = self.library.select(&[&self.protocols[..], &self.protocol].concat())?;
         fits_envelopes(&self.numbers.numbers(), &self.faults(), &registry)?;
+        for text in registry.entries().iter().filter_map(LimitTable::version_note) {
+            super::note(self.quiet, &text);
+        }
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let html = self.html.as_deref().map(Output::at).transpose()?;
         let stop = Arc::new(AtomicBool::new(false));

@@ -69,6 +69,9 @@ impl Lease {
         };
         let registry = self.library.add_to(registry, &libraries)?;
         self.check(registry.entries())?;
+        for text in registry.entries().iter().filter_map(LimitTable::version_note) {
+            super::note(self.quiet, &text);
+        }
         let json = self.json.as_deref().map(Output::at).transpose()?;
         let page = self.html.as_deref().map(Output::at).transpose()?;
         end_on_ctrl_c()?;

@@ -37,7 +37,8 @@ pub(super) fn apply(product: &Product, conditions: &Conditions, limits: &mut Loc
     if limits.fault_free != FaultOutcome::Safe {
         return;
     }
-    limits.validation = Some(DERIVED.to_owned());
+    let version = version(product).map(|version| format!(", as of {version}"));
+    limits.validation = Some(format!("{DERIVED}{}", version.unwrap_or_default()));
     // The argument for a fence holds at any timing, and the measurements have no fence.
     if limits.fenced {
         return;
@@ -50,6 +51,13 @@ pub(super) fn apply(product: &Product, conditions: &Conditions, limits: &mut Loc
     if let Some(measured) = measurement(product, limits) {
         label(measured, conditions, limits);
     }
+}
+
+/// Returns the library and version that a product's limits describe, unless it is only a recipe.
+pub(super) fn version(product: &Product) -> Option<&str> {
+    let profiled = product.profile().library.split(',').next();
+    let is_versioned = |text: &&str| text.contains(|it: char| it.is_ascii_digit()) && !text.contains('`');
+    measured::of(product.name()).map(|it| &*it.library).or(profiled.filter(is_versioned))
 }
 
 /// Returns the violations that apply to the lease and the job of these simulated limits.

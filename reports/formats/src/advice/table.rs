@@ -63,6 +63,13 @@ pub fn compared_locks() -> impl Iterator<Item = &'static RegisteredLock> {
 }
 
 impl LimitTable {
+    /// Says which version of a product its limits describe.
+    #[doc(hidden)]
+    pub fn version_note(lock: &RegisteredLock) -> Option<String> {
+        let (name, version) = (lock.name(), super::evidence::version(lock.product()?)?);
+        Some(format!("note: {name}: These limits are for {version}; other versions can differ."))
+    }
+
     /// Returns the lowest limit, in milliseconds, that a product's real library or its design sets
     /// for a fault, and the violation beyond it.
     #[doc(hidden)]
