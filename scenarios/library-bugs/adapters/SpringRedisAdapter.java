@@ -2,9 +2,6 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.net.URI;
 import java.time.Duration;
-import java.time.Instant;
-import java.util.HashMap;
-import java.util.Map;
 import java.util.Optional;
 import locklab.adapter.About;
 import locklab.adapter.About.Feature;
@@ -17,12 +14,10 @@ import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.integration.redis.util.RedisLockRegistry;
 
-/** Spring Integration's RedisLockRegistry on Jedis. It has no check, so the adapter uses a clock. */
+/** Spring Integration's RedisLockRegistry on Jedis. */
 final class SpringRedisAdapter implements Adapter {
-  private final Map<String, Instant> expiries = new HashMap<>();
   private RedisLockRegistry registry;
   private StringRedisTemplate redis;
-  private Duration lease;
 
   public static void main(String[] args) {
     Locklab.run(new SpringRedisAdapter());
@@ -35,8 +30,7 @@ final class SpringRedisAdapter implements Adapter {
     var connections = new JedisConnectionFactory(configuration);
     connections.afterPropertiesSet();
     redis = new StringRedisTemplate(connections);
-    lease = settings.lease();
-    registry = new RedisLockRegistry(connections, "locks", lease.toMillis());
+    registry = new RedisLockRegistry(connections, "locks", settings.lease().toMillis());
     String version = RedisLockRegistry.class.getPackage().getImplementationVersion();
     return About.of("Spring Integration", version, Feature.LEASES, Feature.REENTRANT);
   }
@@ -46,13 +40,7 @@ final class SpringRedisAdapter implements Adapter {
     if (!registry.obtain(name).tryLock(wait.toMillis(), MILLISECONDS)) {
       return Optional.empty();
     }
-    expiries.put(name, Instant.now().plus(lease));
     return Optional.of(Grant.PLAIN);
-  }
-
-  @Override
-  public boolean check(String name) {
-    return Instant.now().isBefore(expiries.get(name));
   }
 
   @Override
