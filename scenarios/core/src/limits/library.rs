@@ -137,6 +137,17 @@ impl<'a> LibrarySearch<'a> {
         Ok(())
     }
 
+    /// On a cluster, keeps only the aims just after the grant and just before the first renewal.
+    pub(super) fn thinned(mut self) -> Self {
+        if self.is_cluster() {
+            let placements = self.aims.chunk_by(|one, next| one.seed == next.seed);
+            let idle =
+                placements.map(|aims| aims.iter().filter(|aim| aim.kind == BoundaryKind::Idle));
+            self.aims = idle.flat_map(|aims| aims.take(2)).copied().collect();
+        }
+        self
+    }
+
     /// Names the members of a cluster through which the holder was seen to work.
     pub(super) fn placements(&self) -> Vec<&'static str> {
         let roles = self.uses_leader.iter().filter(|_| self.is_cluster());

@@ -21,7 +21,7 @@ use locklab_protocols::time::Time;
 use locklab_sim::aim::NodeSet;
 use locklab_sim::fault::{DiskLoss, ResetEnds};
 use locklab_sim::links::LinkRule;
-use locklab_sim::outcome::TraceEntry;
+use locklab_sim::outcome::{TraceEntry, TraceEvent};
 use locklab_virtual_time::{Event, ExitStatus, NodeId, ProcessId, World};
 use std::collections::BTreeMap;
 use std::io;
@@ -48,6 +48,8 @@ pub(super) struct VirtualEnvironment {
     /// The limit on packets plus waits.
     max_events: u64,
     waits: u64,
+    /// The leaders that the trace has last named.
+    traced_leaders: Vec<usize>,
     /// Whether TCP resumes at its next retransmission after a link fault, instead of at once.
     pub(super) has_backoff: bool,
     /// By slot: the fault that stalls its disk, and the stalled calls that were already reported.
@@ -162,6 +164,7 @@ impl Environment for VirtualEnvironment {
     fn start_run(&mut self) {
         self.origin = self.world.now();
         self.network.is_active = true;
+        self.traced_leaders.clear();
         if self.tracer.only_clients {
             self.world.limit_steps_per_second(MAX_STEPS_PER_SECOND);
         }
@@ -188,6 +191,11 @@ impl Environment for VirtualEnvironment {
         notices.extend(
             traced.map(|(at, what)| Notice::Trace(TraceEntry { at: self.run_time(at), what })),
         );
+        if !self.tracer.only_clients && self.traced_leaders != self.cluster.elected() {
+            self.traced_leaders = self.cluster.elected();
+            let what = TraceEvent::Lead { leaders: self.leaders() };
+            notices.push(Notice::Trace(TraceEntry { at: self.now(), what }));
+        }
         for (&slot, (fault, reported)) in &mut self.stalls {
             let stalled = self.world.stalled_calls(NodeId(slot));
             if stalled > *reported {

@@ -140,6 +140,7 @@ impl VirtualEnvironment {
             origin: Time::ZERO,
             max_events: plan.most_events,
             waits: 0,
+            traced_leaders: Vec::new(),
             has_backoff: false,
             stalls: BTreeMap::new(),
             deferred_error: None,
