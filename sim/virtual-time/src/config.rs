@@ -8,6 +8,10 @@ use std::time::Duration;
 /// nodes share it, except for `tmp` in it.
 pub const GUEST_ROOT: &str = "/virtual";
 
+/// A directory below which guests cannot overwrite each other's output. A guest that opens a file there
+/// for writing, other than to append, gets a new file whose name has a number added.
+pub const JOURNALS: &str = "/virtual/journals";
+
 /// The settings of a world.
 #[derive(Clone, Debug)]
 pub struct Config {

@@ -40,7 +40,7 @@ mod unsupported;
 #[cfg(not(supported))]
 use unsupported as platform;
 
-pub use config::{Command, Config, GUEST_ROOT};
+pub use config::{Command, Config, GUEST_ROOT, JOURNALS};
 pub use error::Error;
 pub use event::{ConnectionId, Delivery, Event, ExitStatus, NodeId, ProcessId, RequestId};
 pub use locklab_core::time::Time;

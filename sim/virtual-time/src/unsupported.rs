@@ -65,6 +65,11 @@ impl World {
         fn write_stdin(&mut Self, ProcessId, &[u8]);
         fn close_stdin(&mut Self, ProcessId);
         fn signal(&mut Self, ProcessId, i32);
+        fn terminate(&mut Self, ProcessId);
+        fn survives_termination(&Self, ProcessId) -> bool;
+        fn is_running(&Self, ProcessId) -> bool;
+        fn move_names(&mut Self, NodeId, NodeId) -> Result<(), Error>;
+        fn add_file(&mut Self, NodeId, &Path, &[u8]) -> Result<(), Error>;
         fn kill(&mut Self, ProcessId);
         fn run_until(&mut Self, Time, &mut dyn Network) -> Result<Option<Event>, Error>;
         fn interrupt_on(&mut Self, Arc<AtomicBool>);
@@ -110,6 +115,7 @@ mod tests {
             include_str!("linux/world.rs"),
             include_str!("linux/connections.rs"),
             include_str!("linux/storage.rs"),
+            include_str!("linux/termination.rs"),
             include_str!("linux/snapshot.rs")
         );
         let functions = engine.split("pub fn ").skip(1).filter_map(|rest| rest.split_once('('));

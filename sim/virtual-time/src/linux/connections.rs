@@ -1,5 +1,6 @@
 //! The part of a world's public interface that concerns names, addresses and connections.
 
+use super::directory::stored_default;
 use super::world::World;
 use crate::{Error, Event, NodeId, RequestId};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -21,6 +22,25 @@ impl World {
             self.kernel.new_hosts.push_str(&line);
         }
         is_valid
+    }
+
+    /// Makes the names that were [added](Self::add_name) for one node resolve to another instead.
+    ///
+    /// # Errors
+    ///
+    /// If the world's directory is not writable.
+    pub fn move_names(&mut self, from: NodeId, to: NodeId) -> Result<(), Error> {
+        self.publish_names()?;
+        let file = self.host_path(stored_default("/etc/hosts".as_ref()));
+        let (old, own) =
+            (format!("{} ", from.address()), &self.kernel.nodes[from.0].machine.host_name);
+        let moved = |line: &str| match line.strip_prefix(&old).filter(|name| name != own) {
+            Some(name) => format!("{} {name}\n", to.address()),
+            None => format!("{line}\n"),
+        };
+        std::fs::read_to_string(&file)
+            .and_then(|hosts| std::fs::write(&file, String::from_iter(hosts.lines().map(moved))))
+            .map_err(Error::io("write the nodes' names"))
     }
 
     /// Adds the new names to the file in which guests look them up.

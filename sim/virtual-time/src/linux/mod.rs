@@ -41,6 +41,7 @@ mod socket_options;
 mod storage;
 mod syscall;
 mod tcp;
+mod termination;
 mod timer;
 mod udp;
 mod world;

@@ -89,6 +89,13 @@ impl Kernel {
         self.notify(node);
     }
 
+    /// True if a process neither handles, ignores nor blocks a signal.
+    pub(super) fn dies_of(&self, pid: Pid, signal: i32) -> bool {
+        let dispositions = self.processes[&pid].dispositions;
+        let blocked = self.threads.get(&pid).map_or(0, |thread| thread.signal_mask);
+        (dispositions.handled | dispositions.without_effect() | blocked) & bit(signal) == 0
+    }
+
     pub(super) fn signal_thread(&mut self, tid: Tid, signal: i32) {
         let thread = self.thread(tid);
         let (pid, node) = (thread.pid, thread.node);

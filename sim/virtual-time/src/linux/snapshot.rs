@@ -16,6 +16,9 @@ use super::syscall::{Outcome, Stop, is_deleted};
 use super::world::World;
 use crate::{Config, Error, GUEST_ROOT, NodeId};
 use libc::*;
+use std::collections::BTreeMap;
+use std::fs::{File, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
@@ -57,7 +60,11 @@ pub(super) struct SharedMapping {
     is_writable: bool,
     pub(super) path: PathBuf,
     pub(super) offset: u64,
+    inode: u64,
 }
+
+/// The file that stands for each deleted one that is still mapped, by its former path and its inode.
+type Substitutes = BTreeMap<(PathBuf, u64), PathBuf>;
 
 impl World {
     /// Freezes the world, for example once its servers are ready, so that runs can start from this
@@ -74,11 +81,11 @@ impl World {
         if self.first_slot != 0 {
             return Err(refusal("it is itself a fork"));
         }
-        let mut processes = Vec::new();
+        let (mut processes, mut substitutes) = (Vec::new(), Substitutes::new());
         for pid in self.kernel.find_processes(|_, process| process.exit_status.is_none()) {
             let threads = self.kernel.threads_of(pid);
             let mut frozen = FrozenProcess { pid, threads: threads.clone(), ..Default::default() };
-            self.operate(threads[0], |turn| turn.inspect(&mut frozen))?;
+            self.operate(threads[0], |turn| turn.inspect(&mut frozen, &mut substitutes))?;
             for tid in threads {
                 self.operate(tid, |turn| {
                     Ok(turn.guest.order(ORDER_SAVE_THREAD, &[]).map(drop)?)
@@ -199,23 +206,45 @@ impl Turn<'_> {
         Ok(self.guest.execute(SYS_sched_setaffinity, &arguments).map(drop)?)
     }
 
-    fn inspect(&mut self, frozen: &mut FrozenProcess) -> Outcome<()> {
+    fn inspect(
+        &mut self,
+        frozen: &mut FrozenProcess,
+        substitutes: &mut Substitutes,
+    ) -> Outcome<()> {
         frozen.working_directory = self.working_directory()?;
-        for fd in self.list_descriptors()? {
-            let is_emulated = self.kernel.process(self.pid).fds.contains_key(&(fd as i32));
-            if !is_emulated && !(SHARED_FD..=NULL_FD).contains(&fd) {
-                frozen.files.extend(self.inspect_file(fd)?);
+        for mut mapping in self.shared_mappings()? {
+            let is_own = mapping.path.starts_with(GUEST_ROOT);
+            if is_own && is_deleted(&mapping.path) {
+                mapping.path = self.substitute(&mapping, substitutes)?;
             }
-        }
-        for mapping in self.shared_mappings()? {
-            if mapping.path.starts_with(GUEST_ROOT) && !is_deleted(&mapping.path) {
+            if is_own {
                 frozen.mappings.push(mapping);
             } else if mapping.is_writable && mapping.address != SHARED_ADDRESS {
                 let (guest, path) = (self.kernel.describe(self.pid), mapping.path.display());
                 return Err(refusal(format!("{guest} has a writable mapping of {path}")).into());
             }
         }
+        for fd in self.list_descriptors()? {
+            let is_emulated = self.kernel.process(self.pid).fds.contains_key(&(fd as i32));
+            if !is_emulated && !(SHARED_FD..=NULL_FD).contains(&fd) {
+                frozen.files.extend(self.inspect_file(fd, substitutes)?);
+            }
+        }
         Ok(())
+    }
+
+    /// Copies the mapping of a deleted file, such as a semaphore's, into a file that has a name.
+    fn substitute(&mut self, mapping: &SharedMapping, known: &mut Substitutes) -> Outcome<PathBuf> {
+        let new = Path::new(GUEST_ROOT).join(format!(".shm/deleted-{}", known.len()));
+        let path = known.entry((mapping.path.clone(), mapping.inode)).or_insert(new).clone();
+        let file =
+            File::options().create(true).append(true).open(self.directory.host_path(&path))?;
+        file.set_permissions(Permissions::from_mode(0o666))?;
+        // The kernel stops at the end of the file, where reading the memory would kill the guest.
+        let fd = self.open_for_real(&path, O_WRONLY)?;
+        let written =
+            self.execute(SYS_pwrite64, &[fd, mapping.address, mapping.length, mapping.offset]);
+        self.execute(SYS_close, &[fd]).and(written).map(|_| path)
     }
 
     /// The shared mappings of the process, with stored paths.
@@ -227,15 +256,23 @@ impl Turn<'_> {
         Ok(maps.lines().filter_map(parse_shared_mapping).map(stored).collect())
     }
 
-    fn inspect_file(&mut self, fd: u64) -> Outcome<Option<OpenFile>> {
+    fn inspect_file(&mut self, fd: u64, substitutes: &Substitutes) -> Outcome<Option<OpenFile>> {
         let path = self.read_link(Path::new(&format!("/proc/self/fd/{fd}")))?;
         if !path.is_absolute() || path.starts_with("/dev") || path.starts_with("/proc") {
             return Ok(None);
         }
+        let substitute =
+            substitutes.iter().find(|((former, _), _)| *former == path).map(|(_, new)| new);
+        let flags = self.execute(SYS_fcntl, &[fd, F_GETFL as u64])? as c_int;
+        if let Some(substitute) = substitute {
+            // The file may be longer than its mappings.
+            let copy = self.open_for_real(substitute, O_WRONLY)?;
+            self.copy_file(fd, copy).and(self.execute(SYS_close, &[copy]))?;
+        }
         Ok(Some(OpenFile {
             fd,
-            path: Some(path).filter(|path| !is_deleted(path)),
-            flags: self.execute(SYS_fcntl, &[fd, F_GETFL as u64])? as c_int,
+            path: substitute.cloned().or(Some(path).filter(|path| !is_deleted(path))),
+            flags: if substitute.is_some() { flags & !O_TMPFILE } else { flags },
             closes_on_exec: self.execute(SYS_fcntl, &[fd, F_GETFD as u64])? != 0,
             offset: self.guest.execute(SYS_lseek, &[fd, 0, SEEK_CUR as u64])?.max(0) as u64,
         }))
@@ -292,17 +329,20 @@ impl Turn<'_> {
         Ok(())
     }
 
+    fn copy_file(&mut self, from: u64, to: u64) -> Outcome<()> {
+        // The guest's own descriptor may be only for writing.
+        let original = self.open_for_real(Path::new(&format!("/proc/self/fd/{from}")), O_RDONLY)?;
+        while self.execute(SYS_sendfile, &[to, original, 0, 1 << 30])? > 0 {}
+        self.execute(SYS_close, &[original]).map(drop)
+    }
+
     fn reopen(&mut self, file: &OpenFile) -> Outcome<()> {
         let new = match &file.path {
             Some(path) => self.open_for_real(path, file.flags)?,
             None => {
                 let copy =
                     self.open_for_real(&Path::new(GUEST_ROOT).join("tmp"), O_TMPFILE | O_RDWR)?;
-                // The guest's own descriptor may be only for writing.
-                let original = format!("/proc/self/fd/{}", file.fd);
-                let original = self.open_for_real(Path::new(&original), O_RDONLY)?;
-                while self.execute(SYS_sendfile, &[copy, original, 0, 1 << 30])? > 0 {}
-                self.execute(SYS_close, &[original])?;
+                self.copy_file(file.fd, copy)?;
                 self.execute(SYS_fcntl, &[copy, F_SETFL as u64, (file.flags & O_APPEND) as u64])?;
                 copy
             }
@@ -317,7 +357,7 @@ impl Turn<'_> {
 /// Parses a line of `/proc/self/maps` if it describes a shared mapping.
 fn parse_shared_mapping(line: &str) -> Option<SharedMapping> {
     let hex = |text| u64::from_str_radix(text, 16).ok();
-    let [range, mode, offset, _, _, path] = line.splitn(6, ' ').collect::<Vec<_>>()[..] else {
+    let [range, mode, offset, _, inode, path] = line.splitn(6, ' ').collect::<Vec<_>>()[..] else {
         return None;
     };
     let (start, end) = range.split_once('-').filter(|_| mode.ends_with('s'))?;
@@ -327,5 +367,6 @@ fn parse_shared_mapping(line: &str) -> Option<SharedMapping> {
         is_writable: mode.contains('w'),
         path: path.trim_start().into(),
         offset: hex(offset)?,
+        inode: inode.parse().ok()?,
     })
 }

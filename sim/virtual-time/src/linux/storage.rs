@@ -2,7 +2,7 @@
 
 use super::abi::{SPECIAL_NAMES, WRITES_REAL_FILES};
 use super::channel::Channel;
-use super::overlay::Overlay;
+use super::overlay::{Layer, Overlay};
 use super::world::World;
 use crate::{Error, NodeId};
 use std::path::{Path, PathBuf};
@@ -19,6 +19,26 @@ impl World {
     /// or locks any other file gets its own copy.
     pub fn node_path(&self, node: NodeId, guest: impl AsRef<Path>) -> PathBuf {
         self.host_path(self.kernel.overlay.locate(node, guest.as_ref().to_owned()).stored)
+    }
+
+    /// Creates a file that only this node sees, at an absolute path without links.
+    ///
+    /// # Errors
+    ///
+    /// If the world's directory is not writable.
+    pub fn add_file(&mut self, node: NodeId, path: &Path, bytes: &[u8]) -> Result<(), Error> {
+        let missing = path.ancestors().take_while(|it| !self.node_path(node, it).exists()).last();
+        let place = self.kernel.overlay.locate(node, missing.unwrap_or(path).to_owned());
+        let mut write = || {
+            if place.layer == Layer::Base {
+                self.kernel.overlay.claim(&self.directory, node, &place)?;
+                self.kernel.overlay.publish(&self.launcher.channel);
+            }
+            let file = self.node_path(node, path);
+            file.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+            std::fs::write(file, bytes)
+        };
+        write().map_err(Error::io(format!("create {}", path.display())))
     }
 
     /// Lets all nodes change a real file, or the files in a real directory. They outlive the world,

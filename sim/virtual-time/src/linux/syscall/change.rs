@@ -92,6 +92,13 @@ impl Turn<'_> {
     /// Handles an `open` that may create a file or write to it.
     pub(super) fn open_for_change(&mut self, index: usize, mut found: Found) -> Outcome {
         let flags = self.int(index + 1);
+        if flags & (O_CREAT | O_APPEND | O_EXCL) == O_CREAT
+            && found.place.seen.starts_with(crate::JOURNALS)
+        {
+            let serial = self.kernel.next_serial();
+            found =
+                self.locate(found.place.seen.with_added_extension(format!("{serial:012}"))).into();
+        }
         let status = self.status_of(&found.place);
         match &status {
             Some(_) if flags & (O_CREAT | O_EXCL) == O_CREAT | O_EXCL => return fail(EEXIST),
