@@ -3,6 +3,9 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod deployments;
+mod invariants;
+
 use std::fs;
 use std::process::Command;
 
@@ -81,7 +84,7 @@ impl Project {
 
     #[track_caller]
     fn test(&self, flags: &str, code: i32, phrases: &[&str]) {
-        self.expect(&format!("test shop --jobs 1 --time 10m --runs 8 {flags}"), code, phrases);
+        self.expect(&format!("test shop --jobs 1 --time 10m --runs 14 {flags}"), code, phrases);
     }
 }
 
@@ -98,7 +101,7 @@ fn a_finding_is_reported_replayed_and_gated() {
 
     project.configure(&[NO_RETRY]);
     project.expect("replay findings/shop-one-charge", 0, &["now holds"]);
-    project.test("--json fixed.json", 0, &["one charge held in 8 runs"]);
+    project.test("--json fixed.json", 0, &["one charge held in 14 runs"]);
     project.expect("gate --baseline fixed.json --report bug.json", 1, &["one-charge"]);
     project.expect("gate --baseline bug.json --report fixed.json", 0, &[]);
 
@@ -113,7 +116,7 @@ fn shards_are_merged() {
     let project = Project::new(&[NO_RETRY]);
     project.test("--shard 1/2 --json 1.json", 0, &[]);
     project.test("--shard 2/2 --json 2.json", 0, &[]);
-    project.expect("merge 1.json 2.json --output all.json", 0, &["one charge held in 16 runs"]);
+    project.expect("merge 1.json 2.json --output all.json", 0, &["one charge held in 28 runs"]);
 }
 
 #[test]
@@ -174,7 +177,7 @@ fn faults_that_could_only_follow_the_work_are_inconclusive() {
 fn the_standard_cases_reach_the_work_behind_a_long_start() {
     let work = "[ -e $SHARED_DIR/ready ] || for it in a b c d e f g h i j k l m n; do bash http.sh PUT /$it; done; \
                 touch $SHARED_DIR/ready; bash http.sh POST /charge";
-    let faults = "[faults]\npause = false\nreset = false\n[[worker]]";
+    let faults = "[faults]\npause = false\nreset = false\ndelay = false\n[[worker]]";
     let project = Project::new(&[(WORK, &format!("{work:?}")), ("[[worker]]", faults)]);
     project.expect("test shop --jobs 1 --runs 16", 1, &["2 charges, after a crash"]);
 }
@@ -276,6 +279,15 @@ fn assertions_of_workers_are_checked() {
 fn bad_configuration_names_the_place_and_the_fix() {
     for (edit, message) in [
         (("restart", "restrat"), "shop/app.toml:7: unknown key `restrat`; did you mean `restart`?"),
+        ((CHECK, "'true'\nsql = 'SELECT 1'"), "exactly one of `command`, `url`"),
+        (
+            ("\n", "faults.paymnts.delay = true\n"),
+            "app.toml:1: unknown target `paymnts`; did you mean `payments`?",
+        ),
+        (
+            ("\n", "faults.payments.crash = true\n"),
+            "`crash` does not apply to payments; its faults are reset, delay",
+        ),
         ((CHECK, "[]"), "shop/app.toml:11: expected a command"),
         ((CHECK, r#"["no-such-tool"]"#), "install `no-such-tool`, or correct app.toml"),
         (("\n", "setup = 'echo no; false'\n"), "`setup` in app.toml failed: exit code 1: no"),

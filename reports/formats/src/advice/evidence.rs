@@ -56,7 +56,8 @@ pub(super) fn apply(product: &Product, conditions: &Conditions, limits: &mut Loc
 /// Returns the library and version that a product's limits describe, unless it is only a recipe.
 pub(super) fn version(product: &Product) -> Option<&str> {
     let profiled = product.profile().library.split(',').next();
-    let is_versioned = |text: &&str| text.contains(|it: char| it.is_ascii_digit()) && !text.contains('`');
+    let is_versioned =
+        |text: &&str| text.contains(|it: char| it.is_ascii_digit()) && !text.contains('`');
     measured::of(product.name()).map(|it| &*it.library).or(profiled.filter(is_versioned))
 }
 

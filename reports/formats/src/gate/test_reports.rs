@@ -131,7 +131,7 @@ fn unmet_requirements(report: &TestReport, required: &[GuaranteeName]) -> Vec<Ba
 
 fn changes(baseline: &TestReport, report: &TestReport) -> Vec<BaselineChange> {
     let explains = |old: &TestFinding, new: &TestFinding| {
-        old.id() == new.id()
+        new.has_name(&old.id())
             || old.invariant().is_none()
                 && old.cause() == new.cause()
                 && old.explains(new.guarantee, &new.faults)

@@ -7,6 +7,18 @@ use super::{Cause, GuaranteeRow, Property, TestFinding, TestReport};
 
 #[doc(hidden)]
 impl TestFinding {
+    /// The kind of fault of a finding in which a restart erased the data of a server.
+    pub const DATA_LOSS: &str = "data-loss";
+
+    pub fn follows_data_loss(&self) -> bool {
+        self.faults.iter().any(|kind| kind == Self::DATA_LOSS)
+    }
+
+    /// Whether this is its id or that of its check, which covers the findings after a data loss too.
+    pub fn has_name(&self, name: &str) -> bool {
+        self.id() == name || self.invariant_id().is_some_and(|id| id == name)
+    }
+
     pub fn invariant_summary(name: &str, text: &str) -> String {
         Cause::Invariant.summary(&format!("{}: {text}", serde_json::json!(name)))
     }

@@ -71,7 +71,7 @@ impl TestFinding {
     /// Those of the names that accept it, or `None` if a case of it is not accepted.
     pub fn accepted_by<'a>(&self, names: &[&'a str]) -> Option<Vec<&'a str>> {
         let accepts = |name: &&str| match self.all_signatures().next() {
-            None => *name == self.id(),
+            None => self.has_name(name),
             Some(_) => self.all_signatures().any(|it| it.is_accepted_by(name)),
         };
         let used = Vec::from_iter(names.iter().copied().filter(accepts));

@@ -1,6 +1,7 @@
 //! An application that is ready to run in virtual time.
 
 use super::config::{AppFile, Endpoint, Variable, Words, WorkerSpec};
+use super::focus::Focus;
 use super::variables;
 use crate::supervision::clocks::Epoch;
 use crate::virtual_time::machines::Machines;
@@ -33,11 +34,15 @@ pub struct Application {
     pub(super) servers: String,
     /// The name of each worker's machine, and its position in the file.
     pub(super) workers: Vec<(String, usize)>,
+    /// How many of those run from the start. The others are the successors in rolling deploys.
+    pub(super) initial_workers: usize,
     variables: BTreeMap<String, String>,
+    /// What the checks read, once a survey has shown it.
+    pub(super) focus: OnceLock<Focus>,
     /// The files that a run without faults has read.
     pub(super) files: OnceLock<Vec<PathBuf>>,
     /// Why runs are slow, if they are.
-    pub(super) slowness: OnceLock<&'static str>,
+    pub(super) slowness: OnceLock<String>,
     /// Whether an invariant has been seen to fail on work in progress, and whether a run has looked.
     pub(super) has_flickered: AtomicBool,
     pub(super) is_sampled: AtomicBool,
@@ -73,22 +78,24 @@ impl Application {
         }
         let fixed = [("PYTHONUNBUFFERED", "1"), ("SHARED_DIR", SHARED_DIRECTORY)];
         variables.extend(fixed.map(|(key, value)| (key.to_owned(), value.to_owned())));
-        let (mut workers, mut counts) = (Vec::new(), BTreeMap::new());
-        for (index, spec) in file.workers.iter().enumerate() {
-            let count = counts.entry(&spec.name).or_insert(0);
-            workers.extend(
-                (1..=spec.count).map(|it| (format!("{}-{}", spec.name, *count + it), index)),
-            );
-            *count += spec.count;
-        }
-        let (files, slowness, has_flickered, is_sampled) = Default::default();
+        let specs = || file.workers.iter().enumerate();
+        let initial = specs().flat_map(|spec| std::iter::repeat_n(spec, spec.1.count));
+        let (initial_workers, mut counts) = (initial.clone().count(), BTreeMap::new());
+        let machines = initial.chain(specs().filter(|(_, spec)| spec.is_deployed()));
+        let workers = Vec::from_iter(machines.map(|(index, spec)| {
+            let number = counts.entry(&spec.name).and_modify(|count| *count += 1).or_insert(1);
+            (format!("{}-{number}", spec.name), index)
+        }));
+        let (files, focus, slowness, has_flickered, is_sampled) = Default::default();
         let application = Self {
             file,
             topology,
             directory,
             servers,
             workers,
+            initial_workers,
             variables,
+            focus,
             files,
             slowness,
             has_flickered,
@@ -125,7 +132,11 @@ impl Application {
             vec![name.clone(), self.file.workers[*spec].name.clone()]
         };
         let conditions = Conditions { clients: self.workers.len(), ..conditions };
-        Machines::start(&self.topology, conditions, &Vec::from_iter(self.workers.iter().map(names)))
+        let mut names = Vec::from_iter(self.workers.iter().map(names));
+        names[self.initial_workers..].iter_mut().for_each(|names| names.truncate(1));
+        let mut machines = Machines::start(&self.topology, conditions, &names)?;
+        super::kubernetes::install_credentials(self, machines.world())?;
+        Ok(machines)
     }
 
     /// The flag that interrupts its runs, and the time that it has already taken.
@@ -152,6 +163,19 @@ impl Application {
             None => self.topology.name(slot),
             Some(worker) => self.workers.get(worker).map_or("check", |it| &it.0).to_owned(),
         }
+    }
+
+    /// The name by which `app.toml` refers to a server, an endpoint or a worker.
+    pub(super) fn target_name(&self, slot: usize) -> &str {
+        match slot.checked_sub(self.topology.servers()) {
+            None => self.topology.service_name(slot),
+            Some(worker) => self.workers.get(worker).map_or("", |it| &self.file.workers[it.1].name),
+        }
+    }
+
+    /// The first server or endpoint with this name.
+    pub(super) fn server_named(&self, name: &str) -> Option<usize> {
+        (0..self.slot(0)).find(|slot| self.target_name(*slot) == name)
     }
 
     /// Whether a node is a server that faults may stop. An endpoint stands for the outside world.

@@ -5,7 +5,7 @@ use super::case::{Case, Fault, MAX_EXTRA_ATTEMPTS};
 use super::driver::Mode;
 use super::outcome::Verdict;
 use super::plan::{single_faults, standard_cases};
-use super::runner::{Check, Run, Runner};
+use super::runner::{Run, Runner};
 use super::story::{finding, story};
 use super::survey::Survey;
 use crate::RealError;
@@ -102,7 +102,7 @@ impl ApplicationArtifact {
         // is barely long enough, so each is tried longer too.
         let survey = Survey::take(runner, self.case.seed)?;
         let longer = |it: &Fault| {
-            let limit = application.file.limit(it.action.kind()).unwrap_or_default();
+            let limit = it.limit(application).unwrap_or_default();
             it.action.resized(it.action.size().saturating_mul(2).min(limit).max(it.action.size()))
         };
         let faults = self.case.faults.iter().map(|it| Fault { action: longer(it), ..it.clone() });
@@ -182,7 +182,7 @@ impl ApplicationArtifact {
     ) -> Result<Option<(Self, TestFinding)>, RealError> {
         let mut runner = Runner::new(application);
         let (run, _) = self.find(&mut runner, &ReplayLimits::new(None, None, &|_, _| {}))?;
-        let Some(witness) = run.witness(&Check(self.check.clone())) else { return Ok(None) };
+        let Some(witness) = run.witness(&self.check) else { return Ok(None) };
         let survey = Survey::take(&mut runner, witness.case().seed)?;
         runner.standard = standard_cases(&single_faults(application, &survey).0);
         let shrunk = shrink(&mut runner, witness, max_runs);

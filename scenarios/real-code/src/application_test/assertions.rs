@@ -1,7 +1,11 @@
 //! Reads the assertions that workers write in the JSON Lines format of the Antithesis SDKs.
 
 use super::outcome::{Verdict, last_lines};
+use crate::virtual_time::machines::Machines;
+use locklab_virtual_time::{Command, JOURNALS};
 use serde::Deserialize;
+use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
@@ -32,39 +36,49 @@ enum Kind {
     Reachability,
 }
 
-/// The file of one process.
+/// The output of one command. An SDK truncates the file that it opens, so each process that does
+/// gets [a file of its own](JOURNALS).
 #[derive(Clone, Debug)]
-pub(super) struct AssertionFile {
-    /// As the process sees it.
-    pub(super) path: PathBuf,
-    offset: u64,
+pub(super) struct AssertionFiles {
+    /// As the command sees it.
+    pub(super) directory: PathBuf,
+    /// How much of each file has been read.
+    offsets: BTreeMap<OsString, u64>,
 }
 
-impl AssertionFile {
-    pub(super) fn new(directory: &Path) -> Self {
-        Self { path: directory.join("sdk.jsonl"), offset: 0 }
+impl AssertionFiles {
+    pub(super) fn new(name: &str) -> Self {
+        Self { directory: Path::new(JOURNALS).join(name), offsets: BTreeMap::new() }
     }
 
-    /// The name and verdict of each assertion in the new lines. `path` is where the file really is.
-    pub(super) fn read(&mut self, path: &Path) -> Vec<(String, Verdict)> {
-        let length = path.metadata().map_or(0, |it| it.len());
-        // A child process that opens the file again truncates it.
-        if length < self.offset {
-            self.offset = 0;
-        }
-        let mut bytes = Vec::new();
-        if length > self.offset
-            && let Ok(mut file) = File::open(path)
-            && file.seek(SeekFrom::Start(self.offset)).is_ok()
+    /// Tells a command where to write, unless `app.toml` does.
+    pub(super) fn announce(&self, command: &mut Command) {
+        let file = self.directory.join("sdk.jsonl");
+        for (key, path) in
+            [("ANTITHESIS_OUTPUT_DIR", &self.directory), ("ANTITHESIS_SDK_LOCAL_OUTPUT", &file)]
         {
-            let _read_again_later = file.take(MAX_READ).read_to_end(&mut bytes);
+            command.env.entry(key.to_owned()).or_insert(path.display().to_string());
         }
-        bytes.truncate(bytes.iter().rposition(|it| *it == b'\n').map_or(0, |at| at + 1));
-        self.offset += bytes.len() as u64;
-        String::from_utf8_lossy(&bytes)
-            .lines()
-            .filter_map(|it| parse(it.trim_start_matches('\0')))
-            .collect()
+    }
+
+    /// The name and verdict of each assertion in the new lines.
+    pub(super) fn read(&mut self, machines: &Machines) -> Vec<(String, Verdict)> {
+        let (directory, mut lines) = (machines.host_path(&self.directory), Vec::new());
+        for entry in directory.read_dir().into_iter().flatten().flatten() {
+            self.offsets.entry(entry.file_name()).or_default();
+        }
+        for (name, offset) in &mut self.offsets {
+            let mut bytes = Vec::new();
+            if let Ok(mut file) = File::open(directory.join(name))
+                && file.seek(SeekFrom::Start(*offset)).is_ok()
+            {
+                let _read_again_later = file.take(MAX_READ).read_to_end(&mut bytes);
+            }
+            bytes.truncate(bytes.iter().rposition(|it| *it == b'\n').map_or(0, |at| at + 1));
+            *offset += bytes.len() as u64;
+            lines.extend(bytes);
+        }
+        String::from_utf8_lossy(&lines).lines().filter_map(parse).collect()
     }
 }
 

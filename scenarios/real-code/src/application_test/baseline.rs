@@ -9,17 +9,17 @@ use super::runner::{Run, Runner};
 use super::steps::steps;
 use super::survey::Survey;
 use crate::RealError;
-use locklab_protocols::time::Time;
 
 /// Checks a run without faults. If its invariants hold only late, all runs become that long.
 pub(super) fn baseline(runner: &mut Runner<'_>, survey: &mut Survey) -> Result<Run, RealError> {
-    let recovery_ms = survey.base.recovery_ms.max(ticks(survey.history.end.since(Time::ZERO)));
+    let recovery_ms =
+        survey.base.recovery_ms.max(ticks(survey.history.end.since(survey.history.start)));
     let run = runner.run_in(Case { recovery_ms, ..survey.base.clone() }, Mode::Full)?;
     let late = run.history.checked_from.map(|from| run.history.held_at.since(from));
     if late.is_some_and(|late| late.as_secs() > 0)
         && run.history.verdicts.values().all(|it| !matches!(it.1, Verdict::Violated(_)))
     {
-        survey.base.length_ms = ticks(run.history.held_at.since(Time::ZERO));
+        survey.base.length_ms = ticks(run.history.held_at.since(run.history.start));
     }
     Ok(run)
 }
@@ -50,7 +50,7 @@ pub(super) fn diagnose(
         if let Some((_, why)) = history.violation(name)
             && application.file.warm_up.is_none()
             && runner
-                .run_in(survey.base.clone(), Mode::BeforeWork)?
+                .run_in(Case { warm_up_ms: 0, ..survey.base.clone() }, Mode::BeforeWork)?
                 .history
                 .violation(name)
                 .is_some_and(|it| it.1 == why)

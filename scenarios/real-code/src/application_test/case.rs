@@ -8,10 +8,6 @@ use locklab_protocols::time::Time;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// The kinds of fault, as in [`Action::kind`].
-pub(super) const KINDS: [&str; 7] =
-    ["pause", "crash", "reset", "delay", "partition", "clock", "server"];
-
 /// An application declares no lease, so a tick is a millisecond.
 pub(super) const SECOND: Ticks = 1000;
 
@@ -20,6 +16,12 @@ pub(super) const MAX_SIZE: Ticks = 86_400 * SECOND;
 pub(super) const MAX_FAULTS: usize = 3;
 
 pub(super) const MAX_EXTRA_ATTEMPTS: u32 = 24;
+
+/// A server that is down for this long is back before its cluster replaces it.
+pub(super) const QUICK_RESTART: Ticks = SECOND / 10;
+
+/// How long before its first message a late worker is held back. It has not read its clock by then.
+pub(super) const LATE_LEAD: Duration = Duration::from_millis(250);
 
 /// The bounds of TCP's retransmission timeout.
 const MIN_RETRANSMISSION: Ticks = 250;
@@ -40,6 +42,9 @@ pub(super) struct Case {
     pub(super) seed: u64,
     /// Whether latencies vary and threads are preempted often.
     pub(super) jitter: bool,
+    /// When the run begins, if its work comes late. The time before that is simulated only once.
+    #[serde(default)]
+    pub(super) warm_up_ms: Ticks,
     /// How long the workers run at least, apart from the time of the faults.
     pub(super) length_ms: Ticks,
     /// The time from the end of the faults to the first check.
@@ -86,6 +91,9 @@ impl Fault {
     /// A fault that holds back its message begins just before that is sent. Others let a reply
     /// leave, so that its request has taken effect.
     pub(super) fn start(&self) -> Time {
+        if let Action::Late(_) = self.action {
+            return Time(self.sent_ns.saturating_sub(LATE_LEAD.as_nanos() as u64));
+        }
         let holds_back =
             matches!(self.action, Action::Delay(_) | Action::Cut(_) | Action::CutReplies(_));
         Time(if self.is_request || holds_back {
@@ -93,6 +101,24 @@ impl Fault {
         } else {
             self.sent_ns + 1
         })
+    }
+
+    /// The longest such fault that the application must tolerate, if any.
+    pub(super) fn limit(&self, application: &Application) -> Option<Ticks> {
+        let (limits, kind) = (&application.file.faults, self.action.kind());
+        let (worker, peer) =
+            (&*application.spec(self.worker).name, application.target_name(self.peer));
+        let of_server = |kind| limits.longest(kind, &[peer]);
+        match (kind, self.action.stops_server(), application.service_of(self.peer).len() > 1) {
+            ("server", true, true) => {
+                of_server("restart").min(of_server("failover").max(Some(QUICK_RESTART)))
+            }
+            ("server", true, false) => of_server("restart"),
+            ("server", false, true) => of_server("failover"),
+            ("server", false, false) => of_server("server"),
+            ("delay" | "reset", ..) => limits.longest(kind, &[peer, worker]),
+            _ => limits.longest(kind, &[worker]),
+        }
     }
 
     pub(super) fn end(&self) -> Time {
@@ -140,7 +166,7 @@ impl Case {
 
     /// Whether the application must tolerate these faults. Those with a limit add up.
     pub(super) fn is_tolerated(&self, application: &Application) -> bool {
-        let share = |fault: &Fault| match application.file.limit(fault.action.kind()) {
+        let share = |fault: &Fault| match fault.limit(application) {
             None => f64::INFINITY,
             Some(MAX_SIZE) => 0.0,
             Some(limit) => f64::from(fault.action.size()) / f64::from(limit),
@@ -160,7 +186,7 @@ impl Case {
                 && fault.peer < application.slot(workers)
                 && server.is_none_or(|slot| application.is_fallible_server(slot))
         };
-        let times = [self.length_ms, self.settle_ms, self.recovery_ms].into_iter();
+        let times = [self.warm_up_ms, self.length_ms, self.settle_ms, self.recovery_ms].into_iter();
         let mut times = times.chain(self.faults.iter().map(|fault| fault.action.size()));
         let is_late = |fault: &Fault| Duration::from_nanos(fault.sent_ns) > duration(MAX_SIZE) * 10;
         if times.any(|it| it > MAX_SIZE) || self.faults.iter().any(is_late) {

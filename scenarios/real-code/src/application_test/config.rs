@@ -1,12 +1,11 @@
 //! The description of an application: `app.toml`.
 
-use super::case::{KINDS, MAX_SIZE};
-use crate::campaign::fault::Ticks;
+use super::invariant::Invariant;
+use super::limits::{Limits, Target};
 use crate::{Recipe, recipe, recipe_text};
 use locklab_scenarios_core::input::read_input;
 use locklab_scenarios_core::scenario::ScenarioError;
-use locklab_sim::names::unknown;
-use locklab_sim::text::{optional_duration, parse_duration};
+use locklab_sim::text::optional_duration;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -54,7 +53,7 @@ pub(super) struct AppFile {
     #[serde(default, rename = "endpoint")]
     pub(super) endpoints: Vec<Endpoint>,
     #[serde(default)]
-    faults: BTreeMap<String, Limit>,
+    pub(super) faults: Limits,
 }
 
 #[derive(Debug, Deserialize)]
@@ -70,6 +69,9 @@ pub(super) struct WorkerSpec {
     restart: Option<Restart>,
     #[serde(default, with = "optional_duration")]
     pub(super) every: Option<Duration>,
+    /// The time from `SIGTERM` to `SIGKILL`.
+    #[serde(default, with = "optional_duration")]
+    pub(super) grace: Option<Duration>,
     /// Whether it is spared all faults of its own.
     #[serde(default)]
     pub(super) reliable: bool,
@@ -81,15 +83,8 @@ pub(super) enum Restart {
     Always,
     OnFailure,
     Never,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Invariant {
-    pub(super) name: String,
-    pub(super) command: Words,
-    #[serde(default, with = "optional_duration")]
-    pub(super) every: Option<Duration>,
+    /// Always, but at systemd's default pace and within its start limit.
+    Systemd,
 }
 
 /// An HTTP server that records its requests.
@@ -111,11 +106,6 @@ pub(super) struct Words(pub(super) Vec<String>);
 #[serde(try_from = "toml::Value")]
 pub(super) struct Variable(pub(super) String);
 
-/// The longest fault of one kind. `None` if there must be none.
-#[derive(Clone, Copy, Debug, Deserialize)]
-#[serde(try_from = "toml::Value")]
-struct Limit(Option<Ticks>);
-
 fn default_name() -> String {
     "worker".to_owned()
 }
@@ -128,13 +118,19 @@ fn http_port() -> std::num::NonZeroU16 {
     std::num::NonZeroU16::new(80).expect("it is not zero")
 }
 
+impl Words {
+    pub(super) fn shell(line: &str) -> Self {
+        Self(["sh", "-c", line].map(str::to_owned).into())
+    }
+}
+
 impl TryFrom<toml::Value> for Words {
     type Error = &'static str;
 
     fn try_from(value: toml::Value) -> Result<Self, Self::Error> {
         let words = match value {
             toml::Value::String(line) if line.trim().is_empty() => Vec::new(),
-            toml::Value::String(line) => vec!["sh".to_owned(), "-c".to_owned(), line],
+            toml::Value::String(line) => Self::shell(&line).0,
             list => list.try_into().unwrap_or_default(),
         };
         let why = r#"expected a command, such as ["python3", "worker.py"] or "python3 worker.py""#;
@@ -154,30 +150,19 @@ impl TryFrom<toml::Value> for Variable {
     }
 }
 
-impl TryFrom<toml::Value> for Limit {
-    type Error = String;
-
-    fn try_from(value: toml::Value) -> Result<Self, String> {
-        match value {
-            toml::Value::Boolean(is_on) => Ok(Self(is_on.then_some(MAX_SIZE))),
-            toml::Value::String(text) => {
-                let millis = parse_duration(&text).map_err(|why| why.to_string())?.as_millis();
-                let size = Ticks::try_from(millis).ok().filter(|it| (1..=MAX_SIZE).contains(it));
-                size.map(|it| Self(Some(it))).ok_or("a fault lasts from 1ms to 1day".to_owned())
-            }
-            _ => Err(r#"expected `true`, `false` or the longest duration, such as "5s""#.into()),
-        }
-    }
-}
-
 impl WorkerSpec {
+    /// Whether a rolling deploy replaces it. Only a service under an orchestrator has those.
+    pub(super) fn is_deployed(&self) -> bool {
+        self.restart() == Restart::Always && self.every.is_none() && !self.reliable
+    }
+
     pub(super) fn restart(&self) -> Restart {
         self.restart.unwrap_or(if self.every.is_some() { Restart::Never } else { Restart::Always })
     }
 }
 
 /// The offending text of the file, and the reason.
-type Problem = (String, String);
+pub(super) type Problem = (String, String);
 
 impl AppFile {
     /// Reads the file in this directory, and the configurations of its servers.
@@ -194,9 +179,8 @@ impl AppFile {
         Ok((read, recipes.map_err(placed)?))
     }
 
-    /// The longest fault of a kind that the application must tolerate, if any.
-    pub(super) fn limit(&self, kind: &str) -> Option<Ticks> {
-        self.faults.get(kind).map_or(Some(MAX_SIZE), |limit| limit.0)
+    pub(super) fn longest_schedule(&self) -> Duration {
+        self.workers.iter().filter_map(|it| it.every).max().unwrap_or_default()
     }
 
     fn recipes(&self, directory: &Path) -> Result<Vec<Recipe>, Problem> {
@@ -231,24 +215,22 @@ impl AppFile {
                 return fail(&format!("count = {count}"), why);
             }
         }
-        for (kind, limit) in &self.faults {
-            if !KINDS.contains(&kind.as_str()) {
-                return fail(kind, unknown("fault", kind, KINDS));
-            }
-            if ["crash", "reset"].contains(&kind.as_str())
-                && limit.0.is_some_and(|it| it < MAX_SIZE)
-            {
-                return fail(
-                    &format!("{kind} ="),
-                    format!("a {kind} has no duration; use `true` or `false`"),
-                );
-            }
-        }
+        let servers =
+            recipes.iter().flat_map(|it| &it.processes).map(|it| (&*it.name, Target::Server));
+        let mut targets = BTreeMap::from_iter(servers);
+        targets.extend(self.workers.iter().map(|it| (&*it.name, Target::Worker)));
+        targets.extend(self.endpoints.iter().map(|it| (&*it.name, Target::Endpoint)));
+        self.faults.check(&targets)?;
+        self.invariants.iter().try_for_each(|it| it.check(&targets))?;
         let intervals = self.workers.iter().map(|it| it.every);
         let intervals = intervals.chain(self.invariants.iter().map(|it| it.every));
         let times =
             [("duration", self.duration), ("warm_up", self.warm_up), ("recovery", self.recovery)];
-        for (key, time) in times.into_iter().chain(intervals.map(|it| ("every", it))) {
+        for (key, time) in times
+            .into_iter()
+            .chain(intervals.map(|it| ("every", it)))
+            .chain(self.workers.iter().map(|it| ("grace", it.grace)))
+        {
             if time.is_some_and(|it| !TIMES.contains(&it)) {
                 return fail(&format!("{key} ="), format!("`{key}` must be from 100ms to 1day"));
             }

@@ -2,7 +2,10 @@
 
 mod checks;
 mod faults;
+mod invariants;
 mod recovery;
+mod shutdown;
+mod surveys;
 mod workers;
 
 pub(super) use checks::Mode;
@@ -10,8 +13,9 @@ pub(super) use checks::Mode;
 use super::application::{Application, SHARED_DIRECTORY, failure};
 use super::case::{Case, Fault};
 use super::config::APP_FILE;
+use super::focus::Focus;
 use super::outcome::{Outcome, Verdict, refusal};
-use super::traffic::{Message, effect, reply_shape, request_shape};
+use super::traffic::{Effect, Message, effect, reply_shape, request_shape};
 use crate::RealError;
 use crate::campaign::injector::Injector;
 use crate::campaign::workload::{MAX_ENTRIES, too_costly};
@@ -33,6 +37,9 @@ const LOAD_TIME: Duration = Duration::from_millis(900);
 /// How long one worker's first packet is held back while the others load.
 const MAX_HOLD: Duration = Duration::from_millis(50);
 
+/// How many entries from the end of the warm-up every run gets a copy of.
+const WARM_UP_ENTRIES: usize = 2_000;
+
 #[derive(Clone, Debug)]
 pub(super) enum Entry {
     Message(Message),
@@ -50,8 +57,11 @@ pub(super) struct History {
     pub(super) workers: Vec<Worker>,
     /// By the name of the check or assertion, with the time.
     pub(super) verdicts: BTreeMap<String, (Time, Verdict)>,
-    /// The nodes to which checks have sent something.
-    pub(super) checked_nodes: BTreeSet<usize>,
+    pub(super) focus: Focus,
+    /// The first server that has lost its data in a restart.
+    pub(super) erased_server: Option<usize>,
+    /// When the run left its snapshot.
+    pub(super) start: Time,
     /// The last number that the progress command printed.
     pub(super) progress: Option<f64>,
     /// When the last invariant first held at the end.
@@ -69,6 +79,8 @@ pub(super) struct History {
     /// Whether some servers elect a leader.
     pub(super) has_leaders: bool,
     pub(super) leader_changes: u64,
+    /// How many commands have run on the machine of the checks.
+    commands: u32,
     /// The last request on each connection.
     requests: BTreeMap<ConnectionId, String>,
 }
@@ -85,7 +97,8 @@ impl History {
         &self,
         application: &'a Application,
     ) -> Option<(&'a str, &Worker)> {
-        let machines = || application.workers.iter().zip(&self.workers);
+        let machines =
+            || application.workers.iter().zip(&self.workers).filter(|(_, it)| !it.is_absent);
         let is_broken = |spec| {
             let mut alike = machines().filter(|((_, own), _)| *own == spec);
             alike.all(|(_, it)| it.successes == 0 && it.failures >= it.starts.clamp(1, 2))
@@ -111,6 +124,10 @@ pub(super) struct Driver<'a> {
     injector: Injector,
     /// The running setup command or check.
     command: Option<(ProcessId, Outcome)>,
+    /// The reply to a built-in check, and whether it is complete.
+    reply: (Vec<u8>, bool),
+    /// The steps of graceful stops that are still to come.
+    shutdowns: Vec<shutdown::Timer>,
     /// The workers that have tried to send something, before the snapshot.
     loaded: BTreeSet<usize>,
     leaders: Vec<usize>,
@@ -127,13 +144,15 @@ impl<'a> Driver<'a> {
             armed: Vec::new(),
             injector: faults::injector(application, 0),
             command: None,
+            reply: Default::default(),
+            shutdowns: Vec::new(),
             loaded: BTreeSet::new(),
         }
     }
 
     /// Runs the setup command, and then the workers until they first try to reach another node.
     /// Their runtimes are then loaded, and all their messages are still to come.
-    pub(super) fn load(&mut self) -> Result<(), RealError> {
+    pub(super) fn load(&mut self, warm_up: Duration) -> Result<(), RealError> {
         let file = &self.application.file;
         self.create_directory(Path::new(SHARED_DIRECTORY))?;
         if let Some(setup) = &file.setup {
@@ -144,8 +163,13 @@ impl<'a> Driver<'a> {
             }
         }
         self.machines.control().start_run();
-        let count = self.application.workers.len();
-        self.history = History { workers: vec![Worker::default(); count], ..History::default() };
+        let (count, mut workers) = (
+            self.application.initial_workers,
+            vec![Worker::default(); self.application.workers.len()],
+        );
+        workers[count..].iter_mut().for_each(|successor| successor.is_absent = true);
+        let History { verdicts, commands, .. } = std::mem::take(&mut self.history);
+        self.history = History { workers, verdicts, commands, ..History::default() };
         (0..count).for_each(|worker| self.hold_back(worker));
         let mut end = Time::ZERO + LOAD_TIME;
         while self.now() < end && self.loaded.len() < count {
@@ -155,7 +179,9 @@ impl<'a> Driver<'a> {
             }
         }
         (0..count).for_each(|worker| self.machines.control().lift_rules(worker as u64));
-        self.advance(Time::ZERO + file.warm_up.unwrap_or_default())
+        self.advance(Time::ZERO + file.warm_up.unwrap_or(warm_up))?;
+        self.history.log.drain(..self.history.log.len().saturating_sub(WARM_UP_ENTRIES));
+        Ok(())
     }
 
     fn spawn(&mut self, slot: usize, command: &Command) -> Result<ProcessId, RealError> {
@@ -205,10 +231,11 @@ impl<'a> Driver<'a> {
             Some(Activity::Output { process, bytes, is_stderr }) => match &mut self.command {
                 Some((own, outcome)) if *own == process => {
                     append(&mut outcome.output, &bytes);
-                    append(
-                        if is_stderr { &mut outcome.stderr } else { &mut outcome.stdout },
-                        &bytes,
-                    );
+                    if is_stderr {
+                        append(&mut outcome.stderr, &bytes)
+                    } else {
+                        outcome.stdout.extend(bytes)
+                    }
                 }
                 _ => self.worker_output(process, &bytes),
             },
@@ -216,6 +243,8 @@ impl<'a> Driver<'a> {
                 Some((own, outcome)) if *own == process => outcome.status = Some(status),
                 _ => self.worker_exited(process, status),
             },
+            Some(Activity::Reply(Some(bytes))) => self.reply.0.extend(bytes),
+            Some(Activity::Reply(None)) => self.reply.1 = true,
             Some(Activity::Notice(Notice::ServerReady(slot))) => self.server_ready(slot),
             Some(Activity::Notice(Notice::Hits { fault, count })) => {
                 self.loaded.insert(fault);
@@ -246,7 +275,7 @@ impl<'a> Driver<'a> {
             // The servers' own health checks run on the same machine, but not for long.
             let is_healthy = self.are_servers_running();
             if let Some((_, outcome)) = &mut self.command {
-                self.history.checked_nodes.insert(peer);
+                self.history.focus.record(peer, is_request, &delivery.bytes);
                 if !is_request {
                     *outcome.answers.entry(peer).or_insert(true) &=
                         refusal(&delivery.bytes).is_none();
@@ -267,7 +296,10 @@ impl<'a> Driver<'a> {
         if is_request {
             request.clone_from(&text);
         }
-        self.read_assertions(worker);
+        if effect == Effect::Change {
+            self.read_assertions(worker);
+            self.note_handlers(worker);
+        }
         self.record(Entry::Message(Message {
             worker,
             peer,

@@ -1,26 +1,27 @@
-//! Chooses the cases: single faults at each message of the survey, and then random combinations.
+//! Chooses the cases with one fault, at the messages of the survey.
 
 use super::application::Application;
-use super::case::{Case, Fault, MAX_FAULTS, SECOND};
+use super::case::{Case, Fault, QUICK_RESTART, SECOND};
 use super::driver::History;
-use super::steps::steps;
+use super::steps::{awakenings, steps};
 use super::survey::Survey;
 use super::traffic::{Effect, Message};
 use crate::campaign::fault::{Action, Links, Server, Ticks};
 use crate::campaign::schedule::{Job, Source};
 use crate::campaign::tally::step_claim;
 use locklab_protocols::time::Time;
-use locklab_sim::chance::Chance;
 use std::collections::BTreeSet;
 
 /// The faults, most likely to find a bug first. Each has a rank, and whether it is for a request or
 /// a reply. A size of 1 stands for each of the survey's sizes.
-const FAULTS: [(usize, bool, Action); 23] = [
+pub(super) const FAULTS: [(usize, bool, Action); 25] = [
     (0, false, Action::Pause(1)),
     (0, false, Action::Crash),
     (0, false, Action::Reset),
+    (1, false, Action::Stop),
+    (1, false, Action::Deploy(1)),
     (1, true, Action::Cut(1)),
-    (1, false, Action::RestartServer(Server::Leader, SECOND / 10)),
+    (1, false, Action::RestartServer(Server::Leader, QUICK_RESTART)),
     (2, true, Action::Delay(1)),
     (2, false, Action::Delay(1)),
     (2, false, Action::JumpClock(1)),
@@ -33,7 +34,7 @@ const FAULTS: [(usize, bool, Action); 23] = [
     (4, true, Action::PauseServer(Server::Leader, 1)),
     (4, false, Action::CutReplies(1)),
     (2, false, Action::PowerOff),
-    (2, false, Action::PowerOffServer(Server::Leader, SECOND / 10)),
+    (2, false, Action::PowerOffServer(Server::Leader, QUICK_RESTART)),
     (3, true, Action::StallDisk(Server::Leader, 1)),
     (2, true, Action::PartitionServer(Server::Leader, Links::Peers, 1)),
     (3, true, Action::PartitionServer(Server::Leader, Links::ToPeers, 1)),
@@ -41,14 +42,20 @@ const FAULTS: [(usize, bool, Action); 23] = [
     (4, true, Action::Loss(30, 1)),
 ];
 
+/// How late a worker is. The first is that of the standard cases.
+const LATENESS: [Ticks; 3] = [3 * SECOND, 300, 20];
+
+/// The number of standard cases in which a worker is late.
+const STANDARD_LATE: usize = 4;
+
+/// The number of faults at steps that precede the other standard cases.
+const FIRST_STEP_CASES: usize = 16;
+
 /// How many repetitions of known kinds of message get faults too.
 const MAX_REPEATS: usize = 120;
 
-/// The number of runs from which the random search continues.
-const MAX_PARENTS: usize = 64;
-
 /// The messages that are worth a fault. Each has a rank, which is 0 for the first of its shape.
-fn boundaries<'a>(
+pub(super) fn boundaries<'a>(
     application: &Application,
     history: &'a History,
     after: Time,
@@ -81,7 +88,7 @@ fn boundaries<'a>(
 }
 
 /// The fault, if it applies to this message. It is shortened to what must be tolerated.
-fn fault(
+pub(super) fn fault(
     application: &Application,
     message: &Message,
     action: Action,
@@ -92,49 +99,106 @@ fn fault(
         Action::IsolateServer(..) | Action::PartitionServer(..) => {
             application.is_fallible_server(message.peer) && is_cluster()
         }
+        Action::Deploy(_) => application.spec(message.worker).is_deployed(),
         _ => action.server().is_none() || application.is_fallible_server(message.peer),
     };
-    let limit = application.file.limit(action.kind()).filter(|_| applies)?;
-    Some(Fault::at(message, action.resized(action.size().min(limit)), backoff))
+    let fault = Fault::at(message, action, backoff);
+    let limit = fault.limit(application).filter(|_| applies)?;
+    Some(Fault { action: action.resized(action.size().min(limit)), ..fault })
+}
+
+/// False for the graceful stop of a worker without shutdown code, which is a crash.
+fn is_distinct(application: &Application, history: &History, fault: &Fault) -> bool {
+    fault.action != Action::Stop
+        || history.workers[fault.worker].handles_sigterm
+        || Fault { action: Action::Crash, ..fault.clone() }.limit(application).is_none()
+}
+
+/// The fault at the other end of a step: a slow partner, or a failover that loses the step's change.
+fn fault_of_peer(application: &Application, survey: &Survey, step: &Message) -> Option<Fault> {
+    if !application.is_fallible_server(step.peer) {
+        return fault(application, step, Action::Delay(survey.sizes[0]), false);
+    }
+    let is_its_request = |it: &&Message| {
+        it.is_request && it.sent <= step.sent && (it.worker, it.peer) == (step.worker, step.peer)
+    };
+    let request = survey
+        .history
+        .messages()
+        .rfind(is_its_request)
+        .filter(|_| step.effect == Effect::Change)?;
+    fault(application, request, Action::IsolateServer(Server::Leader, survey.sizes[0]), false)
 }
 
 /// The cases with one fault, and what the standard ones cover. Those hit every step with the first
-/// three faults, and have one fault of each other kind.
+/// four faults and at its other end, restart every service, and have one fault of each other kind.
 pub(super) fn single_faults(
     application: &Application,
     survey: &Survey,
 ) -> (Vec<Job<Case, ()>>, Option<String>) {
-    let start = Time::ZERO + application.file.warm_up.unwrap_or_default();
-    let steps = steps(application, &survey.history);
+    let (history, steps) = (&survey.history, steps(application, &survey.history));
     let job = |source: Source, fault| source.job(survey.base.with_faults(vec![fault]));
     let (mut jobs, mut kinds) = (Vec::new(), Vec::new());
     for step in &steps {
-        let actions = FAULTS[..3].iter().map(|(.., action)| action.resized(survey.sizes[0]));
-        for fault in actions.filter_map(|action| fault(application, step, action, false)) {
+        let actions = FAULTS[..4].iter().map(|(.., action)| action.resized(survey.sizes[0]));
+        let faults = actions.filter_map(|action| fault(application, step, action, false));
+        for fault in faults.filter(|fault| is_distinct(application, history, fault)) {
             kinds.extend(Some(fault.action.kind()).filter(|kind| !kinds.contains(kind)));
             jobs.push(Job { step: Some(step.shape.clone()), ..job(Source::Standard, fault) });
         }
+        jobs.extend(fault_of_peer(application, survey, step).map(|it| job(Source::Standard, it)));
     }
     let claim = step_claim(&kinds, "worker", steps.len()).map(|claim| claim + " of the work");
-    let mut others = all_faults(application, survey, start);
-    others.retain(|fault| jobs.iter().all(|job| job.case.faults[0] != *fault));
-    for fault in others {
-        let is_first = !kinds.contains(&fault.action.kind());
-        kinds.extend(is_first.then(|| fault.action.kind()));
-        jobs.push(job(if is_first { Source::Standard } else { Source::Enumerated }, fault));
-    }
-    jobs.sort_by_key(|job| job.source);
+    // The last step of a service comes after the workers have started.
+    let (mut services, restart) =
+        (BTreeSet::new(), Action::RestartServer(Server::Leader, QUICK_RESTART));
+    let last_steps =
+        steps.iter().rev().filter(|step| services.insert(application.service_of(step.peer).start));
+    let mut broad =
+        Vec::from_iter(last_steps.filter_map(|step| fault(application, step, restart, false)));
+    let awakenings = awakenings(application, history);
+    let late = |size| {
+        awakenings.iter().filter_map(move |it| fault(application, it, Action::Late(size), false))
+    };
+    broad.extend(late(LATENESS[0]).take(STANDARD_LATE));
+    let mut others =
+        Vec::from_iter(LATENESS.into_iter().flat_map(late).chain(all_faults(application, survey)));
+    others.retain(|it| {
+        is_distinct(application, history, it)
+            && !broad.contains(it)
+            && jobs.iter().all(|job| job.case.faults[0] != *it)
+    });
+    kinds.extend(
+        jobs.iter().map(|job| &job.case.faults[0]).chain(&broad).map(|it| it.action.kind()),
+    );
+    let mut kinds = BTreeSet::from_iter(kinds);
+    broad.extend(others.extract_if(.., |fault| kinds.insert(fault.action.kind())));
+    // These few must not wait behind the many steps of a framework.
+    let position = jobs.len().min(FIRST_STEP_CASES);
+    jobs.splice(position..position, broad.into_iter().map(|fault| job(Source::Standard, fault)));
+    jobs.extend(start_up_cases(application, survey).map(|case| Source::Standard.job(case)));
+    jobs.extend(others.into_iter().map(|fault| job(Source::Enumerated, fault)));
     (jobs, claim)
+}
+
+/// A crash at each step that precedes the warm-up, such as those of a migration.
+fn start_up_cases(application: &Application, survey: &Survey) -> impl Iterator<Item = Case> {
+    let (base, later) = (&survey.base, steps(application, &survey.history));
+    let cold = Case { warm_up_ms: 0, length_ms: base.warm_up_ms + base.length_ms, ..base.clone() };
+    let early = survey.start_up.iter().flat_map(|history| steps(application, history));
+    early.filter(move |step| later.iter().all(|other| other.shape != step.shape)).filter_map(
+        move |step| Some(cold.with_faults(vec![fault(application, step, Action::Crash, false)?])),
+    )
 }
 
 pub(super) fn standard_cases(jobs: &[Job<Case, ()>]) -> Vec<Case> {
     jobs.iter().filter(|job| job.source == Source::Standard).map(|job| job.case.clone()).collect()
 }
 
-/// Each fault at each message after a time, in order of promise.
-fn all_faults(application: &Application, survey: &Survey, start: Time) -> Vec<Fault> {
+/// Each fault at each message, in order of promise.
+fn all_faults(application: &Application, survey: &Survey) -> Vec<Fault> {
     let (mut ranked, mut seen) = (Vec::new(), BTreeSet::new());
-    let boundaries = boundaries(application, &survey.history, start);
+    let boundaries = boundaries(application, &survey.history, survey.history.start);
     for (rank, is_request, action) in FAULTS {
         let sizes = if action.size() == 1 { survey.sizes.clone() } else { vec![action.size()] };
         for (size_rank, size) in sizes.into_iter().enumerate() {
@@ -149,90 +213,4 @@ fn all_faults(application: &Application, survey: &Survey, start: Time) -> Vec<Fa
     }
     ranked.sort_by_key(|(rank, _)| *rank);
     ranked.into_iter().map(|(_, fault)| fault).collect()
-}
-
-/// Adds random faults to earlier runs.
-pub(super) struct Search {
-    chance: Chance,
-    /// Runs that violated nothing, with the messages after their last fault. The first is the survey.
-    parents: Vec<(Case, Vec<Message>)>,
-    /// The shapes of the survey's messages. Others belong to the handling of errors.
-    usual: BTreeSet<String>,
-}
-
-impl Search {
-    pub(super) fn new(
-        application: &Application,
-        survey: &Survey,
-        (seed, shard): (u64, u64),
-    ) -> Self {
-        let usual = survey.history.messages().map(|it| it.shape.clone()).collect();
-        let mut search =
-            Self { chance: Chance::new(seed, &("application", shard)), parents: Vec::new(), usual };
-        search.observe(application, &survey.base, &survey.history);
-        search
-    }
-
-    fn pick<'a, T>(chance: &mut Chance, all: &'a [T]) -> Option<&'a T> {
-        all.get(chance.below(all.len().max(1) as u64) as usize)
-    }
-
-    pub(super) fn observe(&mut self, application: &Application, case: &Case, history: &History) {
-        let start = Time::ZERO + application.file.warm_up.unwrap_or_default();
-        let after = case.faults.last().map_or(start, |it| Time(it.sent_ns + 2));
-        let messages = boundaries(application, history, after).into_iter().map(|(_, it)| it);
-        let messages = messages.filter(|it| history.checked_from.is_none_or(|from| it.sent < from));
-        let parent = (case.clone(), Vec::from_iter(messages.cloned()));
-        if parent.1.is_empty() || case.faults.len() >= MAX_FAULTS {
-            return;
-        }
-        match self.parents.len() < MAX_PARENTS {
-            true => self.parents.push(parent),
-            false => self.parents[self.chance.between(1, MAX_PARENTS as u64 - 1) as usize] = parent,
-        }
-    }
-
-    /// A case with a new seed and no faults, or a known one with one more fault.
-    pub(super) fn next(&mut self, application: &Application, survey: &Survey) -> Case {
-        let attempts = if self.chance.percent(10) { 0 } else { 50 };
-        let mutant = (0..attempts).find_map(|_| self.mutate(application, &survey.sizes));
-        mutant.unwrap_or_else(|| Case {
-            seed: self.chance.below(1 << 32),
-            jitter: self.chance.percent(70),
-            settle_ms: survey
-                .base
-                .settle_ms
-                .saturating_mul(self.chance.between(1, 3) as Ticks)
-                .min(super::case::MAX_SIZE),
-            ..survey.base.clone()
-        })
-    }
-
-    fn mutate(&mut self, application: &Application, sizes: &[Ticks]) -> Option<Case> {
-        let chance = &mut self.chance;
-        let parents = if chance.percent(20) { self.parents.get(..1)? } else { &self.parents };
-        let (case, messages) = Self::pick(chance, parents)?;
-        let unusual = Vec::from_iter(messages.iter().filter(|it| !self.usual.contains(&it.shape)));
-        let message = match Self::pick(chance, &unusual).filter(|_| chance.percent(40)) {
-            Some(message) => message,
-            None => Self::pick(chance, messages)?,
-        };
-        let faults = Vec::from_iter(FAULTS.iter().filter(|it| it.1 == message.is_request));
-        let likely = if chance.percent(50) { 3 } else { faults.len() };
-        let mut action = Self::pick(chance, &faults[..likely])?.2;
-        let likely = if chance.percent(70) { 1 } else { sizes.len() };
-        let typical = f64::from(*Self::pick(chance, &sizes[..likely])?);
-        action = action.resized((typical * (0.3 + 1.2 * chance.unit())) as Ticks);
-        if let Action::RestartServer(server, _) | Action::PauseServer(server, _) = &mut action
-            && application.is_fallible_server(message.peer)
-            && chance.percent(30)
-        {
-            let cluster = Vec::from_iter(application.topology.cluster_of(message.peer));
-            *server = Server::At(*Self::pick(chance, &cluster)?);
-        }
-        let backoff = action.is_partition() && chance.percent(50);
-        let faults =
-            case.faults.iter().cloned().chain([fault(application, message, action, backoff)?]);
-        Some(case.with_faults(faults.collect())).filter(|it| it.is_tolerated(application))
-    }
 }

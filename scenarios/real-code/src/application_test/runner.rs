@@ -2,18 +2,20 @@
 
 use super::application::Application;
 use super::artifact::ApplicationArtifact;
-use super::case::{Case, Fault, MAX_EXTRA_ATTEMPTS};
+use super::case::{Case, Fault, MAX_EXTRA_ATTEMPTS, duration};
 use super::config::PROGRESS;
 use super::driver::{Driver, History, Mode};
 use super::outcome::Verdict;
 use super::story::finding;
 use crate::RealError;
+use crate::campaign::fault::{Action, Ticks};
 use crate::campaign::findings::Cause;
 use crate::campaign::workload::{self, Summary, Witness};
 use crate::virtual_time::machines::FrozenMachines;
 use crate::virtual_time::scripted::Conditions;
 use locklab_protocols::time::Time;
 use locklab_scenarios_core::test_report::TestFinding;
+use std::collections::BTreeMap;
 use std::mem::discriminant;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -24,9 +26,13 @@ const AIM_MARGIN: Duration = Duration::from_secs(10);
 /// The number of other messages at which a shorter fault is tried.
 const MAX_ALTERNATIVES: usize = 10;
 
-/// The name of an invariant or assertion. All its violations are one finding.
+/// All violations of an invariant or assertion are one finding, apart from those that follow the loss
+/// of a server's data.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Check(pub(super) String);
+pub(super) struct Check {
+    name: String,
+    follows_data_loss: bool,
+}
 
 impl Cause for Check {}
 
@@ -41,7 +47,8 @@ pub(super) struct Run {
 /// Belongs to one thread, because a snapshot does.
 pub(super) struct Runner<'a> {
     pub(super) application: &'a Application,
-    snapshot: Option<(FrozenMachines, History)>,
+    /// By the length of the warm-up.
+    snapshots: BTreeMap<Ticks, (FrozenMachines, History)>,
     /// A count of finished work at which a run without faults has also stayed.
     all_work: Option<f64>,
     /// The standard cases, at whose messages a shorter fault may be enough.
@@ -51,39 +58,43 @@ pub(super) struct Runner<'a> {
 impl<'a> Runner<'a> {
     /// The programs are started on first use.
     pub(super) fn new(application: &'a Application) -> Self {
-        Self { application, snapshot: None, all_work: None, standard: Vec::new() }
+        Self { application, snapshots: BTreeMap::new(), all_work: None, standard: Vec::new() }
     }
 
-    fn load(&self, conditions: Conditions) -> Result<Driver<'a>, RealError> {
+    fn load(&self, conditions: Conditions, warm_up: Ticks) -> Result<Driver<'a>, RealError> {
         let machines = self.application.start_servers(conditions)?;
         let mut driver = Driver::new(self.application, machines, History::default());
-        driver.load()?;
+        driver.load(duration(warm_up))?;
         Ok(driver)
     }
 
     /// Takes the snapshot, unless there is one or the programs cannot be forked.
-    pub(super) fn prepare(&mut self) -> Result<(), RealError> {
-        if self.snapshot.is_none() && self.application.slowness.get().is_none() {
-            let Driver { machines, history, .. } = self.load(Conditions::default())?;
+    fn prepare(&mut self, warm_up: Ticks) -> Result<(), RealError> {
+        if !self.snapshots.contains_key(&warm_up) && self.application.slowness.get().is_none() {
+            let Driver { machines, history, .. } = self.load(Conditions::default(), warm_up)?;
             let _only_the_first = self.application.files.set(machines.files_read());
-            self.snapshot = machines.freeze()?.map(|machines| (machines, history));
-        }
-        if self.snapshot.is_none() {
-            let why = "the programs cannot be forked, so every run starts them again";
-            self.application.slowness.get_or_init(|| why);
+            match machines.freeze()? {
+                Ok(machines) => _ = self.snapshots.insert(warm_up, (machines, history)),
+                Err(why) => {
+                    _ = self
+                        .application
+                        .slowness
+                        .set(format!("every run starts the programs again: {why}"))
+                }
+            }
         }
         Ok(())
     }
 
     fn simulate(&mut self, case: &Case, mode: Mode) -> Result<History, RealError> {
-        self.prepare()?;
+        self.prepare(case.warm_up_ms)?;
         let clients = self.application.workers.len();
         let conditions = Conditions { clients, seed: case.seed, jitter: case.jitter };
-        let mut driver = match &mut self.snapshot {
+        let mut driver = match self.snapshots.get_mut(&case.warm_up_ms) {
             Some((machines, history)) => {
                 Driver::new(self.application, machines.fork(conditions)?, history.clone())
             }
-            None => self.load(conditions)?,
+            None => self.load(conditions, case.warm_up_ms)?,
         };
         driver.run(case, mode)?;
         Ok(driver.history)
@@ -130,6 +141,31 @@ impl<'a> Runner<'a> {
         }
     }
 
+    /// The cases in which a more ordinary fault takes the place of this one: a late start for any
+    /// other delay, a crash for a power loss, or a pause for a partition.
+    fn more_ordinary(&self, case: &Case, fault: &Fault) -> Vec<Case> {
+        let is_delay = ["pause", "delay", "partition", "clock", "server"]
+            .contains(&fault.action.kind())
+            && !fault.action.stops_server();
+        let faults = self
+            .standard
+            .iter()
+            .filter(|it| it.warm_up_ms == case.warm_up_ms)
+            .flat_map(|it| &it.faults);
+        let late = faults.filter(|it| is_delay && matches!(it.action, Action::Late(_)));
+        let same_place = match fault.action {
+            Action::PowerOff => Some(Action::Crash),
+            Action::RestartServer(..) => Some(Action::Reset),
+            Action::Deploy(_) => Some(Action::Stop),
+            Action::Cut(size) | Action::CutReplies(size) => Some(Action::Pause(size)),
+            Action::PowerOffServer(server, size) => Some(Action::RestartServer(server, size)),
+            _ => None,
+        };
+        let same_place = same_place.map(|action| Fault { action, backoff: false, ..fault.clone() });
+        let cases = late.cloned().chain(same_place).map(|fault| case.with_faults(vec![fault]));
+        cases.filter(|case| case.is_tolerated(self.application)).collect()
+    }
+
     /// Moves each fault from `first` on to the nearest message of its shape, because the faults
     /// before it or the programs have changed.
     pub(super) fn aim(&mut self, mut case: Case, first: usize) -> Result<Case, RealError> {
@@ -158,16 +194,17 @@ impl<'a> Runner<'a> {
 
 impl Run {
     /// The violation of a check, if the run has one.
-    pub(super) fn witness<'a>(self, check: &Check) -> Option<Witness<Runner<'a>>> {
-        self.history.violation(&check.0)?;
-        Some(Witness { run: self, violation: check.clone() })
+    pub(super) fn witness<'a>(self, check: &str) -> Option<Witness<Runner<'a>>> {
+        self.history.violation(check)?;
+        Some(Witness { run: self, violation: check.to_owned() })
     }
 }
 
 impl workload::Runner for Runner<'_> {
     type Case = Case;
     type Run = Run;
-    type Violation = Check;
+    /// The name of the check.
+    type Violation = String;
     type Cause = Check;
     type Artifact = ApplicationArtifact;
 
@@ -193,17 +230,20 @@ impl workload::Runner for Runner<'_> {
         let old = &like.case().faults;
         let unchanged = case.faults.iter().zip(old).take_while(|(new, old)| new == old).count();
         let first = unchanged + usize::from(case.faults.len() == old.len());
-        let case = self.aim(case, first).ok()?;
+        let case = self.aim(case, first).ok().filter(|it| it.is_tolerated(self.application))?;
         self.run_in(case, Mode::Quick).ok()?.witness(&like.violation)
     }
 
     fn simpler(&self, case: &Case) -> Vec<Case> {
+        if let [only] = &case.faults[..] {
+            return self.more_ordinary(case, only);
+        }
         let without = |index| {
             let mut case = case.clone();
             case.faults.remove(index);
             case
         };
-        (0..case.faults.len()).rev().map(without).filter(|it| !it.faults.is_empty()).collect()
+        (0..case.faults.len()).rev().map(without).collect()
     }
 
     fn elsewhere(&self, case: &Case) -> Vec<Case> {
@@ -221,11 +261,14 @@ impl workload::Runner for Runner<'_> {
     }
 
     fn cause(witness: &Witness<Self>) -> Check {
-        witness.violation.clone()
+        Check {
+            name: witness.violation.clone(),
+            follows_data_loss: witness.run.history.erased_server.is_some(),
+        }
     }
 
     fn describe(&self, witness: &Witness<Self>) -> (TestFinding, ApplicationArtifact) {
-        let Witness { run, violation: Check(name) } = witness;
+        let Witness { run, violation: name } = witness;
         (finding(self.application, run, name), ApplicationArtifact::new(run, name))
     }
 }

@@ -5,10 +5,10 @@
 //! not steps, unless a worker does nothing else.
 
 use super::application::Application;
+use super::case::LATE_LEAD;
 use super::driver::History;
 use super::traffic::{Effect, Message};
-use locklab_protocols::time::Time;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// If more steps than this occur once and begin with the same word, their other words are probably
 /// data, such as names. Only this many count: the first ones and the last ones.
@@ -17,8 +17,8 @@ const MAX_LOOKALIKES: usize = 24;
 /// The reply that ends the first occurrence of each step after the warm-up.
 pub(super) fn steps<'a>(application: &Application, history: &'a History) -> Vec<&'a Message> {
     let (mut steps, mut last_reads) = (Vec::new(), BTreeMap::new());
-    let after = Time::ZERO + application.file.warm_up.unwrap_or_default();
-    let is_target = |it: &&Message| it.sent > after && !application.spec(it.worker).reliable;
+    let is_target =
+        |it: &&Message| it.sent > history.start && !application.spec(it.worker).reliable;
     for reply in history.messages().filter(is_target).filter(|message| !message.is_request) {
         // Whatever an endpoint or another worker is asked, the outside world has seen it.
         let is_outside = !application.is_fallible_server(reply.peer);
@@ -33,6 +33,29 @@ pub(super) fn steps<'a>(application: &Application, history: &'a History) -> Vec<
     last_reads.retain(|_, read| steps.iter().all(|step| command(step) != command(read)));
     steps.extend(last_reads.into_values());
     distinct(steps, command)
+}
+
+/// The first request of each kind with which a worker starts, or wakes up and then changes something.
+pub(super) fn awakenings<'a>(application: &Application, history: &'a History) -> Vec<&'a Message> {
+    let (mut last, mut pending, mut seen, mut all) =
+        (BTreeMap::new(), BTreeMap::new(), BTreeSet::new(), Vec::new());
+    for message in history.messages().filter(|it| !application.spec(it.worker).reliable) {
+        let before = last.insert(message.worker, message.sent);
+        if message.is_request
+            && message.sent > history.start
+            && before.is_none_or(|at| message.sent.since(at) > LATE_LEAD)
+        {
+            pending.insert(message.worker, (message, before.is_none()));
+        }
+        if message.effect == Effect::Change
+            && !message.is_request
+            && let Some((first, is_start)) = pending.remove(&message.worker)
+            && seen.insert((application.workers[message.worker].1, is_start, &message.shape))
+        {
+            all.push(first);
+        }
+    }
+    all
 }
 
 fn distinct(mut steps: Vec<&Message>, command: impl Fn(&Message) -> usize) -> Vec<&Message> {
@@ -54,6 +77,7 @@ fn distinct(mut steps: Vec<&Message>, command: impl Fn(&Message) -> usize) -> Ve
 #[cfg(test)]
 mod tests {
     use super::*;
+    use locklab_protocols::time::Time;
 
     #[test]
     fn many_names_do_not_make_many_steps_or_hide_one() {

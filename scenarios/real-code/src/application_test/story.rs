@@ -35,9 +35,27 @@ pub(super) fn finding(application: &Application, run: &Run, name: &str) -> TestF
     let mut story = story(application, run, at);
     let text = format!("{name:?} is violated: {reason}");
     story.push(StoryLine { at: at.0, node: "check".to_owned(), kind: StoryLineKind::Call, text });
-    let summary =
-        TestFinding::invariant_summary(name, &format!("{reason}, {}", run.case.describe()));
-    story::finding((guarantee(name), summary), run.case.faults.iter().map(|it| it.action), story)
+    let erased = run.history.erased_server.map(|slot| data_loss(application.target_name(slot)));
+    let text =
+        format!("{reason}, {}{}", run.case.describe(), erased.as_deref().unwrap_or_default());
+    let summary = TestFinding::invariant_summary(name, &text);
+    let mut finding = story::finding(
+        (guarantee(name), summary),
+        run.case.faults.iter().map(|it| it.action),
+        story,
+    );
+    finding.faults.extend(erased.map(|_| TestFinding::DATA_LOSS.to_owned()));
+    finding
+}
+
+fn data_loss(server: &str) -> String {
+    let durable = match server {
+        "redis" | "valkey" => {
+            "use the server `redis-synced` (`appendonly yes`, `appendfsync always`)".to_owned()
+        }
+        _ => format!("set `restart = false` in `[faults.{server}]`"),
+    };
+    format!(". The restart erased the data of {server}. If yours keeps its data, {durable}")
 }
 
 /// The entries up to `until` that explain a run: those of a worker around its faults, and the first

@@ -3,6 +3,7 @@
 use super::application::Application;
 use super::case::{Case, SECOND, duration, ticks};
 use super::driver::{History, Mode};
+use super::focus::Focus;
 use super::runner::Runner;
 use super::traffic::{Effect, Message, timeouts};
 use crate::RealError;
@@ -11,8 +12,17 @@ use locklab_protocols::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// A survey first covers a job that runs every minute, and then rarer ones if it has seen no work.
-const LENGTHS: [Duration; 2] = [Duration::from_secs(130), Duration::from_secs(7500)];
+/// A survey covers a job that runs every minute.
+const LENGTH: Duration = Duration::from_secs(130);
+
+/// If it has seen no work, it waits until this time for a rarer job.
+const HORIZON: Duration = Duration::from_secs(7500);
+
+/// How long before such a job the runs begin.
+const LEAD: Duration = Duration::from_secs(10);
+
+/// Faults are sized to outlast a period of the work, unless it is longer than this.
+const LONG_PERIOD: Ticks = 300 * SECOND;
 
 /// Sizes for the timeouts that cannot be seen, the most promising first.
 const MAGNITUDES: [Ticks; 4] = [35 * SECOND, 3 * SECOND, 320 * SECOND, 300];
@@ -33,6 +43,8 @@ pub(super) struct Survey {
     pub(super) base: Case,
     /// The sizes of faults, the most promising first.
     pub(super) sizes: Vec<Ticks>,
+    /// The start of the workers, if `history` begins only shortly before their work.
+    pub(super) start_up: Option<History>,
 }
 
 /// The replies to the requests that may have changed something.
@@ -53,28 +65,67 @@ fn recurring(history: &History) -> Vec<String> {
     times.into_keys().cloned().collect()
 }
 
+/// Observes the first minutes, and learns what the checks read.
+fn learn(runner: &mut Runner<'_>, case: &Case, length: Duration) -> Result<History, RealError> {
+    let application = runner.application;
+    let end = Time::ZERO + application.file.warm_up.unwrap_or_default() + length;
+    let history = runner.run_in(case.clone(), Mode::Learn(end))?.history;
+    let mut focus = history.focus.clone();
+    if !history.messages().any(|it| focus.covers(application, it))
+        && changes(&history).next().is_some()
+    {
+        // A view or a script can hide the names, but the replies to the checks still change.
+        let before = runner.run_in(case.clone(), Mode::BeforeWork)?.history;
+        if before.focus.nodes != focus.nodes || before.progress != history.progress {
+            focus = Focus::default();
+        }
+    }
+    application.focus.get_or_init(|| focus);
+    Ok(history)
+}
+
+/// Waits for rare work. Returns a case that begins shortly before it, and a run up to its repetition.
+fn seek(runner: &mut Runner<'_>, case: &Case) -> Result<Option<(Case, History)>, RealError> {
+    let history =
+        runner.run_in(case.clone(), Mode::Seek(Time::ZERO, Time::ZERO + HORIZON))?.history;
+    let Some(first) = history.messages().find(|it| runner.application.is_work(it)) else {
+        return Ok(None);
+    };
+    let wait = first.sent.since(Time::ZERO);
+    let case = Case { warm_up_ms: ticks(wait.saturating_sub(LEAD)), ..case.clone() };
+    let run = runner.run_in(case, Mode::Seek(first.sent + wait / 8, first.sent + wait + LENGTH))?;
+    Ok(Some((run.case, run.history)))
+}
+
+fn longest_gap(times: &[Time]) -> Ticks {
+    ticks(times.windows(2).map(|pair| pair[1].since(pair[0])).max().unwrap_or_default())
+}
+
 impl Survey {
     pub(super) fn take(runner: &mut Runner<'_>, seed: u64) -> Result<Self, RealError> {
         let application = runner.application;
         let (case, file) = (Case { seed, ..Case::default() }, &application.file);
-        let schedule = file.workers.iter().filter_map(|it| it.every).max().unwrap_or_default();
-        let mut survey = |length: Duration| {
-            let end = Time::ZERO + file.warm_up.unwrap_or_default() + length.max(schedule * 5 / 2);
-            runner
-                .run_in(case.clone(), Mode::Survey(end))
-                .map(|run| (run.history.end >= end, run.history))
-        };
-        let (was_complete, mut history) = survey(LENGTHS[0])?;
-        if was_complete
+        let history = learn(runner, &case, LENGTH.max(file.longest_schedule() * 5 / 2))?;
+        if history.has_work_left
             && history.broken_worker(application).is_none()
-            && file.duration.is_none()
-            && changes(&history).next().is_none()
+            && file.duration.or(file.warm_up).is_none()
+            && !history.messages().any(|it| application.is_work(it))
+            && let Some((case, work)) = seek(runner, &case)?
         {
-            history = survey(LENGTHS[1])?.1;
+            return Ok(Self { start_up: Some(history), ..Self::of(application, case, work) });
         }
+        Ok(Self::of(application, case, history))
+    }
+
+    fn of(application: &Application, case: Case, mut history: History) -> Self {
+        let file = &application.file;
         let times = Vec::from_iter(changes(&history).map(|it| it.sent));
-        let gaps = times.windows(2).map(|pair| pair[1].since(pair[0]));
-        let period = ticks(gaps.max().unwrap_or_default().max(schedule));
+        let work = Vec::from_iter(
+            history.messages().filter(|it| application.is_work(it)).map(|it| it.sent),
+        );
+        let pace = longest_gap(&times).max(ticks(file.longest_schedule()));
+        let period = longest_gap(&work).max(pace);
+        let pace = if period > LONG_PERIOD { pace } else { period };
         let requests =
             history.messages().filter(|it| it.is_request && it.effect != Effect::Chatter);
         let mut counts = BTreeMap::new();
@@ -87,9 +138,9 @@ impl Survey {
         });
         timeouts.truncate(MAX_TIMEOUTS);
         // After the timeout, another worker needs time to take over and to do its work.
-        let beyond = timeouts.iter().map(|it| it + it / 4 + 2 * period);
+        let beyond = timeouts.iter().map(|it| it + it / 4 + 2 * pace);
         let mut sizes = Vec::from_iter(beyond.clone().take(1));
-        let others = [MAGNITUDES[0] + period].into_iter().chain(beyond.skip(1));
+        let others = [MAGNITUDES[0] + pace].into_iter().chain(beyond.skip(1));
         for size in
             others.chain(MAGNITUDES[1..].iter().copied()).chain(timeouts.first().map(|it| it / 2))
         {
@@ -102,22 +153,29 @@ impl Survey {
         // Work that comes to an end is run to its end.
         let last = times.last().copied().unwrap_or_default();
         history.has_work_left &= history.end.since(last) <= duration(2 * period + SECOND);
-        let length = file.duration.unwrap_or(if history.has_work_left {
-            Duration::ZERO
-        } else {
-            last.since(Time::ZERO)
-        });
+        // Heartbeats outlast the work, so their end says nothing.
+        let last_work = work
+            .last()
+            .copied()
+            .filter(|at| history.end.since(*at) > duration(2 * period + SECOND));
+        let end =
+            if history.has_work_left { last_work.or(work.first().copied()) } else { Some(last) };
+        let length = file.duration.unwrap_or(end.unwrap_or_default().since(history.start));
         let base = Case {
             length_ms: ticks(length),
-            settle_ms: ticks(duration(lease + 2 * period)).max(MIN_SETTLE),
+            settle_ms: ticks(duration(lease + period + pace)).max(MIN_SETTLE),
             recovery_ms: ticks(
                 file.recovery
-                    .unwrap_or(duration(2 * (longest + period)).max(duration(MIN_RECOVERY))),
+                    .unwrap_or(duration(2 * longest + period + pace).max(duration(MIN_RECOVERY))),
             ),
             recurring: recurring(&history),
             ..case
         };
-        Ok(Self { history, base, sizes })
+        Self { history, base, sizes, start_up: None }
+    }
+
+    pub(super) fn has_work(&self, application: &Application) -> bool {
+        self.history.messages().any(|it| application.is_work(it))
     }
 
     /// How a worker fails, if it cannot start.
@@ -132,11 +190,15 @@ impl Survey {
             return Some(why);
         }
         let cluster = |slot| application.service_of(slot).start;
-        let read = BTreeSet::from_iter(checked.checked_nodes.iter().map(|it| cluster(*it)));
+        let read = BTreeSet::from_iter(checked.focus.nodes.keys().map(|it| cluster(*it)));
         let is_seen = |it: &Message| read.is_empty() || read.contains(&cluster(it.peer));
         let has_asserted =
             self.history.verdicts.values().any(|it| it.1 != super::outcome::Verdict::Unreached);
-        if changes(&self.history).any(is_seen) || has_asserted || checked.progress > Some(0.0) {
+        if changes(&self.history).any(is_seen)
+            || self.has_work(application)
+            || has_asserted
+            || checked.progress > Some(0.0)
+        {
             return None;
         }
         let what = match (self.history.messages().next(), read.first()) {

@@ -42,8 +42,21 @@ pub(super) enum Effect {
     Chatter,
 }
 
+/// Whether a word is random Base64, whose punctuation would split it into what looks like names.
+fn is_token(word: &str) -> bool {
+    let capitals = word.matches(|it: char| it.is_ascii_uppercase() || it.is_ascii_digit()).count();
+    word.len() >= 16
+        && word.chars().all(|it| it.is_ascii_alphanumeric() || "+/-_=".contains(it))
+        && (word.ends_with('=')
+            || capitals * 3 > word.len() && word.contains(|it: char| it.is_ascii_lowercase()))
+}
+
 /// The first words of a text. Those that look like data become `#`.
 fn outline(text: &str, words: usize) -> String {
+    let text = Vec::from_iter(
+        text.split(' ').take(4 * words).map(|it| if is_token(it) { "0" } else { it }),
+    )
+    .join(" ");
     let all = text.split(|it: char| !it.is_alphanumeric() && it != '_').filter(|it| !it.is_empty());
     let is_data = |word: &str| word.len() > 20 || word.contains(|it: char| it.is_ascii_digit());
     let mut all = Vec::from_iter(all.map(|word| if is_data(word) { "#" } else { word }));
@@ -76,6 +89,10 @@ pub(super) fn effect(request: &str, reply: &str) -> Effect {
     let is_void = ["update 0", "delete 0", "insert 0 0", "(error)", "error "]
         .iter()
         .any(|it| reply.starts_with(it));
+    let is_void = is_void
+        || ["(nil)", "[]"].contains(&&*reply)
+            && ["pop", "move", "xread"].iter().any(|it| first.contains(it))
+        || reply == "ok, rows affected: 0" && ["insert", "update", "delete"].contains(&first);
     let writes = ["insert", "update", "delete", "exec"].iter().any(|it| words.contains(it))
         && !request.contains("for update");
     if is_void && !["auth", "client", "hello"].contains(&first) {
@@ -171,6 +188,15 @@ mod tests {
     }
 
     #[test]
+    fn a_random_token_is_not_a_part_of_a_shape() {
+        assert_eq!(
+            request_shape("set invoices 4BJ6T+cKNj/VrkbvdSe7Mg== ex 30"),
+            "set invoices # ex #"
+        );
+        assert_eq!(request_shape("Lease/LeaseKeepAlive {}"), "Lease LeaseKeepAlive");
+    }
+
+    #[test]
     fn only_a_write_that_may_have_succeeded_is_a_change() {
         assert_eq!(effect("CLIENT SETINFO LIB-VER 5", "OK"), Effect::Chatter);
         let others = ["encryption request", "-- ping", "KV/Range {}"].map(|it| effect(it, ""));
@@ -182,6 +208,10 @@ mod tests {
         assert_eq!(effect("UPDATE jobs SET done = true", "UPDATE 0"), Effect::Read);
         assert_eq!(effect("INSERT INTO job VALUES (1)", "ERROR 42P01 no such table"), Effect::Read);
         assert_eq!(effect("BEGIN; UPDATE jobs SET done = true", "BEGIN; UPDATE 1"), Effect::Change);
+        assert_eq!(
+            ["(nil)", "[jobs, 7]"].map(|it| effect("BRPOP jobs 1", it)),
+            [Effect::Read, Effect::Change]
+        );
         assert_eq!(effect("SELECT run_job()", "row (t); SELECT 1"), Effect::Change);
         assert_eq!(effect("(57 bytes) /locks", "(20 bytes)"), Effect::Change);
     }

@@ -43,7 +43,11 @@ const USUAL: [(&[&str], Variables); 8] = [
     (&["consul"], &[("CONSUL_HTTP_ADDR", "{host}:{port}")]),
     (
         &["kube-apiserver"],
-        &[("KUBERNETES_SERVICE_HOST", "{host}"), ("KUBERNETES_SERVICE_PORT", "{port}")],
+        &[
+            ("KUBERNETES_SERVICE_HOST", "{host}"),
+            ("KUBERNETES_SERVICE_PORT", "{port}"),
+            ("KUBECONFIG", "/run/secrets/kubernetes.io/serviceaccount/kubeconfig"),
+        ],
     ),
     (
         &["moto"],
@@ -63,6 +67,18 @@ pub(super) fn prefix(server: &str) -> String {
     server.to_ascii_uppercase().replace(['-', '.'], "_")
 }
 
+/// A warning if several databases compete for `DATABASE_URL`.
+pub(super) fn ambiguity(services: &[Service]) -> Option<String> {
+    let databases = USUAL.iter().filter(|(_, usual)| usual[0].0 == "DATABASE_URL");
+    let is_database = |name: &&str| databases.clone().any(|(names, _)| names.contains(name));
+    let names = Vec::from_iter(services.iter().map(|it| &*it.name).filter(is_database));
+    let [first, .., last] = names[..] else { return None };
+    Some(format!(
+        "`DATABASE_URL` leads to {last}, and `{}_URL` to {first}; set `DATABASE_URL` in `env` to choose",
+        prefix(first)
+    ))
+}
+
 pub(super) fn of_services(services: &[Service]) -> BTreeMap<String, String> {
     let mut variables = BTreeMap::new();
     for Service { name, addresses } in services {
@@ -77,6 +93,9 @@ pub(super) fn of_services(services: &[Service]) -> BTreeMap<String, String> {
         for (key, value) in usual.flat_map(|(_, usual)| *usual) {
             let value = value.replace("{host}", host).replace("{port}", &port.to_string());
             let value = value.replace("{all}", &list("")).replace("{urls}", &list("http://"));
+            if *key == "DATABASE_URL" {
+                variables.insert(prefix(name) + "_URL", value.clone());
+            }
             variables.insert((*key).to_owned(), value);
         }
     }

@@ -3,16 +3,16 @@
 use super::application::Application;
 use super::artifact::ApplicationArtifact;
 use super::baseline::{baseline, diagnose};
-use super::case::{Case, KINDS, MAX_EXTRA_ATTEMPTS, MAX_SIZE, duration};
+use super::case::{Case, MAX_EXTRA_ATTEMPTS};
 use super::config::{PROGRESS, RECOVERY};
 use super::outcome::Verdict;
-use super::plan::{Search, single_faults, standard_cases};
-use super::runner::{Check, Run, Runner};
+use super::plan::{single_faults, standard_cases};
+use super::runner::{Run, Runner};
+use super::search::Search;
 use super::story::guarantee;
 use super::survey::Survey;
 use crate::RealError;
 use crate::campaign::budget::Budget;
-use crate::campaign::fault::seconds;
 use crate::campaign::run::{Plan, run, stamp, unprepared};
 use crate::campaign::tally::Tally;
 use crate::campaign::workload::{Observation, Witness, Workload};
@@ -87,19 +87,19 @@ fn empty_report(application: &Application) -> TestReport {
     let mut report = TestReport {
         lock: format!("{}@{}", application.name(), application.servers),
         library: application.name(),
-        warnings: Vec::from_iter(application.slowness.get().map(|why| (*why).to_owned())),
+        warnings: Vec::from_iter(application.slowness.get().cloned()),
         ..TestReport::default()
     };
     let declared = file.invariants.iter().map(|invariant| &*invariant.name);
     for name in declared.chain(file.progress.as_ref().map(|_| PROGRESS)) {
         report.count_check((name, guarantee(name)), 0);
     }
-    let limits = KINDS.into_iter().filter_map(|kind| match file.limit(kind) {
-        None => Some(format!("no {kind} faults")),
-        Some(MAX_SIZE) => None,
-        Some(limit) => Some(format!("{kind} faults of at most {}", seconds(duration(limit)))),
-    });
-    let limits = Vec::from_iter(limits).join(", ");
+    for name in super::catalogue::declared(&application.directory) {
+        report.count_check((&name, guarantee(&name)), 0);
+    }
+    let ambiguity = super::variables::ambiguity(&application.topology.services());
+    report.warnings.extend(ambiguity.filter(|_| !file.env.contains_key("DATABASE_URL")));
+    let limits = file.faults.describe();
     if !limits.is_empty() {
         report.warnings.push(format!("the faults are limited, as `[faults]` states: {limits}"));
     }
@@ -128,10 +128,10 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
         for (name, (_, verdict)) in &run.history.verdicts {
             tally.report.count_check((name, guarantee(name)), u64::from(*verdict == Verdict::Held));
             match verdict {
-                Verdict::Violated(_) => seen.bugs.push(Check(name.clone())),
+                Verdict::Violated(_) => seen.bugs.push(name.clone()),
                 Verdict::Failed(_) if !self.has_failed_check => {
                     self.has_failed_check = true;
-                    seen.notes.push((Check(name.clone()), 0));
+                    seen.notes.push((name.clone(), 0));
                 }
                 _ => {}
             }
@@ -143,7 +143,7 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
     }
 
     fn report_note(&self, witness: &Witness<Runner<'a>>, see: &str, tally: &mut Tally) {
-        let Witness { run, violation: Check(name) } = witness;
+        let Witness { run, violation: name } = witness;
         if let Some((_, Verdict::Failed(why))) = run.history.verdicts.get(name) {
             let problem =
                 format!("the check {name:?} could not run {}: {why}{see}", run.case.describe());
@@ -153,10 +153,24 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
 
     fn is_exhausted(&self, report: &TestReport) -> bool {
         let mut own = report.declares.iter().filter(|name| *name != RECOVERY);
-        own.all(|name| report.findings.iter().any(|finding| finding.is_of_check(name)))
+        own.all(|name| {
+            report
+                .findings
+                .iter()
+                .any(|finding| finding.is_of_check(name) && !finding.follows_data_loss())
+        })
     }
 
     fn finish(self, report: &mut TestReport) {
+        if !self.survey.has_work(self.application)
+            && self.application.file.duration.is_none()
+            && self.survey.history.verdicts.is_empty()
+        {
+            report.add_doubt(
+                "the workers were not seen to change what the checks read; add a `progress` command, \
+                 make the work more frequent, or set a `duration` that includes it",
+            );
+        }
         if self.survey.history.has_leaders && self.leader_changes == 0 && report.findings.is_empty()
         {
             report.warnings.push("no leader changed, so failover was not tested".to_owned());

@@ -30,6 +30,12 @@ pub(crate) enum Action {
     Cancel,
     /// The hold ends early, so that its release races with a renewal. This disturbs nothing.
     Release,
+    /// A worker gets `SIGTERM`, and `SIGKILL` after its grace period.
+    Stop,
+    /// A worker's successor starts on another machine. After this overlap, the worker is stopped.
+    Deploy(Ticks),
+    /// An idle worker wakes up or starts this much later than it is due.
+    Late(Ticks),
     Pause(Ticks),
     /// The message is delayed, and with it the rest of its connection. Others are unaffected.
     Delay(Ticks),
@@ -107,11 +113,14 @@ impl Action {
             | Self::Reset
             | Self::Cancel
             | Self::Release
+            | Self::Stop
             | Self::JumpClock(_)
             | Self::JumpServerClock(..)
             | Self::Flush(_)
             | Self::Maintain(_) => None,
             Self::Pause(ticks)
+            | Self::Deploy(ticks)
+            | Self::Late(ticks)
             | Self::Delay(ticks)
             | Self::Slow(ticks)
             | Self::Cut(ticks)
@@ -151,6 +160,9 @@ impl Action {
         let name = match self {
             Self::PowerOff => "power loss",
             Self::Reset => "connection reset",
+            Self::Stop => "graceful stop",
+            Self::Deploy(_) => "rolling deploy with an overlap",
+            Self::Late(size) => return format!("a start that is {} late", seconds(tick * size)),
             Self::Cancel => "cancellation",
             Self::Slow(_) | Self::Reorder(_) => "network slowdown",
             Self::Loss(..) => "packet loss",
@@ -193,6 +205,11 @@ impl Action {
             | Self::Maintain(server) => Some(server),
             _ => None,
         }
+    }
+
+    /// True if only the supervisor of an application can inject it.
+    pub(crate) fn needs_supervisor(self) -> bool {
+        matches!(self, Self::Stop | Self::Deploy(_) | Self::Late(_))
     }
 
     /// True if it ends the process of a client.
@@ -241,6 +258,9 @@ impl Action {
             Self::Reset => "reset",
             Self::Cancel => "cancel",
             Self::Release => "release",
+            Self::Stop => "stop",
+            Self::Deploy(_) => "deploy",
+            Self::Late(_) => "late",
             Self::Pause(_) => "pause",
             Self::Delay(_) | Self::Slow(_) | Self::Reorder(_) => "delay",
             Self::Cut(_) | Self::CutReplies(_) | Self::Loss(..) => "partition",

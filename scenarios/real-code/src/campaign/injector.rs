@@ -138,7 +138,7 @@ impl Injector {
         (0..self.faults.len()).filter(|id| self.has_effect(*id)).count()
     }
 
-    /// Injects a fault. Cancelling or ending a call is left to the workload.
+    /// Injects a fault. Cancelling or ending a call, and stopping a worker, are left to the workload.
     pub(crate) fn inject(&mut self, environment: &mut dyn Environment, fault: Injection) {
         let (id, action, slot, now) =
             (self.faults.len(), fault.action, fault.victim(), environment.now());

@@ -267,6 +267,10 @@ impl Case {
         let has_wrong_percent = |fault: &Fault| !fault.action.has_valid_percentage();
         let has_own_names = self.locks().len() > LOCKS.len();
         let problems = [
+            (
+                self.faults().any(|it| it.action.needs_supervisor()),
+                "only a worker can be stopped, deployed or late",
+            ),
             (self.sessions.len() > MAX_SESSIONS, "it has too many sessions"),
             (!(1..=MAX_PATIENCE).contains(&self.patience), "`patience` must be from 1 to 10"),
             (any(&is_too_long) || any(&is_too_frequent), "a duration is out of range"),

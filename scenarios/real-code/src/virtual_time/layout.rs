@@ -213,7 +213,7 @@ impl Layout {
         self.servers[slot].prepared_alike.then(|| self.folders.folder.join(self.server_name(slot)))
     }
 
-    fn directory(&self, slot: usize) -> PathBuf {
+    pub(super) fn directory(&self, slot: usize) -> PathBuf {
         guest_path(&self.server_name(slot))
     }
 

@@ -5,6 +5,7 @@ use super::layout::{Layout, command};
 use super::programs::hash_files;
 use crate::commands::search_path;
 use crate::{Adapter, ClientTarget, RealError, Recipe, Site};
+use locklab_sim::fault::DiskLoss;
 use locklab_virtual_time::{Command, NodeId, World};
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
@@ -100,6 +101,21 @@ impl Topology {
             1 => name.clone(),
             _ => self.layout.server_name(slot),
         }
+    }
+
+    /// The name that a server shares with the others of its kind.
+    pub(crate) fn service_name(&self, slot: usize) -> &str {
+        &self.layout.servers[slot].name
+    }
+
+    /// Whether a server starts empty after a restart.
+    pub(crate) fn is_volatile(&self, slot: usize) -> bool {
+        self.layout.servers[slot].loses_data(DiskLoss::UnsyncedLost)
+    }
+
+    /// A server's working directory.
+    pub(crate) fn directory(&self, slot: usize) -> PathBuf {
+        self.layout.directory(slot)
     }
 
     /// Whether the first world prepares directories that later ones copy, and so differs from them.

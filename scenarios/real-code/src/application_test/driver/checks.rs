@@ -5,18 +5,14 @@
 
 use super::{Driver, Entry};
 use crate::RealError;
-use crate::application_test::application::SHARED_DIRECTORY;
 use crate::application_test::case::{Case, Fault, duration};
-use crate::application_test::config::{Invariant, PROGRESS, Words};
-use crate::application_test::outcome::{Outcome, Verdict};
+use crate::application_test::config::PROGRESS;
+use crate::application_test::invariant::Invariant;
+use crate::application_test::outcome::Verdict;
 use crate::campaign::fault::seconds;
 use locklab_protocols::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::collections::BTreeSet;
 use std::time::Duration;
-
-/// The virtual time that a command may take.
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The delay before the second attempt of a check, which is no multiple of a usual period.
 const RETRY_DELAY: Duration = Duration::from_millis(371);
@@ -26,11 +22,6 @@ const SAMPLES: u32 = 8;
 
 /// After this many periodic checks, their interval doubles, until the next fault begins or ends.
 const CHECKS_PER_INTERVAL: u32 = 8;
-
-/// The limits on the work of a survey: engine steps, entries, and starts of one worker.
-const SURVEY_STEPS: u64 = 400_000;
-const SURVEY_ENTRIES: usize = 6_000;
-const SURVEY_STARTS: u32 = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum Mode {
@@ -45,10 +36,14 @@ pub(in super::super) enum Mode {
     Count(Time),
     /// Runs until this time or a limit on the work, without final checks.
     Survey(Time),
+    /// Like [`Survey`](Self::Survey), but then records what the checks read.
+    Learn(Time),
+    /// Runs until shortly after the first work between these times.
+    Seek(Time, Time),
 }
 
 /// The next periodic run of an invariant.
-struct Periodic<'a> {
+pub(super) struct Periodic<'a> {
     invariant: &'a Invariant,
     every: Duration,
     due: Time,
@@ -67,6 +62,7 @@ fn spread(count: u32, length: Duration) -> Vec<Duration> {
 impl<'a> Driver<'a> {
     pub(in super::super) fn run(&mut self, case: &Case, mode: Mode) -> Result<(), RealError> {
         self.case = case.clone();
+        self.history.start = self.now();
         self.arm_faults();
         let steps = self.machines.control().steps();
         // Checks shift the timing slightly, so they start only when the run leaves its survey.
@@ -85,13 +81,15 @@ impl<'a> Driver<'a> {
                     self.application.slot(0)..self.application.slot(self.history.workers.len());
                 slots.for_each(|slot| self.machines.control().pause(slot));
                 self.check_invariants(&[Duration::ZERO])?;
+                let _kept_in_the_history = self.count()?;
             }
             Mode::Sample => self.sample()?,
             Mode::Count(end) => {
                 self.advance(end)?;
                 let _kept_in_the_history = self.count()?;
             }
-            Mode::Survey(end) => self.survey(&mut periodic, end)?,
+            Mode::Survey(end) | Mode::Learn(end) => self.survey(&mut periodic, end)?,
+            Mode::Seek(from, end) => self.seek(from, end)?,
         }
         (0..self.history.workers.len()).for_each(|worker| self.read_assertions(worker));
         (self.history.has_work_left, self.history.has_leaders) =
@@ -99,27 +97,7 @@ impl<'a> Driver<'a> {
         (self.history.end, self.history.hash) = (self.now(), self.machines.control().trace_hash());
         self.history.steps = self.machines.control().steps() - steps;
         self.history.effective_faults = self.injector.effective();
-        Ok(())
-    }
-
-    fn survey(&mut self, periodic: &mut [Periodic<'_>], end: Time) -> Result<(), RealError> {
-        let (steps, entries) = (self.machines.control().steps(), self.history.log.len());
-        let least = self.end_of_faults() + self.application.file.duration.unwrap_or_default();
-        while self.now() < end.max(least) && !self.are_workers_done() {
-            let is_spent = self.machines.control().steps() - steps > SURVEY_STEPS
-                || self.history.log.len() - entries > SURVEY_ENTRIES
-                || self.history.workers.iter().all(|it| it.starts > SURVEY_STARTS)
-                || self.history.workers.iter().any(|it| it.starts > 3 * SURVEY_STARTS);
-            let cannot_start = self
-                .history
-                .broken_worker(self.application)
-                .is_some_and(|(_, it)| it.failures >= SURVEY_STARTS);
-            if cannot_start || is_spent && self.now() > least {
-                break;
-            }
-            self.advance_with_checks(periodic, self.now() + Duration::from_millis(500))?;
-        }
-        Ok(())
+        if let Mode::Learn(_) = mode { self.learn_focus() } else { Ok(()) }
     }
 
     fn run_and_check(
@@ -132,6 +110,7 @@ impl<'a> Driver<'a> {
         while self.next_change().is_some() {
             self.advance_with_checks(periodic, self.now() + Duration::from_millis(100))?;
         }
+        self.await_restarts()?;
         let (healed, before) = (self.now(), self.count()?);
         let lost: Duration = self.case.faults.iter().map(Fault::outage).sum();
         let end = (healed + duration(self.case.settle_ms))
@@ -155,7 +134,7 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    fn advance_with_checks(
+    pub(super) fn advance_with_checks(
         &mut self,
         periodic: &mut [Periodic<'_>],
         end: Time,
@@ -174,8 +153,8 @@ impl<'a> Driver<'a> {
             // A server may be down, so a periodic check that cannot run means nothing.
             if self.history.violation(&invariant.name).is_none()
                 && self.are_servers_running()
-                && let Verdict::Violated(_) = self.check(&invariant.command)?
-                && let verdict @ Verdict::Violated(_) = self.check(&invariant.command)?
+                && let Verdict::Violated(_) = self.check(invariant)?
+                && let verdict @ Verdict::Violated(_) = self.check(invariant)?
             {
                 self.conclude(self.operator(), &invariant.name, verdict);
             }
@@ -193,7 +172,7 @@ impl<'a> Driver<'a> {
         for time in spread(SAMPLES, settle) {
             self.advance(start + time)?;
             for invariant in &self.application.file.invariants {
-                let holds = self.check(&invariant.command)? == Verdict::Held;
+                let holds = self.check(invariant)? == Verdict::Held;
                 seen.insert((&invariant.name, holds));
                 self.history.has_flickered |= seen.contains(&(&invariant.name, !holds));
             }
@@ -213,7 +192,7 @@ impl<'a> Driver<'a> {
             }
             self.advance(start + *time)?;
             for (invariant, at, verdict) in open.iter_mut().filter(|it| it.2 != Verdict::Held) {
-                let new = self.check(&invariant.command)?;
+                let new = self.check(invariant)?;
                 self.history.has_flickered |= matches!(verdict, Verdict::Violated(_))
                     && new == Verdict::Held
                     && *time == RETRY_DELAY;
@@ -256,39 +235,11 @@ impl<'a> Driver<'a> {
     }
 
     /// Runs the progress command, if there is one.
-    fn count(&mut self) -> Result<Option<Result<f64, String>>, RealError> {
+    pub(super) fn count(&mut self) -> Result<Option<Result<f64, String>>, RealError> {
         let Some(words) = &self.application.file.progress else { return Ok(None) };
         let count = self.execute(words)?.number();
         self.history.progress = count.clone().ok();
         Ok(Some(count))
-    }
-
-    fn check(&mut self, words: &Words) -> Result<Verdict, RealError> {
-        self.machines.take_dialled();
-        let outcome = self.execute(words)?;
-        // The check has worked without faults, so a worker that no longer serves it is at fault.
-        let is_final = self.history.checked_from.is_some() && !self.case.faults.is_empty();
-        let mut dialled = self.machines.take_dialled().into_iter();
-        let silent = dialled.find(|slot| {
-            *slot >= self.application.slot(0) && outcome.answers.get(slot) != Some(&true)
-        });
-        if let Some(slot) = silent.filter(|_| is_final && outcome.is_failure()) {
-            let worker = self.application.node_name(slot);
-            return Ok(Verdict::Violated(format!(
-                "{worker} does not serve it ({})",
-                outcome.describe()
-            )));
-        }
-        // It can learn of the workers only through the network and the shared directory.
-        let shared = self.machines.host_path(Path::new(SHARED_DIRECTORY)).read_dir();
-        let is_blind = outcome.answers.is_empty() && shared.is_ok_and(|mut it| it.next().is_none());
-        Ok(match outcome.verdict() {
-            Verdict::Held | Verdict::Violated(_) if is_blind => Verdict::Failed(format!(
-                "no server answered it and `SHARED_DIR` is empty, so it saw nothing ({})",
-                outcome.describe()
-            )),
-            verdict => verdict,
-        })
     }
 
     pub(super) fn conclude(&mut self, slot: usize, name: &str, verdict: Verdict) {
@@ -296,23 +247,5 @@ impl<'a> Driver<'a> {
             self.record(Entry::Event(slot, format!("fails the assertion {name:?}")));
         }
         self.history.verdicts.insert(name.to_owned(), (self.now(), verdict));
-    }
-
-    fn operator(&self) -> usize {
-        self.application.slot(self.application.workers.len())
-    }
-
-    /// Runs a command to its end, on the machine that no fault reaches.
-    pub(super) fn execute(&mut self, words: &Words) -> Result<Outcome, RealError> {
-        let command = self.application.command(words, &BTreeMap::new());
-        let process = self.spawn(self.operator(), &command)?;
-        self.command = Some((process, Outcome::default()));
-        let deadline = self.now() + COMMAND_TIMEOUT;
-        while self.now() < deadline && self.command.as_ref().is_some_and(|it| it.1.status.is_none())
-        {
-            self.tick(deadline)?;
-        }
-        self.machines.end(process);
-        Ok(self.command.take().map(|(_, outcome)| outcome).unwrap_or_default())
     }
 }

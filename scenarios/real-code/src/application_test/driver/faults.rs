@@ -3,12 +3,14 @@
 use super::{Driver, Entry};
 use crate::RealError;
 use crate::application_test::application::Application;
-use crate::application_test::case::{Fault, duration};
+use crate::application_test::case::{Fault, duration, ticks};
+use crate::campaign::fault::Action;
 use crate::campaign::injector::{Injection, Injector, Message};
 use locklab_protocols::time::Time;
 use locklab_sim::chance::Chance;
 use locklab_sim::fault::LinkFault;
 use locklab_sim::links::LinkRule;
+use locklab_virtual_time::NodeId;
 
 pub(super) fn injector(application: &Application, seed: u64) -> Injector {
     let slots = 0..application.slot(application.workers.len());
@@ -24,7 +26,12 @@ impl Driver<'_> {
 
     /// When the next fault begins or ends.
     pub(super) fn next_change(&self) -> Option<Time> {
-        self.armed.iter().map(Fault::start).chain(self.injector.next_timer()).min()
+        self.armed
+            .iter()
+            .map(Fault::start)
+            .chain(self.injector.next_timer())
+            .chain(self.shutdowns.iter().map(|it| it.due))
+            .min()
     }
 
     pub(super) fn fire_timers(&mut self) -> Result<(), RealError> {
@@ -33,10 +40,9 @@ impl Driver<'_> {
             self.inject(&fault);
         }
         for (slot, text) in self.injector.fire_timers(self.machines.control())? {
-            self.hurry_restarts();
             self.record(Entry::Fault(slot, text.to_owned()));
         }
-        Ok(())
+        self.continue_shutdowns()
     }
 
     /// Drops a worker's packets, and reports the first as a hit of the fault `worker`.
@@ -52,23 +58,44 @@ impl Driver<'_> {
         });
     }
 
-    fn inject(&mut self, &Fault { worker, peer, is_request, action, backoff, .. }: &Fault) {
+    fn inject(
+        &mut self,
+        &Fault { worker, peer, is_request, action, backoff, sent_ns, .. }: &Fault,
+    ) {
         let service = self.application.service_of(peer);
         let leader = self.leaders.iter().copied().find(|it| service.contains(it)).unwrap_or(peer);
         let (client, message) =
             (self.application.slot(worker), Some(Message { is_request, peer: Some(peer) }));
-        let fault = Injection { action, client, service, leader, message, backoff };
-        if !self.injector.can_inject(&fault) {
+        let mut fault = Injection { action, client, service, leader, message, backoff };
+        let (victim, mut text) = (fault.victim(), self.injector.describe(&fault));
+        if let Action::Late(size) = action {
+            fault.action = Action::Pause(size + ticks(Time(sent_ns).since(self.now())));
+        }
+        if !self.injector.can_inject(&fault)
+            || matches!(action, Action::Deploy(_)) && self.successor(worker).is_none()
+        {
             return;
         }
-        self.record(Entry::Fault(fault.victim(), self.injector.describe(&fault)));
+        if action.stops_server() && self.application.topology.is_volatile(victim) {
+            self.history.erased_server.get_or_insert(victim);
+            text += ", and loses all its data";
+        }
+        self.record(Entry::Fault(victim, text));
         if action.stops_client() {
             // Its assertions and the shared directory are not on the machine's own disk.
-            self.machines.sync_disk(client);
+            self.machines.world().sync_disk(NodeId(client));
         }
         self.injector.inject(self.machines.control(), fault);
-        if action.stops_client() {
-            self.crash_worker(worker);
+        match action {
+            Action::Crash | Action::PowerOff => self.crash_worker(worker),
+            Action::Stop => self.stop_worker(worker),
+            Action::Deploy(overlap) => self.deploy(worker, duration(overlap)),
+            // Cron follows the wall clock of its machine.
+            Action::JumpClock(by) => {
+                let due = &mut self.history.workers[worker].due;
+                due.0 = due.0.saturating_add_signed(i64::from(by) * -1_000_000);
+            }
+            _ => {}
         }
     }
 
@@ -78,7 +105,6 @@ impl Driver<'_> {
 
     pub(super) fn server_ready(&mut self, slot: usize) {
         self.injector.server_ready(slot, self.now());
-        self.hurry_restarts();
     }
 
     /// When packets flow again after the last fault, if every server restarts at once.

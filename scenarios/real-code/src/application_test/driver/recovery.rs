@@ -14,13 +14,26 @@ const CRASH_LOOP: usize = 3;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Driver<'_> {
+    /// The present workers with the command of this one, or all of them.
+    pub(super) fn copies(&self, of: Option<usize>) -> impl Iterator<Item = usize> {
+        let workers = &self.application.workers;
+        let present = (0..workers.len()).filter(|index| !self.history.workers[*index].is_absent);
+        present.filter(move |index| of.is_none_or(|of| workers[of].1 == workers[*index].1))
+    }
+
+    /// Waits for the restarts that are due, because a supervisor does not know that a fault has ended.
+    pub(super) fn await_restarts(&mut self) -> Result<(), RealError> {
+        let last =
+            self.copies(None).filter_map(|index| self.history.workers[index].restart_at).max();
+        self.advance(last.unwrap_or_default())
+    }
+
     /// A worker whose starts since `healed` have failed, as have those of all with its command, and the
     /// fewest such failures among them. A standby may exit while another copy works.
     fn failing_worker(&self, healed: Time) -> Option<(usize, usize)> {
-        let workers = &self.application.workers;
-        (0..workers.len()).find_map(|index| {
-            let copies = (0..workers.len()).filter(|other| workers[*other].1 == workers[index].1);
-            let failures = copies.map(|copy| self.failures_since(copy, healed)).min()?;
+        self.copies(None).find_map(|index| {
+            let failures =
+                self.copies(Some(index)).map(|copy| self.failures_since(copy, healed)).min()?;
             (failures > 0).then_some((index, failures))
         })
     }
@@ -42,6 +55,16 @@ impl Driver<'_> {
                 break;
             }
             self.advance(self.now() + POLL_INTERVAL)?;
+        }
+        let is_abandoned = |index: usize| self.history.workers[index].is_abandoned;
+        if let Some(index) =
+            self.copies(None).find(|index| self.copies(Some(*index)).all(is_abandoned))
+        {
+            let (name, why) =
+                (&self.application.workers[index].0, &self.history.workers[index].last_failure);
+            verdict = Verdict::Violated(format!(
+                "{name} reaches systemd's start limit, and stays down ({why})"
+            ));
         }
         self.history.verdicts.insert(RECOVERY.to_owned(), (self.now(), verdict));
         Ok(())

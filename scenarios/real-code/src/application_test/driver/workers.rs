@@ -2,12 +2,11 @@
 
 use super::{Driver, Entry, append};
 use crate::RealError;
-use crate::application_test::assertions::AssertionFile;
+use crate::application_test::assertions::AssertionFiles;
 use crate::application_test::config::Restart;
 use crate::application_test::outcome::{Outcome, Verdict, last_lines};
 use locklab_protocols::time::Time;
-use locklab_virtual_time::{ExitStatus, GUEST_ROOT, ProcessId};
-use std::path::Path;
+use locklab_virtual_time::{ExitStatus, ProcessId};
 use std::time::Duration;
 
 /// The bounds of the delay before a restart. It grows while a worker keeps exiting.
@@ -17,25 +16,39 @@ const MAX_RESTART_DELAY: Duration = Duration::from_secs(30);
 /// A process that has run for this long is restarted after the shortest delay.
 const STABLE: Duration = Duration::from_secs(10);
 
-/// A scheduled start is skipped while the machine has this many processes.
-const MAX_OVERLAP: usize = 4;
+/// systemd's defaults: `RestartSec`, and at most `StartLimitBurst` starts in `StartLimitIntervalSec`.
+const SYSTEMD_DELAY: Duration = Duration::from_millis(100);
+const SYSTEMD_LIMIT: (usize, Duration) = (5, Duration::from_secs(10));
+
+/// A scheduled start is skipped while the machine has this many processes. Cron has no such limit,
+/// but memory does.
+const MAX_OVERLAP: usize = 32;
 
 #[derive(Clone, Debug)]
-struct Process {
-    id: ProcessId,
+pub(super) struct Process {
+    pub(super) id: ProcessId,
+    /// Whether it has been asked to end.
+    pub(super) is_stopping: bool,
     started: Time,
     output: Vec<u8>,
-    assertions: AssertionFile,
+    assertions: AssertionFiles,
 }
 
 /// One machine.
 #[derive(Clone, Debug, Default)]
 pub(in super::super) struct Worker {
-    processes: Vec<Process>,
-    restart_at: Option<Time>,
+    pub(super) processes: Vec<Process>,
+    /// True before a rolling deploy adds it, and once one has removed it.
+    pub(in super::super) is_absent: bool,
+    /// Whether it has been seen to have shutdown code.
+    pub(in super::super) handles_sigterm: bool,
+    /// Whether its supervisor has given up on it.
+    pub(super) is_abandoned: bool,
+    recent_starts: Vec<Time>,
+    pub(super) restart_at: Option<Time>,
     restart_delay: Duration,
     /// The next scheduled start.
-    due: Time,
+    pub(super) due: Time,
     pub(in super::super) starts: u32,
     pub(in super::super) successes: u32,
     pub(in super::super) failures: u32,
@@ -51,7 +64,8 @@ impl Driver<'_> {
         let worker = &self.history.workers[index];
         let is_scheduled = worker.starts == 0 || self.application.spec(index).every.is_some();
         let start = worker.restart_at.into_iter().chain(is_scheduled.then_some(worker.due)).min();
-        start.filter(|_| self.injector.is_running(self.application.slot(index)))
+        start
+            .filter(|_| !worker.is_absent && self.injector.is_running(self.application.slot(index)))
     }
 
     pub(super) fn next_start(&self) -> Option<Time> {
@@ -98,29 +112,30 @@ impl Driver<'_> {
     fn start_process(&mut self, index: usize) -> Result<(), RealError> {
         let (spec, slot) = (self.application.spec(index), self.application.slot(index));
         let starts = self.history.workers[index].starts;
-        let directory = Path::new(GUEST_ROOT).join(format!("assertions/{index}-{starts}"));
-        self.create_directory(&directory)?;
-        let assertions = AssertionFile::new(&directory);
         let mut command = self.application.command(&spec.command, &spec.env);
-        let own = [
-            ("HOSTNAME", self.application.node_name(slot)),
-            ("WORKER_NAME", self.application.node_name(slot)),
-            ("ANTITHESIS_OUTPUT_DIR", directory.display().to_string()),
-            ("ANTITHESIS_SDK_LOCAL_OUTPUT", assertions.path.display().to_string()),
-        ];
-        for (key, value) in own {
-            command.env.entry(key.to_owned()).or_insert(value);
+        let assertions = AssertionFiles::new(&format!("{index}-{starts}"));
+        self.create_directory(&assertions.directory)?;
+        assertions.announce(&mut command);
+        for key in ["HOSTNAME", "WORKER_NAME"] {
+            command.env.entry(key.to_owned()).or_insert(self.application.node_name(slot));
         }
         let (id, started) = (self.spawn(slot, &command)?, self.now());
         let worker = &mut self.history.workers[index];
-        worker.processes.push(Process { id, started, output: Vec::new(), assertions });
+        worker.processes.push(Process {
+            id,
+            is_stopping: false,
+            started,
+            output: Vec::new(),
+            assertions,
+        });
         worker.starts += 1;
+        worker.recent_starts.push(started);
         self.record(Entry::Event(slot, "starts".to_owned()));
         Ok(())
     }
 
     /// The worker of a process, and the position of the process.
-    fn find(&self, id: ProcessId) -> Option<(usize, usize)> {
+    pub(super) fn find(&self, id: ProcessId) -> Option<(usize, usize)> {
         let mut workers = self.history.workers.iter().enumerate();
         workers
             .find_map(|(index, it)| Some((index, it.processes.iter().position(|it| it.id == id)?)))
@@ -141,6 +156,9 @@ impl Driver<'_> {
 
     pub(super) fn worker_exited(&mut self, id: ProcessId, status: ExitStatus) {
         let Some((index, position)) = self.find(id) else { return };
+        if self.history.workers[index].processes[position].is_stopping {
+            return;
+        }
         let life = (self.history.workers[index].processes[position].started, self.now());
         let output = self.end_process(index, position, status.success());
         let worker = &mut self.history.workers[index];
@@ -162,13 +180,22 @@ impl Driver<'_> {
     }
 
     /// Returns the end of its output.
-    fn end_process(&mut self, index: usize, position: usize, has_succeeded: bool) -> Vec<u8> {
+    pub(super) fn end_process(
+        &mut self,
+        index: usize,
+        position: usize,
+        has_succeeded: bool,
+    ) -> Vec<u8> {
         self.read_assertions(index);
         let (now, worker) = (self.now(), &mut self.history.workers[index]);
         let process = worker.processes.remove(position);
         self.machines.end(process.id);
         let restart = self.application.spec(index).restart();
-        if restart == Restart::Always || restart == Restart::OnFailure && !has_succeeded {
+        worker.recent_starts.retain(|start| now.since(*start) < SYSTEMD_LIMIT.1);
+        if restart == Restart::Systemd {
+            worker.is_abandoned = worker.recent_starts.len() >= SYSTEMD_LIMIT.0;
+            worker.restart_at = (!worker.is_abandoned).then_some(now + SYSTEMD_DELAY);
+        } else if restart == Restart::Always || restart == Restart::OnFailure && !has_succeeded {
             let delay = if now.since(process.started) < STABLE {
                 worker.restart_delay * 4
             } else {
@@ -180,19 +207,14 @@ impl Driver<'_> {
         process.output
     }
 
-    /// Ends the backoff of the workers, because the cause of their failures may be gone.
-    pub(super) fn hurry_restarts(&mut self) {
-        let soon = self.now() + MIN_RESTART_DELAY;
-        for worker in &mut self.history.workers {
-            (worker.restart_at, worker.restart_delay) =
-                (worker.restart_at.map(|at| at.min(soon)), Duration::ZERO);
-        }
-    }
-
     pub(super) fn read_assertions(&mut self, index: usize) {
         let files = self.history.workers[index].processes.iter_mut().map(|it| &mut it.assertions);
-        let read = files.flat_map(|file| file.read(&self.machines.host_path(&file.path)));
-        for (name, verdict) in read.collect::<Vec<_>>() {
+        let read = files.flat_map(|files| files.read(&self.machines)).collect();
+        self.record_assertions(self.application.slot(index), read);
+    }
+
+    pub(super) fn record_assertions(&mut self, slot: usize, read: Vec<(String, Verdict)>) {
+        for (name, verdict) in read {
             let known = self.history.verdicts.get(&name).map(|(_, verdict)| verdict);
             if matches!(
                 (known, &verdict),
@@ -202,7 +224,7 @@ impl Driver<'_> {
             ) {
                 continue;
             }
-            self.conclude(self.application.slot(index), &name, verdict);
+            self.conclude(slot, &name, verdict);
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::campaign::fault::{Action, Links, SLOW_LATENCY, seconds};
 /// What the victim does when a fault ends, if that is worth telling.
 pub(super) fn end(&Injection { action, backoff, .. }: &Injection) -> Option<&'static str> {
     Some(match action {
-        Action::Delay(_) => return None,
+        Action::Delay(_) | Action::Deploy(_) => return None,
         Action::Pause(_) | Action::PauseServer(..) => "resumes",
         Action::Slow(_) | Action::Reorder(_) | Action::Loss(..) => "has a good network again",
         Action::StallDisk(..) => "has a working disk again",
@@ -35,6 +35,11 @@ impl Injector {
                 return format!("has a {message} delayed by {duration}");
             }
             (Action::Reset, None) => "has its connections reset".to_owned(),
+            (Action::Stop, _) => "gets SIGTERM".to_owned(),
+            (Action::Deploy(_), _) => {
+                return format!("gets a successor, and keeps running for {duration}");
+            }
+            (Action::Late(_), _) => return format!("will be {duration} late"),
             (Action::Crash, _) => "crashes".to_owned(),
             (Action::PowerOff, _) => "loses power".to_owned(),
             (Action::Cancel, _) => "cancels its call".to_owned(),

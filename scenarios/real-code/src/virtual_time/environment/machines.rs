@@ -8,8 +8,11 @@ use crate::virtual_time::topology::Topology;
 use locklab_host::environment::{Environment, Notice};
 use locklab_protocols::time::Time;
 use locklab_sim::outcome::TraceEvent;
-use locklab_virtual_time::{Command, Delivery, Event, ExitStatus, NodeId, ProcessId};
+use locklab_virtual_time::{
+    Command, Delivery, Event, ExitStatus, NodeId, ProcessId, RequestId, World,
+};
 use std::collections::BTreeSet;
+use std::net::SocketAddrV4;
 use std::path::{Path, PathBuf};
 
 /// Ready servers, a machine for each client, and then one that no fault reaches.
@@ -17,6 +20,8 @@ pub(crate) struct Machines {
     environment: VirtualEnvironment,
     /// The caller's running commands.
     commands: BTreeSet<ProcessId>,
+    /// The caller's open request.
+    request: Option<RequestId>,
     notices: Vec<Notice>,
 }
 
@@ -37,6 +42,8 @@ pub(crate) enum Activity {
     Exited(ProcessId, ExitStatus),
     /// Bytes have arrived. They are decoded if a client sent or received them.
     Message(Delivery, Option<String>),
+    /// A part of the reply to the caller's request, or `None` at its end.
+    Reply(Option<Vec<u8>>),
     Notice(Notice),
 }
 
@@ -55,13 +62,13 @@ impl Machines {
         for (slot, names) in (topology.servers()..).zip(names) {
             names.iter().for_each(|name| _ = environment.world.add_name(NodeId(slot), name));
         }
-        Ok(Self { environment, commands: BTreeSet::new(), notices: Vec::new() })
+        Ok(Self { environment, commands: BTreeSet::new(), request: None, notices: Vec::new() })
     }
 
-    /// Returns `None` if the programs cannot be forked.
-    pub(crate) fn freeze(self) -> Result<Option<FrozenMachines>, RealError> {
+    /// The inner error is why the programs cannot be forked.
+    pub(crate) fn freeze(self) -> Result<Result<FrozenMachines, String>, RealError> {
         let (origin, commands) = (self.environment.origin, self.commands);
-        let template = self.environment.freeze()?.ok();
+        let template = self.environment.freeze()?.map_err(|why| why.to_string());
         Ok(template.map(|template| FrozenMachines { template, commands, origin }))
     }
 
@@ -70,9 +77,18 @@ impl Machines {
         &mut self.environment
     }
 
-    /// Makes what a machine has written survive a power loss.
-    pub(crate) fn sync_disk(&mut self, slot: usize) {
-        self.environment.world.sync_disk(NodeId(slot));
+    /// The machines themselves. The id of each is its slot.
+    pub(crate) fn world(&mut self) -> &mut World {
+        &mut self.environment.world
+    }
+
+    /// Opens a connection from a machine, and sends these bytes.
+    pub(crate) fn request(&mut self, slot: usize, to: SocketAddrV4, bytes: &[u8]) {
+        self.request = Some(self.world().request_to(NodeId(slot), to, bytes));
+    }
+
+    pub(crate) fn close_request(&mut self) {
+        self.request.take().into_iter().for_each(|request| self.world().close_request(request));
     }
 
     /// The nodes to which the last machine has tried to connect since the last call.
@@ -143,6 +159,12 @@ impl Machines {
             Some(Event::Exited { ref process, status }) if is_own(process) => {
                 Some(Activity::Exited(*process, status))
             }
+            Some(Event::Reply { request, bytes }) if self.request == Some(request) => {
+                Some(Activity::Reply(Some(bytes)))
+            }
+            Some(Event::Closed { request }) if self.request == Some(request) => {
+                Some(Activity::Reply(None))
+            }
             Some(event) => it.handle(event).map(|_| None)?,
             None => None,
         };
@@ -158,6 +180,11 @@ impl FrozenMachines {
         let mut environment = scripted(fork?);
         environment.start_run();
         environment.origin = self.origin;
-        Ok(Machines { environment, commands: self.commands.clone(), notices: Vec::new() })
+        Ok(Machines {
+            environment,
+            commands: self.commands.clone(),
+            request: None,
+            notices: Vec::new(),
+        })
     }
 }

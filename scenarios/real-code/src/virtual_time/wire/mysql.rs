@@ -7,6 +7,9 @@ use std::collections::{BTreeMap, VecDeque};
 /// The capability with which a client adds attributes to each statement.
 const QUERY_ATTRIBUTES: u64 = 1 << 27;
 
+/// The id by which a MariaDB client executes a statement without waiting for its real id.
+const LAST_PREPARED: u64 = 0xffff_ffff;
+
 #[derive(Clone, Debug, Default)]
 struct Statement {
     text: String,
@@ -28,6 +31,10 @@ enum Answer {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Session {
     has_attributes: bool,
+    is_greeted: bool,
+    /// Whether the server's last packet continued a reply with the sequence number 0, after 255.
+    has_wrapped: bool,
+    last_prepared: u64,
     statements: BTreeMap<u64, Statement>,
     awaited: VecDeque<Answer>,
     answer: Answer,
@@ -43,15 +50,19 @@ pub(super) fn is_greeting(bytes: &[u8]) -> bool {
 impl Session {
     pub(super) fn next(&mut self, sender: Sender, input: &mut Reader<'_>) -> Decoded {
         let header = input.little(4).ok_or(Stuck::Incomplete)?;
-        Ok(input.frame(header & 0xff_ffff)?.render(|mut body| match (sender, header >> 24) {
+        let frame = input.frame(header & 0xff_ffff)?;
+        let is_zero = matches!((sender, header >> 24), (Sender::Server, 0));
+        let is_greeting = is_zero && !std::mem::replace(&mut self.is_greeted, true);
+        let has_wrapped = std::mem::replace(&mut self.has_wrapped, is_zero && !is_greeting);
+        Ok(frame.render(|mut body| match (sender, header >> 24) {
             (Sender::Client, 0) => self.command(body),
             (Sender::Client, 1) => {
                 self.has_attributes = body.little(4)? & QUERY_ATTRIBUTES != 0;
                 Some("login".to_owned())
             }
             (Sender::Client, _) => Some(String::new()),
-            (Sender::Server, 0) => Some("greeting".to_owned()),
-            (Sender::Server, 1) => self.first_packet(body),
+            (Sender::Server, 0) if is_greeting => Some("greeting".to_owned()),
+            (Sender::Server, 1) if !has_wrapped => self.first_packet(body),
             (Sender::Server, _) => self.later_packet(body),
         }))
     }
@@ -80,6 +91,13 @@ impl Session {
     fn execute(&mut self, mut body: Reader<'_>) -> Option<String> {
         let (id, _flags_and_repetitions) = (body.little(4)?, body.take(5)?);
         *self.awaited.back_mut()? = Answer::Binary(id);
+        if id == LAST_PREPARED
+            && let Some(Answer::Prepared(text)) = self.awaited.iter().nth_back(1)
+        {
+            // The number of its parameters is not known yet.
+            return Some(text.clone());
+        }
+        let id = if id == LAST_PREPARED { self.last_prepared } else { id };
         let statement = self.statements.get_mut(&id)?;
         let count = statement.parameters.len();
         if count == 0 {
@@ -101,6 +119,9 @@ impl Session {
 
     fn first_packet(&mut self, mut body: Reader<'_>) -> Option<String> {
         (self.answer, self.columns_left) = (self.awaited.pop_front().unwrap_or_default(), None);
+        if let Answer::Binary(id @ LAST_PREPARED) = &mut self.answer {
+            *id = self.last_prepared;
+        }
         match (body.0.first()?, &self.answer) {
             (0xff, _) => error(body),
             (0, Answer::Prepared(text)) => {
@@ -108,6 +129,7 @@ impl Session {
                 let parameters = vec![0; body.little(2)? as usize];
                 let statement = Statement { text: text.clone(), parameters, columns: Vec::new() };
                 self.statements.insert(id, statement);
+                self.last_prepared = id;
                 Some("prepared".to_owned())
             }
             (0, _) => Some(format!("OK, rows affected: {}", integer(&mut Reader(&body.0[1..]))?)),

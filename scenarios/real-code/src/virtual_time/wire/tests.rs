@@ -143,6 +143,14 @@ fn mysql_shows_queries_prepared_statements_and_rows() {
         (Server, &packets(1, &[b"\0\x07\0\0\0\x01\0\x01\0\0\0\0", column, column]), "prepared"),
         (Client, &packets(0, &[execute]), "SELECT f(?); (L1)"),
         (Server, &packets(1, &[b"\x01", column, b"\0\0\x05\0\0\0"]), "result; row (5)"),
+        (
+            Client,
+            &packets(0, &[&[b"\x17\xff\xff\xff\xff", &execute[5..]].concat()]),
+            "SELECT f(?); (L1)",
+        ),
+        (Server, &packets(1, &[b"\x01", column, b"\0\0\x05\0\0\0"]), "result; row (5)"),
+        // The sequence number wraps around in a long result.
+        (Server, &packets(0, &[b"\0\0\x06\0\0\0", b"\0\0\x07\0\0\0"]), "row (6); row (7)"),
         (Server, &packets(1, &[b"\xff\xb5\x04#HY000timeout"]), "ERROR 1205 timeout"),
     ]);
 }

@@ -1,0 +1,133 @@
+//! An `[[invariant]]` of `app.toml`: a command, or one of the checks that need no script.
+
+use super::config::{Problem, Words};
+use super::limits::Target;
+use super::requests::{AtLeastOnce, Requests};
+use locklab_sim::names::unknown;
+use locklab_sim::text::optional_duration;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The names of servers, with the client that prints the rows of a query, one on each line.
+const SQL_CLIENTS: [(&[&str], &[&str]); 2] = [
+    (&["postgres", "pgbouncer", "patroni"], &["psql", "-XqAt", "--pset=null=NULL", "--command"]),
+    (&["mariadb"], &["mariadb", "--user=root", "--database=mysql", "-NB", "--execute"]),
+];
+
+#[derive(Debug, Deserialize)]
+#[serde(try_from = "Table")]
+pub(super) struct Invariant {
+    pub(super) name: String,
+    pub(super) test: Test,
+    pub(super) every: Option<Duration>,
+}
+
+#[derive(Debug)]
+pub(super) enum Test {
+    Command(Words),
+    Answers(Url),
+    NoRows(String),
+    AtMostOnce(Requests),
+    AtLeastOnce(AtLeastOnce),
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Table {
+    name: String,
+    command: Option<Words>,
+    url: Option<Url>,
+    sql: Option<String>,
+    at_most_once: Option<Requests>,
+    at_least_once: Option<AtLeastOnce>,
+    #[serde(default, with = "optional_duration")]
+    every: Option<Duration>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(try_from = "String")]
+pub(super) struct Url {
+    pub(super) host: String,
+    pub(super) port: u16,
+    pub(super) path: String,
+}
+
+impl TryFrom<Table> for Invariant {
+    type Error = &'static str;
+
+    fn try_from(table: Table) -> Result<Self, Self::Error> {
+        let tests = [
+            table.command.map(Test::Command),
+            table.url.map(Test::Answers),
+            table.sql.map(Test::NoRows),
+            table.at_most_once.map(Test::AtMostOnce),
+            table.at_least_once.map(Test::AtLeastOnce),
+        ];
+        let mut tests = tests.into_iter().flatten();
+        match (tests.next(), tests.next()) {
+            (Some(test), None) => Ok(Self { name: table.name, test, every: table.every }),
+            _ => Err(
+                "an invariant needs exactly one of `command`, `url`, `sql`, `at_most_once` and `at_least_once`",
+            ),
+        }
+    }
+}
+
+impl TryFrom<String> for Url {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        let why =
+            r#"expected the plain HTTP address of a worker, such as "http://web:3000/health""#;
+        let rest = text
+            .strip_prefix("http://")
+            .filter(|it| it.chars().all(|it| it.is_ascii_graphic()))
+            .ok_or(why)?;
+        let (address, path) = rest.split_once('/').unwrap_or((rest, ""));
+        let (host, port) = address.split_once(':').unwrap_or((address, "80"));
+        Ok(Self {
+            host: host.to_owned(),
+            port: port.parse().or(Err(why))?,
+            path: format!("/{path}"),
+        })
+    }
+}
+
+/// The command that runs a query, if exactly one kind of SQL server is among the servers.
+pub(super) fn sql_command(query: &str, has_server: impl Fn(&str) -> bool) -> Option<Words> {
+    let mut clients =
+        SQL_CLIENTS.iter().filter(|(names, _)| names.iter().any(|name| has_server(name)));
+    let (_, words) = clients.next().filter(|_| clients.next().is_none())?;
+    Some(Words(words.iter().chain([&query]).map(|word| (*word).to_owned()).collect()))
+}
+
+impl Invariant {
+    /// Checks that the application has what it names.
+    pub(super) fn check(&self, targets: &BTreeMap<&str, Target>) -> Result<(), Problem> {
+        let require = |wanted: Target, noun, name: &str| {
+            let names = targets.iter().filter(|(_, kind)| **kind == wanted).map(|(name, _)| *name);
+            match targets.get(name) == Some(&wanted) {
+                true => Ok(()),
+                false => Err((name.to_owned(), unknown(noun, name, names))),
+            }
+        };
+        match &self.test {
+            Test::Answers(url) => require(Target::Worker, "worker", &url.host),
+            Test::AtMostOnce(requests) | Test::AtLeastOnce(AtLeastOnce { requests, .. }) => {
+                require(Target::Endpoint, "endpoint", &requests.endpoint)
+            }
+            Test::NoRows(query) if query.trim().is_empty() => {
+                Err(("sql =".into(), "`sql` must be a query".into()))
+            }
+            Test::NoRows(query)
+                if sql_command(query, |name| targets.get(name) == Some(&Target::Server))
+                    .is_none() =>
+            {
+                let why = "`sql` needs either PostgreSQL or MariaDB in `servers`; with both, use a `command`";
+                Err(("sql =".to_owned(), why.to_owned()))
+            }
+            Test::Command(_) | Test::NoRows(_) => Ok(()),
+        }
+    }
+}
