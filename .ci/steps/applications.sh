@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Lints the example applications, and checks that `locklab test` finds the bug in the scaffold.
-# scenarios/applications/run.sh runs the examples themselves, and compiles and vets those in Go and Java.
+# Lints the example applications, and checks that `locklab test` finds the bugs of the scaffold and of the cheapest ones.
+# With `compiled`, it lints those in Go instead, which takes a build of their dependencies.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -10,7 +10,14 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 export PIP_DISABLE_PIP_VERSION_CHECK=1 npm_config_update_notifier=false npm_config_audit=false npm_config_fund=false
 
+if [ "${1:-}" = compiled ]; then
+    find "$examples" -name go.mod -printf '%h\0' | xargs -0 -n1 go vet -C
+    exit
+fi
+
 need_virtual_time
+need curl curl
+need pg_ctlcluster postgresql
 need python3 python3-venv
 need npm npm
 command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-server -- redis
@@ -18,14 +25,30 @@ python3 -m venv "$scratch/python"
 PATH=$scratch/python/bin:$PATH
 pip install --quiet 'mypy~=2.5.0' 'ruff~=0.17.8' --requirement "$examples/apscheduler/requirements.txt"
 
-sources=("$examples/apscheduler" reports/cli/src/test/scaffold)
+sources=("$examples" reports/cli/src/test/scaffold)
 ruff check --no-cache --config "$examples/ruff.toml" "${sources[@]}"
 ruff format --no-cache --check --config "$examples/ruff.toml" "${sources[@]}"
 # APScheduler has no type annotations.
 mypy --strict --disable-error-code import-untyped --cache-dir "$scratch/mypy" "$examples/apscheduler"
-check_gofmt "$examples/etcd-leader"
+for application in "$examples"/benchmark/{celery-*,rq}; do
+    mypy --strict --ignore-missing-imports --allow-untyped-decorators --cache-dir "$scratch/mypy" "$application"
+done
+check_gofmt "$examples"
 cp -R "$examples/bullmq" "$scratch/"
 (cd "$scratch/bullmq" && npm install --silent && npm run --silent lint)
+cp -R "$examples/benchmark/knex" "$scratch/bullmq/"
+(
+    cd "$scratch/bullmq/knex" && npm install --silent
+    PATH=../node_modules/.bin:$PATH
+    oxlint --deny-warnings ./*.js migrations
+    tsc --allowJs --checkJs --noEmit --strict --skipLibCheck --module nodenext ./*.js migrations/*.js
+)
+
+export LOCKLAB=$locklab WORK=$scratch/work RUNS=40
+if ! "$examples/run.sh" crash-loop health-check || ! FORMS=0 "$examples/run.sh" apscheduler; then
+    tail --lines 40 "$WORK"/reports-*/*.txt
+    exit 1
+fi
 
 cd "$scratch"
 "$locklab" test my-app --new > /dev/null

@@ -10,6 +10,7 @@ export CARGO_TARGET_DIR=$PWD/target
 json=(--locked --message-format json-render-diagnostics)
 cargo clippy "${json[@]}" --workspace --lib --bins --examples --tests --benches --test '*' -- -D warnings > "$scratch/build.json"
 (cd reports/examples/async && cargo fmt --check && cargo clippy --locked --workspace --all-targets -- -D warnings)
+(cd scenarios/applications/benchmark/tokio-slow-call && cargo fmt --check && cargo clippy --locked -- -D warnings)
 # A check links nothing, so it does not need libFuzzer.
 CUSTOM_LIBFUZZER_PATH=/dev/null cargo check "${json[@]}" --manifest-path reports/fuzz/Cargo.toml --package libfuzzer-sys >> "$scratch/build.json"
 

@@ -1,27 +1,75 @@
 #!/usr/bin/env bash
-# Checks that the buggy form of each example fails, and that its fixed form passes. This takes several minutes.
+# Checks that `locklab test`, without tuning, finds the bug of each application for the right reason, and passes its fixed form.
+# This takes about two hours. Run it again to continue; another build of Locklab starts afresh.
 #
-#     run.sh [EXAMPLE...]
+#     run.sh [APPLICATION...]
 #
-# It needs Redis, PostgreSQL, etcd, Go, npm, a JDK, Maven, and the packages in apscheduler/requirements.txt.
+#   LOCKLAB   the program (target/release/locklab)
+#   WORK      the directory for builds and reports (target/applications)
+#   FORMS     the values of FIXED to test ("0 1")
+#   RUNS      a limit on the runs of each test
+#
+# It needs the servers of reports/ci/install-servers.sh, curl, Go, npm, a JDK, Maven, and the packages in apscheduler/requirements.txt.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")"
-locklab=${LOCKLAB:-$PWD/../../target/release/locklab}
-scratch=$(mktemp -d)
-trap 'rm -rf "$scratch"' EXIT
-[ $# -gt 0 ] || set -- apscheduler bullmq etcd-leader shedlock
+here=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
+locklab=$(command -v "${LOCKLAB:-$here/../../target/release/locklab}") ||
+    { echo "error: Locklab is not built; run \`cargo build --release\`, or set LOCKLAB" >&2 && exit 2; }
+work=${WORK:-$here/../../target/applications}
+reports=$work/reports-$(cksum < "$locklab" | cut -d' ' -f1)${RUNS:+-$RUNS}
 
-# expect CODE DIRECTORY
-expect() {
-    local status=0
-    "$locklab" test "$2" --first --quiet ${RUNS:+--runs "$RUNS"} --out "$scratch/findings" || status=$?
-    [ "$status" = "$1" ] || { echo "expected exit code $1, but got $status" >&2 && return 1; }
+# What the report of each buggy form must say.
+declare -A reasons=(
+    [apscheduler]='returns the row'
+    [bullmq]='BUG every-order-is-charged-once'
+    [etcd-leader]='returns the row'
+    [shedlock]='returns the row'
+    [celery-eta]='reminders, without any fault'
+    [celery-reconnect]='finished work stays at .* after a (connection reset|server crash)'
+    [crash-loop]='fails at every start'
+    [health-check]='does not serve it'
+    [knex]='Migration table is already locked'
+    [kubernetes-release-on-cancel]='allocated twice.* after a (graceful stop|rolling deploy)'
+    [liquibase-stale-lock]='no order in the last 30 s.* after a crash'
+    [redsync-failover]='the same number.* after a server partition'
+    [river-periodic]='no report in the period'
+    [rq]='is lost.* after a crash'
+    [tokio-slow-call]='imported twice, after a delay of 6'
+)
+names=("$@")
+(($#)) || mapfile -t names < <(printf '%s\n' "${!reasons[@]}" | sort)
+for name in "${names[@]}"; do
+    [[ -v reasons[$name] ]] || { echo "error: no application is named \`$name\`; choose from: ${!reasons[*]}" >&2 && exit 2; }
+done
+mkdir -p "$reports"
+
+# run_test NAME FORM REPORT: saves the output, and the exit code if that is a verdict.
+run_test() {
+    local source=$here/$1 status=0
+    [[ -d $source ]] || source=$here/benchmark/$1
+    cp -Rp "$source" "$work/"
+    sed --in-place "/^env/s/FIXED = \"0\"/FIXED = \"$2\"/" "$work/$1/app.toml"
+    "$locklab" test "$work/$1" --first --quiet ${RUNS:+--runs "$RUNS"} --out "$3" > "$3.txt" 2>&1 || status=$?
+    case $status in
+        0 | 1 | 3) echo "$status" > "$3.status" ;;
+        130) exit 130 ;;
+    esac
 }
 
-for example in "$@"; do
-    cp -R "$example" "$scratch/"
-    [ ! -e "$example/go.mod" ] || go vet -C "$example"
-    expect 1 "$scratch/$example"
-    sed --in-place 's/FIXED = "0"/FIXED = "1"/' "$scratch/$example/app.toml"
-    expect 0 "$scratch/$example"
+failed=0
+for name in "${names[@]}"; do
+    for form in ${FORMS:-0 1}; do
+        report=$reports/$name-$form
+        [[ -s $report.status ]] || run_test "$name" "$form" "$report"
+        case $form-$(cat "$report.status" 2> /dev/null || true) in
+            0-1) [[ $(tr -s ' \n' ' ' < "$report.txt") =~ ${reasons[$name]} ]] && result=found || result='ANOTHER BUG' ;;
+            0-0) result=MISSED ;;
+            1-0) result=passed ;;
+            1-1) result=FAILED ;;
+            ?-3) result=INCONCLUSIVE ;;
+            *) result=ERROR ;;
+        esac
+        [[ $result == found || $result == passed ]] || { failed=1 result+="; see $report.txt"; }
+        printf '%-30s FIXED=%s  %s\n' "$name" "$form" "$result"
+    done
 done
+exit "$failed"

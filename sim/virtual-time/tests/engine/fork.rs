@@ -8,7 +8,13 @@ use std::os::unix::fs::MetadataExt;
 
 #[test]
 fn forks_have_their_own_threads_files_and_shared_memory() {
-    let (mut lab, _, process) = lab_with(&guest("behavior counter"));
+    for arguments in ["", " /dev/shm/count", " /dev/shm/count closed"] {
+        assert_forks_count_alone(&format!("behavior counter{arguments}"));
+    }
+}
+
+fn assert_forks_count_alone(command: &str) {
+    let (mut lab, _, process) = lab_with(&guest(command));
     lab.text(2.5);
     let mut snapshot = lab.world.snapshot().unwrap();
     let [first, other, again] = [1, 2, 1].map(|seed| {

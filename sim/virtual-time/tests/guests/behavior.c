@@ -68,8 +68,12 @@ static void *count_seconds(void *) {
 
 /* A thread in a child process counts seconds in shared memory and in a file. The parent prints both
  * and a random number for each byte on stdin. */
-static void counter(char **) {
-    shared_count = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+static void counter(char **args) {
+    /* With a path, the memory is a deleted file, as that of a named semaphore is. */
+    int fd = args[0] ? open(args[0], O_RDWR | O_CREAT, 0600) : -1;
+    if (args[0] && (ftruncate(fd, sizeof *shared_count) || unlink(args[0]))) return;
+    shared_count = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | (args[0] ? 0 : MAP_ANONYMOUS), fd, 0);
+    if (args[0] && args[1]) close(fd);
     log_fd = creat("log", 0600);
     if (!fork()) {
         pthread_t thread;
