@@ -35,7 +35,7 @@ const KEEPALIVE: Duration = Duration::from_secs(8100);
 const MAX_BACKOFF: Duration = Duration::from_secs(120);
 
 /// The number of seeds that are tried in order to connect the holder to another member of a cluster.
-const PLACEMENT_SEEDS: u64 = 9;
+const PLACEMENT_SEEDS: usize = 9;
 
 /// A place and time for a fault.
 #[derive(Clone, Copy, Debug)]
@@ -125,7 +125,9 @@ impl<'a> LibrarySearch<'a> {
     /// Adds aims for a holder on a follower if it has used the leader so far, or the reverse.
     fn observe_other_member(&mut self) -> Result<(), NotTested> {
         let known = self.aims.len();
-        for seed in (self.seeds.start + 1..).take(PLACEMENT_SEEDS as usize) {
+        // Some clients choose their server before the snapshot, which is taken anew at each power of two.
+        let next = (self.seeds.start + 1..).take(PLACEMENT_SEEDS);
+        for seed in next.chain((4..).take(PLACEMENT_SEEDS).map(|power| 1 << power)) {
             if !self.is_cluster() || self.uses_leader.len() > 1 {
                 break;
             }

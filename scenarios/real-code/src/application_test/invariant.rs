@@ -94,6 +94,10 @@ impl TryFrom<String> for Url {
     }
 }
 
+pub(super) fn is_sql_server(name: &str) -> bool {
+    SQL_CLIENTS.iter().any(|(names, _)| names.contains(&name))
+}
+
 /// The command that runs a query, if exactly one kind of SQL server is among the servers.
 pub(super) fn sql_command(query: &str, has_server: impl Fn(&str) -> bool) -> Option<Words> {
     let mut clients =
