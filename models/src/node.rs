@@ -333,7 +333,9 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
             StepEnd::Whole => (during, None),
             StepEnd::Dead { power, .. } => {
                 closed = self.closed_connections(node, &during.part, power);
-                (self.dead(node, &during, power), Some(during))
+                let dead = self.dead(node, &during, power);
+                seen.extend(self.surviving_write(&dead, &execution.effects[last..]));
+                (dead, Some(during))
             }
         };
         // That a measured timer has fired is something, even if nothing comes of it.
@@ -355,6 +357,22 @@ impl<P: Protocol, T: Timing<P>> Stepper<'_, P, T> {
             beyond: self.is_beyond_constraint(node, &system),
             end,
         }
+    }
+
+    /// The report of a write that the storage's crash has interrupted, if the write is on its disk. The
+    /// storage syncs as it restarts, so nothing can undo that write later.
+    fn surviving_write(
+        &self,
+        dead: &LocalState<P, T::Clock>,
+        lost: &[SystemEffect<P>],
+    ) -> Option<Event> {
+        let write = lost.iter().find_map(|effect| match effect {
+            Effect::Notify(Event::Storage(event)) => Some(*event),
+            _ => None,
+        })?;
+        let mut system = self.system(NodeId::Storage, &dead.part);
+        system.start(NodeId::Storage, &self.config.setting);
+        system.storage()?.has_written(&write).then(|| write.into())
     }
 
     fn is_beyond_constraint(&self, node: NodeId, system: &System<P>) -> bool {

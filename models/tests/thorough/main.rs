@@ -10,6 +10,7 @@ mod pinned;
 mod raft;
 mod reductions;
 mod sizes;
+mod storage_crashes;
 mod symmetry;
 mod timed;
 mod walks;
