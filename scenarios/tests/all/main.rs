@@ -14,6 +14,7 @@ mod impure_lock;
 mod interrupted_syncs;
 mod lock_settings;
 mod own_lock;
+mod progress_promises;
 mod scenario_bounds;
 mod scenario_files;
 mod service_settings;

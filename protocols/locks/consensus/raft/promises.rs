@@ -18,7 +18,8 @@ impl RaftSettings {
     /// does.
     fn progress(&self, servers: usize) -> Vec<Promise> {
         let elections = self.election_timeout * 4;
-        if self.reign().is_some_and(|reign| reign < elections / 2) {
+        if self.reign().is_some_and(|reign| reign < elections / 2) || self.closes_idle_connections()
+        {
             return Vec::new();
         }
         // A server that is down cannot take the place of one that leaves the configuration, and each stale read waits
@@ -194,12 +195,19 @@ impl RaftSettings {
     /// the session up, or closes its idle connection and then sleeps for most of the session.
     fn drops_healthy_sessions(&self) -> bool {
         let read_timeout = percent(self.lease, self.read_timeout_percent, 100);
-        // A ping and its reply may take a twelfth of the lease each.
-        let closes_idle = self.handshakes
-            && !read_timeout.is_zero()
-            && read_timeout < self.renew_every() + self.lease / 6;
         self.abandons_after().is_some_and(|silence| silence < self.lease)
-            || closes_idle && read_timeout + self.reconnect_delay > self.lease / 2
+            || self.closes_idle_connections()
+                && read_timeout + self.reconnect_delay > self.lease / 2
+    }
+
+    /// Returns true if a client's read timeout can end between two pings. It is then disconnected for
+    /// much of the time, and can miss its grant again and again.
+    fn closes_idle_connections(&self) -> bool {
+        let read_timeout = percent(self.lease, self.read_timeout_percent, 100);
+        // A ping and its reply may take a twelfth of the lease each.
+        self.handshakes
+            && !read_timeout.is_zero()
+            && read_timeout < self.renew_every() + self.lease / 6
     }
 
     /// Narrows the promises that rest on tokens, where these are counters of the locks: none is left if the servers delete

@@ -121,6 +121,8 @@ impl DatabaseLock {
         }
         if let Some((server, client)) = self.keepalive.zip(self.client_keepalive) {
             let pace = Pace { recovery: pace.recovery + server.max(client) * 5 / 4, ..pace };
+            // A standby that forgets its promotion waits for a primary that has stepped down.
+            assumes.extend(self.is_pair().then_some(Assumption::DisksKeepSyncedWrites));
             promises.push(Promise::progress(pace, &[&assumes]));
         }
         promises

@@ -201,6 +201,10 @@ impl RedisSettings {
             Assumption::DelayAtMost(brief),
         ];
         undisturbed.extend(self.reply_timeout.map(|_| Assumption::ServersStayUp));
+        // A server that executes every copy can set the key again after its release.
+        if !self.deletes_orphans && self.reply_timeout.is_none() {
+            undisturbed.push(Assumption::NoDuplication);
+        }
         // Without cleanup, each acquire that fails can block the lock for another lease.
         let no_orphans: &[Assumption] = if self.deletes_orphans { &[] } else { &undisturbed };
         let leased = self.lease.saturating_add(self.lock_delay).saturating_add(more);

@@ -203,7 +203,9 @@ impl Redlock {
     /// holds in that time. And if more than one message in ten is lost, two servers of two seldom
     /// hear of the same ballot.
     fn most_loss(&self) -> u32 {
-        let between = self.settings.waits().shortest;
+        let wait = self.settings.waits().shortest;
+        // No wait follows the last attempt of an acquire, and the application may retry at once.
+        let between = wait - wait.checked_div(self.acquire_attempts).unwrap_or_default();
         let percent = between.as_nanos() * 100 / self.settings.lease.as_nanos().max(1);
         percent.min(10) as u32
     }
