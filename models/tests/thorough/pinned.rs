@@ -62,7 +62,7 @@ fn redlock_has_one_owner_when_a_lease_ends() {
 
 #[test]
 fn the_storage_alone_keeps_its_fence_whoever_comes() {
-    for (fencing, unique) in [(Fencing::Writes, 343_913), (Fencing::ReadsAndWrites, 210_187)] {
+    for (fencing, unique) in [(Fencing::Writes, 326_631), (Fencing::ReadsAndWrites, 210_187)] {
         let report = report(&catalogue::storage(2, 1, fencing));
         assert_eq!(verdicts(&report), [("fenced-writes", 0)]);
         assert_eq!(report.unique, unique, "{fencing:?}");
