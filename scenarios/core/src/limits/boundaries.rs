@@ -143,7 +143,7 @@ mod tests {
         }
         let (granted, released) = (Some(millis(1020)), Some(millis(6500)));
         let section =
-            Section { requested: millis(1000), granted, released, has_leader: false, messages };
+            Section { requested: millis(1000), granted, released, messages, ..Section::default() };
         let found = section.boundaries().into_iter();
         let found: Vec<_> = found.map(|it| (it.offset.as_millis(), it.kind)).collect();
         let mut expected = vec![(5, Request), (15, Reply), (23, Idle)];

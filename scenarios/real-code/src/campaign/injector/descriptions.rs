@@ -17,6 +17,16 @@ pub(super) fn end(&Injection { action, backoff, .. }: &Injection) -> Option<&'st
     })
 }
 
+fn partition(links: Links) -> &'static str {
+    match links {
+        Links::All => "is partitioned from all other nodes",
+        Links::Peers => "is partitioned from the other servers",
+        Links::ToPeers => "cannot send to the other servers",
+        Links::FromPeers => "receives nothing from the other servers",
+        Links::Bridge => "is partitioned from one other server",
+    }
+}
+
 impl Injector {
     /// What happens to the victim of a fault.
     pub(crate) fn describe(&self, fault: &Injection) -> String {
@@ -73,14 +83,7 @@ impl Injector {
             (Action::Flush(_), _) => "has its locks removed by an operator".to_owned(),
             (Action::Maintain(_), _) => "runs its maintenance command".to_owned(),
             (Action::PartitionServer(_, links, _), _) => {
-                let what = match links {
-                    Links::All => "is partitioned from all other nodes",
-                    Links::Peers => "is partitioned from the other servers",
-                    Links::ToPeers => "cannot send to the other servers",
-                    Links::FromPeers => "receives nothing from the other servers",
-                    Links::Bridge => "is partitioned from one other server",
-                };
-                format!("{what} for {duration}")
+                format!("{} for {duration}", partition(links))
             }
             (Action::IsolateServer(..), _) => {
                 format!(
