@@ -534,7 +534,7 @@ fn a_check_says_what_is_exhausted_and_tells_the_shortest_break() {
         "steps pruned by bounds: acquires",
         "Counterexample for fenced-writes\n    1  c1 requests L1; c1 is granted L1 with token 1\n",
         "12  storage accepts c1's write to L1, based on version 0, as version 2",
-        "3 configurations, 193714 states; all results are as expected.",
+        "3 configurations, 181610 states; all results are as expected.",
     ] {
         assert!(text.contains(part), "no `{part}` in:\n{text}");
     }

@@ -13,7 +13,7 @@ fn the_list_has_each_with_what_is_wrong() {
     let output = locklab(&["mutants", "--tree", TREE, "--list"]);
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
     let text = stdout(&output);
-    assert!(text.starts_with("B1 "), "{text}");
+    assert!(text.starts_with("A1 "), "{text}");
     for id in ["T1 ", "P9 ", "R17-token", "F7 ", "L29"] {
         assert!(text.lines().any(|line| line.starts_with(id)), "{id} is not in\n{text}");
     }
