@@ -195,7 +195,7 @@ mod tests {
         let record = track_record(&mutants, &Score::of(rows, Vec::new(), 0), &bugs, known);
         for text in [
             "2 of 3 mutants are caught; 1 of 1 benign changes pass.",
-            "Not tested yet: B2, B3, ",
+            "Not tested yet: A1, A2, A3, B2, B3, ",
             "| nothing; known survivor: nobody has tried four servers |",
             "| **T1** A release deletes",
             "catalogue: progress in `calm`, run 4; search: progress, 7 / >50 runs (2 of 3)",

@@ -22,7 +22,7 @@ fn a_duplicate_leaves_a_key_that_only_cleanup_removes() {
 }
 
 #[test]
-fn a_read_timeout_must_outlast_the_interval_of_pings() {
+fn a_read_timeout_must_outlast_the_sleep_before_a_reconnection() {
     assert!(is_promised("zookeeper", "read_timeout_percent = 67"));
     assert!(!is_promised("zookeeper", "read_timeout_percent = 1"));
 }

@@ -18,7 +18,7 @@ impl RaftSettings {
     /// does.
     fn progress(&self, servers: usize) -> Vec<Promise> {
         let elections = self.election_timeout * 4;
-        if self.reign().is_some_and(|reign| reign < elections / 2) || self.closes_idle_connections()
+        if self.reign().is_some_and(|reign| reign < elections / 2) || self.is_mostly_disconnected()
         {
             return Vec::new();
         }
@@ -200,8 +200,13 @@ impl RaftSettings {
                 && read_timeout + self.reconnect_delay > self.lease / 2
     }
 
-    /// Returns true if a client's read timeout can end between two pings. It is then disconnected for
-    /// much of the time, and can miss its grant again and again.
+    /// Returns true if a waiter sleeps for longer than it stays connected, and so can keep missing its grant.
+    fn is_mostly_disconnected(&self) -> bool {
+        let read_timeout = percent(self.lease, self.read_timeout_percent, 100);
+        self.closes_idle_connections() && self.reconnect_delay > read_timeout
+    }
+
+    /// Returns true if a client's read timeout can end between two pings.
     fn closes_idle_connections(&self) -> bool {
         let read_timeout = percent(self.lease, self.read_timeout_percent, 100);
         // A ping and its reply may take a twelfth of the lease each.
