@@ -1,5 +1,5 @@
 // etcd3 1.1.2: a leader that is cut off, or whose key is deleted, still leads when the next one is elected.
-// A candidate whose watch meets a compaction waits for ever, without an error.
+// A candidate whose watch meets a compaction waits forever, without an error.
 //
 // Usage: node etcd3-election.js PORT, with a disposable etcd on 127.0.0.1:PORT.
 'use strict';

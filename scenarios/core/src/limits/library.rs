@@ -125,7 +125,7 @@ impl<'a> LibrarySearch<'a> {
     /// Adds aims for a holder on a follower if it has used the leader so far, or the reverse.
     fn observe_other_member(&mut self) -> Result<(), NotTested> {
         let known = self.aims.len();
-        // Some clients choose their server before the snapshot, which is taken anew at each power of two.
+        // Some clients choose their server before the snapshot, and each power of two gets a new one.
         let next = (self.seeds.start + 1..).take(PLACEMENT_SEEDS);
         for seed in next.chain((4..).take(PLACEMENT_SEEDS).map(|power| 1 << power)) {
             if !self.is_cluster() || self.uses_leader.len() > 1 {
