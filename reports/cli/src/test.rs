@@ -13,7 +13,7 @@ pub(super) mod scenario;
 use super::adapter_options::{AdapterOptions, lease};
 use super::error::CliError;
 use super::jobs::Jobs;
-use super::named::library::{find_library, new_site, open_library};
+use super::named::library::{Use, find_library, new_site, open_library};
 use super::output::{self, Output};
 use super::require::Require;
 use super::stop::stop_runs_on_ctrl_c;
@@ -164,7 +164,7 @@ impl Test {
             let reporter = Reporter::new(self, accepted, None::<&VirtualLibrary>);
             library_test::test_in_wall_clock_time(&library, &self.settings(), &reporter)
         } else {
-            let library = open_library(&self.adapter, server, options)?;
+            let library = open_library(&self.adapter, server, options, Use::Cases(self.lease))?;
             let reporter = Reporter::new(self, accepted, Some(&library));
             library_test::test_in_virtual_time(&library, &self.settings(), &reporter)
         };

@@ -2,6 +2,8 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod starts;
+
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};

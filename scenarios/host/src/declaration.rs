@@ -4,7 +4,8 @@
 //! in the library. They are deliberately modest: their bounds add up to less than the margin of the
 //! least cautious correct implementation.
 
-use locklab_protocols::contract::{Assumption, Fencing, Guarantee, Pace, Promise};
+use crate::line_protocol::AdapterDescription;
+use locklab_protocols::contract::{Assumption, Fencing, Guarantee, Pace, Promise, Semantics};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -174,5 +175,20 @@ impl Declaration {
         ];
         let contention = if self.fair { &[][..] } else { &[Assumption::ClientsAtMost(1)] };
         Promise::progress(pace, &[&stable, contention])
+    }
+}
+
+impl AdapterDescription {
+    /// The semantics of the lock that it describes.
+    #[doc(hidden)]
+    pub fn semantics(&self) -> Semantics {
+        let Self { leases, tokens: fenced, renews, reentrant, .. } = *self;
+        Semantics {
+            reentrant,
+            fenced,
+            renews,
+            keeps_until_released: !leases,
+            ..Semantics::default()
+        }
     }
 }

@@ -236,14 +236,8 @@ impl<'a> Host<'a> {
             self.start_adapter(client)?;
         }
         self.wait_until_ready()?;
-        let AdapterDescription { leases, tokens, renews, reentrant, .. } = self.abilities;
-        self.lock.semantics = Semantics {
-            reentrant,
-            fenced: tokens,
-            renews,
-            keeps_until_released: !leases,
-            ..Semantics::default()
-        };
+        let AdapterDescription { leases, renews, .. } = self.abilities;
+        self.lock.semantics = self.abilities.semantics();
         let declaration = self.environment.features(0).declaration(&self.abilities);
         self.lock.promises = (self.spec.promises)(declaration);
         self.possible_holds = PossibleHolds::new(match (leases, renews) {

@@ -34,6 +34,7 @@ mod follow_up;
 mod history;
 mod pairs;
 mod plan;
+mod preparation;
 mod profile;
 mod progress;
 mod runner;
@@ -53,10 +54,36 @@ pub use progress::Progress;
 
 use crate::campaign::budget::Budget;
 use crate::campaign::{Observer, Settings};
-use crate::{RealError, VirtualLibrary, WallClockLibrary};
+use crate::virtual_time::scripted::Conditions;
+use crate::{Adapter, RealError, Recipe, Site, VirtualLibrary, WallClockLibrary};
 use locklab_scenarios_core::test_report::TestReport;
+use preparation::WarmUp;
+use profile::Profile;
 use runner::Subject;
 use std::time::Duration;
+
+/// Like [`VirtualLibrary::open`], for a test or a replay with this lease, whose cases then need no
+/// second start of the programs.
+#[doc(hidden)]
+pub fn open(
+    site: Site,
+    (adapter, recipe): (Adapter, Recipe),
+    lease: Option<Duration>,
+    warn: impl Fn(&str) + Send + Sync + 'static,
+) -> Result<VirtualLibrary, RealError> {
+    let (lease, clients) =
+        (lease.unwrap_or(plan::default_lease(&adapter)), Profile::default().clients());
+    let first = (
+        Conditions { clients, ..Conditions::default() },
+        WarmUp { adapter: adapter.clone().into(), lease, clients, extra_uses: 0 },
+    );
+    let library = VirtualLibrary::open_prepared(site, (adapter, recipe), first, Box::new(warn))?;
+    // A semaphore needs more clients than that world has.
+    if library.features.permits > 1 {
+        library.snapshots.clear();
+    }
+    Ok(library)
+}
 
 /// Checks the adapter, and then looks for bugs in its library.
 ///

@@ -16,6 +16,7 @@ mod library;
 mod lock;
 mod network;
 mod output;
+pub(super) mod prepared;
 mod programs;
 pub(super) mod scripted;
 mod sides;

@@ -8,7 +8,7 @@ mod open;
 mod used;
 
 #[cfg(unix)]
-pub(crate) use open::{find_library, new_site, open_application, open_library};
+pub(crate) use open::{Use, find_library, new_site, open_application, open_library};
 
 use crate::adapter_options::{self, AdapterOptions, OptionMap};
 use crate::error::CliError;
@@ -210,14 +210,16 @@ impl LibraryOptions {
 
 #[cfg(unix)]
 impl LibraryOptions {
-    /// Starts the library of `--adapter`, with these options unless `--option` overrides them.
+    /// Starts the library of `--adapter` for a case, with its options unless `--option` overrides them.
     pub(crate) fn open(
         &self,
-        mut options: OptionMap,
+        artifact: &locklab_scenarios::real::library_test::TestArtifact,
     ) -> Result<locklab_scenarios::real::VirtualLibrary, CliError> {
+        let (mut options, cases) =
+            (artifact.options.clone(), Use::Cases(Some(artifact.test_lease())));
         options.extend(self.options());
         match self.adapter.as_slice() {
-            [adapter] => open_library(adapter, self.server.as_deref(), options),
+            [adapter] => open_library(adapter, self.server.as_deref(), options, cases),
             _ => Err(CliError::asked("select the library with exactly one `--adapter`")),
         }
     }
@@ -227,18 +229,20 @@ impl LibraryOptions {
     pub(crate) fn open_recorded(
         &self,
         directory: &Path,
-        mut options: OptionMap,
+        artifact: &locklab_scenarios::real::library_test::TestArtifact,
     ) -> Result<locklab_scenarios::real::VirtualLibrary, CliError> {
+        let (mut options, cases) =
+            (artifact.options.clone(), Use::Cases(Some(artifact.test_lease())));
         options.extend(self.options());
         let recorded = Programs::load(directory).map_err(CliError::asked)?;
         let library = match (self.adapter.as_slice(), &recorded) {
             ([adapter], _) => {
                 let listed = recorded.as_ref().and_then(|it| open::listed_server(adapter, it));
-                open_library(adapter, self.server.as_deref().or(listed.as_deref()), options)?
+                open_library(adapter, self.server.as_deref().or(listed.as_deref()), options, cases)?
             }
             ([], Some(recorded)) => {
                 let (adapter, server) = open::locate(recorded, directory)?;
-                open_library(&adapter, Some(&server), options)?
+                open_library(&adapter, Some(&server), options, cases)?
             }
             _ => return Err(CliError::asked("select the library with exactly one `--adapter`")),
         };

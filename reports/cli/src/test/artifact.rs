@@ -87,7 +87,7 @@ pub(crate) fn replay(command: &Replay) -> Result<Option<Exit>, CliError> {
     let Some(artifact) = TestArtifact::load(directory).map_err(CliError::asked)? else {
         return super::application::replay(command);
     };
-    let library = options.open_recorded(directory, artifact.options.clone())?;
+    let library = options.open_recorded(directory, &artifact)?;
     let Some((replay, notes)) =
         replay_within(command, |limits| artifact.replay_within(&library, limits))?
     else {
@@ -127,7 +127,7 @@ pub(crate) fn shrink(
         return super::application::shrink(directory, options, max_runs.unwrap_or(SHRINK_RUNS));
     };
     crate::stop::end_on_ctrl_c()?;
-    let library = options.open_recorded(directory, artifact.options.clone())?;
+    let library = options.open_recorded(directory, &artifact)?;
     let shrunk =
         artifact.shrink(&library, max_runs.unwrap_or(SHRINK_RUNS)).map_err(CliError::asked)?;
     let gone = || {

@@ -30,7 +30,7 @@ impl ScriptedFile {
         terminal: &Terminal,
     ) -> Result<Exit, CliError> {
         end_on_ctrl_c()?;
-        let library = options.open(self.0.options.clone())?;
+        let library = options.open(&self.0)?;
         let (run, notes) = self.0.run_scenario(&library).map_err(CliError::asked)?;
         if !quiet {
             output::print(&(test_report::story(&run.story, terminal) + "\n"));

@@ -177,7 +177,9 @@ impl TestArtifact {
         artifact::save(&directory.join(FILE), self, library.programs())
     }
 
-    fn test_lease(&self) -> Duration {
+    /// The lease with which its replay starts.
+    #[doc(hidden)]
+    pub fn test_lease(&self) -> Duration {
         self.test_lease_ms.map_or(self.case.lease(), Duration::from_millis)
     }
 
@@ -272,6 +274,10 @@ impl TestArtifact {
         let mut cases: Vec<_> =
             self.variants.iter().map(|it| (it.case.clone(), (it.guarantee, false))).collect();
         cases.splice(0..0, near(self, NEARBY_RUNS));
+        // Earlier releases took the snapshot after one use of the lock, also on a JVM.
+        if runner.profile.extra_uses > 0 && !is_identical {
+            cases.insert(0, (self.case.clone().without_snapshot(), (self.guarantee, true)));
+        }
         cases.extend(self.variants.iter().flat_map(|it| near(it, NEARBY_RUNS_OF_VARIANT)));
         let (cases, origins): (Vec<_>, Vec<_>) = cases.into_iter().unzip();
         let outcome = limits.search(runner, cases, |runner, run, position| {

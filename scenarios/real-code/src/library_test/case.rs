@@ -57,10 +57,11 @@ pub(super) struct Case {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Start {
-    /// Each has used another lock once, before a snapshot that all cases with this lease share.
+    /// Each has used another lock before a snapshot that all cases with this lease share: once, or
+    /// many times if a JVM takes part.
     #[default]
     Snapshot,
-    /// The same, but without a snapshot, so that the case can have its own lease and lock names.
+    /// Each has used it once, without a snapshot, so that the case can have its own lease and lock names.
     Warm,
     /// Each is sent `init` when its first session is due. The servers are empty.
     Cold,

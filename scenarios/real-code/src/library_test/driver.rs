@@ -7,7 +7,7 @@ mod rechecks;
 mod start;
 
 pub(super) use epilogue::RECOVERY_PAUSES;
-pub(super) use start::{Setup, exchange, initialise, warm_up};
+pub(super) use start::{Setup, exchange, initialise, use_lock, warm_up};
 
 use super::case::{Case, LEASE, Phase, Session, Start, Ticks};
 use super::checker::check;

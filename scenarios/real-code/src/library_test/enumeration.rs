@@ -1,7 +1,7 @@
 //! Orders the enumerated cases, so that a short test has the most promising ones of every kind.
 
 use super::boundaries::{self, Baseline};
-use super::case::Case;
+use super::case::{Case, Start};
 use super::history::History;
 use super::profile::Profile;
 use super::{failover, pairs, sequences, suite};
@@ -10,6 +10,9 @@ use std::time::Duration;
 
 /// How many sequences without faults precede the first fault.
 const FAULT_FREE_FIRST: usize = 8;
+
+/// How many standard cases are repeated with new clients, if those of the snapshot are well used.
+const FIRST_USE_CASES: usize = 3;
 
 pub(super) fn cases(
     profile: &Profile,
@@ -28,6 +31,11 @@ pub(super) fn cases(
     });
     let shared = originals.iter().filter(|_| profile.features.shared_objects);
     let plain = first.split_off(FAULT_FREE_FIRST.min(first.len()));
+    if profile.extra_uses > 0 {
+        for case in suite::cases(profile, lease).into_iter().take(FIRST_USE_CASES) {
+            first.extend([Start::Cold, Start::Warm].map(|start| Case { start, ..case.clone() }));
+        }
+    }
     first.extend(interleave(vec![
         (3, plain),
         (6, boundaries::cases(profile, baselines)),

@@ -9,13 +9,13 @@ use super::runner::{Runner, Subject};
 use super::search::{Search, Twist};
 use super::workload::{Library, Purpose};
 use super::{adapter_checks, boundaries, enumeration, failover, follow_up, suite};
-use crate::RealError;
 use crate::campaign::budget::Budget;
 use crate::campaign::run::{Plan, run, stamp, unprepared};
 use crate::campaign::schedule::{Job, Source};
 use crate::campaign::tally::step_claim;
 use crate::campaign::workload::Runner as _;
 use crate::campaign::{Observer, TestOptions};
+use crate::{Adapter, RealError};
 use locklab_host::declaration::LockClass;
 use locklab_scenarios_core::test_report::{GuaranteeRow, Property, TestReport};
 use std::time::Duration;
@@ -24,14 +24,18 @@ use std::time::Duration;
 /// granularity of half a second or more.
 const MIN_DEFAULT_LEASE: Duration = Duration::from_secs(2);
 
+pub(super) fn default_lease(adapter: &Adapter) -> Duration {
+    let least = if adapter.lacks_lease_setting() { Duration::ZERO } else { MIN_DEFAULT_LEASE };
+    adapter.about.lease.max(least)
+}
+
 pub(super) fn test(
     subject: Subject<'_>,
     budget: &Budget<'_>,
     observer: &dyn Observer<TestArtifact>,
 ) -> Result<TestReport, RealError> {
-    let (adapter, options) = (subject.adapter(), budget.options);
-    let least = if adapter.lacks_lease_setting() { Duration::ZERO } else { MIN_DEFAULT_LEASE };
-    let lease = options.lease.unwrap_or(adapter.about.lease.max(least));
+    let options = budget.options;
+    let lease = options.lease.unwrap_or(default_lease(subject.adapter()));
     let profile = Profile { is_lease_chosen: options.lease.is_some(), ..subject.profile(lease)? };
     let mut report = TestReport {
         lock: subject.name(),

@@ -32,6 +32,8 @@ pub(super) struct Profile {
     pub(super) several_names: bool,
     /// How long the lock may refuse grants after a server starts.
     pub(super) start_delay: Duration,
+    /// How often each client uses a lock before a snapshot, besides the first time.
+    pub(super) extra_uses: usize,
     pub(super) servers: usize,
     /// True if the servers are independent, and an acquire asks a majority of them.
     pub(super) has_quorum: bool,

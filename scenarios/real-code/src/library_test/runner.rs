@@ -7,6 +7,7 @@ use super::confirm::{confirm, recurrence};
 use super::driver::{self, Setup, warm_up};
 use super::finding::finding;
 use super::history::History;
+use super::preparation::{JVM_USES, WarmUp};
 use super::profile::Profile;
 use super::signature::Signature;
 use super::simplify::simplifications;
@@ -14,13 +15,12 @@ use super::sources::with_sources;
 use crate::campaign::shrink::Shrunk;
 use crate::campaign::workload::{self, Case as _, Summary, Witness};
 use crate::deployment::Deployment;
-use crate::virtual_time::scripted::{Conditions, PreparedSnapshot};
+use crate::virtual_time::scripted::Conditions;
 use crate::wall_clock::WallClockLibrary;
 use crate::{Adapter, RealError, VirtualLibrary};
 use locklab_host::environment::Environment;
 use locklab_scenarios_core::test_report::TestFinding;
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
@@ -44,12 +44,10 @@ pub(super) struct Run {
     pub(super) verdict: Verdict,
 }
 
-/// Belongs to one thread, because a snapshot does.
 pub(super) struct Runner<'a> {
     subject: Subject<'a>,
     pub(super) profile: Profile,
-    /// By lease and start. `None` if the programs cannot be forked, and must be started for every run.
-    snapshots: BTreeMap<(Duration, u64), Option<PreparedSnapshot>>,
+    adapter: Arc<Adapter>,
 }
 
 impl<'a> Subject<'a> {
@@ -88,6 +86,11 @@ impl<'a> Subject<'a> {
             lacks_lease_setting: adapter.lacks_lease_setting(),
             several_names: adapter.takes_several_names(),
             start_delay: adapter.start_delay(),
+            extra_uses: if matches!(self, Self::Virtual(it) if it.has_jvm()) {
+                JVM_USES
+            } else {
+                0
+            },
             lease,
             description,
             features,
@@ -104,7 +107,7 @@ impl<'a> Subject<'a> {
 impl<'a> Runner<'a> {
     /// The programs are started on first use.
     pub(super) fn new(subject: Subject<'a>, profile: Profile) -> Self {
-        Self { subject, profile, snapshots: BTreeMap::new() }
+        Self { subject, profile, adapter: subject.adapter().clone().into() }
     }
 
     /// Runs a case with one more option, if the adapter loads a file whose path contains one of
@@ -125,21 +128,23 @@ impl<'a> Runner<'a> {
             .ok()
     }
 
-    fn simulate(&mut self, library: &VirtualLibrary, case: &Case) -> Result<History, RealError> {
+    fn simulate(&self, library: &VirtualLibrary, case: &Case) -> Result<History, RealError> {
         let (profile, clients) = (&self.profile, self.profile.clients());
         let conditions = conditions(profile, case);
         if case.start == Start::Snapshot && case.entry_point.is_none() {
-            let setup = setup(library.adapter(), case.lease(), case.locks());
-            let snapshot = match self.snapshots.entry((case.lease(), conditions.start())) {
-                Entry::Occupied(known) => known.into_mut(),
-                Entry::Vacant(new) => new.insert(library.snapshot(conditions, |environment| {
-                    (0..clients).try_for_each(|it| warm_up(environment, &setup, it).map(drop))
-                })?),
-            };
-            if let Some(snapshot) = snapshot {
-                let unused: Vec<_> = (0..clients).filter(|it| !uses(profile, case, *it)).collect();
-                return snapshot
-                    .run(conditions, &unused, |it| driver::run(it, &setup, profile, case));
+            let (adapter, extra_uses) = (Arc::clone(&self.adapter), profile.extra_uses);
+            let warm_up = WarmUp { adapter, lease: case.lease(), clients, extra_uses };
+            let unused = (0..clients).filter(|it| !uses(profile, case, *it)).collect();
+            let (profile, case) = (profile.clone(), case.clone());
+            let history =
+                library.snapshots.run((conditions, unused), warm_up.clone(), move |it| {
+                    // The steps of a long warm-up would hide the differences in cost between cases.
+                    let unpaid = if extra_uses > 0 { it.steps() } else { 0 };
+                    let history = driver::run(it, &warm_up.setup(), &profile, &case)?;
+                    Ok(History { steps: history.steps - unpaid, ..history })
+                })?;
+            if let Some(history) = history {
+                return Ok(history);
             }
         }
         let (adapter, profile, case) = (library.adapter().clone(), profile.clone(), case.clone());

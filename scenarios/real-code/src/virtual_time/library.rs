@@ -1,8 +1,11 @@
 //! A library that is ready to run in virtual time, and its entry in a registry.
 
+use super::environment::VirtualEnvironment;
 use super::layout::Layout;
 use super::lock::LibraryLock;
+use super::prepared::{Preparation, Snapshots};
 use super::programs::hash_files;
+use super::scripted::Conditions;
 use super::workers::Workers;
 use crate::adapter::AdapterFiles;
 use crate::commands::first_line;
@@ -35,6 +38,7 @@ type Warn = dyn Fn(&str) + Send + Sync;
 pub struct VirtualLibrary {
     pub(super) layout: Arc<Layout>,
     pub(super) workers: Workers,
+    pub(crate) snapshots: Snapshots,
     /// The name, servers and semantics. The promises depend on the scenario's lease.
     pub(super) lock: RealLock,
     /// The trace hashes of the failing runs that were already repeated.
@@ -56,6 +60,21 @@ pub struct VirtualLibrary {
     warned: Mutex<BTreeSet<String>>,
     /// Owns the directories in `layout`, and so is dropped last.
     _site: Site,
+}
+
+/// What the start of the first adapter has shown.
+pub(super) struct Described {
+    abilities: AdapterDescription,
+    features: Features,
+    files: Vec<PathBuf>,
+    hash: u64,
+}
+
+impl Described {
+    pub(super) fn new(abilities: AdapterDescription, environment: &VirtualEnvironment) -> Self {
+        let (features, world) = (environment.features(0), &environment.world);
+        Self { abilities, features, files: world.files_read(), hash: world.trace_hash() }
+    }
 }
 
 impl VirtualLibrary {
@@ -102,33 +121,53 @@ impl VirtualLibrary {
         (adapter, recipe): (Adapter, Recipe),
         warn: impl Fn(&str) + Send + Sync + 'static,
     ) -> Result<Self, RealError> {
+        Self::open_with(site, (adapter, recipe), Box::new(warn), |layout, workers, _| {
+            let (layout, plan) = (Arc::clone(layout), Plan { clients: 1, ..Plan::default() });
+            let plan = Arc::new(plan);
+            workers.run((Arc::clone(&plan), Config::default()), move |environment| {
+                let mut environment = environment?;
+                let spec = layout.adapter.run_spec(&layout.recipe, plan, DEFAULT_LEASE, 0);
+                let (_, abilities) = host::describe(&spec, &mut environment)?;
+                Ok(Described::new(abilities, &environment))
+            })
+        })
+    }
+
+    /// Like [`open`](Self::open), but the programs go on to become the snapshot of this preparation.
+    pub(crate) fn open_prepared(
+        site: Site,
+        pair: (Adapter, Recipe),
+        (conditions, preparation): (Conditions, impl Preparation + Clone),
+        warn: Box<Warn>,
+    ) -> Result<Self, RealError> {
+        Self::open_with(site, pair, warn, |_, _, snapshots| {
+            snapshots.describe(conditions, preparation.clone())
+        })
+    }
+
+    fn open_with(
+        site: Site,
+        (adapter, recipe): (Adapter, Recipe),
+        warn: Box<Warn>,
+        describe: impl Fn(&Arc<Layout>, &Workers, &Snapshots) -> Result<Described, RealError>,
+    ) -> Result<Self, RealError> {
         site.check_installed(&adapter, &recipe)?;
         let name = known_name(&Self::name_of(&adapter, &recipe));
         let folders = site.folders(site.folder_of(&adapter)?, false)?;
         let built = Epoch::now();
         let layout = Arc::new(Layout::new(adapter, recipe, folders)?);
-        let plan = Arc::new(Plan { clients: 1, ..Plan::default() });
-        let describe = |workers: &Workers| {
-            let (layout, plan) = (Arc::clone(&layout), Arc::clone(&plan));
-            workers.run((Arc::clone(&plan), Config::default()), move |environment| {
-                let mut environment = environment?;
-                let spec = layout.adapter.run_spec(&layout.recipe, plan, DEFAULT_LEASE, 0);
-                let described = host::describe(&spec, &mut environment)?;
-                let (features, world) = (environment.features(0), &environment.world);
-                Ok::<_, RealError>((described, features, world.files_read(), world.trace_hash()))
-            })
+        let start = || {
+            let (workers, snapshots) =
+                (Workers::new(Arc::clone(&layout)), Snapshots::new(Arc::clone(&layout)));
+            describe(&layout, &workers, &snapshots).map(|it| (it, workers, snapshots))
         };
-        let workers = Workers::new(Arc::clone(&layout));
-        let ((lock, abilities), features, files, hash) = describe(&workers)?;
+        let (Described { abilities, features, files, hash }, workers, snapshots) = start()?;
         if locklab_virtual_time::addresses_are_random() {
-            let (.., again) = describe(&Workers::new(Arc::clone(&layout)))?;
-            warn(&random_addresses_warning(name, hash == again));
+            warn(&random_addresses_warning(name, hash == start()?.0.hash));
         }
-        if let Some(error) = workers.fork_error.get() {
-            warn(&format!("{name} is slow, because every run starts its programs again: {error}"));
-        }
-        Ok(Self {
-            lock: RealLock { name, ..lock },
+        let (servers, semantics) = (layout.servers.len(), abilities.semantics());
+        let library = Self {
+            lock: RealLock { name, servers, semantics, promises: Vec::new() },
             confirmed: Mutex::default(),
             repeats_failures: true,
             has_backoff: true,
@@ -140,13 +179,28 @@ impl VirtualLibrary {
             features,
             files,
             workers,
+            snapshots,
             layout,
             programs: OnceLock::new(),
             startup: built.elapsed(),
-            warn: Box::new(warn),
+            warn,
             warned: Mutex::default(),
             _site: site,
-        })
+        };
+        library.warn_if_slow();
+        Ok(library)
+    }
+
+    /// Warns once it is known that the programs cannot be forked.
+    pub(super) fn warn_if_slow(&self) {
+        if let Some(error) = self.workers.fork_error.get() {
+            self.warn_once("is slow, because every run starts its programs again", error);
+        }
+    }
+
+    /// True if the adapter or a server runs on a JVM.
+    pub(crate) fn has_jvm(&self) -> bool {
+        self.files.iter().any(|file| file.ends_with("libjvm.so"))
     }
 
     /// Stops repeating failing runs to check their determinism, which doubles their cost.

@@ -1,7 +1,7 @@
 //! Environments for the scripted cases of `locklab test`, which report every message of a client.
 
 use super::VirtualLibrary;
-use super::environment::{Template, VirtualEnvironment};
+use super::environment::VirtualEnvironment;
 use super::workers::{COUNTED_SEEDS, RECURRING_STARTS, start_seed};
 use crate::RealError;
 use locklab_host::environment::Environment;
@@ -69,37 +69,7 @@ impl Conditions {
     }
 }
 
-/// A snapshot of programs that the caller has prepared. It belongs to the caller's thread.
-pub(crate) struct PreparedSnapshot(Template);
-
-impl PreparedSnapshot {
-    /// Calls `run` with a copy of the programs, without the unused clients.
-    pub(crate) fn run<T>(
-        &mut self,
-        conditions: Conditions,
-        unused: &[usize],
-        run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError>,
-    ) -> Result<T, RealError> {
-        let environment = self.0.fork_without(&conditions.plan(), conditions.config(), unused)?;
-        run(&mut scripted(environment))
-    }
-}
-
 impl VirtualLibrary {
-    /// Starts the servers, calls `prepare`, and takes a snapshot for runs with the same
-    /// [start](Conditions::start). Returns `None` if the programs cannot be forked.
-    pub(crate) fn snapshot(
-        &self,
-        run: Conditions,
-        prepare: impl FnOnce(&mut dyn Environment) -> Result<(), RealError>,
-    ) -> Result<Option<PreparedSnapshot>, RealError> {
-        let conditions = Conditions { seed: run.start(), jitter: false, ..run };
-        let mut environment =
-            VirtualEnvironment::start(&self.layout, &conditions.plan(), conditions.config())?;
-        prepare(&mut environment)?;
-        Ok(environment.freeze()?.ok().map(PreparedSnapshot))
-    }
-
     /// Calls `run` with empty servers, and with adapters that have not received `init`.
     pub(crate) fn run_fresh<T: Send + 'static>(
         &self,
@@ -107,7 +77,11 @@ impl VirtualLibrary {
         run: impl FnOnce(&mut dyn Environment) -> Result<T, RealError> + Send + 'static,
     ) -> Result<T, RealError> {
         let simulation = (Arc::new(conditions.plan()), conditions.config());
-        self.workers.run(simulation, move |environment| run(&mut scripted(environment?)))
+        let result = self.workers.run_with_size(conditions.clients, simulation, |environment| {
+            run(&mut scripted(environment?))
+        });
+        self.warn_if_slow();
+        result
     }
 }
 

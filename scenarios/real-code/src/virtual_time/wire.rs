@@ -148,8 +148,13 @@ impl Decoder {
 /// Replaces each run of whitespace or control characters with one space, and omits the middle of a
 /// long text. The end of a request often has its expiry.
 fn fit(text: &str, length: usize) -> String {
-    let words = text.split(|c: char| c.is_whitespace() || c.is_control());
-    let line = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
+    let line = squeeze_ascii(text).unwrap_or_else(|| {
+        let words = text.split(|c: char| c.is_whitespace() || c.is_control());
+        words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
+    });
+    if line.len() < length {
+        return line;
+    }
     let head = line.char_indices().nth(length * 2 / 3);
     let tail = line.char_indices().nth_back(length / 3);
     match (head, tail) {
@@ -158,6 +163,30 @@ fn fit(text: &str, length: usize) -> String {
         }
         _ => line,
     }
+}
+
+/// The words of a text with single spaces, or `None` if it may have separators beyond ASCII. Every
+/// message passes through here, and this crate is not optimised, so it uses no iterator.
+fn squeeze_ascii(text: &str) -> Option<String> {
+    let (mut rest, mut line, mut length) = (text.as_bytes(), vec![b' '; text.len()], 0);
+    let (output, mut has_gap) = (&mut line[..], false);
+    loop {
+        match rest {
+            [] => break,
+            [..=b' ' | 0x7f, ..] => has_gap = length > 0,
+            // ASCII, or a part of a script's quotation mark.
+            [0xe2, 0x80, 0x9c | 0x9d, ..] | [..0xc0, ..] => {
+                length += has_gap as usize;
+                output[length] = rest[0];
+                (length, has_gap) = (length + 1, false);
+            }
+            _ => return None,
+        }
+        let [_, tail @ ..] = rest else { break };
+        rest = tail;
+    }
+    line.truncate(length);
+    String::from_utf8(line).ok()
 }
 
 /// A text as one short line.

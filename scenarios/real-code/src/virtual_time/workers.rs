@@ -10,7 +10,7 @@ use locklab_sim::Plan;
 use locklab_virtual_time::Config;
 use std::collections::VecDeque;
 use std::sync::mpsc::{Sender, channel};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::{self, JoinHandle};
 
 /// The number of idle workers that are kept for each job. Most runs need one of three templates.
@@ -30,79 +30,76 @@ pub(super) fn start_seed(seed: u64) -> u64 {
     if seed < COUNTED_SEEDS { seed.max(1).ilog2().into() } else { seed % RECURRING_STARTS }
 }
 
-type Job = Box<dyn FnOnce(&mut Launcher) + Send>;
+type Job<S> = Box<dyn FnOnce(&mut S) + Send>;
 
-/// The idle workers of one library, least recently used first.
+/// Threads that each keep a state `S` for one key. The idle ones are least recently used first.
+pub(super) struct Pool<K, S>(Mutex<VecDeque<Worker<K, S>>>);
+
+struct Worker<K, S> {
+    key: K,
+    /// `None` only while it is dropped.
+    thread: Option<(Sender<Job<S>>, JoinHandle<()>)>,
+}
+
+/// The templates of one library, whose adapters have not received `init`.
 pub(super) struct Workers {
     layout: Arc<Layout>,
-    idle: Mutex<VecDeque<Worker>>,
+    /// By size and seed. There is none before the first run, or if the programs cannot be forked.
+    templates: Pool<(usize, u64), Option<Template>>,
     /// Why the programs cannot be forked, once a worker has found that.
     pub(super) fork_error: Arc<OnceLock<String>>,
 }
 
-struct Worker {
-    /// The size and the seed of its template.
-    key: (usize, u64),
-    /// `None` only while it is dropped.
-    thread: Option<(Sender<Job>, JoinHandle<()>)>,
-}
-
-/// Creates the environments of a worker's runs.
-struct Launcher {
-    layout: Arc<Layout>,
-    /// `None` before the first run, and if the programs cannot be forked.
-    template: Option<Template>,
-    fork_error: Arc<OnceLock<String>>,
-}
-
-impl Workers {
-    pub(super) fn new(layout: Arc<Layout>) -> Self {
-        Self { layout, idle: Mutex::default(), fork_error: Arc::default() }
+impl<K: PartialEq, S: Default + 'static> Pool<K, S> {
+    pub(super) fn new() -> Self {
+        Self(Mutex::default())
     }
 
-    /// Calls `run` on a worker with a fresh environment for this plan, and returns its result.
+    fn idle(&self) -> MutexGuard<'_, VecDeque<Worker<K, S>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Calls `job` on an idle worker with this key, or else on a new one.
     pub(super) fn run<T: Send + 'static>(
         &self,
-        (plan, config): (Arc<Plan>, Config),
-        run: impl FnOnce(Result<VirtualEnvironment, RealError>) -> T + Send + 'static,
+        key: K,
+        job: impl FnOnce(&mut S) -> T + Send + 'static,
     ) -> T {
-        let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        let key = (Template::size_for(plan.clients), start_seed(config.seed));
         let reused = {
-            let mut idle = idle();
+            let mut idle = self.idle();
             idle.iter().rposition(|it| it.key == key).and_then(|at| idle.remove(at))
         };
-        let worker = reused.unwrap_or_else(|| Worker::spawn(self, key));
-        let (sender, result) = channel();
-        let job =
-            move |launcher: &mut Launcher| _ = sender.send(run(launcher.launch(&plan, config)));
+        let (worker, (sender, result)) = (reused.unwrap_or_else(|| Worker::spawn(key)), channel());
         if let Some((jobs, _)) = &worker.thread {
-            let _reported_below = jobs.send(Box::new(job));
+            let _reported_below = jobs.send(Box::new(move |state| _ = sender.send(job(state))));
         }
         let result = result.recv().expect("a worker thread panicked");
-        let limit = (rayon::current_num_threads() + 1) * WORKERS_PER_JOB;
-        let _evicted = {
-            let mut idle = idle();
-            idle.push_back(worker);
-            (idle.len() > limit).then(|| idle.pop_front())
-        };
+        self.idle().push_back(worker);
         result
+    }
+
+    /// Ends the least recently used workers, so that at most `limit` are idle.
+    pub(super) fn trim(&self, limit: usize) {
+        let _ended_without_the_lock = {
+            let mut idle = self.idle();
+            let excess = idle.len().saturating_sub(limit);
+            Vec::from_iter(idle.drain(..excess))
+        };
     }
 }
 
-impl Worker {
-    fn spawn(workers: &Workers, key: (usize, u64)) -> Self {
-        let (sender, jobs) = channel::<Job>();
-        let (layout, fork_error) = (Arc::clone(&workers.layout), Arc::clone(&workers.fork_error));
+impl<K, S: Default + 'static> Worker<K, S> {
+    fn spawn(key: K) -> Self {
+        let (sender, jobs) = channel::<Job<S>>();
         let thread = thread::spawn(move || {
-            let mut launcher = Launcher { layout, template: None, fork_error };
-            jobs.into_iter().for_each(|job| job(&mut launcher));
+            let mut state = S::default();
+            jobs.into_iter().for_each(|job| job(&mut state));
         });
         Self { key, thread: Some((sender, thread)) }
     }
 }
 
-impl Drop for Worker {
+impl<K, S> Drop for Worker<K, S> {
     fn drop(&mut self) {
         if let Some((jobs, thread)) = self.thread.take() {
             drop(jobs);
@@ -111,20 +108,45 @@ impl Drop for Worker {
     }
 }
 
-impl Launcher {
-    fn launch(&mut self, plan: &Plan, config: Config) -> Result<VirtualEnvironment, RealError> {
-        if self.template.is_none() && self.fork_error.get().is_none() {
-            let start = Config { seed: start_seed(config.seed), ..Config::default() };
-            let padded = Plan { clients: Template::size_for(plan.clients), ..Plan::default() };
-            let started = VirtualEnvironment::start(&self.layout, &padded, start)?;
-            match started.into_template()? {
-                Ok(template) => self.template = Some(template),
-                Err(error) => _ = self.fork_error.set(error.to_string()),
+impl Workers {
+    pub(super) fn new(layout: Arc<Layout>) -> Self {
+        Self { layout, templates: Pool::new(), fork_error: Arc::default() }
+    }
+
+    /// Calls `run` on a worker with a fresh environment for this plan, and returns its result.
+    pub(super) fn run<T: Send + 'static>(
+        &self,
+        (plan, config): (Arc<Plan>, Config),
+        run: impl FnOnce(Result<VirtualEnvironment, RealError>) -> T + Send + 'static,
+    ) -> T {
+        self.run_with_size(Template::size_for(plan.clients), (plan, config), run)
+    }
+
+    /// Like [`run`](Self::run), from a template with this many adapters.
+    pub(super) fn run_with_size<T: Send + 'static>(
+        &self,
+        clients: usize,
+        (plan, config): (Arc<Plan>, Config),
+        run: impl FnOnce(Result<VirtualEnvironment, RealError>) -> T + Send + 'static,
+    ) -> T {
+        let (layout, fork_error) = (Arc::clone(&self.layout), Arc::clone(&self.fork_error));
+        let seed = start_seed(config.seed);
+        let launch = move |template: &mut Option<Template>| {
+            if template.is_none() && fork_error.get().is_none() {
+                let padded = Plan { clients, ..Plan::default() };
+                let start = Config { seed, ..Config::default() };
+                match VirtualEnvironment::start(&layout, &padded, start)?.into_template()? {
+                    Ok(frozen) => *template = Some(frozen),
+                    Err(error) => _ = fork_error.set(error.to_string()),
+                }
             }
-        }
-        match &mut self.template {
-            Some(template) => template.fork(plan, config),
-            None => VirtualEnvironment::start(&self.layout, plan, config),
-        }
+            match template {
+                Some(template) => template.fork(&plan, config),
+                None => VirtualEnvironment::start(&layout, &plan, config),
+            }
+        };
+        let result = self.templates.run((clients, seed), |template| run(launch(template)));
+        self.templates.trim((rayon::current_num_threads() + 1) * WORKERS_PER_JOB);
+        result
     }
 }

@@ -15,6 +15,7 @@ use locklab_scenarios::real::application_test::Application;
 use locklab_scenarios::real::{self, Site, VirtualLibrary};
 use locklab_scenarios::registry::Registry;
 use std::path::Path;
+use std::time::Duration;
 
 /// Adds the library that `--adapter` and `--server` select.
 pub(super) fn by_arguments(
@@ -23,7 +24,7 @@ pub(super) fn by_arguments(
     server_argument: Option<&str>,
     options: &OptionMap,
 ) -> Result<Registry, CliError> {
-    let library = open_library(adapter_argument, server_argument, options.clone())?;
+    let library = open_library(adapter_argument, server_argument, options.clone(), Use::Scenarios)?;
     if registry.entry(library.name()).is_ok() {
         return Err(CliError::asked(format!(
             "two adapters are named `{}`: give each its own `name` in adapter.toml",
@@ -58,11 +59,20 @@ pub(crate) fn new_site() -> Result<Site, CliError> {
     Site::new(&executable).map_err(CliError::asked)
 }
 
+/// What a library is started for.
+#[derive(Clone, Copy)]
+pub(crate) enum Use {
+    Scenarios,
+    /// The cases of `locklab test`, with this lease or else the default one.
+    Cases(Option<Duration>),
+}
+
 /// Starts a library. `options` override those of its adapter.
 pub(crate) fn open_library(
     adapter_argument: &str,
     server_argument: Option<&str>,
     options: OptionMap,
+    used_for: Use,
 ) -> Result<VirtualLibrary, CliError> {
     let option_arguments = adapter_options::arguments(&options);
     let (adapter, recipe) = find_library(adapter_argument, server_argument, options)?;
@@ -80,7 +90,11 @@ pub(crate) fn open_library(
     })?;
     let site = new_site()?;
     let warn = |problem: &str| output::tell(&format!("warning: {problem}"));
-    let library = VirtualLibrary::open(site, (adapter, recipe), warn).map_err(CliError::asked)?;
+    let library = match used_for {
+        Use::Scenarios => VirtualLibrary::open(site, (adapter, recipe), warn),
+        Use::Cases(lease) => real::library_test::open(site, (adapter, recipe), lease, warn),
+    };
+    let library = library.map_err(CliError::asked)?;
     let (adapter, server) = library.sources();
     if !is_shipped(&adapter, &server) {
         used::record(&adapter, &server);

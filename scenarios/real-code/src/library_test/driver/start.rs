@@ -89,8 +89,17 @@ pub(in super::super) fn warm_up(
     setup: &Setup<'_>,
     client: usize,
 ) -> Result<AdapterDescription, RealError> {
-    let events = &mut Vec::new();
-    let description = initialise(environment, setup, client, events)?;
+    let description = initialise(environment, setup, client, &mut Vec::new())?;
+    use_lock(environment, setup, client)?;
+    Ok(description)
+}
+
+/// Lets a client acquire, check and release the second lock. Returns false if it is refused.
+pub(in super::super) fn use_lock(
+    environment: &mut dyn Environment,
+    setup: &Setup<'_>,
+    client: usize,
+) -> Result<bool, RealError> {
     let (features, session) = (environment.features(client), Session::default());
     for (id, kind) in (2..).zip([CallKind::Acquire, CallKind::Check, CallKind::Release]) {
         let call = request(
@@ -100,12 +109,12 @@ pub(in super::super) fn warm_up(
             features,
         );
         if let AdapterResult::Refused { .. } =
-            exchange(environment, setup, (client, &call), events)?
+            exchange(environment, setup, (client, &call), &mut Vec::new())?
         {
-            break;
+            return Ok(false);
         }
     }
-    Ok(description)
+    Ok(true)
 }
 
 /// Sends a request and waits for the response.

@@ -240,3 +240,12 @@ fn nats_shows_subjects_headers_and_payloads() {
 fn other_bytes_are_shown_with_their_printable_parts() {
     check(&[(Client, b"\x1b\0/locks\n", "(9 bytes) /locks"), (Client, b"take L1\n", "take L1")]);
 }
+
+#[test]
+fn separators_become_single_spaces_with_and_without_other_scripts() {
+    for word in ["a", "\u{201c}a\u{201d}", "\u{e9}"] {
+        let text = format!("\r\n {word}\t\x7f {word}\0");
+        assert_eq!(super::single_line(&text), format!("{word} {word}"));
+    }
+    assert_eq!(super::single_line("a\u{2003}\u{85}b"), "a b");
+}
