@@ -54,8 +54,19 @@
 //! To write your own scenario file, see [`scenario`].
 
 #[cfg(all(unix, feature = "live"))]
-pub mod hosts;
+pub mod live;
 
+/// Third-party lock libraries, in any language, on their real servers.
 #[cfg(all(unix, feature = "live"))]
-pub use hosts::{lock_processes as live, real_libraries as real};
+pub mod real {
+    pub use crate::async_lock;
+    pub use locklab_real_code::*;
+}
+
+/// Other names for [`live`] and [`real`], kept for compatibility.
+#[cfg(all(unix, feature = "live"))]
+pub mod hosts {
+    pub use crate::{live as lock_processes, real as real_libraries};
+}
+
 pub use locklab_scenarios_core::*;

@@ -1,7 +1,7 @@
 //! Selects a node's next input: a due timer, or a received message.
 
 use super::{Armed, IncomingMessage, LiveNode};
-use crate::hosts::lock_processes::frame::Envelope;
+use crate::live::frame::Envelope;
 use locklab_protocols::contract::{Erased, Input};
 use locklab_protocols::system::{SystemInput, TimerOf};
 use locklab_protocols::time::Time;

@@ -1,12 +1,10 @@
 //! Accepts the frames on a node's port that are messages for this node.
 
 use super::{IncomingMessage, Journal, MAILBOX, Tell};
-use crate::hosts::lock_processes::frame::{self, FrameError};
-use crate::hosts::lock_processes::journal::{JournalEntry, NodeConfig, say};
-use crate::hosts::lock_processes::mailbox::{
-    ConnectionLimiter, Deliver, Inbox, Port, take_in, told_less_and_less,
-};
-use crate::hosts::lock_processes::words::refused;
+use crate::live::frame::{self, FrameError};
+use crate::live::journal::{JournalEntry, NodeConfig, say};
+use crate::live::mailbox::{ConnectionLimiter, Deliver, Inbox, Port, take_in, told_less_and_less};
+use crate::live::words::refused;
 use locklab_protocols::contract::{Erased, Protocol};
 use locklab_protocols::id::NodeId;
 use locklab_protocols::system::SystemConfig;

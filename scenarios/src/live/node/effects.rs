@@ -1,10 +1,10 @@
 //! Applies the effects of a node's steps.
 
 use super::{Armed, LiveNode, NodeError, Question};
-use crate::hosts::lock_processes::codec::{encode_packet, record_of_change, record_of_disk};
-use crate::hosts::lock_processes::frame::{self, Envelope};
-use crate::hosts::lock_processes::journal::{Barrier, JournalEntry};
-use crate::hosts::lock_processes::words::told;
+use crate::live::codec::{encode_packet, record_of_change, record_of_disk};
+use crate::live::frame::{self, Envelope};
+use crate::live::journal::{Barrier, JournalEntry};
+use crate::live::words::told;
 use locklab_protocols::contract::{Clock, Effect, Erased, Input, TimerExpiry};
 use locklab_protocols::system::{SystemEffect, SystemInput, TimerOf};
 

@@ -10,14 +10,14 @@ const WAITING: usize = 16 * 1024 * 1024;
 
 /// The slot through which messages come in.
 #[derive(Debug)]
-pub(in crate::hosts::lock_processes) struct Slot<T> {
+pub(in crate::live) struct Slot<T> {
     queue: mpsc::Sender<(usize, T)>,
     bytes: Rc<Cell<usize>>,
 }
 
 /// The messages that have come in.
 #[derive(Debug)]
-pub(in crate::hosts::lock_processes) struct Inbox<T> {
+pub(in crate::live) struct Inbox<T> {
     queue: mpsc::Receiver<(usize, T)>,
     bytes: Rc<Cell<usize>>,
 }
@@ -30,7 +30,7 @@ impl<T> Clone for Slot<T> {
 
 impl<T> Slot<T> {
     /// Puts in a message that came as so many bytes, as soon as there are not too many.
-    pub(in crate::hosts::lock_processes) async fn put(&self, message: T, length: usize) {
+    pub(in crate::live) async fn put(&self, message: T, length: usize) {
         // If nobody takes messages any more, the process is at its end.
         let Ok(place) = self.queue.reserve().await else { return };
         let bytes = self.bytes.get() + length;
@@ -43,26 +43,26 @@ impl<T> Slot<T> {
 
 impl<T> Inbox<T> {
     /// A mailbox for at most so many messages, with its slot.
-    pub(in crate::hosts::lock_processes) fn with_slot(most: usize) -> (Slot<T>, Self) {
+    pub(in crate::live) fn with_slot(most: usize) -> (Slot<T>, Self) {
         let (sender, receiver) = mpsc::channel(most);
         let bytes = Rc::default();
         (Slot { queue: sender, bytes: Rc::clone(&bytes) }, Self { queue: receiver, bytes })
     }
 
     /// The next message; `None` if no more can come.
-    pub(in crate::hosts::lock_processes) async fn recv(&mut self) -> Option<T> {
+    pub(in crate::live) async fn recv(&mut self) -> Option<T> {
         let next = self.queue.recv().await;
         self.taken(next)
     }
 
     /// The next message, if one has come.
-    pub(in crate::hosts::lock_processes) fn try_recv(&mut self) -> Option<T> {
+    pub(in crate::live) fn try_recv(&mut self) -> Option<T> {
         let next = self.queue.try_recv().ok();
         self.taken(next)
     }
 
     /// The number of messages that wait.
-    pub(in crate::hosts::lock_processes) fn len(&self) -> usize {
+    pub(in crate::live) fn len(&self) -> usize {
         self.queue.len()
     }
 

@@ -7,7 +7,7 @@
 //! frame is closed. A node of the run sends complete frames as soon as it connects, and reconnects
 //! when necessary, so unknown clients cannot block it.
 
-use crate::hosts::lock_processes::frame::LONGEST;
+use crate::live::frame::LONGEST;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -27,7 +27,7 @@ const UNFINISHED: usize = 4 * LONGEST as usize;
 
 /// The connections of a process, as its ports share them.
 #[derive(Clone, Debug)]
-pub(in crate::hosts::lock_processes) struct ConnectionLimiter(Rc<RefCell<LimiterState>>);
+pub(in crate::live) struct ConnectionLimiter(Rc<RefCell<LimiterState>>);
 
 #[derive(Debug)]
 struct LimiterState {
@@ -69,7 +69,7 @@ impl ConnectionLimiter {
     }
 
     /// No connection yet, at the ports of a process to which so many others connect.
-    pub(in crate::hosts::lock_processes) fn of_process(others: usize) -> Self {
+    pub(in crate::live) fn of_process(others: usize) -> Self {
         Self::new(CONNECTIONS.max(2 * others))
     }
 

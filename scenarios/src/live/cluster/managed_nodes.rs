@@ -1,10 +1,10 @@
 //! Starts, kills, wipes and restarts the node processes of a run.
 
 use super::{Cluster, ClusterEvent};
-use crate::hosts::lock_processes::LiveError;
-use crate::hosts::lock_processes::journal::{ControlMessage, DiskState, NodeConfig};
-use crate::hosts::lock_processes::process::Process;
-use crate::hosts::lock_processes::replay::Outside;
+use crate::live::LiveError;
+use crate::live::journal::{ControlMessage, DiskState, NodeConfig};
+use crate::live::process::Process;
+use crate::live::replay::Outside;
 use locklab_protocols::contract::{HostEvent, Trigger};
 use locklab_protocols::id::{Incarnation, NodeId};
 use locklab_real_code::supervision::clocks::NodeClocks;
@@ -19,10 +19,10 @@ const LAST_WORDS: u64 = 16 * 1024;
 
 /// A node and what faults have made of it.
 #[derive(Debug)]
-pub(in crate::hosts::lock_processes) struct ManagedNode {
-    pub(in crate::hosts::lock_processes) id: NodeId,
+pub(in crate::live) struct ManagedNode {
+    pub(in crate::live) id: NodeId,
     pub(super) folder: PathBuf,
-    pub(in crate::hosts::lock_processes) process: Option<Process>,
+    pub(in crate::live) process: Option<Process>,
     pub(super) life: u32,
     /// True if it is to be killed for good, or was: it says nothing more.
     pub(super) dies: bool,
@@ -33,10 +33,10 @@ pub(in crate::hosts::lock_processes) struct ManagedNode {
     pub(super) halt: Option<Trigger>,
     losses: Vec<DiskLoss>,
     /// The faults that are upon it.
-    pub(in crate::hosts::lock_processes) faults: NodeFaults,
+    pub(in crate::live) faults: NodeFaults,
     /// Pauses that are over, while it stands still for another one.
     stood: Vec<usize>,
-    pub(in crate::hosts::lock_processes) clocks: NodeClocks,
+    pub(in crate::live) clocks: NodeClocks,
 }
 
 impl ManagedNode {
@@ -60,10 +60,7 @@ impl ManagedNode {
 
     /// Ends a pause. If the node goes on now, returns the pauses for which it stood still. A pause
     /// that struck an earlier life ended with that life, and the present one does not feel it.
-    pub(in crate::hosts::lock_processes) fn end_pause(
-        &mut self,
-        fault: usize,
-    ) -> Option<Vec<usize>> {
+    pub(in crate::live) fn end_pause(&mut self, fault: usize) -> Option<Vec<usize>> {
         if !self.faults.paused.contains(&fault) {
             return None;
         }
@@ -118,7 +115,7 @@ impl Cluster {
         self.say(slot, &ControlMessage::Begin { peers, epoch });
     }
 
-    pub(in crate::hosts::lock_processes) fn say(&mut self, slot: usize, control: &ControlMessage) {
+    pub(in crate::live) fn say(&mut self, slot: usize, control: &ControlMessage) {
         if let Some(process) = &mut self.managed[slot].process {
             process.say(control);
         }
@@ -136,11 +133,7 @@ impl Cluster {
     }
 
     /// Kills a node; what it has said until now is heard before it counts as dead.
-    pub(in crate::hosts::lock_processes) fn kill(
-        &mut self,
-        slot: usize,
-        loss: DiskLoss,
-    ) -> Result<bool, LiveError> {
+    pub(in crate::live) fn kill(&mut self, slot: usize, loss: DiskLoss) -> Result<bool, LiveError> {
         let managed = &mut self.managed[slot];
         managed.losses.push(loss);
         let Some(process) = managed.process.as_mut().filter(|_| !managed.dies) else {
@@ -195,10 +188,7 @@ impl Cluster {
     }
 
     /// Starts a dead node again if nothing keeps it down.
-    pub(in crate::hosts::lock_processes) fn restart(
-        &mut self,
-        slot: usize,
-    ) -> Result<(), LiveError> {
+    pub(in crate::live) fn restart(&mut self, slot: usize) -> Result<(), LiveError> {
         let managed = &self.managed[slot];
         if managed.process.is_none() && managed.faults.down.is_empty() {
             self.spawn(slot)

@@ -1,8 +1,8 @@
 //! Processes the output of a run's nodes.
 
 use super::{Cluster, ClusterEvent, Heard, PATIENCE};
-use crate::hosts::lock_processes::LiveError;
-use crate::hosts::lock_processes::journal::{ControlMessage, JournalEntry};
+use crate::live::LiveError;
+use crate::live::journal::{ControlMessage, JournalEntry};
 use locklab_sim::fault_engine;
 
 impl Cluster {

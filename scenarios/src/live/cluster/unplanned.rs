@@ -5,9 +5,9 @@
 //! scenario including these faults.
 
 use super::{Cluster, ClusterEvent};
-use crate::hosts::lock_processes::LiveError;
-use crate::hosts::lock_processes::process::Process;
-use crate::hosts::lock_processes::replay::Outside;
+use crate::live::LiveError;
+use crate::live::process::Process;
+use crate::live::replay::Outside;
 use locklab_protocols::contract::HostEvent;
 use locklab_protocols::id::NodeId;
 use locklab_protocols::time::Time;
@@ -22,11 +22,11 @@ use std::time::Duration;
 const MOST_RESTARTS: u32 = 50;
 
 /// The name of the kind of these faults, beside those of plans.
-pub(in crate::hosts::lock_processes) const UNPLANNED: &str = "unplanned";
+pub(in crate::live) const UNPLANNED: &str = "unplanned";
 
 /// A fault that no plan has.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(in crate::hosts::lock_processes) struct Unplanned {
+pub(in crate::live) struct Unplanned {
     node: NodeId,
     /// True if it was killed, and false if it was stopped.
     killed: bool,
@@ -37,7 +37,7 @@ pub(in crate::hosts::lock_processes) struct Unplanned {
 
 impl Unplanned {
     /// The same as a fault of a scenario whose faults all end at `heal`.
-    pub(in crate::hosts::lock_processes) fn as_planned(&self, heal: Time) -> Fault {
+    pub(in crate::live) fn as_planned(&self, heal: Time) -> Fault {
         // To the millisecond: nobody wants to read more, and no more is known.
         let millis = |time: Duration| Duration::from_millis(time.as_millis() as u64 + 1);
         let lasts = self.until.map(|until| FaultDuration::For(millis(until.since(self.since))));
@@ -53,7 +53,7 @@ impl Unplanned {
     }
 
     /// The effect of it: its node felt it once.
-    pub(in crate::hosts::lock_processes) fn bites(&self) -> Bites {
+    pub(in crate::live) fn bites(&self) -> Bites {
         let (struck, ended) = (Some(self.since), self.until);
         Bites { kind: UNPLANNED, struck, ended, count: 1, ..Bites::default() }
     }
