@@ -1,1 +1,0 @@
-../../adapters/locklab_adapter.py
