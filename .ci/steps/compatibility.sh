@@ -93,7 +93,7 @@ kits() (
     need go golang-go
     need javac default-jdk-headless
     need mvn maven
-    export PYTHONPATH=$PWD/scenarios/adapters NODE_PATH=$PWD/scenarios/adapters
+    export PYTHONPATH=$PWD/scenarios/kits/python NODE_PATH=$PWD/scenarios/kits/node
     mvn --batch-mode --quiet --file scenarios/kits/java/pom.xml -DincludeScope=runtime -DoutputDirectory="$scratch/jars" \
         org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
     javac -cp "$scratch/jars/*" -sourcepath scenarios/kits/java/src/main/java -d "$scratch/java" \

@@ -31,11 +31,11 @@ check_python() {
     (cd scenarios/library-bugs && ruff check --no-cache && ruff format --no-cache --check)
     ruff check --no-cache --config scenarios/library-bugs/ruff.toml reports/tests/machines
     ruff check --no-cache --line-length 120 --select ANN,B,E,F,I,UP scenarios/adapters/{nats-kv,pymongo,tooz}
-    mypy --strict --cache-dir "$scratch/mypy" scenarios/library-bugs/{run,clusters}.py scenarios/adapters/locklab_{adapter,sources}.py
-    MYPYPATH=scenarios/adapters mypy --strict --cache-dir "$scratch/mypy" scenarios/library-bugs/seeded
+    mypy --strict --cache-dir "$scratch/mypy" scenarios/library-bugs/{run,clusters}.py "$kits"/python/locklab_{adapter,sources}.py
+    MYPYPATH=$kits/python mypy --strict --cache-dir "$scratch/mypy" scenarios/library-bugs/seeded
     pip install --quiet nats-py==2.17.0 pymongo==4.20.3 tooz==9.2.0
     for adapter in nats-kv pymongo tooz; do
-        MYPYPATH=scenarios/adapters mypy --strict --ignore-missing-imports --cache-dir "$scratch/mypy" "scenarios/adapters/$adapter/adapter.py"
+        MYPYPATH=$kits/python mypy --strict --ignore-missing-imports --cache-dir "$scratch/mypy" "scenarios/adapters/$adapter/adapter.py"
     done
 }
 

@@ -4,7 +4,7 @@ const { spawn } = require('node:child_process');
 const { createInterface } = require('node:readline');
 const { test } = require('node:test');
 
-const ADAPTER = `require('../../adapters/locklab-adapter.js').run({
+const ADAPTER = `require('./locklab-adapter.js').run({
   about: { name: 'test', version: '1' },
   init() {},
   acquire() {},

@@ -19,10 +19,10 @@ static SITES: Mutex<u32> = Mutex::new(0);
 
 /// The modules that help to write adapters in some languages, by their file names.
 const KITS: &[(&str, &str)] = &[
-    ("locklab_adapter.py", include_str!("../adapters/locklab_adapter.py")),
-    ("locklab-sources.js", include_str!("../adapters/locklab-sources.js")),
-    ("locklab_sources.py", include_str!("../adapters/locklab_sources.py")),
-    ("locklab-adapter.js", include_str!("../adapters/locklab-adapter.js")),
+    ("locklab_adapter.py", include_str!("../kits/python/locklab_adapter.py")),
+    ("locklab-sources.js", include_str!("../kits/node/locklab-sources.js")),
+    ("locklab_sources.py", include_str!("../kits/python/locklab_sources.py")),
+    ("locklab-adapter.js", include_str!("../kits/node/locklab-adapter.js")),
 ];
 
 /// Locklab's directory in the user's cache.
