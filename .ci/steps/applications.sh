@@ -20,7 +20,7 @@ need curl curl
 need pg_ctlcluster postgresql
 need python3 python3-venv
 need npm npm
-command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-server -- redis
+command -v redis-server > /dev/null || reports/scripts/install-servers.sh redis-server -- redis
 python3 -m venv "$scratch/python"
 PATH=$scratch/python/bin:$PATH
 pip install --quiet 'mypy~=2.5.0' 'ruff~=0.17.8' --requirement "$examples/apscheduler/requirements.txt"

@@ -82,7 +82,7 @@ TOML
     "$locklab" adapter check --server "$scratch/servers.toml" --lease 500ms -- "$scratch/small-lock" adapter
 
     install_python
-    command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-server --
+    command -v redis-server > /dev/null || reports/scripts/install-servers.sh redis-server --
     PATH=$python/bin:$PATH "$locklab" real "$second/adapters/redis-py" \
         --server "$second/servers/redis.toml" --scenario calm --quiet
 }

@@ -6,7 +6,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 check_gofmt scenarios/library-bugs
 need_virtual_time
-command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-server -- redis
+command -v redis-server > /dev/null || reports/scripts/install-servers.sh redis-server -- redis
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT

@@ -10,7 +10,7 @@ locklab=${LOCKLAB:-$PWD/target/release/locklab}
 # shellcheck disable=SC1091
 [ ! -e target/clients/activate ] || . target/clients/activate
 if ! command -v redis-server > /dev/null || ! python3 -c 'import psycopg, redis' 2> /dev/null; then
-    reports/ci/install-servers.sh redis-server -- redis 'psycopg[binary]'
+    reports/scripts/install-servers.sh redis-server -- redis 'psycopg[binary]'
     # shellcheck disable=SC1091
     . target/clients/activate
 fi

@@ -20,7 +20,7 @@ need python3 python3-venv
 need npm npm
 need mvn maven
 need go golang-go
-command -v redis-server > /dev/null || reports/ci/install-servers.sh redis-server -- redis
+command -v redis-server > /dev/null || reports/scripts/install-servers.sh redis-server -- redis
 
 check_python() {
     python3 -m venv "$scratch/tools"
@@ -42,7 +42,7 @@ check_python() {
 check_wheel() {
     python3 -m venv "$scratch/maturin"
     "$scratch/maturin/bin/pip" install --quiet 'maturin~=1.17'
-    PATH=$scratch/maturin/bin:$PATH reports/ci/package-kit.sh python
+    PATH=$scratch/maturin/bin:$PATH reports/packaging/package-kit.sh python
 
     # From here on: an empty directory, a fresh environment, and a path with only Redis on it.
     mkdir "$scratch/user" "$scratch/path"
@@ -68,7 +68,7 @@ check_wheel() {
 
 # The other examples are built against the packaged kits.
 check_node() {
-    reports/ci/package-kit.sh node
+    reports/packaging/package-kit.sh node
     cp -R "$kits/node/example" "$scratch/node"
     cd "$scratch/node"
     npm install --silent "$OUT"/locklab-adapter-*.tgz
@@ -80,14 +80,14 @@ check_node() {
 
 check_java() {
     # The compiler runs with -Xlint:all -Werror.
-    reports/ci/package-kit.sh java install
+    reports/packaging/package-kit.sh java install
     mvn --batch-mode --quiet --file "$kits/java/example/pom.xml" test-compile
 }
 
 check_go() {
     check_gofmt "$kits/go"
     (cd "$kits/go" && go vet && go test)
-    reports/ci/package-kit.sh go
+    reports/packaging/package-kit.sh go
     mkdir "$scratch/go"
     tar --extract --file "$OUT"/locklab-adapter-go-*.tar.gz --directory "$scratch/go"
     cp -R "$kits/go/example" "$scratch/go/"

@@ -8,7 +8,7 @@ need_virtual_time
 need npm npm
 need mvn maven
 need go golang-go
-[ -e target/clients/activate ] || reports/ci/install-servers.sh redis-server -- redis
+[ -e target/clients/activate ] || reports/scripts/install-servers.sh redis-server -- redis
 # shellcheck disable=SC1091
 . target/clients/activate
 

@@ -16,7 +16,7 @@ libraries=("${@:2}")
 
 need_virtual_time
 if ! command -v redis-server > /dev/null || ! python3 -c 'import redis' 2> /dev/null; then
-    [ -e target/clients/activate ] || reports/ci/install-servers.sh redis-server -- redis
+    [ -e target/clients/activate ] || reports/scripts/install-servers.sh redis-server -- redis
     # shellcheck disable=SC1091
     . target/clients/activate
 fi

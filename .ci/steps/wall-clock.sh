@@ -4,9 +4,9 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
 
-[ -e target/clients/activate ] || reports/ci/install-servers.sh redis-server -- redis
+[ -e target/clients/activate ] || reports/scripts/install-servers.sh redis-server -- redis
 # shellcheck disable=SC1091
 . target/clients/activate
 target/release/locklab real --against-model redis --runs 500
 target/release/locklab real redis-py --jobs 4
-reports/ci/tutorial.sh
+reports/scripts/tutorial.sh

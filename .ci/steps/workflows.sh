@@ -22,7 +22,7 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 mkdir -p "$scratch/.git" "$scratch/.github/workflows"
 cp -R reports/ci/action "$scratch/action"
-cp reports/ci/*.yml reports/examples/row-lock/ci.yml "$scratch/.github/workflows"
+cp reports/ci/*.yml reports/packaging/release.yml reports/examples/row-lock/ci.yml "$scratch/.github/workflows"
 cat > "$scratch/.github/workflows/uses-the-action.yml" <<'YAML'
 on: pull_request
 jobs:

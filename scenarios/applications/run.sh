@@ -9,7 +9,7 @@
 #   FORMS     the values of FIXED to test ("0 1")
 #   RUNS      a limit on the runs of each test
 #
-# It needs the servers of reports/ci/install-servers.sh, curl, Go, npm, a JDK, Maven, and the packages in apscheduler/requirements.txt.
+# It needs the servers of reports/scripts/install-servers.sh, curl, Go, npm, a JDK, Maven, and the packages in apscheduler/requirements.txt.
 set -euo pipefail
 here=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
 locklab=$(command -v "${LOCKLAB:-$here/../../target/release/locklab}") ||

@@ -36,7 +36,7 @@ fn wrong(page: &Page, link: &str) -> Option<String> {
         return Some(format!("{}: mdBook makes no page of {link}", page.path));
     }
     let leaves_the_book = page.path.starts_with(BOOK) && !path.starts_with(BOOK);
-    // So that `reports/ci/book.sh` knows which links are to lead to the repository.
+    // So that `reports/packaging/book.sh` knows which links are to lead to the repository.
     let top = "../".repeat(folder.components().count());
     if leaves_the_book && file != format!("{top}{}", path.display()) {
         return Some(format!(

@@ -18,9 +18,9 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: rustup update stable && rustup target add ${{ matrix.target }}
-      - run: reports/ci/package.sh ${{ matrix.target }}
+      - run: reports/packaging/package.sh ${{ matrix.target }}
       - run: pipx install 'maturin>=1.9,<2'
-      - run: reports/ci/package-kit.sh python --target ${{ matrix.target }} --strip
+      - run: reports/packaging/package-kit.sh python --target ${{ matrix.target }} --strip
       - uses: actions/upload-artifact@v4
         with: { name: "package-${{ matrix.target }}", path: target/packages/* }
   kits:
@@ -29,7 +29,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-java@v4
         with: { distribution: temurin, java-version: "17" }
-      - run: for kit in node java go; do reports/ci/package-kit.sh "$kit"; done
+      - run: for kit in node java go; do reports/packaging/package-kit.sh "$kit"; done
       - uses: actions/upload-artifact@v4
         with: { name: package-kits, path: target/packages/* }
   release:
@@ -41,7 +41,7 @@ jobs:
         with: { pattern: package-*, path: packages, merge-multiple: true }
       - env: { GH_TOKEN: "${{ github.token }}" }
         run: |
-          reports/ci/notes.sh "${GITHUB_REF_NAME#v}" > notes.md
+          reports/packaging/notes.sh "${GITHUB_REF_NAME#v}" > notes.md
           gh release create "$GITHUB_REF_NAME" --title "Locklab ${GITHUB_REF_NAME#v}" --notes-file notes.md packages/*
   site:
     runs-on: ubuntu-latest
@@ -50,7 +50,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: cargo install --locked mdbook
-      - run: reports/ci/book.sh
+      - run: reports/packaging/book.sh
         env: { REPOSITORY: "${{ github.server_url }}/${{ github.repository }}/blob/${{ github.sha }}" }
       - run: cargo run --release --locked -- compare --quiet --html target/book/report.html
       - uses: actions/upload-pages-artifact@v3

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Packages the stripped program with its man page, shell completions and license.
 #
-#     reports/ci/package.sh [TARGET]      writes target/packages/locklab-VERSION-TARGET.tar.gz and its checksum
+#     reports/packaging/package.sh [TARGET]      writes target/packages/locklab-VERSION-TARGET.tar.gz and its checksum
 #
 # PROFILE selects the cargo profile (default: dist).
 set -euo pipefail

@@ -2,7 +2,7 @@
 # Builds the manual in target/book with mdBook. If mdBook is not on the path, micromamba installs it from conda-forge.
 # Links that leave the manual point to the files of this clone, or to the URL in REPOSITORY:
 #
-#     REPOSITORY=https://github.com/OWNER/locklab/blob/main reports/ci/book.sh
+#     REPOSITORY=https://github.com/OWNER/locklab/blob/main reports/packaging/book.sh
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 top=$PWD

@@ -2,7 +2,7 @@
 # Checks that the test of a new project finds a bug in a library beside it, passes once that is fixed, and fails in the
 # replay of the saved finding when the bug returns. Java and Rust take minutes.
 #
-#     reports/ci/kit-projects.sh [python] [pytest] [node] [go] [java] [rust]
+#     reports/scripts/kit-projects.sh [python] [pytest] [node] [go] [java] [rust]
 #
 # It needs a debug build, Redis, and redis-py and ioredis as install-servers.sh installs them.
 # shellcheck disable=SC2329 # The functions are called by name.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures the line coverage of the built-in locks under the catalogue and the search.
 #
-# Usage: reports/ci/lock-coverage.sh [SEEDS [RUNS]]
+# Usage: reports/scripts/lock-coverage.sh [SEEDS [RUNS]]
 #
 # Needs llvm-profdata and llvm-cov of the LLVM version that `rustc -vV` prints, on PATH or in
 # $LLVM_BIN. Writes summary.txt and lines.txt to target/lock-coverage.

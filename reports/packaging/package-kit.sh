@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Builds the package for one language into target/packages, or into the directory OUT.
 #
-#     reports/ci/package-kit.sh python [MATURIN ARGS]   a wheel with the program, the kit and the pytest plugin
-#     reports/ci/package-kit.sh node                    an npm tarball
-#     reports/ci/package-kit.sh java                    a jar and its POM
-#     reports/ci/package-kit.sh go                      an archive of the module
+#     reports/packaging/package-kit.sh python [MATURIN ARGS]   a wheel with the program, the kit and the pytest plugin
+#     reports/packaging/package-kit.sh node                    an npm tarball
+#     reports/packaging/package-kit.sh java                    a jar and its POM
+#     reports/packaging/package-kit.sh go                      an archive of the module
 #
 # PROFILE selects the cargo profile of the wheel (default: dist).
 set -euo pipefail
