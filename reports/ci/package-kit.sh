@@ -1,0 +1,1 @@
+../packaging/package-kit.sh
