@@ -2,7 +2,7 @@
 # Measures virtual time for one library. Run it on an idle machine.
 #
 #     cargo build --release --bins --example library-runs
-#     reports/ci/virtual-time-benchmark.sh [ADAPTER [RECIPE]]
+#     reports/scripts/virtual-time-benchmark.sh [ADAPTER [RECIPE]]
 #
 # PARTS selects from `speedup` (about 15 minutes, most of them in wall-clock mode), `starts`, `cpu` and `jobs`.
 # `versus` compares `locklab test` with the program that OLD names, on the libraries in PAIRS.

@@ -2,7 +2,7 @@
 # Searches the built-in locks until each has enough clean runs in a row: 20,000 for ttl, two-phase
 # and raft, and 5,000 for each other lock. Run it again to continue.
 #
-# Usage: reports/ci/clean-campaigns.sh [LOCK...]
+# Usage: reports/scripts/clean-campaigns.sh [LOCK...]
 #
 #   LOCKLAB       the program; by default, it is built from this tree
 #   CAMPAIGN_DIR  the directory for counts and findings (target/campaigns)
