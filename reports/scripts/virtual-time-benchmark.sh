@@ -5,7 +5,6 @@
 #     reports/scripts/virtual-time-benchmark.sh [ADAPTER [RECIPE]]
 #
 # PARTS selects from `speedup` (about 15 minutes, most of them in wall-clock mode), `starts`, `cpu` and `jobs`.
-# `versus` compares `locklab test` with the program that OLD names, on the libraries in PAIRS.
 # SCENARIOS, SEEDS, STARTS, CPU_RUNS and JOB_RUNS (or SEARCH_RUNS) make them shorter. BIN is the directory of the programs.
 set -euo pipefail
 
@@ -75,33 +74,10 @@ scaling() {
     echo "$one $two" | awk '{ printf "two jobs: %.2f times as fast as one (%.1f s and %.1f s)\n", $1 / $3, $3, $1 }'
 }
 
-# The first cases of a test are the same in every release. Starting the programs is part of the cost.
-versus() {
-    : "${OLD:?set OLD to the program to compare with}"
-    echo "library: CPU seconds and MiB of the largest process, old and new; old CPU time / new"
-    for pair in ${PAIRS:-redis-py@redis ioredis@redis redsync@redis-five curator@zookeeper postgres-advisory@postgres etcd-go@etcd-three}; do
-        printf '%s ' "$pair"
-        for program in "$OLD" "$bin/locklab"; do
-            test=("$program" test "${pair%@*}" --server "${pair#*@}" --jobs 1 --quiet --out "$scratch/findings")
-            # Only the adapter's build is left out.
-            "$program" adapter new "$scratch/adapter" --from "${pair%@*}" > /dev/null
-            [ ! -e "$scratch/adapter/kit/build.sh" ] || (cd "$scratch/adapter" && sh kit/build.sh >&2)
-            rm -r "$scratch/adapter"
-            command time --quiet --format '%U %S %M' --output "$scratch/time" "${test[@]}" --time 1h --runs "${TEST_RUNS:-20}" \
-                > /dev/null || [ $? != 2 ]
-            awk '{ printf "%s %s ", $1 + $2, $3 / 1024 }' "$scratch/time"
-        done
-        echo
-    done | awk '{
-        printf "%-28s %6.1f %5.0f %6.1f %5.0f %6.2f\n", $1, $2, $3, $4, $5, $2 / $4
-        sum += log($2 / $4)
-    } END { printf "geometric mean: %.2f\n", exp(sum / NR) }'
-}
-
 for part in ${PARTS:-speedup starts cpu jobs}; do
     case $part in
-    speedup | starts | cpu | versus) "$part" ;;
+    speedup | starts | cpu) "$part" ;;
     jobs) scaling ;;
-    *) echo "unknown part \`$part\`: PARTS takes speedup, starts, cpu, jobs and versus" >&2 && exit 2 ;;
+    *) echo "unknown part \`$part\`: PARTS takes speedup, starts, cpu and jobs" >&2 && exit 2 ;;
     esac
 done
