@@ -72,7 +72,9 @@ subtract() {
 # library PROGRAM ADAPTER LEASE_MS
 library() {
     # A shipped adapter's build is cached, and its first one is not measured.
-    [[ -e built-$2 ]] || { run_test "$1" "$2" 1 && touch "built-$2"; }
+    local built
+    built=built-$2-$(cksum <<< "$1" | cut -d" " -f1)
+    [[ -e $built ]] || { run_test "$1" "$2" 1 && touch "$built"; }
     run_test "$1" "$2" 1
     start=$cpu
     replay "$1" "$2" "$3" 0
