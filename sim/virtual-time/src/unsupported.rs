@@ -62,6 +62,7 @@ impl World {
         fn spawn_with_files(&mut Self, NodeId, NodeId, &Command) -> Result<ProcessId, Error>;
         fn add_node(&mut Self, &str) -> NodeId;
         fn spawn(&mut Self, NodeId, &Command) -> Result<ProcessId, Error>;
+        fn spawn_cached(&mut Self, NodeId, &Command) -> Result<ProcessId, Error>;
         fn write_stdin(&mut Self, ProcessId, &[u8]);
         fn close_stdin(&mut Self, ProcessId);
         fn signal(&mut Self, ProcessId, i32);
@@ -79,6 +80,7 @@ impl World {
         fn crash(&mut Self, NodeId);
         fn power_off(&mut Self, NodeId);
         fn change_clocks(&mut Self, NodeId, impl FnOnce(&mut Clocks, Time));
+        fn advance_clocks(&mut Self, std::time::Duration);
         fn reset_connections(&mut Self, NodeId, NodeId) -> usize;
         fn retransmit_now(&mut Self);
         fn forward_port(&mut Self, u16, u16);
@@ -116,6 +118,7 @@ mod tests {
             include_str!("linux/connections.rs"),
             include_str!("linux/storage.rs"),
             include_str!("linux/termination.rs"),
+            include_str!("linux/start_cache.rs"),
             include_str!("linux/snapshot.rs")
         );
         let functions = engine.split("pub fn ").skip(1).filter_map(|rest| rest.split_once('('));

@@ -2,6 +2,7 @@
 
 use super::disk::Disk;
 use super::file::{File, FileId, Pipe, PipeId};
+use super::isolated::Isolation;
 use super::machine::Machine;
 use super::overlay::Overlay;
 use super::process::{Pid, Process, Spawned, Thread, ThreadState, Tid, Wait};
@@ -9,6 +10,7 @@ use super::recorder::Recorder;
 use super::tcp::{Effect, EndId, Segment, Tcp};
 use super::udp::{Datagram, Udp};
 use crate::{Clocks, Config, Event, Network, NodeId, Packet, Time};
+use locklab_core::contract::Clock;
 use locklab_core::time::nanos;
 use locklab_sim::chance::Chance;
 use locklab_sim::queue::{ArrivalOrder, Queue};
@@ -75,8 +77,10 @@ pub(super) struct Kernel {
     /// Real processes whose virtual counterparts have ended, for the scheduler to kill.
     pub(super) doomed: Vec<nix::unistd::Pid>,
     pub(super) steps: u64,
+    /// Set if it holds only a starting command, for the start cache.
+    pub(super) isolation: Option<Isolation>,
     tasks: Queue<(ArrivalOrder, Task)>,
-    last_serial: u64,
+    pub(super) last_serial: u64,
 }
 
 impl Kernel {
@@ -99,6 +103,7 @@ impl Kernel {
             files_read: BTreeSet::new(),
             doomed: Vec::new(),
             steps: 0,
+            isolation: None,
             tasks: Queue::default(),
             last_serial: 0,
         };
@@ -130,6 +135,13 @@ impl Kernel {
             scheduling,
         });
         NodeId(self.nodes.len() - 1)
+    }
+
+    pub(super) fn power_on(&mut self, node: NodeId) {
+        if self.tcp.powered_off.remove(&node) {
+            let rebooted = &mut self.nodes[node.0];
+            rebooted.machine.reboot(rebooted.clocks.read(Clock::Monotonic, self.now).0);
+        }
     }
 
     pub(super) fn next_pid(&mut self, node: NodeId) -> Pid {
@@ -168,7 +180,7 @@ impl Kernel {
         let delay = self.nodes[thread.node.0].scheduling.between(WAKE_DELAY.0, WAKE_DELAY.1);
         thread.token = token;
         thread.is_woken = at <= self.now;
-        let at = Time(at.max(self.now).0.saturating_add(delay));
+        let at = Time(at.max(self.now).max(thread.not_before).0.saturating_add(delay));
         self.schedule(at, Task::Run { tid, token });
     }
 

@@ -2,8 +2,9 @@
 
 use super::process::{INIT, Pid};
 use super::timer::SECOND;
-use crate::NodeId;
+use crate::{NodeId, Time};
 use locklab_sim::chance::Chance;
+use std::collections::BTreeSet;
 
 /// The time that a machine has been up when its world starts, in seconds.
 const UPTIME: (u64, u64) = (1_000, 30 * 24 * 3600);
@@ -17,6 +18,10 @@ const WALL_ERROR: u64 = 2_000_000;
 /// The size of a process id in Linux. The bits above it hold the node in a [`Pid`].
 const PID_BITS: u32 = 22;
 
+/// The upper half of the process ids is divided into ranges of this size, one for each cached start.
+const PID_RANGE: u32 = 256;
+const PID_RANGES: u32 = (1 << (PID_BITS - 1)) / PID_RANGE;
+
 /// The longest host name that Linux allows.
 const MAX_HOST_NAME: usize = 64;
 
@@ -28,7 +33,10 @@ pub(super) struct Machine {
     /// What its monotonic clock shows in addition to the simulator's, in nanoseconds.
     pub(super) monotonic_offset: i64,
     pub(super) wall_offset: i64,
-    last_pid: u32,
+    pub(super) last_pid: u32,
+    /// Where the ranges of ids for cached starts begin at time 0, and those that are taken.
+    first_range: u32,
+    used_ranges: BTreeSet<u32>,
     chance: Chance,
 }
 
@@ -38,6 +46,7 @@ impl Machine {
     pub(super) fn new(seed: u64, name: &str) -> Self {
         let mut chance = Chance::new(seed, &("machine", name));
         let pid_source = ("process ids", if seed.is_multiple_of(2) { "" } else { name });
+        let last_pid = Chance::new(seed, &pid_source).between(1_000, 20_000) as u32;
         let allowed = |it: char| if it.is_ascii_alphanumeric() { it } else { '-' };
         Self {
             host_name: name.chars().map(allowed).take(MAX_HOST_NAME).collect(),
@@ -45,7 +54,9 @@ impl Machine {
             boot_id: random_id(&mut chance),
             monotonic_offset: chance.between(UPTIME.0 * SECOND, UPTIME.1 * SECOND) as i64,
             wall_offset: chance.below(WALL_ERROR) as i64,
-            last_pid: Chance::new(seed, &pid_source).between(1_000, 20_000) as u32,
+            last_pid,
+            first_range: last_pid,
+            used_ranges: BTreeSet::new(),
             chance,
         }
     }
@@ -61,6 +72,14 @@ impl Machine {
     pub(super) fn next_pid(&mut self, node: NodeId) -> Pid {
         self.last_pid += 1;
         pid_on(node, self.last_pid)
+    }
+
+    /// The number before a new range of ids. It depends on the time, and rarely on earlier processes.
+    pub(super) fn next_pid_range(&mut self, now: Time) -> Option<u32> {
+        let first = u64::from(self.first_range) + now.0 / (SECOND / 10);
+        let mut ranges = (first..).take(PID_RANGES as usize).map(|it| it as u32 % PID_RANGES);
+        let range = ranges.find(|range| self.used_ranges.insert(*range))?;
+        Some((PID_RANGES + range) * PID_RANGE)
     }
 }
 

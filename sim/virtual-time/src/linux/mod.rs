@@ -7,7 +7,8 @@
 //! - An emulated kernel, which is plain data and can be cloned: `kernel`, `process`, `signal`,
 //!   `timer`, `machine`, `procfs`, `file`, `address`, `tcp` and `udp`.
 //! - What connects them: `scheduler` runs one thread at a time, `syscall` answers its requests,
-//!   `shortcut` answers some in advance, and `world` and `snapshot` are the public interface.
+//!   `shortcut` answers some in advance, and `world`, `snapshot` and `start_cache` are the public
+//!   interface.
 
 #![allow(non_upper_case_globals, reason = "libc names system calls `SYS_read` and so on")]
 
@@ -20,7 +21,9 @@ mod cpu;
 mod directory;
 mod disk;
 mod file;
+mod frozen;
 mod image;
+mod isolated;
 mod kernel;
 mod launch;
 mod limits;
@@ -38,6 +41,7 @@ mod shortcut;
 mod signal;
 mod snapshot;
 mod socket_options;
+mod start_cache;
 mod storage;
 mod syscall;
 mod tcp;

@@ -101,6 +101,10 @@ impl Overlay {
         Place { seen, stored, layer }
     }
 
+    pub(super) fn owned_by(&self, node: NodeId) -> impl Iterator<Item = &PathBuf> {
+        self.owned.get(&node).into_iter().flatten()
+    }
+
     /// Makes a node own a path of the base layer. A directory there must look empty.
     pub(super) fn claim(
         &mut self,
@@ -126,8 +130,7 @@ impl Overlay {
         node: NodeId,
         place: &Place,
     ) -> io::Result<Vec<(OsString, DirEntry)>> {
-        let owned = self.owned.get(&node).into_iter().flatten();
-        let children = owned.filter(|path| path.parent() == Some(&place.seen));
+        let children = self.owned_by(node).filter(|path| path.parent() == Some(&place.seen));
         let owned: BTreeSet<&OsStr> = children.filter_map(|path| path.file_name()).collect();
         let mut entries = Vec::new();
         for (stored, is_own) in [(&place.stored, false), (&stored_by(node, &place.seen), true)] {

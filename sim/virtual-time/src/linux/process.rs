@@ -6,7 +6,7 @@ use super::file::{FileId, PipeId};
 use super::kernel::Kernel;
 use super::signal::{Dispositions, SignalSet};
 use super::timer::{Deadline, Timer};
-use crate::{Event, ExitStatus, NodeId, ProcessId};
+use crate::{Event, ExitStatus, NodeId, ProcessId, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
@@ -102,6 +102,8 @@ pub(super) struct Thread {
     pub(super) token: u64,
     /// Whether that task is about to run, rather than waiting for a deadline.
     pub(super) is_woken: bool,
+    /// Until this time, a cached start has already run it.
+    pub(super) not_before: Time,
     /// How often it has yielded since it last waited for something.
     pub(super) yields: u64,
     /// How many calls it has made since then.
@@ -126,6 +128,7 @@ impl Thread {
             request: Request { number: libc::SYS_clone as u64, ..Request::default() },
             token: 0,
             is_woken: false,
+            not_before: Time::ZERO,
             yields: 0,
             streak: 0,
             signal_mask: 0,
@@ -207,7 +210,12 @@ impl Kernel {
 
     pub(super) fn free_slot(&self) -> Option<u64> {
         let used: BTreeSet<u64> = self.threads.values().map(|thread| thread.slot).collect();
-        (0..MAX_THREADS).find(|slot| !used.contains(slot))
+        let mut free = (0..MAX_THREADS).filter(|slot| !used.contains(slot));
+        match &self.isolation {
+            // Its threads keep their slots in later worlds, which use the low ones.
+            Some(isolation) => free.rfind(|slot| !isolation.reserved_slots.contains(slot)),
+            None => free.next(),
+        }
     }
 
     /// Names a process for error messages.

@@ -40,6 +40,12 @@ impl Recorder {
         }
     }
 
+    /// Adds the calls that another recorder has seen.
+    pub(super) fn append(&mut self, other: &Self) {
+        self.hasher.write_u64(other.hash());
+        self.calls.extend_from_slice(&other.calls);
+    }
+
     pub(super) fn hash(&self) -> u64 {
         self.hasher.finish()
     }

@@ -260,6 +260,7 @@ impl<'a> Turn<'a> {
                 self.kernel.run_after(tid, Time(now.0.saturating_add(delay)));
             }
             Stop::Preempted => self.kernel.run_after(tid, now),
+            Stop::Outside => self.kernel.isolation.iter_mut().for_each(|it| it.has_ended = true),
             Stop::Exited => {}
             Stop::Lost(lost) => return self.handle_loss(lost),
             Stop::Fatal(error) => return Err(*error),

@@ -59,7 +59,11 @@ fn read(node: &Node, clock: Clock, now: Time) -> u64 {
 
 impl Kernel {
     pub(super) fn read_clock(&self, node: NodeId, clock: Clock) -> u64 {
-        read(&self.nodes[node.0], clock, self.now)
+        self.read_clock_at(node, clock, self.now)
+    }
+
+    pub(super) fn read_clock_at(&self, node: NodeId, clock: Clock, time: Time) -> u64 {
+        read(&self.nodes[node.0], clock, time)
     }
 
     /// The deadline so many nanoseconds from now. Relative timeouts ignore wall clock jumps.

@@ -11,12 +11,16 @@ use super::launch::{Launcher, find_program, working_directory};
 use super::limits::Limits;
 use super::process::{INIT, Process, Spawned, Thread, ThreadState, Tid};
 use super::scheduler::Turn;
+use super::start_cache::StartCache;
 use super::syscall::Outcome;
 use crate::{Call, Clocks, Command, Config, Error, Event, Network, NodeId, ProcessId, Time};
 use locklab_core::contract::Clock;
+use locklab_core::time::nanos;
 use locklab_sim::chance::Chance;
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::time::Duration;
 
 /// Nodes with real processes, which run deterministically in virtual time.
 ///
@@ -40,6 +44,8 @@ pub struct World {
     /// The error of a method that cannot return one. The next `run_until` does.
     pub(super) deferred_error: Option<Error>,
     pub(super) limits: Limits,
+    /// That of its snapshot, if it is a fork.
+    pub(super) start_cache: Option<Rc<RefCell<StartCache>>>,
 }
 
 impl World {
@@ -70,6 +76,7 @@ impl World {
             has_failed: false,
             limits: Limits::default(),
             deferred_error: None,
+            start_cache: None,
         })
     }
 
@@ -142,10 +149,7 @@ impl World {
             output_bytes: 0,
             missing: Vec::new(),
         });
-        if kernel.tcp.powered_off.remove(&node) {
-            let rebooted = &mut kernel.nodes[node.0];
-            rebooted.machine.reboot(rebooted.clocks.read(Clock::Monotonic, kernel.now).0);
-        }
+        kernel.power_on(node);
         let process = Process::spawned(pid, real_pid, node, id, program, fds);
         let started = kernel.read_clock(node, Clock::Monotonic);
         kernel.processes.insert(pid, Process { file_node, started, ..process });
@@ -267,6 +271,18 @@ impl World {
         self.kernel.wake_all(node, |thread| thread.request.deadline.is_some());
     }
 
+    /// Moves the wall clock and the monotonic clock of every node ahead, as if all machines had been
+    /// suspended together. Timeouts that have then passed expire. [`now`](Self::now) does not change.
+    pub fn advance_clocks(&mut self, by: Duration) {
+        for node in (0..self.kernel.nodes.len()).map(NodeId) {
+            let machine = &mut self.kernel.nodes[node.0].machine;
+            for offset in [&mut machine.monotonic_offset, &mut machine.wall_offset] {
+                *offset = offset.saturating_add_unsigned(nanos(by));
+            }
+            self.change_clocks(node, |_, _| {});
+        }
+    }
+
     /// A hash of every system call so far: its time, thread and result, and the bytes that it sent.
     pub fn trace_hash(&self) -> u64 {
         self.kernel.recorder.hash()
@@ -297,7 +313,7 @@ impl World {
         if self.has_failed { Err(Error::AlreadyFailed) } else { Ok(()) }
     }
 
-    fn run_thread(&mut self, tid: Tid, token: u64) -> Result<(), Error> {
+    pub(super) fn run_thread(&mut self, tid: Tid, token: u64) -> Result<(), Error> {
         let thread = self.kernel.threads.get_mut(&tid);
         let Some(thread) = thread.filter(|thread| thread.token == token) else { return Ok(()) };
         thread.is_woken = false;

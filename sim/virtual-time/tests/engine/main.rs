@@ -13,4 +13,5 @@ mod machines;
 mod namespaces;
 mod network;
 mod processes;
+mod start_cache;
 mod support;

@@ -10,6 +10,7 @@ mod descriptor;
 mod futex;
 mod interface;
 mod io;
+mod isolation;
 mod memory;
 mod netlink;
 mod path;
@@ -24,6 +25,7 @@ mod system;
 mod time;
 mod unix;
 
+pub(super) use isolation::HOSTS_FILE;
 pub(super) use resolve::is_deleted;
 
 use super::abi::*;
@@ -53,6 +55,8 @@ pub(super) enum Stop {
     Preempted,
     /// It was an `execve`, and the new program has made its first request.
     Replaced,
+    /// It has not begun, because it would end the isolation of a starting command.
+    Outside,
     /// Its thread has ended.
     Exited,
     Lost(Lost),
@@ -109,10 +113,11 @@ impl Turn<'_> {
             REQUEST_SIGNAL => Ok(0),
             REQUEST_WRITE => self.note_write(),
             _ if number == SYS_futex as u64 => self.futex(),
-            _ => groups
-                .iter()
-                .find_map(|group| group(self, number as c_long))
-                .unwrap_or_else(|| self.unsupported(&format!("(system call {number})"))),
+            _ => {
+                self.isolate_call(number as c_long)?;
+                let outcome = groups.iter().find_map(|group| group(self, number as c_long));
+                outcome.unwrap_or_else(|| self.unsupported(&format!("(system call {number})")))
+            }
         }
     }
 

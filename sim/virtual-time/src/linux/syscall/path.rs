@@ -86,6 +86,9 @@ impl Turn<'_> {
         } else if *layer == Layer::Generated {
             return self.open_generated(index, found, changes);
         } else if changes {
+            if seen != Path::new("/dev/null") && seen != Path::new("/dev/tty") {
+                self.leave_isolation()?;
+            }
             return self.open_for_change(index, found);
         } else if matches!(layer, Layer::Base | Layer::Real) && is_plain(seen) {
             self.note_read(if path.is_absolute() { path } else { seen.clone() }, flags);
@@ -141,6 +144,7 @@ impl Turn<'_> {
                 self.execute(SYS_pwrite64, &[fd as u64, text, length as u64, 0]).map(|_| fd)
             }
             Entry::Directory(_) => {
+                self.leave_isolation()?;
                 mirror(self.directory, self.file_node(), &found.place.seen)?;
                 self.execute_on(&[(index, &found)])
             }
@@ -167,6 +171,7 @@ impl Turn<'_> {
                 None => match self.generated(&found.place)? {
                     Entry::File(_) => "/etc/resolv.conf".into(),
                     Entry::Directory(_) => {
+                        self.leave_isolation()?;
                         mirror(self.directory, self.file_node(), &found.place.seen)?;
                         found.place.stored
                     }

@@ -2,7 +2,6 @@
 
 use super::super::abi::*;
 use super::super::channel::{Lost, Region};
-use super::super::children::Children;
 use super::super::directory::seen_path;
 use super::super::machine::{pid_number, pid_on};
 use super::super::process::{Pid, Process, Thread, Tid};
@@ -105,7 +104,11 @@ impl Turn<'_> {
     }
 
     fn fork(&mut self, pid: Tid, slot: u64, stack: u64) -> Outcome<Thread> {
-        let real_pid = self.fork_for_real(&[slot, stack], None)?;
+        let real_pid = Stop::check(self.guest.order(ORDER_FORK, &[slot, stack])?)?;
+        let real_pid = nix::unistd::Pid::from_raw(real_pid as i32);
+        if !self.guest.children.adopt(real_pid) {
+            return Err(Lost::Corrupt("it reported a child process that does not exist").into());
+        }
         let child = Process {
             real_pid,
             parent: self.pid,
@@ -118,20 +121,6 @@ impl Turn<'_> {
         child.fds.values().for_each(|&file| self.kernel.file(file).references += 1);
         self.kernel.processes.insert(pid, child);
         Ok(Thread::new(pid, self.node, real_pid.as_raw() as u64, slot))
-    }
-
-    /// Orders a fork. The child belongs to `owner`, or by default to this world.
-    pub(crate) fn fork_for_real(
-        &mut self,
-        arguments: &[u64],
-        owner: Option<&mut Children>,
-    ) -> Outcome<nix::unistd::Pid> {
-        let child = Stop::check(self.guest.order(ORDER_FORK, arguments)?)?;
-        let child = nix::unistd::Pid::from_raw(child as i32);
-        if !owner.unwrap_or(self.guest.children).adopt(child) {
-            return Err(Lost::Corrupt("it reported a child process that does not exist").into());
-        }
-        Ok(child)
     }
 
     fn exec(&mut self) -> Outcome {

@@ -87,6 +87,7 @@ impl Turn<'_> {
             }
         }
         let place = self.locate(seen);
+        self.isolate_path(&place)?;
         is_direct &= links.is_empty() && !matches!(place.layer, Layer::Own | Layer::Generated);
         Ok(Found { place, is_direct, has_slash, links })
     }
@@ -96,7 +97,9 @@ impl Turn<'_> {
         if is_generated(seen) {
             return self.generated_link(seen);
         }
-        let target = match self.host_path(&self.locate(seen.to_owned())).read_link() {
+        let place = self.locate(seen.to_owned());
+        self.isolate_ancestor(&place)?;
+        let target = match self.host_path(&place).read_link() {
             Err(error) if is_last || error.raw_os_error() == Some(EINVAL) => return Ok(None),
             target => target?,
         };

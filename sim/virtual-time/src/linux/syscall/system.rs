@@ -44,6 +44,10 @@ const CREDENTIAL_CHANGES: &[c_long] = &[
     SYS_setuid, SYS_setgid, SYS_setreuid, SYS_setregid, SYS_setresuid, SYS_setresgid, SYS_setgroups,
 ];
 
+pub(super) fn has_fixed_answer(number: c_long) -> bool {
+    [IGNORED, OPTIONAL, ABSENT, EXTENDED_ATTRIBUTES].iter().any(|calls| calls.contains(&number))
+}
+
 impl Turn<'_> {
     pub(super) fn system_call(&mut self, number: c_long) -> Option<Outcome> {
         Some(match number {
