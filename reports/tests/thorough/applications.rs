@@ -5,6 +5,7 @@
 
 mod deployments;
 mod invariants;
+mod rare_work;
 
 use std::fs;
 use std::process::Command;

@@ -22,6 +22,7 @@ mod kubernetes;
 mod limits;
 mod outcome;
 mod plan;
+mod rare;
 mod requests;
 mod runner;
 mod search;

@@ -10,7 +10,7 @@ use crate::virtual_time::topology::Topology;
 use crate::{RealError, Recipe, Site};
 use locklab_scenarios_core::artifact::Programs;
 use locklab_virtual_time::Command;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -39,6 +39,9 @@ pub struct Application {
     variables: BTreeMap<String, String>,
     /// What the checks read, once a survey has shown it.
     pub(super) focus: OnceLock<Focus>,
+    /// The kinds of request in the survey, and those of jobs that are too rare for it.
+    pub(super) usual: OnceLock<BTreeSet<String>>,
+    pub(super) rare: OnceLock<BTreeSet<String>>,
     /// The files that a run without faults has read.
     pub(super) files: OnceLock<Vec<PathBuf>>,
     /// Why runs are slow, if they are.
@@ -86,7 +89,7 @@ impl Application {
             let number = counts.entry(&spec.name).and_modify(|count| *count += 1).or_insert(1);
             (format!("{}-{number}", spec.name), index)
         }));
-        let (files, focus, slowness, has_flickered, is_sampled) = Default::default();
+        let (files, focus, usual, rare, slowness, has_flickered, is_sampled) = Default::default();
         let application = Self {
             file,
             topology,
@@ -96,6 +99,8 @@ impl Application {
             initial_workers,
             variables,
             focus,
+            usual,
+            rare,
             files,
             slowness,
             has_flickered,

@@ -42,6 +42,9 @@ pub(super) struct Case {
     pub(super) seed: u64,
     /// Whether latencies vary and threads are preempted often.
     pub(super) jitter: bool,
+    /// Whether restarts and checks wait for a grid of times, at which other runs have started them too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) aligns_starts: bool,
     /// When the run begins, if its work comes late. The time before that is simulated only once.
     #[serde(default)]
     pub(super) warm_up_ms: Ticks,
@@ -57,6 +60,9 @@ pub(super) struct Case {
     /// The shapes of the changes that go on for as long as a run without faults does.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) recurring: Vec<String>,
+    /// Whether it stands for the search for rare jobs, and not for a run.
+    #[serde(skip)]
+    pub(super) looks_ahead: bool,
     /// In order of time.
     pub(super) faults: Vec<Fault>,
 }
@@ -151,6 +157,11 @@ impl workload::Case for Case {
 }
 
 impl Case {
+    /// The case of a survey, from which the others are derived.
+    pub(super) fn first(seed: u64) -> Self {
+        Self { seed, aligns_starts: true, ..Self::default() }
+    }
+
     pub(super) fn with_faults(&self, faults: Vec<Fault>) -> Self {
         Self { faults, ..self.clone() }
     }

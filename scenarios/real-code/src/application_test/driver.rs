@@ -5,6 +5,7 @@ mod faults;
 mod invariants;
 mod recovery;
 mod shutdown;
+mod starts;
 mod surveys;
 mod workers;
 
@@ -22,7 +23,8 @@ use crate::campaign::workload::{MAX_ENTRIES, too_costly};
 use crate::virtual_time::machines::{Activity, Machines};
 use locklab_host::environment::Notice;
 use locklab_protocols::time::Time;
-use locklab_virtual_time::{Command, ConnectionId, Delivery, ProcessId};
+use locklab_virtual_time::{ConnectionId, Delivery, ProcessId};
+use starts::Start;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
@@ -79,6 +81,8 @@ pub(super) struct History {
     /// Whether some servers elect a leader.
     pub(super) has_leaders: bool,
     pub(super) leader_changes: u64,
+    /// When a probe has moved the clocks ahead.
+    pub(super) jumps: Vec<Time>,
     /// How many commands have run on the machine of the checks.
     commands: u32,
     /// The last request on each connection.
@@ -131,6 +135,8 @@ pub(super) struct Driver<'a> {
     /// The workers that have tried to send something, before the snapshot.
     loaded: BTreeSet<usize>,
     leaders: Vec<usize>,
+    /// How the next command on the machine of the checks starts.
+    next_command: Start,
 }
 
 impl<'a> Driver<'a> {
@@ -147,6 +153,7 @@ impl<'a> Driver<'a> {
             reply: Default::default(),
             shutdowns: Vec::new(),
             loaded: BTreeSet::new(),
+            next_command: Start::Aligned,
         }
     }
 
@@ -182,23 +189,6 @@ impl<'a> Driver<'a> {
         self.advance(Time::ZERO + file.warm_up.unwrap_or(warm_up))?;
         self.history.log.drain(..self.history.log.len().saturating_sub(WARM_UP_ENTRIES));
         Ok(())
-    }
-
-    fn spawn(&mut self, slot: usize, command: &Command) -> Result<ProcessId, RealError> {
-        self.machines.spawn(slot, command).map_err(|error| {
-            // The engine has other names for the machines.
-            let error = error.to_string();
-            match error.split_once("` on ").and_then(|(_, rest)| rest.split_once(": ")) {
-                Some((_, why)) => failure(
-                    "start a command",
-                    format!(
-                        "install `{}`, or correct {APP_FILE}: {why}",
-                        command.program.display()
-                    ),
-                ),
-                None => failure("start a command", error),
-            }
-        })
     }
 
     fn create_directory(&self, path: &Path) -> Result<(), RealError> {

@@ -6,6 +6,7 @@ use super::case::{Case, Fault, MAX_EXTRA_ATTEMPTS, duration};
 use super::config::PROGRESS;
 use super::driver::{Driver, History, Mode};
 use super::outcome::Verdict;
+use super::rare::{RareWork, look_ahead};
 use super::story::finding;
 use crate::RealError;
 use crate::campaign::fault::{Action, Ticks};
@@ -41,6 +42,7 @@ impl Cause for Check {}
 pub(super) struct Run {
     pub(super) case: Case,
     pub(super) history: History,
+    pub(super) rare: RareWork,
     mode: Mode,
 }
 
@@ -118,7 +120,7 @@ impl<'a> Runner<'a> {
             }
         }
         self.application.has_flickered.fetch_or(history.has_flickered, Relaxed);
-        Ok(Run { case, history, mode })
+        Ok(Run { case, history, rare: RareWork::default(), mode })
     }
 
     /// Repeats a violating run with more attempts, if an invariant sometimes fails without faults.
@@ -209,6 +211,10 @@ impl workload::Runner for Runner<'_> {
     type Artifact = ApplicationArtifact;
 
     fn run(&mut self, case: Case) -> Result<Run, RealError> {
+        if case.looks_ahead {
+            let rare = look_ahead(self, case.seed)?;
+            return Ok(Run { case, history: History::default(), rare, mode: Mode::Probe });
+        }
         self.run_in(case, Mode::Full).and_then(|run| self.recheck(run))
     }
 

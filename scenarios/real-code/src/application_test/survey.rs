@@ -16,10 +16,10 @@ use std::time::Duration;
 const LENGTH: Duration = Duration::from_secs(130);
 
 /// If it has seen no work, it waits until this time for a rarer job.
-const HORIZON: Duration = Duration::from_secs(7500);
+pub(super) const HORIZON: Duration = Duration::from_secs(7500);
 
 /// How long before such a job the runs begin.
-const LEAD: Duration = Duration::from_secs(10);
+pub(super) const LEAD: Duration = Duration::from_secs(10);
 
 /// Faults are sized to outlast a period of the work, unless it is longer than this.
 const LONG_PERIOD: Ticks = 300 * SECOND;
@@ -45,6 +45,8 @@ pub(super) struct Survey {
     pub(super) sizes: Vec<Ticks>,
     /// The start of the workers, if `history` begins only shortly before their work.
     pub(super) start_up: Option<History>,
+    /// Whether every worker has exited for good.
+    pub(super) has_ended: bool,
 }
 
 /// The replies to the requests that may have changed something.
@@ -104,7 +106,7 @@ fn longest_gap(times: &[Time]) -> Ticks {
 impl Survey {
     pub(super) fn take(runner: &mut Runner<'_>, seed: u64) -> Result<Self, RealError> {
         let application = runner.application;
-        let (case, file) = (Case { seed, ..Case::default() }, &application.file);
+        let (case, file) = (Case::first(seed), &application.file);
         let history = learn(runner, &case, LENGTH.max(file.longest_schedule() * 5 / 2))?;
         if history.has_work_left
             && history.broken_worker(application).is_none()
@@ -117,8 +119,8 @@ impl Survey {
         Ok(Self::of(application, case, history))
     }
 
-    fn of(application: &Application, case: Case, mut history: History) -> Self {
-        let file = &application.file;
+    pub(super) fn of(application: &Application, case: Case, mut history: History) -> Self {
+        let (file, has_ended) = (&application.file, !history.has_work_left);
         let times = Vec::from_iter(changes(&history).map(|it| it.sent));
         let work = Vec::from_iter(
             history.messages().filter(|it| application.is_work(it)).map(|it| it.sent),
@@ -171,7 +173,7 @@ impl Survey {
             recurring: recurring(&history),
             ..case
         };
-        Self { history, base, sizes, start_up: None }
+        Self { history, base, sizes, start_up: None, has_ended }
     }
 
     pub(super) fn has_work(&self, application: &Application) -> bool {

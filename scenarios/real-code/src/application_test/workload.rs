@@ -7,6 +7,7 @@ use super::case::{Case, MAX_EXTRA_ATTEMPTS};
 use super::config::{PROGRESS, RECOVERY};
 use super::outcome::Verdict;
 use super::plan::{single_faults, standard_cases};
+use super::rare::kind;
 use super::runner::{Run, Runner};
 use super::search::Search;
 use super::story::guarantee;
@@ -14,11 +15,15 @@ use super::survey::Survey;
 use crate::RealError;
 use crate::campaign::budget::Budget;
 use crate::campaign::run::{Plan, run, stamp, unprepared};
+use crate::campaign::schedule::Source;
 use crate::campaign::tally::Tally;
 use crate::campaign::workload::{Observation, Witness, Workload};
 use crate::campaign::{Observer, Settings, TestOptions};
 use locklab_scenarios_core::test_report::{AdapterCheckRow, TestReport};
 use std::sync::atomic::Ordering::Relaxed;
+
+/// How many standard cases precede the search for rare jobs. Most bugs show by then.
+const BEFORE_LOOKING_AHEAD: usize = 24;
 
 struct Workers<'a> {
     application: &'a Application,
@@ -74,8 +79,14 @@ fn plan<'a>(
     if let Some(problem) = diagnose(runner, &survey, &baseline)? {
         return Ok(Err(problem));
     }
-    let (jobs, claim) = single_faults(application, &survey);
+    let (mut jobs, claim) = single_faults(application, &survey);
     runner.standard = standard_cases(&jobs);
+    if !survey.has_ended && application.file.duration.or(application.file.warm_up).is_none() {
+        let messages = survey.start_up.iter().chain([&survey.history]).flat_map(|it| it.messages());
+        application.usual.get_or_init(|| messages.filter(|it| it.is_request).map(kind).collect());
+        let case = Case { looks_ahead: true, ..Case::first(options.seed) };
+        jobs.insert(runner.standard.len().min(BEFORE_LOOKING_AHEAD), Source::Standard.job(case));
+    }
     let search = Search::new(application, &survey, (options.seed, options.shard.0));
     let workload =
         Workers { application, survey, search, leader_changes: 0, has_failed_check: false };
@@ -124,6 +135,9 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
 
     fn observe(&mut self, (): (), run: &Run, tally: &mut Tally) -> Observation<Runner<'a>, ()> {
         let mut seen = Observation::default();
+        seen.follow_ups.extend(run.rare.cases.iter().map(|it| Source::Standard.job(it.clone())));
+        tally.report.suite.planned += run.rare.cases.len() as u64;
+        run.rare.doubt.iter().for_each(|doubt| tally.report.add_doubt(doubt));
         self.leader_changes += run.history.leader_changes;
         for (name, (_, verdict)) in &run.history.verdicts {
             tally.report.count_check((name, guarantee(name)), u64::from(*verdict == Verdict::Held));

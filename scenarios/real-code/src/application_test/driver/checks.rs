@@ -3,8 +3,10 @@
 //! The workers keep running during a check, because stopping them would be a fault. A check may
 //! therefore see work in progress, and counts as violated only if it goes on failing.
 
+use super::starts::Start;
 use super::{Driver, Entry};
 use crate::RealError;
+use crate::application_test::application::Application;
 use crate::application_test::case::{Case, Fault, duration};
 use crate::application_test::config::PROGRESS;
 use crate::application_test::invariant::Invariant;
@@ -40,6 +42,10 @@ pub(in super::super) enum Mode {
     Learn(Time),
     /// Runs until shortly after the first work between these times.
     Seek(Time, Time),
+    /// Runs until shortly after the first rare job, at most until this time.
+    SeekRare(Time),
+    /// Moves all clocks ahead several times, and records what the workers then do.
+    Probe,
 }
 
 /// The next periodic run of an invariant.
@@ -89,7 +95,9 @@ impl<'a> Driver<'a> {
                 let _kept_in_the_history = self.count()?;
             }
             Mode::Survey(end) | Mode::Learn(end) => self.survey(&mut periodic, end)?,
-            Mode::Seek(from, end) => self.seek(from, end)?,
+            Mode::Seek(from, end) => self.seek(from, end, Application::is_work)?,
+            Mode::SeekRare(end) => self.seek(self.now(), end, Application::is_rare_work)?,
+            Mode::Probe => self.probe()?,
         }
         (0..self.history.workers.len()).for_each(|worker| self.read_assertions(worker));
         (self.history.has_work_left, self.history.has_leaders) =
@@ -111,11 +119,16 @@ impl<'a> Driver<'a> {
             self.advance_with_checks(periodic, self.now() + Duration::from_millis(100))?;
         }
         self.await_restarts()?;
-        let (healed, before) = (self.now(), self.count()?);
+        let healed = self.now();
+        if self.application.file.progress.is_some() {
+            self.advance_with_checks(periodic, self.rounded(healed))?;
+        }
+        let (counted, before) = (self.now(), self.count()?);
         let lost: Duration = self.case.faults.iter().map(Fault::outage).sum();
-        let end = (healed + duration(self.case.settle_ms))
+        let settled = if self.case.aligns_starts { counted } else { healed };
+        let end = (settled + duration(self.case.settle_ms))
             .max(start + duration(self.case.length_ms) + lost);
-        self.advance_with_checks(periodic, end)?;
+        self.advance_with_checks(periodic, self.rounded(end))?;
         self.history.checked_from = Some(self.now());
         let recovery = duration(self.case.recovery_ms);
         let mut times = vec![Duration::ZERO, RETRY_DELAY, RETRY_DELAY + recovery / 8, recovery];
@@ -150,6 +163,8 @@ impl<'a> Driver<'a> {
             self.advance(next.due)?;
             next.count += 1;
             let invariant = next.invariant;
+            // A violation may be brief, so these checks do not wait for the grid.
+            self.next_command = Start::AtOnce;
             // A server may be down, so a periodic check that cannot run means nothing.
             if self.history.violation(&invariant.name).is_none()
                 && self.are_servers_running()
@@ -158,6 +173,7 @@ impl<'a> Driver<'a> {
             {
                 self.conclude(self.operator(), &invariant.name, verdict);
             }
+            self.next_command = Start::Aligned;
             next.due = self.now() + next.every * (1 << (next.count / CHECKS_PER_INTERVAL).min(16));
             if let Some(change) = change.filter(|at| *at <= next.due) {
                 (next.due, next.count) = (next.due.min(change + next.every / 8).max(self.now()), 0);

@@ -1,6 +1,7 @@
 //! Evaluates an invariant once.
 
 use super::Driver;
+use super::starts::Start;
 use crate::RealError;
 use crate::application_test::application::SHARED_DIRECTORY;
 use crate::application_test::assertions::AssertionFiles;
@@ -174,10 +175,15 @@ impl Driver<'_> {
     pub(super) fn execute(&mut self, words: &Words) -> Result<Outcome, RealError> {
         let mut command = self.application.command(words, &BTreeMap::new());
         self.history.commands += 1;
-        let mut assertions = AssertionFiles::new(&format!("check-{}", self.history.commands));
+        let mut name = format!("check-{}", self.history.commands);
+        if self.case.aligns_starts && self.next_command == Start::Aligned {
+            self.advance(self.aligned(self.now() + Duration::from_nanos(1)))?;
+            name = format!("check-at-{}", self.now().0);
+        }
+        let mut assertions = AssertionFiles::new(&name);
         self.create_directory(&assertions.directory)?;
         assertions.announce(&mut command);
-        let process = self.spawn(self.operator(), &command)?;
+        let process = self.spawn(self.operator(), &command, self.next_command)?;
         self.command = Some((process, Outcome::default()));
         let deadline = self.now() + COMMAND_TIMEOUT;
         while self.now() < deadline && self.command.as_ref().is_some_and(|it| it.1.status.is_none())

@@ -59,9 +59,11 @@ impl Driver<'_> {
 
     pub(super) fn deploy(&mut self, worker: usize, overlap: Duration) {
         let Some(successor) = self.successor(worker) else { return };
-        self.history.workers[successor].is_absent = false;
+        let start = self.aligned(self.now());
+        let new = &mut self.history.workers[successor];
+        (new.is_absent, new.due) = (false, start);
         self.shutdowns
-            .push(Timer { due: self.now() + overlap, task: Task::Retire { worker, successor } });
+            .push(Timer { due: start + overlap, task: Task::Retire { worker, successor } });
     }
 
     pub(super) fn continue_shutdowns(&mut self) -> Result<(), RealError> {

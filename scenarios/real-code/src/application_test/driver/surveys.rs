@@ -3,6 +3,8 @@
 use super::Driver;
 use super::checks::Periodic;
 use crate::RealError;
+use crate::application_test::application::Application;
+use crate::application_test::traffic::Message;
 use locklab_protocols::time::Time;
 use std::time::Duration;
 
@@ -17,6 +19,14 @@ const SEEK_ENTRIES: usize = 120_000;
 
 /// How long a run continues after the work that it has waited for.
 const AFTER_WORK: Duration = Duration::from_secs(10);
+
+/// The seconds from the start of the world to the targets of a probe's jumps, and for how many seconds
+/// it then watches. The first shows how the workers react to any jump. The others end just before a whole
+/// hour, and before the midnight that begins a week and a month.
+const JUMPS: [(u64, u64); 3] = [(157, 15), (7_195, 70), (1_439_995, 70)];
+
+/// How long the workers run before the first jump.
+const BEFORE_JUMPS: Duration = Duration::from_secs(5);
 
 impl Driver<'_> {
     pub(super) fn survey(
@@ -43,7 +53,12 @@ impl Driver<'_> {
         Ok(())
     }
 
-    pub(super) fn seek(&mut self, from: Time, end: Time) -> Result<(), RealError> {
+    pub(super) fn seek(
+        &mut self,
+        from: Time,
+        end: Time,
+        is_wanted: fn(&Application, &Message) -> bool,
+    ) -> Result<(), RealError> {
         let limit = self.machines.control().steps() + SEEK_STEPS;
         while self.now() < end
             && self.machines.control().steps() < limit
@@ -53,8 +68,27 @@ impl Driver<'_> {
             let known = self.history.log.len();
             self.advance(self.now() + Duration::from_secs(1))?;
             let new = self.history.messages().rev().take(self.history.log.len() - known);
-            if new.filter(|it| it.sent >= from).any(|it| self.application.is_work(it)) {
+            if new.filter(|it| it.sent >= from).any(|it| is_wanted(self.application, it)) {
                 return self.advance(self.now() + AFTER_WORK);
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn probe(&mut self) -> Result<(), RealError> {
+        self.advance(self.now() + BEFORE_JUMPS)?;
+        let mut skipped = Duration::ZERO;
+        for (target, length) in JUMPS {
+            let shown = self.machines.world().now().since(Time::ZERO) + skipped;
+            let jump = Duration::from_secs(target).saturating_sub(shown);
+            self.machines.world().advance_clocks(jump);
+            skipped += jump;
+            self.history.jumps.push(self.now());
+            match self.survey(&mut [], self.now() + Duration::from_secs(length)) {
+                Err(RealError::Stopped) => return Err(RealError::Stopped),
+                // A program may not survive a jump, or may repeat a job for every missed period.
+                Err(_) => break,
+                Ok(()) => {}
             }
         }
         Ok(())

@@ -1,5 +1,6 @@
 //! Starts and restarts the workers, as a supervisor or cron would.
 
+use super::starts::Start;
 use super::{Driver, Entry, append};
 use crate::RealError;
 use crate::application_test::assertions::AssertionFiles;
@@ -119,7 +120,8 @@ impl Driver<'_> {
         for key in ["HOSTNAME", "WORKER_NAME"] {
             command.env.entry(key.to_owned()).or_insert(self.application.node_name(slot));
         }
-        let (id, started) = (self.spawn(slot, &command)?, self.now());
+        let start = if spec.restart() == Restart::Systemd { Start::AtOnce } else { Start::Aligned };
+        let (id, started) = (self.spawn(slot, &command, start)?, self.now());
         let worker = &mut self.history.workers[index];
         worker.processes.push(Process {
             id,
@@ -202,7 +204,8 @@ impl Driver<'_> {
                 Duration::ZERO
             };
             worker.restart_delay = delay.clamp(MIN_RESTART_DELAY, MAX_RESTART_DELAY);
-            worker.restart_at = Some(now + worker.restart_delay);
+            let due = now + worker.restart_delay;
+            self.history.workers[index].restart_at = Some(self.aligned(due));
         }
         process.output
     }

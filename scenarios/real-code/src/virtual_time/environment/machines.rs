@@ -113,8 +113,15 @@ impl Machines {
         self.environment.cluster.elected()
     }
 
-    pub(crate) fn spawn(&mut self, slot: usize, command: &Command) -> Result<ProcessId, RealError> {
-        let process = self.environment.world.spawn(NodeId(slot), command).map_err(engine_error)?;
+    /// With `is_cached`, other runs that start the command at this time share the cost.
+    pub(crate) fn spawn(
+        &mut self,
+        slot: usize,
+        command: &Command,
+        is_cached: bool,
+    ) -> Result<ProcessId, RealError> {
+        let spawn = if is_cached { World::spawn_cached } else { World::spawn };
+        let process = spawn(self.world(), NodeId(slot), command).map_err(engine_error)?;
         self.environment.world.close_stdin(process);
         self.commands.insert(process);
         Ok(process)

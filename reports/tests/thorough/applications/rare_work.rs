@@ -1,0 +1,41 @@
+//! Jobs that are too rare for the first minutes, beside frequent work that the check also reads.
+
+use super::{Project, WORK};
+
+/// A worker that sends a heartbeat every minute, and runs `job` whenever a period begins.
+fn project(period: u32, job: &str) -> Project {
+    let project = Project::new(&[(WORK, r#""bash worker.sh""#)]);
+    let script = format!(
+        "last=$((EPOCHSECONDS / {period}))
+        while :; do
+            bash http.sh POST /heartbeat
+            sleep 60
+            now=$((EPOCHSECONDS / {period}))
+            [ $now = $last ] || [ -e $SHARED_DIR/done ] || {{ {job}; }}
+            last=$now
+        done"
+    );
+    project.write("shop/worker.sh", &script);
+    project
+}
+
+const TEST: &str = "test shop --jobs 1 --time 10m --runs 30 --first";
+
+#[test]
+fn an_hourly_job_is_tested_although_the_check_reads_a_heartbeat() {
+    let retries = "until bash http.sh POST /charge; do :; done; touch $SHARED_DIR/done";
+    project(3600, retries).expect(TEST, 1, &["2 charges, after a connection reset"]);
+    project(3600, "touch $SHARED_DIR/done; bash http.sh POST /charge").expect(TEST, 0, &[]);
+}
+
+#[test]
+fn a_daily_job_that_no_run_reaches_is_inconclusive() {
+    let doubt = "a rare job changes what the checks read (`POST charge";
+    project(86_400, "bash http.sh POST /charge").expect(TEST, 3, &[doubt]);
+}
+
+#[test]
+fn a_reaction_to_a_jump_of_the_clock_is_not_a_rare_job() {
+    let job = "[ $((now - last)) -lt 2 ] || bash http.sh POST /overslept";
+    project(600, job).expect(TEST, 0, &[]);
+}
