@@ -132,7 +132,7 @@ subjects() {
     case $1 in
         applications)
             compare application my-app --new 8
-            for name in benchmark/celery-eta benchmark/rq bullmq etcd-leader; do
+            for name in benchmark/celery-reconnect benchmark/rq bullmq etcd-leader; do
                 compare application "${name#*/}" "$examples/$name" 8
             done
             ;;

@@ -6,6 +6,7 @@
 mod deployments;
 mod invariants;
 mod rare_work;
+mod servers;
 
 use std::fs;
 use std::process::Command;

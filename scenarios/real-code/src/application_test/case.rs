@@ -42,9 +42,10 @@ pub(super) struct Case {
     pub(super) seed: u64,
     /// Whether latencies vary and threads are preempted often.
     pub(super) jitter: bool,
-    /// Whether restarts and checks wait for a grid of times, at which other runs have started them too.
+    /// Whether restarts and checks wait for a grid of times, at which other runs have started them too,
+    /// and whether servers are paused while they have no client.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) aligns_starts: bool,
+    pub(super) takes_shortcuts: bool,
     /// When the run begins, if its work comes late. The time before that is simulated only once.
     #[serde(default)]
     pub(super) warm_up_ms: Ticks,
@@ -159,7 +160,7 @@ impl workload::Case for Case {
 impl Case {
     /// The case of a survey, from which the others are derived.
     pub(super) fn first(seed: u64) -> Self {
-        Self { seed, aligns_starts: true, ..Self::default() }
+        Self { seed, takes_shortcuts: true, ..Self::default() }
     }
 
     pub(super) fn with_faults(&self, faults: Vec<Fault>) -> Self {

@@ -2,6 +2,7 @@
 
 mod checks;
 mod faults;
+mod idle;
 mod invariants;
 mod recovery;
 mod shutdown;
@@ -137,6 +138,9 @@ pub(super) struct Driver<'a> {
     leaders: Vec<usize>,
     /// How the next command on the machine of the checks starts.
     next_command: Start,
+    /// Whether the servers are paused for lack of clients, and when a check last needed them.
+    are_servers_idle: bool,
+    last_check: Time,
 }
 
 impl<'a> Driver<'a> {
@@ -154,6 +158,8 @@ impl<'a> Driver<'a> {
             shutdowns: Vec::new(),
             loaded: BTreeSet::new(),
             next_command: Start::Aligned,
+            are_servers_idle: false,
+            last_check: Time::ZERO,
         }
     }
 
@@ -215,7 +221,9 @@ impl<'a> Driver<'a> {
     fn tick(&mut self, deadline: Time) -> Result<(), RealError> {
         self.fire_timers()?;
         self.start_workers()?;
+        self.update_idle_servers();
         let timers = self.next_change().into_iter().chain(self.next_start());
+        let timers = timers.chain(self.next_idle_change());
         match self.machines.next(timers.fold(deadline, Time::min))? {
             Some(Activity::Message(delivery, text)) => self.message(&delivery, text),
             Some(Activity::Output { process, bytes, is_stderr }) => match &mut self.command {

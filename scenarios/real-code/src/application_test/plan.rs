@@ -48,6 +48,9 @@ const LATENESS: [Ticks; 3] = [3 * SECOND, 300, 20];
 /// The number of standard cases in which a worker is late.
 const STANDARD_LATE: usize = 4;
 
+/// The number of requests after a server's restart at which it restarts again.
+const RELAPSES: usize = 3;
+
 /// The number of faults at steps that precede the other standard cases.
 const FIRST_STEP_CASES: usize = 16;
 
@@ -154,8 +157,11 @@ pub(super) fn single_faults(
         (BTreeSet::new(), Action::RestartServer(Server::Leader, QUICK_RESTART));
     let last_steps =
         steps.iter().rev().filter(|step| services.insert(application.service_of(step.peer).start));
-    let mut broad =
-        Vec::from_iter(last_steps.filter_map(|step| fault(application, step, restart, false)));
+    // A session or a retry limit may be longer than any timeout that the messages show.
+    let outage = restart.resized(survey.sizes.iter().copied().max().unwrap_or(QUICK_RESTART));
+    let restarts = |step| [restart, outage].map(|action| fault(application, step, action, false));
+    let mut broad = Vec::from_iter(last_steps.copied().flat_map(restarts).flatten());
+    broad.dedup();
     let awakenings = awakenings(application, history);
     let late = |size| {
         awakenings.iter().filter_map(move |it| fault(application, it, Action::Late(size), false))
@@ -189,6 +195,27 @@ fn start_up_cases(application: &Application, survey: &Survey) -> impl Iterator<I
     early.filter(move |step| later.iter().all(|other| other.shape != step.shape)).filter_map(
         move |step| Some(cold.with_faults(vec![fault(application, step, Action::Crash, false)?])),
     )
+}
+
+/// The cases in which a server that has just restarted does so again, at one of the first requests
+/// with which the workers reconnect. Code that handles an error rarely expects another one.
+pub(super) fn relapses(application: &Application, case: &Case, history: &History) -> Vec<Case> {
+    let [first @ Fault { action: Action::RestartServer(_, QUICK_RESTART), .. }] = &case.faults[..]
+    else {
+        return Vec::new();
+    };
+    let (service, mut seen) = (application.service_of(first.peer), BTreeSet::new());
+    let requests = history.messages().filter(|it| {
+        it.is_request
+            && it.sent > first.end()
+            && history.checked_from.is_none_or(|from| it.sent < from)
+            && service.contains(&it.peer)
+            && !application.spec(it.worker).reliable
+            && seen.insert(&it.shape)
+    });
+    let faults = requests.filter_map(|it| fault(application, it, first.action, false));
+    let cases = faults.take(RELAPSES).map(|second| case.with_faults(vec![first.clone(), second]));
+    cases.filter(|case| case.is_tolerated(application)).collect()
 }
 
 pub(super) fn standard_cases(jobs: &[Job<Case, ()>]) -> Vec<Case> {

@@ -60,7 +60,7 @@ impl Search {
         mutant.unwrap_or_else(|| Case {
             seed: self.chance.below(1 << 32),
             jitter: self.chance.percent(70),
-            aligns_starts: self.chance.percent(50),
+            takes_shortcuts: self.chance.percent(50),
             settle_ms: survey
                 .base
                 .settle_ms

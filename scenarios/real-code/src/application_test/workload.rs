@@ -6,7 +6,7 @@ use super::baseline::{baseline, diagnose};
 use super::case::{Case, MAX_EXTRA_ATTEMPTS};
 use super::config::{PROGRESS, RECOVERY};
 use super::outcome::Verdict;
-use super::plan::{single_faults, standard_cases};
+use super::plan::{relapses, single_faults, standard_cases};
 use super::rare::kind;
 use super::runner::{Run, Runner};
 use super::search::Search;
@@ -29,6 +29,7 @@ struct Workers<'a> {
     application: &'a Application,
     survey: Survey,
     search: Search,
+    standard: Vec<Case>,
     leader_changes: u64,
     /// Whether a check has failed to run.
     has_failed_check: bool,
@@ -88,8 +89,14 @@ fn plan<'a>(
         jobs.insert(runner.standard.len().min(BEFORE_LOOKING_AHEAD), Source::Standard.job(case));
     }
     let search = Search::new(application, &survey, (options.seed, options.shard.0));
-    let workload =
-        Workers { application, survey, search, leader_changes: 0, has_failed_check: false };
+    let workload = Workers {
+        application,
+        survey,
+        search,
+        standard: runner.standard.clone(),
+        leader_changes: 0,
+        has_failed_check: false,
+    };
     Ok(Ok(Plan { workload, jobs, first: Some(runner.recheck(baseline)?), claim }))
 }
 
@@ -135,8 +142,12 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
 
     fn observe(&mut self, (): (), run: &Run, tally: &mut Tally) -> Observation<Runner<'a>, ()> {
         let mut seen = Observation::default();
-        seen.follow_ups.extend(run.rare.cases.iter().map(|it| Source::Standard.job(it.clone())));
-        tally.report.suite.planned += run.rare.cases.len() as u64;
+        let mut further = run.rare.cases.clone();
+        if self.standard.iter().any(|case| case.faults == run.case.faults) {
+            further.extend(relapses(self.application, &run.case, &run.history));
+        }
+        tally.report.suite.planned += further.len() as u64;
+        seen.follow_ups.extend(further.into_iter().map(|case| Source::Standard.job(case)));
         run.rare.doubt.iter().for_each(|doubt| tally.report.add_doubt(doubt));
         self.leader_changes += run.history.leader_changes;
         for (name, (_, verdict)) in &run.history.verdicts {

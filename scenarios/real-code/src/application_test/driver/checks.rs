@@ -125,7 +125,7 @@ impl<'a> Driver<'a> {
         }
         let (counted, before) = (self.now(), self.count()?);
         let lost: Duration = self.case.faults.iter().map(Fault::outage).sum();
-        let settled = if self.case.aligns_starts { counted } else { healed };
+        let settled = if self.case.takes_shortcuts { counted } else { healed };
         let end = (settled + duration(self.case.settle_ms))
             .max(start + duration(self.case.length_ms) + lost);
         self.advance_with_checks(periodic, self.rounded(end))?;

@@ -37,6 +37,7 @@ impl Driver<'_> {
     pub(super) fn fire_timers(&mut self) -> Result<(), RealError> {
         while let Some(due) = self.armed.iter().position(|fault| fault.start() <= self.now()) {
             let fault = self.armed.remove(due);
+            self.set_servers_idle(false);
             self.inject(&fault);
         }
         for (slot, text) in self.injector.fire_timers(self.machines.control())? {

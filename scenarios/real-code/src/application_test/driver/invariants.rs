@@ -112,6 +112,7 @@ impl Driver<'_> {
 
     /// The whole HTTP response of a node, or as much as has arrived in time.
     fn get(&mut self, slot: usize, Url { host, port, path }: &Url) -> Result<String, RealError> {
+        self.wake_servers()?;
         let request = format!("GET {path} HTTP/1.0\r\nHost: {host}:{port}\r\n\r\n");
         self.history.focus.record(slot, true, request.as_bytes());
         self.machines.request(
@@ -173,10 +174,11 @@ impl Driver<'_> {
 
     /// Runs a command to its end, on the machine that no fault reaches.
     pub(super) fn execute(&mut self, words: &Words) -> Result<Outcome, RealError> {
+        self.wake_servers()?;
         let mut command = self.application.command(words, &BTreeMap::new());
         self.history.commands += 1;
         let mut name = format!("check-{}", self.history.commands);
-        if self.case.aligns_starts && self.next_command == Start::Aligned {
+        if self.case.takes_shortcuts && self.next_command == Start::Aligned {
             self.advance(self.aligned(self.now() + Duration::from_nanos(1)))?;
             name = format!("check-at-{}", self.now().0);
         }

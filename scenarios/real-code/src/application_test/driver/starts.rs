@@ -25,14 +25,14 @@ pub(super) enum Start {
 impl Driver<'_> {
     /// The first time from `time` at which a command may start.
     pub(super) fn aligned(&self, time: Time) -> Time {
-        Time(time.0.next_multiple_of(if self.case.aligns_starts { FINE } else { 1 }))
+        Time(time.0.next_multiple_of(if self.case.takes_shortcuts { FINE } else { 1 }))
     }
 
     /// Like [`aligned`](Self::aligned), but may make the run up to a quarter longer.
     pub(super) fn rounded(&self, time: Time) -> Time {
         let part = (time.since(self.history.start) / 4).min(Duration::from_nanos(COARSE));
         let grid = 1 << (part.as_nanos() as u64).max(FINE).ilog2();
-        Time(time.0.next_multiple_of(if self.case.aligns_starts { grid } else { 1 }))
+        Time(time.0.next_multiple_of(if self.case.takes_shortcuts { grid } else { 1 }))
     }
 
     pub(super) fn spawn(
@@ -41,7 +41,7 @@ impl Driver<'_> {
         command: &Command,
         start: Start,
     ) -> Result<ProcessId, RealError> {
-        let is_cached = self.case.aligns_starts && start == Start::Aligned;
+        let is_cached = self.case.takes_shortcuts && start == Start::Aligned;
         self.machines.spawn(slot, command, is_cached).map_err(|error| match error {
             RealError::Stopped => error,
             _ => explain(&error.to_string(), command),

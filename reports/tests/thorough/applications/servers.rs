@@ -1,0 +1,68 @@
+//! Outages of a server, and a server without clients.
+
+use super::{CHECK, HTTP, Project, WORK};
+
+/// An application with a durable server named `store`, which also runs `background`. The worker's
+/// `store.sh` sends it a request. Only faults of servers are injected.
+fn project(background: &str, work: &str, edits: &[(&str, &str)]) -> Project {
+    let others = ["pause", "crash", "reset", "delay", "partition", "clock"];
+    let faults = others.map(|kind| format!("{kind} = false\n")).concat();
+    let (faults, work) = (format!("[faults]\n{faults}[[worker]]"), format!("{work:?}"));
+    let own = [("\n", "servers = ['store.toml']\n"), ("[[worker]]", &faults), (WORK, &work)];
+    let project = Project::new(&[&own[..], edits].concat());
+    let start = format!("{background} & exec $0 record-requests {{port}} '\"\"'");
+    let server = format!(
+        "name = 'store'\n[[process]]\nname = 'store'\nversion = ['true']\nready = {{}}
+        start = ['sh', '-c', {start:?}, '{}']",
+        env!("CARGO_BIN_EXE_locklab")
+    );
+    project.write("shop/store.toml", &server);
+    project.write("shop/store.sh", &HTTP.replace("payments/80", "store/$STORE_PORT"));
+    project
+}
+
+const NOT_GIVEN_UP: (&str, &str) =
+    (CHECK, r#""bash store.sh GET /_requests > /dev/null; test ! -e $SHARED_DIR/gave-up""#);
+
+/// The worker writes every five seconds, and runs `on_error` if that fails.
+fn writer(on_error: &str) -> Project {
+    let work = format!(
+        "put() {{ bash store.sh PUT /$1; }}; give_up() {{ touch $SHARED_DIR/gave-up; }}; \
+         while :; do put a && put b && put a || {{ {on_error}; }}; sleep 5; done"
+    );
+    project("true", &work, &[NOT_GIVEN_UP])
+}
+
+#[test]
+fn the_standard_cases_keep_a_server_down_for_minutes() {
+    let retry =
+        |then| format!("n=0; until put login; do sleep 10; [ $((n += 1)) -lt 12 ] || {then}; done");
+    writer(&retry("give_up")).test("--first", 1, &["after a server crash"]);
+    writer(&retry("true")).test("", 0, &[]);
+}
+
+#[test]
+fn the_standard_cases_restart_a_server_again_while_a_worker_reconnects() {
+    let reconnect = |then| format!("until put ping; do sleep 5; done; put resume || {then}");
+    let restarts_first = |then| format!("sleep 1; {}", reconnect(then));
+    writer(&restarts_first("give_up")).test("--first", 1, &["and a server crash"]);
+    writer(&restarts_first("true")).test("", 0, &[]);
+}
+
+#[test]
+fn a_server_skips_its_ticks_between_scheduled_jobs_but_its_timeouts_expire() {
+    let ticks = "while sleep 1; do echo >> /virtual/ticks; \
+                 find /virtual/shared -name lease -mmin +MINUTES -delete; done";
+    let work =
+        "bash store.sh PUT /a; cd $SHARED_DIR; [ -e lease ] || echo >> takeovers; touch lease";
+    let check = "bash store.sh GET /_requests > /dev/null; cd $SHARED_DIR; \
+                 [ $(wc -l < /virtual/ticks) -lt 1000 ] || exit 125; [ $(cat takeovers | wc -l) -le 1 ]";
+    let check = format!("{check:?}");
+    let edits = [(r#"restart = "on-failure""#, "every = '1h'"), (CHECK, &*check)];
+    let test = |minutes, code, phrase| {
+        let project = project(&ticks.replace("MINUTES", minutes), work, &edits);
+        project.expect("test shop --jobs 1 --runs 1", code, &[phrase]);
+    };
+    test("30", 1, "without any fault");
+    test("90", 3, "one charge held in 1 run");
+}
