@@ -32,7 +32,7 @@ impl Kernel {
                 name: it.name.clone(),
                 machine: it.machine.clone(),
                 disk: Disk::default(),
-                clocks: it.clocks.clone(),
+                clocks: it.clocks,
                 clock_reads: 0,
                 paused: false,
                 timer_check: None,
