@@ -83,7 +83,10 @@ impl RaftServer {
                 self.report_pings(from, out);
             }
             RaftMessage::Appended(appended) => self.appended(from, appended, out),
-            RaftMessage::InstallSnapshot(install) => self.install_snapshot(from, install, out),
+            RaftMessage::InstallSnapshot(install) => {
+                self.install_snapshot(from, install, out);
+                self.report_pings(from, out);
+            }
             RaftMessage::Installed(installed) => self.installed(from, installed, out),
             RaftMessage::TimeoutNow(term) => self.timeout_now(term, out),
             RaftMessage::Forward(request, client) => self.forwarded(from, client, *request, out),

@@ -1,9 +1,11 @@
 //! Tests of the interval between snapshots, and of sending one to another server.
 
 use super::*;
-use crate::raft::lock_table::{LockRow, Operation};
+use crate::raft::lock_table::{LockRow, Operation, Reply, SessionId};
 use crate::raft::log::{Position, Term};
-use crate::raft::testing::{hears, leader, server};
+use crate::raft::message::ClientMessage;
+use crate::raft::testing::{hears, leader, server, step};
+use locklab_contract::contract::Input;
 use locklab_contract::id::{ClientId, Owner};
 
 #[test]
@@ -107,4 +109,37 @@ fn what_is_known_to_be_committed_is_not_installed_again() {
     let before = follower.table.clone();
     hears(&mut follower, 2, install(4, Vec::new(), true));
     assert_eq!(*follower.table(), before);
+}
+
+#[test]
+fn a_follower_that_receives_only_snapshots_reports_its_pings() {
+    let Snapshot { last, configuration, table } = snapshot();
+    let rows = table.rows(0, table.len());
+    let whole = InstallSnapshot {
+        term: Term(1),
+        last,
+        configuration,
+        offset: 0,
+        rows,
+        done: true,
+        round: 1,
+    };
+    let install = || RaftMessage::InstallSnapshot(whole.clone());
+    let (client, session) = (ClientId(1), SessionId(1));
+    let ping = |number| Operation::KeepAlive { owner: Owner::first(client), session, number };
+    let from_client =
+        |number| Input::Message { from: client.into(), body: RaftMessage::Propose(ping(number)) };
+    let mut follower = server(1);
+    follower.settings.edit().sticky_sessions = true;
+    hears(&mut follower, 2, install());
+    // The leader's reply to the first ping connects the client.
+    step(&mut follower, from_client(1));
+    let alive = ClientMessage::Reply(Reply::Alive { session, number: 1 });
+    hears(&mut follower, 2, RaftMessage::Relay(Box::new(alive), client));
+    let answer = RaftMessage::Reply(Reply::Alive { session, number: 2 });
+    assert_eq!(step(&mut follower, from_client(2)), [format!("to c1: {answer}")]);
+
+    let report = RaftMessage::Forward(Box::new(ClientMessage::Propose(ping(2))), client);
+    let sent = hears(&mut follower, 2, install());
+    assert!(sent.contains(&format!("to s2: {report}")), "{sent:?}");
 }
