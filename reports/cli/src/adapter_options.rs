@@ -1,4 +1,4 @@
-//! `--option` and `--lease`: what every command that runs an adapter can pass to it.
+//! `--option`, `--lease` and `--env`: what commands can pass to an adapter or an application.
 
 use clap::Args;
 use locklab_formats::ReplayCommands;
@@ -14,6 +14,20 @@ pub(crate) struct AdapterOptions {
     /// Pass an option to the adapter, such as `cautious=true` (repeatable)
     #[arg(long = "option", value_name = "KEY=VALUE", value_parser = option)]
     options: Vec<(String, Value)>,
+}
+
+/// `--env`: what every command that runs an application can pass to it.
+#[derive(Args, Debug)]
+pub(crate) struct Variables {
+    /// Set a variable for an application's workers, checks and setup (repeatable)
+    #[arg(long, value_name = "KEY=VALUE", value_parser = variable)]
+    pub(crate) env: Vec<(String, String)>,
+}
+
+fn variable(text: &str) -> Result<(String, String), &'static str> {
+    let pair = text.split_once('=').filter(|(key, _)| !key.is_empty());
+    let (key, value) = pair.ok_or("expected KEY=VALUE, such as `FIXED=1`")?;
+    Ok((key.to_owned(), value.to_owned()))
 }
 
 impl AdapterOptions {

@@ -166,7 +166,9 @@ pub(super) const LIVE: &str = "Examples:
 
 pub(super) const TEST: &str = "Examples:
   locklab test my-app
-      Test the application that my-app/app.toml describes (--new writes an example)
+      Test the application that my-app/app.toml describes (--new writes it, or an example)
+  locklab test my-app --faults crash,pause --env FIXED=1
+      Test one variant of it with two kinds of fault
   locklab test redis-py
       Test redis-py's Lock on Redis for one minute
   locklab test ./my-lock --time 5m --junit locklab.xml

@@ -1,5 +1,6 @@
 //! `locklab replay`: checks whether a recorded failure still reproduces.
 
+use super::adapter_options::Variables;
 use super::error::CliError;
 use super::named;
 use super::named::library::LibraryOptions;
@@ -30,6 +31,8 @@ pub(super) struct Replay {
     run_budget: BudgetOptions,
     #[command(flatten)]
     pub(super) library: LibraryOptions,
+    #[command(flatten)]
+    pub(super) variables: Variables,
     /// For a finding of `test`: give up after this time, such as `30s`
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pub(super) time: Option<Duration>,
@@ -42,12 +45,18 @@ pub(super) struct Replay {
 }
 
 impl Replay {
+    pub(super) fn reject_variables(&self) -> Result<(), CliError> {
+        let why = "`--env` is for a finding in an application; an adapter takes `--option`";
+        if self.variables.env.is_empty() { Ok(()) } else { Err(CliError::asked(why)) }
+    }
+
     pub(super) fn run(&self) -> Result<Exit, CliError> {
         end_on_ctrl_c()?;
         #[cfg(unix)]
         if let Some(exit) = crate::test::artifact::replay(self)? {
             return Ok(exit);
         }
+        self.reject_variables()?;
         let shelf = self.library.for_artifact(&self.folder)?;
         let known = shelf.known().within(self.run_budget.budget());
         let artifact = Artifact::load(&self.folder, &known).map_err(CliError::asked)?;

@@ -5,12 +5,13 @@ mod application;
 pub(super) mod artifact;
 pub(super) mod endpoint;
 mod failure;
+mod import;
 pub(super) mod merge;
 mod reporter;
 mod requirements;
 pub(super) mod scenario;
 
-use super::adapter_options::{AdapterOptions, lease};
+use super::adapter_options::{AdapterOptions, Variables, lease};
 use super::error::CliError;
 use super::jobs::Jobs;
 use super::named::library::{Use, find_library, new_site, open_library};
@@ -40,9 +41,15 @@ pub(super) struct Test {
     /// A shipped adapter (see `locklab real --list`), or the path of an adapter directory or
     /// executable, or a directory with an app.toml
     adapter: String,
-    /// Create an example application in that directory, instead of testing
-    #[arg(long)]
+    /// Instead of testing, write an app.toml from the directory's Compose file, Procfile and .env, or
+    /// create an example in a new directory
+    #[arg(long, conflicts_with_all = ["env", "faults"])]
     new: bool,
+    #[command(flatten)]
+    variables: Variables,
+    /// Inject only these kinds of fault into an application, such as `crash,pause`
+    #[arg(long, value_name = "KINDS", value_delimiter = ',')]
+    faults: Vec<String>,
     /// Server configuration: a built-in name (see `locklab real --list`) or a path, optionally with
     /// @VERSION [default: the first that the adapter lists]
     #[arg(long, value_name = "CONFIG")]
@@ -125,6 +132,7 @@ impl Test {
         }
         // A mistyped argument must not replace the reports of an earlier test.
         if application::directory(&self.adapter).is_none() {
+            application::reject_flags(self)?;
             failure::check_names(&self.adapter, self.server.as_deref())?;
         }
         let open = |path: &Option<PathBuf>| path.as_deref().map(Output::at).transpose();

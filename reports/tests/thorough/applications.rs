@@ -5,6 +5,7 @@
 
 mod deployments;
 mod invariants;
+mod projects;
 mod rare_work;
 mod servers;
 

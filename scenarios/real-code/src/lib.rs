@@ -43,6 +43,7 @@ mod recipe;
 mod results;
 mod scaled;
 pub mod series;
+mod server_names;
 mod server_version;
 mod servers;
 mod shipped;
@@ -59,6 +60,7 @@ pub use locklab_host::{RealError, RealLock, RealServer, line_protocol};
 pub use recipe::{ClientTarget, Durability, FailoverCommand, ProcessRecipe, Recipe, ServerCheck};
 pub use results::RealResults;
 pub use scaled::scaled;
+pub use server_names::server_name;
 pub use shipped::{recipe, recipe_text, recipes, scenario, scenarios};
 #[doc(hidden)]
 pub use shipped_adapters::new_project;

@@ -290,12 +290,14 @@ impl Recipe {
     /// The reason why it cannot be used here: the first program that is not installed. A package
     /// with a version is installed when it is needed.
     pub fn why_not(&self) -> Option<String> {
-        let is_missing = |process: &&ProcessRecipe| {
+        Some(format!("not installed: the package `{}`", self.missing()?.package))
+    }
+
+    pub(super) fn missing(&self) -> Option<&ProcessRecipe> {
+        self.processes.iter().find(|process| {
             server_version::directory(process).is_none()
                 && first_line(&process.version, &process.path, &std::env::temp_dir()).is_none()
-        };
-        let missing = self.processes.iter().find(is_missing)?;
-        Some(format!("not installed: the package `{}`", missing.package))
+        })
     }
 
     /// Returns true if it has something that an operator can delete.

@@ -1,7 +1,7 @@
 //! Servers in a chosen version: `--server etcd-three@3.4.3`, or `package = "hazelcast@5.4.0"`.
 //!
 //! Such a package is installed in the user's cache on first use, and its programs come first in the
-//! process's search path.
+//! process's search path. So do those of a package without a version that the user has put there.
 
 use super::commands::first_line;
 use super::recipe::{ProcessRecipe, Recipe};
@@ -16,6 +16,19 @@ const SCRIPT: &str = include_str!("../servers/install.sh");
 
 /// The file that marks a complete installation. Conda's cannot be moved into place afterwards.
 const COMPLETE: &str = "complete";
+
+/// The packages that conda-forge has, with their names there, and whether Debian 12 has them too.
+const IN_CONDA: [(&str, &str, bool); 9] = [
+    ("redis-server", "redis-server", true),
+    ("postgresql", "postgresql", true),
+    ("etcd-server", "etcd", true),
+    ("rabbitmq-server", "rabbitmq-server", true),
+    ("valkey-server", "valkey-server", false),
+    ("mysql-server", "mysql-server", false),
+    ("mongodb", "mongodb", false),
+    ("consul", "consul", false),
+    ("kubernetes-server", "kubernetes-server", false),
+];
 
 /// Splits `NAME@VERSION`. Any other text is a name.
 pub(crate) fn split(text: &str) -> (&str, Option<&str>) {
@@ -50,7 +63,9 @@ pub(crate) fn select(mut recipe: Recipe, version: &str) -> Result<Recipe, String
 /// Lets the processes find the programs of their versions.
 pub(crate) fn with_search_paths(mut recipe: Recipe) -> Recipe {
     for process in &mut recipe.processes {
-        let missing = programs(process).filter(|it| !process.path.contains(it));
+        let advised = prefix(process).map(|it| it.join("bin")).filter(|it| it.is_dir());
+        let programs = programs(process).or(advised.map(|it| it.display().to_string()));
+        let missing = programs.filter(|it| !process.path.contains(it));
         process.path.splice(0..0, missing);
     }
     recipe
@@ -61,6 +76,43 @@ pub(crate) fn directory(process: &ProcessRecipe) -> Option<PathBuf> {
     let (package, version) = split(&process.package);
     let name = format!("{package}-{}", version.filter(|_| is_plain(package))?);
     Some(cache_directory().unwrap_or_else(|| "/nonexistent".into()).join("servers").join(name))
+}
+
+/// Where [`advice`] puts a package that has no version.
+fn prefix(process: &ProcessRecipe) -> Option<PathBuf> {
+    let package = Some(&process.package).filter(|it| is_plain(it))?;
+    Some(cache_directory()?.join("servers").join(package))
+}
+
+/// The lines that tell how to install the first missing package of a recipe.
+pub(crate) fn advice(recipe: &Recipe) -> String {
+    let Some(process) = recipe.missing().filter(|it| !it.package.is_empty()) else {
+        return String::new();
+    };
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let has = |tool: &&str| std::env::split_paths(&path).any(|it| it.join(tool).is_file());
+    let (package, is_root) = (&process.package, nix::unistd::geteuid().is_root());
+    let known = IN_CONDA.iter().find(|(name, ..)| name == package);
+    let sudo = if is_root { "" } else { "sudo " };
+    let apt = (has(&"apt-get") && known.is_none_or(|it| it.2))
+        .then(|| format!("{sudo}apt-get install --yes --no-install-recommends {package}"));
+    // Only the system's package creates the user to which root switches.
+    let needs_user = is_root && process.user.is_some() && apt.is_some();
+    let tool = ["micromamba", "mamba", "conda"].into_iter().find(has);
+    let conda = known.zip(prefix(process)).filter(|_| !needs_user).map(|((_, name, _), prefix)| {
+        let prefix = prefix.display().to_string().replace('\'', r"'\''");
+        let tool = tool.unwrap_or("micromamba");
+        format!("{tool} create --yes --prefix '{prefix}' --override-channels --channel conda-forge {name}")
+    });
+    let own = package.split_once('(').map(|(_, command)| command.trim_end_matches(')').to_owned());
+    let (command, other) = match (own, conda, apt) {
+        (Some(own), ..) => (own, None),
+        (_, conda, Some(apt)) if conda.is_none() || tool.is_none() => (apt, conda),
+        (_, Some(conda), _) => (conda, None),
+        _ => return String::new(),
+    };
+    let other = other.map(|it| format!("\n  or, with micromamba and without root,\n    {it}"));
+    format!("\n  help: to install it, run\n    {command}{}", other.unwrap_or_default())
 }
 
 fn programs(process: &ProcessRecipe) -> Option<String> {

@@ -91,6 +91,9 @@ pub fn recipe(name: &str) -> Result<Recipe, String> {
         return Ok(known);
     }
     let path = Path::new(name);
+    if let Some(known) = super::server_name(name).filter(|_| !path.is_file()) {
+        return recipe(&known);
+    }
     if path.exists() || name.contains(std::path::MAIN_SEPARATOR) || name.ends_with(".toml") {
         return Recipe::load(path).map_err(|error| error.to_string());
     }

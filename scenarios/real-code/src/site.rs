@@ -133,7 +133,8 @@ impl Site {
         }
         server_version::install(recipe)?;
         if let Some(how) = recipe.why_not() {
-            return Err(RealError::Server { name: recipe.name.clone(), how: format!("is {how}") });
+            let how = format!("is {how}{}", server_version::advice(recipe));
+            return Err(RealError::Server { name: recipe.name.clone(), how });
         }
         Ok(())
     }

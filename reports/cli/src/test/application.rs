@@ -3,9 +3,10 @@
 use super::Test;
 use super::accepted::Accepted;
 use super::artifact::replay_within;
+use super::import;
 use super::reporter::{Reporter, Subject, command, save};
 use crate::error::CliError;
-use crate::named::library::{LibraryOptions, new_site, open_application, warn_of_changes};
+use crate::named::library::{LibraryOptions, open_application, warn_of_changes};
 use crate::output;
 use crate::replay::Replay;
 use locklab_formats::exit::Exit;
@@ -14,7 +15,9 @@ use locklab_formats::test_report;
 use locklab_formats::visible::{visible, visible_path};
 use locklab_scenarios::artifact::Programs;
 use locklab_scenarios::program;
-use locklab_scenarios::real::application_test::{self, APP_FILE, Application, ApplicationArtifact};
+use locklab_scenarios::real::application_test::{
+    self, APP_FILE, Application, ApplicationArtifact, Overrides,
+};
 use locklab_scenarios::real::{self, VirtualLibrary};
 use locklab_scenarios::test_report::{TestFinding, TestReport};
 use std::path::Path;
@@ -38,7 +41,18 @@ pub(super) fn directory(argument: &str) -> Option<&Path> {
 /// Fails for a directory that holds neither an application nor an adapter.
 pub(super) fn reject_undescribed(argument: &str) -> Result<(), CliError> {
     let path = Path::new(argument);
-    if !path.is_dir() || path.join("adapter.toml").exists() || real::adapter(argument).is_ok() {
+    if path.join("adapter.toml").exists() || real::adapter(argument).is_ok() {
+        return Ok(());
+    }
+    if let Some(source) = import::source(path) {
+        return Err(CliError::asked(format!(
+            "`{}` has no {APP_FILE}\n  help: `{} --new` writes one from {}",
+            visible_path(import::directory(path)),
+            visible(&command("test", path)),
+            visible_path(&source)
+        )));
+    }
+    if !path.is_dir() {
         return Ok(());
     }
     Err(CliError::asked(format!(
@@ -49,11 +63,28 @@ pub(super) fn reject_undescribed(argument: &str) -> Result<(), CliError> {
     )))
 }
 
-/// Creates an example.
+/// Fails if the test of a library has the flags of an application.
+pub(super) fn reject_flags(test: &Test) -> Result<(), CliError> {
+    if test.variables.env.is_empty() && test.faults.is_empty() {
+        return Ok(());
+    }
+    reject_undescribed(&test.adapter)?;
+    Err(CliError::asked(format!(
+        "`--env` and `--faults` are for an application, but `{}` is not a directory with an {APP_FILE}",
+        visible(&test.adapter)
+    )))
+}
+
+/// Describes the project in a directory, or else creates an example.
 pub(super) fn create(directory: &Path) -> Result<Exit, CliError> {
+    if import::source(directory).is_some() {
+        return import::run(directory);
+    }
     let shown = visible_path(directory);
     if directory.exists() && !directory.read_dir().is_ok_and(|mut it| it.next().is_none()) {
-        return Err(CliError::asked(format!("`{shown}` already exists; choose a new directory")));
+        return Err(CliError::asked(format!(
+            "`{shown}` already exists, and has no Compose file or Procfile; choose a new directory for an example"
+        )));
     }
     output::folder_at(directory)?;
     output::write_folder(directory, |it| {
@@ -61,7 +92,7 @@ pub(super) fn create(directory: &Path) -> Result<Exit, CliError> {
     });
     let test = command("test", directory);
     output::print(&format!(
-        "Created an application with a bug in {shown}. To find it, run\n  pip install redis\n  {}\n",
+        "Created an application with a bug in {shown}. To find it, run\n  {}\n",
         visible(&test)
     ));
     Ok(Exit::Fine)
@@ -85,7 +116,10 @@ pub(super) fn test(
         )));
     }
     VirtualLibrary::check_platform().map_err(CliError::asked)?;
-    let application = open_application(new_site()?, directory)?;
+    let mut overrides = Overrides::default();
+    overrides.env.extend(test.variables.env.clone());
+    overrides.faults.clone_from(&test.faults);
+    let application = open_application(directory, overrides)?;
     let reporter = Reporter::new(test, accepted, Some(&application));
     application_test::test(&application, &test.settings(), &reporter).map_err(CliError::asked)
 }
@@ -113,7 +147,12 @@ pub(super) fn replay(command: &Replay) -> Result<Option<Exit>, CliError> {
         return Ok(None);
     };
     let recorded = Programs::load(directory).map_err(CliError::asked)?;
-    let application = options.recorded_application(recorded.as_ref())?;
+    let mut overrides = artifact.overrides().clone();
+    overrides.env.extend(command.variables.env.clone());
+    for (key, value) in overrides.env.iter().filter(|_| !quiet) {
+        output::tell(&format!("replaying with {}", visible(&format!("{key}={value}"))));
+    }
+    let application = options.recorded_application(recorded.as_ref(), overrides)?;
     let Some(replay) = replay_within(command, |limits| artifact.replay(&application, limits))?
     else {
         return Ok(Some(Exit::Undecided));
@@ -149,8 +188,9 @@ pub(super) fn shrink(
         return Ok(None);
     };
     crate::stop::end_on_ctrl_c()?;
-    let application = options
-        .recorded_application(Programs::load(directory).map_err(CliError::asked)?.as_ref())?;
+    let recorded = Programs::load(directory).map_err(CliError::asked)?;
+    let application =
+        options.recorded_application(recorded.as_ref(), artifact.overrides().clone())?;
     let gone = || {
         CliError::asked(format!(
             "{:?} is no longer violated, so there is nothing to shrink",

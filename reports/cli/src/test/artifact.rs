@@ -87,6 +87,7 @@ pub(crate) fn replay(command: &Replay) -> Result<Option<Exit>, CliError> {
     let Some(artifact) = TestArtifact::load(directory).map_err(CliError::asked)? else {
         return super::application::replay(command);
     };
+    command.reject_variables()?;
     let library = options.open_recorded(directory, &artifact)?;
     let Some((replay, notes)) =
         replay_within(command, |limits| artifact.replay_within(&library, limits))?

@@ -1,6 +1,7 @@
 //! An application that is ready to run in virtual time.
 
-use super::config::{AppFile, Endpoint, Variable, Words, WorkerSpec};
+use super::config::{APP_FILE, AppFile, Endpoint, Words, WorkerSpec};
+use super::context::{Context, Overrides, why_invalid};
 use super::focus::Focus;
 use super::variables;
 use crate::supervision::clocks::Epoch;
@@ -9,7 +10,7 @@ use crate::virtual_time::scripted::Conditions;
 use crate::virtual_time::topology::Topology;
 use crate::{RealError, Recipe, Site};
 use locklab_scenarios_core::artifact::Programs;
-use locklab_virtual_time::Command;
+use locklab_virtual_time::{Command, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
@@ -37,6 +38,7 @@ pub struct Application {
     /// How many of those run from the start. The others are the successors in rolling deploys.
     pub(super) initial_workers: usize,
     variables: BTreeMap<String, String>,
+    pub(super) overrides: Overrides,
     /// What the checks read, once a survey has shown it.
     pub(super) focus: OnceLock<Focus>,
     /// The kinds of request in the survey, and those of jobs that are too rare for it.
@@ -65,17 +67,44 @@ impl Application {
     ///
     /// One message, with the place of the problem.
     pub fn open(site: Site, directory: &Path) -> Result<Self, String> {
-        let (file, mut recipes) = AppFile::load(directory).map_err(|why| why.to_string())?;
+        Self::open_with(site, directory, Overrides::default())
+    }
+
+    /// Like [`open`](Self::open), with other variables or faults than those of `app.toml`.
+    ///
+    /// # Errors
+    ///
+    /// One message, with the place of the problem.
+    pub fn open_with(site: Site, directory: &Path, overrides: Overrides) -> Result<Self, String> {
+        let (mut file, mut recipes) = AppFile::load(directory).map_err(|why| why.to_string())?;
+        file.faults.select(&overrides.faults)?;
+        if let Some(why) = overrides.env.iter().find_map(|(name, value)| why_invalid(name, value)) {
+            return Err(format!("`--env`: {why}"));
+        }
         let directory = directory.canonicalize().map_err(|why| why.to_string())?;
         file.build.iter().try_for_each(|words| build(words, &directory))?;
+        let mut own = file.contexts().filter_map(|it| it.directory);
+        if let Some(missing) = own.find(|it| !directory.join(it).is_dir()) {
+            let missing = directory.join(missing);
+            return Err(format!(
+                "{} is not a directory; correct `directory` in {APP_FILE}",
+                missing.display()
+            ));
+        }
+        drop(own);
         for endpoint in &file.endpoints {
             recipes.push(recorder(endpoint)?);
         }
         let servers = Vec::from_iter(recipes.iter().map(|it| it.name.replace('/', "-"))).join("+");
-        let ports = Vec::from_iter(file.endpoints.iter().map(|it| (&*it.name, it.port)));
+        let mut ports = Vec::from_iter(file.endpoints.iter().map(|it| (&*it.name, it.port)));
+        ports.extend(file.servers().filter_map(|it| Some((&*it.name, it.port?))));
         let topology =
             Topology::new(site, recipes, &ports, &directory).map_err(|why| why.to_string())?;
-        let mut variables = variables::of_services(&topology.services());
+        let services = topology.services();
+        let mut variables = variables::of_services(&services);
+        file.servers().for_each(|server| server.sign(&services, &mut variables));
+        let accounts = Vec::from_iter(file.servers().filter_map(|it| it.account(&services)));
+        file.setup.0.splice(0..0, accounts);
         for Endpoint { name, port, .. } in &file.endpoints {
             variables.insert(variables::prefix(name) + "_URL", format!("http://{name}:{port}"));
         }
@@ -98,6 +127,7 @@ impl Application {
             workers,
             initial_workers,
             variables,
+            overrides,
             focus,
             usual,
             rare,
@@ -127,19 +157,28 @@ impl Application {
     pub fn programs(&self) -> Programs {
         let ((adapter, server), mut files) =
             (self.sources(), self.files.get().cloned().unwrap_or_default());
-        files.push(self.directory.join(super::APP_FILE));
+        files.push(self.directory.join(APP_FILE));
+        files.extend(self.file.env_files().map(|file| self.directory.join(file)));
         files.extend(std::env::current_exe());
         Programs { adapter, server, library: self.name(), files: Topology::hash(&files) }
     }
 
     pub(super) fn start_servers(&self, conditions: Conditions) -> Result<Machines, RealError> {
         let names = |(name, spec): &(String, usize)| {
-            vec![name.clone(), self.file.workers[*spec].name.clone()]
+            let spec = &self.file.workers[*spec];
+            Vec::from_iter([name, &spec.name].into_iter().chain(&spec.hosts).cloned())
         };
         let conditions = Conditions { clients: self.workers.len(), ..conditions };
         let mut names = Vec::from_iter(self.workers.iter().map(names));
         names[self.initial_workers..].iter_mut().for_each(|names| names.truncate(1));
         let mut machines = Machines::start(&self.topology, conditions, &names)?;
+        for server in self.file.servers() {
+            for (host, slot) in
+                server.hosts.iter().filter_map(|it| Some((it, self.server_named(&server.name)?)))
+            {
+                machines.world().add_name(NodeId(slot), host);
+            }
+        }
         super::kubernetes::install_credentials(self, machines.world())?;
         Ok(machines)
     }
@@ -188,13 +227,44 @@ impl Application {
         slot < self.topology.servers() - self.file.endpoints.len()
     }
 
-    pub(super) fn command(&self, words: &Words, env: &BTreeMap<String, Variable>) -> Command {
-        let mut command = self.topology.command(&words.0, &self.directory);
+    pub(super) fn command(&self, words: &Words, context: Context<'_>) -> Command {
+        let own = context.directory.map(|it| self.directory.join(it));
+        let mut command = self.topology.command(&words.0, own.as_ref().unwrap_or(&self.directory));
         command.env.extend(self.variables.clone());
+        let env = self.file.env.iter().chain(context.env.into_iter().flatten());
+        command.env.extend(env.map(|(key, it)| (key.clone(), it.0.clone())));
+        command.env.extend(self.overrides.env.clone());
+        let first = context.path.iter().chain(&self.file.path.0);
+        let first =
+            String::from_iter(first.map(|it| format!("{}:", self.directory.join(it).display())));
+        command.env.entry("PATH".to_owned()).or_default().insert_str(0, &first);
         command
-            .env
-            .extend(self.file.env.iter().chain(env).map(|(key, it)| (key.clone(), it.0.clone())));
-        command
+    }
+
+    /// What a report says about the settings of its test.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let Self { file, overrides, .. } = self;
+        let is_chosen =
+            file.env.contains_key("DATABASE_URL") || overrides.env.contains_key("DATABASE_URL");
+        let mut warnings =
+            Vec::from_iter(variables::ambiguity(&self.topology.services()).filter(|_| !is_chosen));
+        for tagged in file.servers().map(|it| &it.config).filter(|it| it.contains(':')) {
+            warnings.extend(crate::server_name(tagged).map(|name| {
+                format!("`{tagged}` runs the installed version; `{name}@VERSION` selects another")
+            }));
+        }
+        let limits = file.faults.describe();
+        if !limits.is_empty() {
+            warnings.push(format!("the faults are limited, as `[faults]` states: {limits}"));
+        }
+        if !overrides.faults.is_empty() {
+            warnings.push(format!("`--faults` selects only {}", overrides.faults.join(", ")));
+        }
+        if !overrides.env.is_empty() {
+            let names = Vec::from_iter(overrides.env.keys().map(String::as_str));
+            warnings.push(format!("`--env` sets {}", names.join(", ")));
+        }
+        warnings
     }
 }
 

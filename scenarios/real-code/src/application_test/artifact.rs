@@ -2,6 +2,7 @@
 
 use super::application::{Application, failure};
 use super::case::{Case, Fault, MAX_EXTRA_ATTEMPTS};
+use super::context::Overrides;
 use super::driver::Mode;
 use super::outcome::Verdict;
 use super::plan::{single_faults, standard_cases};
@@ -31,6 +32,9 @@ pub struct ApplicationArtifact {
     check: String,
     hash: String,
     case: Case,
+    /// Those of the application when the artifact was saved.
+    #[serde(default, skip_serializing_if = "Overrides::is_empty")]
+    overrides: Overrides,
 }
 
 /// The result of replaying a finding in an application.
@@ -53,7 +57,13 @@ fn hash(run: &Run) -> String {
 
 impl ApplicationArtifact {
     pub(super) fn new(run: &Run, check: &str) -> Self {
-        Self { check: check.to_owned(), hash: hash(run), case: run.case.clone() }
+        let overrides = Overrides::default();
+        Self { check: check.to_owned(), hash: hash(run), case: run.case.clone(), overrides }
+    }
+
+    /// The variables and faults that the command line gave to the test that saved it.
+    pub fn overrides(&self) -> &Overrides {
+        &self.overrides
     }
 
     /// The name of the invariant or assertion.
@@ -76,7 +86,8 @@ impl ApplicationArtifact {
     ///
     /// If a file cannot be written.
     pub fn save(&self, directory: &Path, application: &Application) -> io::Result<()> {
-        artifact::save(&directory.join(FILE), self, &application.programs())
+        let saved = Self { overrides: application.overrides.clone(), ..self.clone() };
+        artifact::save(&directory.join(FILE), &saved, &application.programs())
     }
 
     /// Returns the first run in which the check fails or cannot run, or else one that passes. If

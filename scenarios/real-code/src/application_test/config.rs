@@ -1,14 +1,16 @@
 //! The description of an application: `app.toml`.
 
+use super::context::{Context, Paths, Setup, add_env_files, why_invalid};
 use super::invariant::Invariant;
 use super::limits::{Limits, Target};
-use crate::{Recipe, recipe, recipe_text};
+use super::server::{Entry, Server};
+use crate::Recipe;
 use locklab_scenarios_core::input::read_input;
 use locklab_scenarios_core::scenario::ScenarioError;
 use locklab_sim::text::optional_duration;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The name of the file that describes an application.
@@ -30,11 +32,18 @@ const HELP: &str = "`locklab test DIR --new` creates a working example";
 #[serde(deny_unknown_fields)]
 pub(super) struct AppFile {
     #[serde(default)]
-    servers: Vec<String>,
+    servers: Vec<Entry>,
     pub(super) build: Option<Words>,
-    pub(super) setup: Option<Words>,
+    #[serde(default)]
+    pub(super) setup: Setup,
+    /// Once the file is loaded, every `env` includes the variables of its `env_file`.
     #[serde(default)]
     pub(super) env: BTreeMap<String, Variable>,
+    #[serde(default)]
+    env_file: Paths,
+    /// The directories that come first in `PATH`.
+    #[serde(default)]
+    pub(super) path: Paths,
     /// The shortest run.
     #[serde(default, with = "optional_duration")]
     pub(super) duration: Option<Duration>,
@@ -66,6 +75,14 @@ pub(super) struct WorkerSpec {
     pub(super) count: usize,
     #[serde(default)]
     pub(super) env: BTreeMap<String, Variable>,
+    #[serde(default)]
+    env_file: Paths,
+    directory: Option<PathBuf>,
+    #[serde(default)]
+    path: Paths,
+    /// Further host names.
+    #[serde(default)]
+    pub(super) hosts: Vec<String>,
     restart: Option<Restart>,
     #[serde(default, with = "optional_duration")]
     pub(super) every: Option<Duration>,
@@ -151,6 +168,10 @@ impl TryFrom<toml::Value> for Variable {
 }
 
 impl WorkerSpec {
+    pub(super) fn context(&self) -> Context<'_> {
+        Context { directory: self.directory.as_deref(), path: &self.path.0, env: Some(&self.env) }
+    }
+
     /// Whether a rolling deploy replaces it. Only a service under an orchestrator has those.
     pub(super) fn is_deployed(&self) -> bool {
         self.restart() == Restart::Always && self.every.is_none() && !self.reliable
@@ -164,6 +185,32 @@ impl WorkerSpec {
 /// The offending text of the file, and the reason.
 pub(super) type Problem = (String, String);
 
+/// The first header that has single brackets instead of double ones, or the reverse.
+fn wrong_brackets(text: &str) -> Option<Problem> {
+    text.lines().find_map(|line| {
+        let header = line.split('#').next()?.trim();
+        let name = header.strip_prefix('[')?.strip_suffix(']')?;
+        let (is_double, name) = (name.starts_with('['), name.trim_matches(['[', ']', ' ']));
+        let (key, rest) = name.split_once('.').unwrap_or((name, ""));
+        let why = match (key.trim_end_matches('s'), is_double) {
+            (key @ ("worker" | "invariant" | "endpoint"), false)
+                if rest.is_empty() || !text.contains(&format!("[[{key}]]")) =>
+            {
+                let name = if rest.is_empty() {
+                    String::new()
+                } else {
+                    format!(", and `name = {rest:?}` below it")
+                };
+                format!("write `[[{key}]]` with double brackets, once for each {key}{name}")
+            }
+            ("server", false) => r#"write `servers = ["redis"]` at the top of the file"#.to_owned(),
+            ("fault" | "env", true) => format!("write `[{name}]` with single brackets"),
+            _ => return None,
+        };
+        Some((header.to_owned(), why))
+    })
+}
+
 impl AppFile {
     /// Reads the file in this directory, and the configurations of its servers.
     pub(super) fn load(directory: &Path) -> Result<(Self, Vec<Recipe>), ScenarioError> {
@@ -171,26 +218,51 @@ impl AppFile {
         let called = file.display().to_string().replace('\n', "\\n");
         let bytes = read_input(&file).map_err(|why| ScenarioError::unread(&called, &why, HELP))?;
         let text = String::from_utf8(bytes).map_err(|_| ScenarioError::not_text(&called))?;
-        let read: Self =
-            toml::from_str(&text).map_err(|why| ScenarioError::of_toml(&called, &text, &why))?;
-        let recipes = read.recipes(directory).and_then(|it| read.check(&it).map(|()| it));
         let placed =
             |(words, why): Problem| ScenarioError::of_words((&called, &text), &words, why, HELP);
+        let mut read: Self = toml::from_str(&text).map_err(|why| {
+            wrong_brackets(&text)
+                .map_or_else(|| ScenarioError::of_toml(&called, &text, &why), placed)
+        })?;
+        read.read_env_files(directory).map_err(placed)?;
+        let recipes = read.recipes(directory).and_then(|it| read.check(&it).map(|()| it));
         Ok((read, recipes.map_err(placed)?))
+    }
+
+    pub(super) fn servers(&self) -> impl Iterator<Item = &Server> {
+        self.servers.iter().map(|entry| &entry.0)
+    }
+
+    pub(super) fn env_files(&self) -> impl Iterator<Item = &PathBuf> {
+        let own = self.workers.iter().map(|it| &it.env_file);
+        let own = own.chain(self.setup.0.iter().map(|it| &it.env_file));
+        own.chain([&self.env_file]).flat_map(|it| &it.0)
+    }
+
+    pub(super) fn contexts(&self) -> impl Iterator<Item = Context<'_>> {
+        let workers = self.workers.iter().map(WorkerSpec::context);
+        workers.chain(self.setup.0.iter().map(|it| it.context()))
+    }
+
+    fn read_env_files(&mut self, directory: &Path) -> Result<(), Problem> {
+        let own = self.workers.iter_mut().map(|it| (&mut it.env, &it.env_file));
+        let own = own.chain(self.setup.0.iter_mut().map(|it| (&mut it.env, &it.env_file)));
+        own.chain([(&mut self.env, &self.env_file)])
+            .try_for_each(|(env, files)| add_env_files(env, files, directory))
     }
 
     pub(super) fn longest_schedule(&self) -> Duration {
         self.workers.iter().filter_map(|it| it.every).max().unwrap_or_default()
     }
 
-    fn recipes(&self, directory: &Path) -> Result<Vec<Recipe>, Problem> {
-        let read = |name: &String| {
-            let beside = directory.join(name);
-            let is_file = recipe_text(name).is_err() && beside.is_file();
-            let called = if is_file { beside.display().to_string() } else { name.clone() };
-            recipe(&called).map_err(|why| (format!("{name:?}"), why))
-        };
-        self.servers.iter().map(read).collect()
+    fn recipes(&mut self, directory: &Path) -> Result<Vec<Recipe>, Problem> {
+        let mut recipes = Vec::new();
+        for Entry(server) in &mut self.servers {
+            let recipe = server.recipe(directory, &recipes);
+            recipes.push(recipe.map_err(|why| (format!("{:?}", server.config), why))?);
+            self.faults.rename(&server.hosts, &server.name)?;
+        }
+        Ok(recipes)
     }
 
     fn check(&self, recipes: &[Recipe]) -> Result<(), Problem> {
@@ -235,9 +307,8 @@ impl AppFile {
                 return fail(&format!("{key} ="), format!("`{key}` must be from 100ms to 1day"));
             }
         }
-        let variables = self.workers.iter().flat_map(|it| it.env.keys()).chain(self.env.keys());
-        if let Some(name) = variables.into_iter().find(|it| it.is_empty() || it.contains('=')) {
-            return fail(name, format!("{name:?} is not the name of a variable"));
+        for (name, value) in self.contexts().filter_map(|it| it.env).flatten().chain(&self.env) {
+            why_invalid(name, &value.0).map_or(Ok(()), |why| fail(name, why))?;
         }
         self.check_names(recipes)
     }
@@ -256,18 +327,20 @@ impl AppFile {
             }
         }
         let mut hosts = BTreeSet::new();
-        for (written, recipe) in self.servers.iter().zip(recipes) {
+        for (server, recipe) in self.servers().zip(recipes) {
             let own = BTreeSet::from_iter(recipe.processes.iter().map(|it| it.name.as_str()));
             if let Some(name) = own.into_iter().find(|name| !hosts.insert(*name)) {
                 let why = format!(
-                    "two servers have the host name `{name}`; remove one, or copy its configuration with `locklab adapter servers` and rename the process"
+                    "two servers have the host name `{name}`; remove one, or rename it, as in `{{ config = \"redis\", hosts = [\"cache\"] }}`"
                 );
-                return Err((format!("{written:?}"), why));
+                return Err((format!("{:?}", server.config), why));
             }
         }
         // Workers may share a name: they are numbered through.
         let workers = BTreeSet::from_iter(self.workers.iter().map(|it| &it.name));
-        for name in self.endpoints.iter().map(|it| &it.name).chain(workers) {
+        let aliases = self.servers().map(|it| &it.hosts);
+        let aliases = aliases.chain(self.workers.iter().map(|it| &it.hosts)).flatten();
+        for name in self.endpoints.iter().map(|it| &it.name).chain(workers).chain(aliases) {
             let is_allowed = |it: char| it.is_ascii_alphanumeric() || "-_.".contains(it);
             let is_host_name = name.starts_with(|it: char| it.is_ascii_alphabetic())
                 && name.len() < 60

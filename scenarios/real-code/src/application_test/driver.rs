@@ -168,10 +168,11 @@ impl<'a> Driver<'a> {
     pub(super) fn load(&mut self, warm_up: Duration) -> Result<(), RealError> {
         let file = &self.application.file;
         self.create_directory(Path::new(SHARED_DIRECTORY))?;
-        if let Some(setup) = &file.setup {
-            let outcome = self.execute(setup)?;
+        for step in &file.setup.0 {
+            let outcome = self.execute_in(&step.command, step.context())?;
             if !outcome.is_success() {
-                let why = format!("`setup` in {APP_FILE} failed: {}", outcome.describe());
+                let name = step.name.as_ref().map(|it| format!(" at {it:?}")).unwrap_or_default();
+                let why = format!("`setup` in {APP_FILE} failed{name}: {}", outcome.describe());
                 return Err(failure("set up the application", why));
             }
         }

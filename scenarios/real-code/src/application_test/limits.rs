@@ -38,7 +38,12 @@ pub(super) enum Target {
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(transparent)]
-pub(super) struct Limits(BTreeMap<String, Entry>);
+pub(super) struct Limits(
+    BTreeMap<String, Entry>,
+    /// The only kinds to inject, unless it is empty.
+    #[serde(skip)]
+    Vec<String>,
+);
 
 #[derive(Debug, Deserialize)]
 #[serde(try_from = "toml::Value")]
@@ -63,7 +68,9 @@ impl TryFrom<toml::Value> for Entry {
             toml::Value::Table(table) if !table.values().any(toml::Value::is_table) => {
                 let entries =
                     table.into_iter().map(|(kind, limit)| Ok((kind, Self::try_from(limit)?)));
-                entries.collect::<Result<_, String>>().map(|all| Self::Target(Limits(all)))
+                entries
+                    .collect::<Result<_, String>>()
+                    .map(|all| Self::Target(Limits(all, Vec::new())))
             }
             _ => Err(r#"expected `true`, `false` or the longest duration, such as "5s""#.into()),
         }
@@ -84,11 +91,46 @@ impl Limits {
     /// The longest fault of a kind that must be tolerated, if any. The first target that has a limit
     /// of its own decides.
     pub(super) fn longest(&self, kind: &str, targets: &[&str]) -> Option<Ticks> {
+        // `server` is the only kind that includes others.
+        let is_selected = |it: &String| it == kind || it == "server" && OF_SERVERS.contains(&kind);
+        if !self.1.is_empty() && !self.1.iter().any(is_selected) {
+            return None;
+        }
         let tables = targets.iter().filter_map(|name| match self.0.get(*name)? {
             Entry::Target(table) => Some(table),
             Entry::Kind(_) => None,
         });
         tables.chain([self]).find_map(|table| table.stated(kind)).unwrap_or(Some(MAX_SIZE))
+    }
+
+    /// Excludes all other kinds, and admits these even if the table excludes them for all targets.
+    pub(super) fn select(&mut self, selected: &[String]) -> Result<(), String> {
+        let kinds = KINDS.map(|(kind, _)| kind);
+        if let Some(kind) = selected.iter().find(|it| !kinds.contains(&it.as_str())) {
+            return Err(format!("`--faults`: {}", unknown("fault", kind, kinds)));
+        }
+        for kind in selected {
+            if self.stated(kind) == Some(None) {
+                self.0.insert(kind.clone(), Entry::Kind(Some(MAX_SIZE)));
+            }
+        }
+        self.1 = selected.to_vec();
+        Ok(())
+    }
+
+    /// Gives a server the table that one of its other host names has.
+    pub(super) fn rename(&mut self, hosts: &[String], name: &str) -> Result<(), Problem> {
+        for host in hosts {
+            if let Some(Entry::Target(_)) = self.0.get(host)
+                && let Some(table) = self.0.remove(host)
+                && self.0.insert(name.to_owned(), table).is_some()
+            {
+                let why =
+                    format!("{host} is the server {name}, which has other limits too; join them");
+                return Err((format!("faults.{host}"), why));
+            }
+        }
+        Ok(())
     }
 
     fn stated(&self, kind: &str) -> Option<Option<Ticks>> {
@@ -159,5 +201,18 @@ mod tests {
         assert_eq!(limits.longest("restart", &["redis"]), None);
         assert_eq!(limits.longest("restart", &["postgres"]), Some(1000));
         assert_eq!(limits.longest("failover", &["postgres"]), Some(MAX_SIZE));
+    }
+
+    #[test]
+    fn a_selection_keeps_durations_and_the_limits_of_targets() {
+        let text = "pause = '5s'\ncrash = false\nweb.crash = false";
+        let mut limits: Limits = toml::from_str(text).unwrap();
+        limits.select(&["crash", "pause", "server"].map(str::to_owned)).unwrap();
+        assert_eq!(limits.longest("pause", &["worker"]), Some(5000));
+        assert_eq!(limits.longest("crash", &["worker"]), Some(MAX_SIZE));
+        assert_eq!(limits.longest("restart", &["redis"]), Some(MAX_SIZE));
+        for (kind, target) in [("crash", "web"), ("stop", "worker"), ("delay", "worker")] {
+            assert_eq!(limits.longest(kind, &[target]), None, "{kind}");
+        }
     }
 }

@@ -115,12 +115,7 @@ fn empty_report(application: &Application) -> TestReport {
     for name in super::catalogue::declared(&application.directory) {
         report.count_check((&name, guarantee(&name)), 0);
     }
-    let ambiguity = super::variables::ambiguity(&application.topology.services());
-    report.warnings.extend(ambiguity.filter(|_| !file.env.contains_key("DATABASE_URL")));
-    let limits = file.faults.describe();
-    if !limits.is_empty() {
-        report.warnings.push(format!("the faults are limited, as `[faults]` states: {limits}"));
-    }
+    report.warnings.extend(application.warnings());
     report
 }
 

@@ -11,7 +11,7 @@ use locklab_formats::ReplayCommands;
 use locklab_formats::visible::visible;
 use locklab_scenarios::artifact::Programs;
 use locklab_scenarios::program;
-use locklab_scenarios::real::application_test::Application;
+use locklab_scenarios::real::application_test::{Application, Overrides};
 use locklab_scenarios::real::{self, Site, VirtualLibrary};
 use locklab_scenarios::registry::Registry;
 use std::path::Path;
@@ -182,8 +182,12 @@ fn arguments(adapter: &str, server: Option<&str>) -> String {
 }
 
 /// Reads an application, and records that the user trusts it.
-pub(crate) fn open_application(site: Site, directory: &Path) -> Result<Application, CliError> {
-    let application = Application::open(site, directory).map_err(CliError::asked)?;
+pub(crate) fn open_application(
+    directory: &Path,
+    overrides: Overrides,
+) -> Result<Application, CliError> {
+    let application =
+        Application::open_with(new_site()?, directory, overrides).map_err(CliError::asked)?;
     let (directory, servers) = application.sources();
     used::record(&directory, &servers);
     Ok(application)
@@ -194,6 +198,7 @@ impl super::LibraryOptions {
     pub(crate) fn recorded_application(
         &self,
         recorded: Option<&Programs>,
+        overrides: Overrides,
     ) -> Result<Application, CliError> {
         let directory = match (self.adapter.as_slice(), recorded) {
             _ if self.server.is_some() || !self.options().is_empty() => {
@@ -208,6 +213,6 @@ impl super::LibraryOptions {
                 ));
             }
         };
-        open_application(new_site()?, Path::new(directory))
+        open_application(Path::new(directory), overrides)
     }
 }

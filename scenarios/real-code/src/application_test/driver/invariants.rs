@@ -6,6 +6,7 @@ use crate::RealError;
 use crate::application_test::application::SHARED_DIRECTORY;
 use crate::application_test::assertions::AssertionFiles;
 use crate::application_test::config::Words;
+use crate::application_test::context::Context;
 use crate::application_test::invariant::{Invariant, Test, Url, sql_command};
 use crate::application_test::outcome::{Outcome, Verdict, last_lines};
 use crate::application_test::requests::{AtLeastOnce, Expected, Requests};
@@ -56,7 +57,9 @@ impl Driver<'_> {
 
     fn rows(&mut self, query: &str) -> Attempt<Option<String>> {
         let words = sql_command(query, |name| self.application.server_named(name).is_some());
-        let rows = self.lines(&words.expect("the servers have been checked"))?;
+        let mut words = words.expect("the servers have been checked");
+        words.0.extend(self.application.file.servers().flat_map(|it| it.sql_options()));
+        let rows = self.lines(&words)?;
         Ok(rows.map(|rows| {
             rows.last().map(|row| format!("the query returns the row `{}`", last_lines(row)))
         }))
@@ -174,8 +177,16 @@ impl Driver<'_> {
 
     /// Runs a command to its end, on the machine that no fault reaches.
     pub(super) fn execute(&mut self, words: &Words) -> Result<Outcome, RealError> {
+        self.execute_in(words, Context::default())
+    }
+
+    pub(super) fn execute_in(
+        &mut self,
+        words: &Words,
+        context: Context<'_>,
+    ) -> Result<Outcome, RealError> {
         self.wake_servers()?;
-        let mut command = self.application.command(words, &BTreeMap::new());
+        let mut command = self.application.command(words, context);
         self.history.commands += 1;
         let mut name = format!("check-{}", self.history.commands);
         if self.case.takes_shortcuts && self.next_command == Start::Aligned {

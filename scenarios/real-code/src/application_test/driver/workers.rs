@@ -113,7 +113,7 @@ impl Driver<'_> {
     fn start_process(&mut self, index: usize) -> Result<(), RealError> {
         let (spec, slot) = (self.application.spec(index), self.application.slot(index));
         let starts = self.history.workers[index].starts;
-        let mut command = self.application.command(&spec.command, &spec.env);
+        let mut command = self.application.command(&spec.command, spec.context());
         let assertions = AssertionFiles::new(&format!("{index}-{starts}"));
         self.create_directory(&assertions.directory)?;
         assertions.announce(&mut command);

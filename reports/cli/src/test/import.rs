@@ -1,0 +1,146 @@
+//! `locklab test DIR --new` for an existing project: writes an `app.toml` from its Compose file, its
+//! Procfile and its `.env`. Nothing of the project is run.
+
+mod build;
+mod compose;
+mod dockerfile;
+mod draft;
+mod files;
+mod procfile;
+mod servers;
+mod services;
+
+use super::reporter::command;
+use crate::error::CliError;
+use crate::output;
+use draft::Draft;
+use locklab_formats::exit::Exit;
+use locklab_formats::terminal::many;
+use locklab_formats::visible::{visible, visible_path};
+use locklab_scenarios::real::application_test::APP_FILE;
+use std::io::Write;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+/// In the order in which Compose prefers them.
+const COMPOSE_FILES: [&str; 4] =
+    ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
+
+const PROCFILE: &str = "Procfile";
+
+fn is_compose_file(path: &Path) -> bool {
+    path.is_file() && path.extension().is_some_and(|it| it == "yml" || it == "yaml")
+}
+
+fn entries(directory: &Path) -> Vec<PathBuf> {
+    let entries = directory.read_dir().into_iter().flatten().flatten();
+    let mut paths = Vec::from_iter(entries.map(|it| it.path()));
+    paths.sort();
+    paths
+}
+
+/// The Compose files that an argument can mean: itself, the default one, or else all that are in
+/// the directory or one level below it.
+fn compose_files(argument: &Path) -> Vec<PathBuf> {
+    let usual = COMPOSE_FILES.iter().map(|name| argument.join(name));
+    if let Some(file) =
+        [argument.to_owned()].into_iter().chain(usual).find(|it| is_compose_file(it))
+    {
+        return vec![file];
+    }
+    let is_named_so = |path: &PathBuf| {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        name.contains("compose") && !name.contains(".override.") && is_compose_file(path)
+    };
+    let near = entries(argument);
+    let visible = near
+        .iter()
+        .filter(|it| !it.file_name().is_some_and(|it| it.as_encoded_bytes().starts_with(b".")));
+    let below = Vec::from_iter(visible.flat_map(|it| entries(it)));
+    near.into_iter().chain(below).filter(is_named_so).collect()
+}
+
+/// A file from which the project that an argument names can be described.
+pub(super) fn source(argument: &Path) -> Option<PathBuf> {
+    let procfile = Some(argument.join(PROCFILE)).filter(|it| it.is_file());
+    compose_files(argument).into_iter().next().or(procfile)
+}
+
+/// The directory of the project that an argument names.
+pub(super) fn directory(argument: &Path) -> &Path {
+    let parent = argument.parent().filter(|it| it.is_dir()).unwrap_or(Path::new("."));
+    if argument.is_dir() { argument } else { parent }
+}
+
+fn read(file: &Path) -> Result<String, String> {
+    let bytes = locklab_scenarios::input::read_input(file);
+    let bytes = bytes.map_err(|why| format!("cannot read `{}`: {why}", file.display()))?;
+    let text =
+        String::from_utf8(bytes).map_err(|_| format!("`{}` is not UTF-8", file.display()))?;
+    Ok(text.trim_start_matches('\u{feff}').to_owned())
+}
+
+fn translate(argument: &Path) -> Result<Draft, String> {
+    let absolute = |path: &Path| {
+        std::path::absolute(path).map(|it| files::normal(&it)).map_err(|why| why.to_string())
+    };
+    let mut draft = Draft::new(absolute(directory(argument))?);
+    match &compose_files(argument)[..] {
+        [] => {}
+        [file] => {
+            services::translate(&compose::Project::read(&absolute(file)?, &mut draft)?, &mut draft)?
+        }
+        all => {
+            let names = Vec::from_iter(all.iter().map(|it| it.display().to_string())).join(", ");
+            return Err(format!(
+                "there are several Compose files: {names}\n  help: name one of them instead of the directory"
+            ));
+        }
+    }
+    let procfile = draft.root.join(PROCFILE);
+    if procfile.is_file() && draft.workers.is_empty() {
+        procfile::translate(&procfile, &mut draft)?;
+    } else if procfile.is_file() {
+        draft.note("The Procfile is not used, because the Compose file has workers.");
+    }
+    if draft.servers.is_empty() {
+        draft.note(r#"No known server was found. Add one, as in `servers = ["redis"]`, or an `[[endpoint]]`."#);
+    }
+    if draft.workers.is_empty() {
+        draft.note("No service runs code of this project. Add a `[[worker]]` with its `command`.");
+    }
+    Ok(draft)
+}
+
+pub(super) fn run(argument: &Path) -> Result<Exit, CliError> {
+    let directory = directory(argument);
+    let file = directory.join(APP_FILE);
+    if file.symlink_metadata().is_ok() {
+        let shown = visible_path(&file);
+        return Err(CliError::asked(format!(
+            "`{shown}` already exists; move it away to get a new one"
+        )));
+    }
+    let draft = translate(argument).map_err(CliError::asked)?;
+    let write = || {
+        let permissions = std::fs::Permissions::from_mode(0o666);
+        let mut new = tempfile::Builder::new().permissions(permissions).tempfile_in(directory)?;
+        new.write_all(draft.render().as_bytes())?;
+        new.persist_noclobber(&file).map_err(|why| why.error)
+    };
+    write().map_err(|why| CliError::unwritable(&file, &why))?;
+    let mut text = format!(
+        "Wrote {} from {}, with {} and {}.\n",
+        visible_path(&file),
+        visible(&draft.sources.join(" and ")),
+        many(draft.servers.len(), "server"),
+        many(draft.workers.len(), "worker"),
+    );
+    if !draft.notes.is_empty() {
+        text += "\nIt differs from the project in these ways:\n";
+        text.extend(draft.notes.iter().map(|note| format!("  - {}\n", visible(note))));
+    }
+    let test = visible(&command("test", directory)).into_owned();
+    output::print(&format!("{text}\nRead it, add an `[[invariant]]`, and run\n  {test}\n"));
+    Ok(Exit::Fine)
+}
