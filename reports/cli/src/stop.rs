@@ -78,7 +78,14 @@ fn listen(heard: impl Fn() + Send + 'static) -> io::Result<()> {
     let hangup = (!outlives_its_terminal()).then_some(SIGHUP);
     let signals = [SIGINT, SIGTERM].into_iter().chain(hangup);
     let mut signals = signal_hook::iterator::Signals::new(signals)?;
-    std::thread::spawn(move || signals.forever().for_each(|_| heard()));
+    std::thread::spawn(move || {
+        while signals.forever().next().is_some() {
+            // `timeout` signals the process and then its group, which is one request.
+            std::thread::sleep(std::time::Duration::from_millis(50));
+            signals.pending().for_each(drop);
+            heard();
+        }
+    });
     Ok(())
 }
 

@@ -1,6 +1,6 @@
 //! Jobs that are too rare for the first minutes, beside frequent work that the check also reads.
 
-use super::{Project, WORK};
+use super::{NO_RETRY, Project, WORK};
 
 /// A worker that sends a heartbeat every minute, and runs `job` whenever a period begins.
 fn project(period: u32, job: &str) -> Project {
@@ -38,4 +38,22 @@ fn a_daily_job_that_no_run_reaches_is_inconclusive() {
 fn a_reaction_to_a_jump_of_the_clock_is_not_a_rare_job() {
     let job = "[ $((now - last)) -lt 2 ] || bash http.sh POST /overslept";
     project(600, job).expect(TEST, 0, &[]);
+}
+
+#[test]
+fn a_second_rare_job_is_tested_too() {
+    let jobs = |charge: &str| {
+        format!(
+            "bash http.sh POST /tidy; [ $((now % 5)) != 0 ] || {{ touch $SHARED_DIR/done; {charge}; }}"
+        )
+    };
+    let retries = jobs("until bash http.sh POST /charge; do :; done");
+    project(720, &retries).expect(TEST, 1, &["2 charges, after a connection reset"]);
+}
+
+#[test]
+fn a_worker_that_does_not_survive_the_jump_makes_the_test_inconclusive() {
+    let project = project(600, "[ $((now - last)) -lt 2 ] || exit 1");
+    project.configure(&[(WORK, r#""bash worker.sh""#), NO_RETRY]);
+    project.expect(TEST, 3, &["rare jobs could not be looked for"]);
 }

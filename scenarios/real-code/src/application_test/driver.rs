@@ -84,6 +84,8 @@ pub(super) struct History {
     pub(super) leader_changes: u64,
     /// When a probe has moved the clocks ahead.
     pub(super) jumps: Vec<Time>,
+    /// Why the probe ended before it had made and watched all its jumps.
+    pub(super) probe_failure: Option<String>,
     /// How many commands have run on the machine of the checks.
     commands: u32,
     /// The last request on each connection.

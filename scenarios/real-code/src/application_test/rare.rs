@@ -12,7 +12,7 @@ use super::survey::{HORIZON, LEAD, Survey};
 use super::traffic::Message;
 use crate::RealError;
 use locklab_protocols::time::Time;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// What a look ahead has found.
@@ -36,31 +36,59 @@ impl Application {
     }
 }
 
-/// The kinds of work that first appear after the jump by hours, and after the jump by weeks.
-fn hints(runner: &mut Runner<'_>, case: Case) -> Result<[BTreeSet<String>; 2], RealError> {
+/// What a probe has seen.
+struct Hints {
+    /// The kinds of work that first appear after the jump by hours, and after the jump by weeks.
+    kinds: [BTreeSet<String>; 2],
+    failure: Option<String>,
+}
+
+fn probe(runner: &mut Runner<'_>, case: Case) -> Result<Hints, RealError> {
     let application = runner.application;
     let history = runner.run_in(case, Mode::Probe)?.history;
     let mut known = application.usual.get().cloned().unwrap_or_default();
-    let mut hints = [(); 2].map(|()| BTreeSet::new());
+    let mut kinds = [(); 2].map(|()| BTreeSet::new());
     for request in history.messages().filter(|it| it.is_request) {
         let jumps = history.jumps.iter().filter(|at| **at <= request.sent).count();
         if known.insert(kind(request)) && jumps > 1 && application.is_work(request) {
-            hints[jumps - 2].insert(kind(request));
+            kinds[jumps - 2].insert(kind(request));
         }
+    }
+    Ok(Hints { kinds, failure: history.probe_failure })
+}
+
+/// The hints on which two probes agree, because a name that is random will not come again.
+fn hints(runner: &mut Runner<'_>, seed: u64) -> Result<Hints, RealError> {
+    let mut hints = probe(runner, Case::first(seed))?;
+    if hints.kinds.iter().any(|it| !it.is_empty()) {
+        let again = probe(runner, Case::first(seed.wrapping_add(1)))?;
+        for (kinds, again) in hints.kinds.iter_mut().zip(again.kinds) {
+            kinds.retain(|it| again.contains(it));
+        }
+        hints.failure = hints.failure.or(again.failure);
     }
     Ok(hints)
 }
 
-fn first_job(application: &Application, history: &History) -> Option<Time> {
-    history.messages().find(|it| application.is_rare_work(it)).map(|it| it.sent)
+/// When each kind of rare work first appears.
+fn first_times(application: &Application, history: &History) -> BTreeMap<String, Time> {
+    let rare = history.messages().rev().filter(|it| application.is_rare_work(it));
+    rare.map(|it| (kind(it), it.sent)).collect()
 }
 
-/// The run without faults and the standard cases of a job that begins at about this time.
-fn cases_at(runner: &mut Runner<'_>, case: &Case, time: Time) -> Result<Vec<Case>, RealError> {
+/// The run without faults and the standard cases of a job that begins at about this time, and the
+/// kinds of rare work that they cover.
+fn cases_at(
+    runner: &mut Runner<'_>,
+    case: &Case,
+    time: Time,
+) -> Result<(Vec<Case>, BTreeSet<String>), RealError> {
     let application = runner.application;
     let case = Case { warm_up_ms: ticks(time.since(Time::ZERO + LEAD)), ..case.clone() };
     let history = runner.run_in(case.clone(), Mode::SeekRare(time + LEAD * 6))?.history;
-    let Some(first) = first_job(application, &history) else { return Ok(Vec::new()) };
+    let mut times = first_times(application, &history);
+    times.retain(|_, at| *at >= history.start);
+    let Some(first) = times.values().min().copied() else { return Ok(Default::default()) };
     let length_ms = ticks(history.end.since(history.start));
     let mut survey = Survey::of(application, case, history);
     survey.base.length_ms = length_ms;
@@ -68,36 +96,48 @@ fn cases_at(runner: &mut Runner<'_>, case: &Case, time: Time) -> Result<Vec<Case
     let is_at_job = |sent_ns| Time(sent_ns) + Duration::from_secs(1) >= first;
     cases.retain(|case| case.faults.iter().all(|fault| is_at_job(fault.sent_ns)));
     cases.insert(0, survey.base);
-    Ok(cases)
+    Ok((cases, times.into_keys().collect()))
+}
+
+/// The cases of all jobs that a run reaches, and a kind of rare work that they leave untested.
+fn cases_of_jobs(
+    runner: &mut Runner<'_>,
+    case: &Case,
+    kinds: &BTreeSet<String>,
+) -> Result<(Vec<Case>, Option<String>), RealError> {
+    let end = Time::ZERO + HORIZON;
+    let history = runner.run_in(case.clone(), Mode::SeekAllRare(end))?.history;
+    let mut times = first_times(runner.application, &history);
+    // What has not come by the time of the jump was only a reaction to it.
+    let is_complete = history.end >= end || !history.has_work_left;
+    let mut untested = kinds.iter().find(|it| !is_complete && !times.contains_key(*it)).cloned();
+    let mut cases = Vec::new();
+    while let Some((next, time)) = times.clone().into_iter().min_by_key(|(_, at)| *at) {
+        let (more, covered) = cases_at(runner, case, time)?;
+        cases.extend(more);
+        times.retain(|kind, _| *kind != next && !covered.contains(kind));
+        untested = untested.or(Some(next).filter(|it| !covered.contains(it)));
+    }
+    Ok((cases, untested))
 }
 
 pub(super) fn look_ahead(runner: &mut Runner<'_>, seed: u64) -> Result<RareWork, RealError> {
-    let (application, case) = (runner.application, Case::first(seed));
-    let mut found = hints(runner, case.clone())?;
-    // A name that is random will not come again.
-    if found.iter().any(|it| !it.is_empty()) {
-        let again = hints(runner, Case::first(seed.wrapping_add(1)))?;
-        found.iter_mut().zip(again).for_each(|(it, again)| it.retain(|it| again.contains(it)));
-    }
-    let ([hourly, daily], mut work) = (found, RareWork::default());
-    let mut unreached = daily.first().cloned();
-    if let Some(example) = application.rare.get_or_init(|| hourly).first() {
-        let end = Time::ZERO + HORIZON;
-        let history = runner.run_in(case.clone(), Mode::SeekRare(end))?.history;
-        let first = first_job(application, &history);
-        if let Some(time) = first {
-            work.cases = cases_at(runner, &case, time)?;
-        }
-        let is_reaction = first.is_none() && (history.end >= end || !history.has_work_left);
-        if work.cases.is_empty() && !is_reaction {
-            unreached = Some(example.clone());
-        }
-    }
-    work.doubt = unreached.map(|request| {
+    let Hints { kinds: [hourly, daily], failure } = hints(runner, seed)?;
+    let (cases, untested) = match runner.application.rare.get_or_init(|| hourly) {
+        kinds if kinds.is_empty() => Default::default(),
+        kinds => cases_of_jobs(runner, &Case::first(seed), kinds)?,
+    };
+    let untested = untested.or(daily.into_iter().next()).map(|request| {
         format!(
             "a rare job changes what the checks read (`{request}`), but no run lasts until it \
              starts; shorten its interval, or set `duration` to test without it"
         )
     });
-    Ok(work)
+    let failure = failure.map(|why| {
+        format!(
+            "rare jobs could not be looked for, because the application does not survive a jump of \
+             all clocks ({why}); set a `duration` that includes every job"
+        )
+    });
+    Ok(RareWork { cases, doubt: untested.or(failure) })
 }

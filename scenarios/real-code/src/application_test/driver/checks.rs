@@ -6,7 +6,6 @@
 use super::starts::Start;
 use super::{Driver, Entry};
 use crate::RealError;
-use crate::application_test::application::Application;
 use crate::application_test::case::{Case, Fault, duration};
 use crate::application_test::config::PROGRESS;
 use crate::application_test::invariant::Invariant;
@@ -44,6 +43,8 @@ pub(in super::super) enum Mode {
     Seek(Time, Time),
     /// Runs until shortly after the first rare job, at most until this time.
     SeekRare(Time),
+    /// Runs until every rare job has started, at most until this time.
+    SeekAllRare(Time),
     /// Moves all clocks ahead several times, and records what the workers then do.
     Probe,
 }
@@ -67,6 +68,7 @@ fn spread(count: u32, length: Duration) -> Vec<Duration> {
 
 impl<'a> Driver<'a> {
     pub(in super::super) fn run(&mut self, case: &Case, mode: Mode) -> Result<(), RealError> {
+        let application = self.application;
         self.case = case.clone();
         self.history.start = self.now();
         self.arm_faults();
@@ -95,8 +97,9 @@ impl<'a> Driver<'a> {
                 let _kept_in_the_history = self.count()?;
             }
             Mode::Survey(end) | Mode::Learn(end) => self.survey(&mut periodic, end)?,
-            Mode::Seek(from, end) => self.seek(from, end, Application::is_work)?,
-            Mode::SeekRare(end) => self.seek(self.now(), end, Application::is_rare_work)?,
+            Mode::Seek(from, end) => self.seek(from, end, |it| application.is_work(it))?,
+            Mode::SeekRare(end) => self.seek(self.now(), end, |it| application.is_rare_work(it))?,
+            Mode::SeekAllRare(end) => self.seek_all_rare(end)?,
             Mode::Probe => self.probe()?,
         }
         (0..self.history.workers.len()).for_each(|worker| self.read_assertions(worker));

@@ -3,7 +3,7 @@
 use super::Driver;
 use super::checks::Periodic;
 use crate::RealError;
-use crate::application_test::application::Application;
+use crate::application_test::rare::kind;
 use crate::application_test::traffic::Message;
 use locklab_protocols::time::Time;
 use std::time::Duration;
@@ -25,6 +25,9 @@ const AFTER_WORK: Duration = Duration::from_secs(10);
 /// hour, and before the midnight that begins a week and a month.
 const JUMPS: [(u64, u64); 3] = [(157, 15), (7_195, 70), (1_439_995, 70)];
 
+/// The shortest time for which a probe watches after a jump.
+const MIN_WATCH: Duration = Duration::from_secs(8);
+
 /// How long the workers run before the first jump.
 const BEFORE_JUMPS: Duration = Duration::from_secs(5);
 
@@ -37,8 +40,7 @@ impl Driver<'_> {
         let (steps, entries) = (self.machines.control().steps(), self.history.log.len());
         let least = self.end_of_faults() + self.application.file.duration.unwrap_or_default();
         while self.now() < end.max(least) && !self.are_workers_done() {
-            let is_spent = self.machines.control().steps() - steps > SURVEY_STEPS
-                || self.history.log.len() - entries > SURVEY_ENTRIES
+            let is_spent = self.is_spent(steps, entries)
                 || self.history.workers.iter().all(|it| it.is_absent || it.starts > SURVEY_STARTS)
                 || self.history.workers.iter().any(|it| it.starts > 3 * SURVEY_STARTS);
             let cannot_start = self
@@ -53,11 +55,12 @@ impl Driver<'_> {
         Ok(())
     }
 
+    /// Runs until shortly after a message from `from` on satisfies `is_enough`, at most until `end`.
     pub(super) fn seek(
         &mut self,
         from: Time,
         end: Time,
-        is_wanted: fn(&Application, &Message) -> bool,
+        mut is_enough: impl FnMut(&Message) -> bool,
     ) -> Result<(), RealError> {
         let limit = self.machines.control().steps() + SEEK_STEPS;
         while self.now() < end
@@ -68,13 +71,20 @@ impl Driver<'_> {
             let known = self.history.log.len();
             self.advance(self.now() + Duration::from_secs(1))?;
             let new = self.history.messages().rev().take(self.history.log.len() - known);
-            if new.filter(|it| it.sent >= from).any(|it| is_wanted(self.application, it)) {
+            if new.filter(|it| it.sent >= from).any(&mut is_enough) {
                 return self.advance(self.now() + AFTER_WORK);
             }
         }
         Ok(())
     }
 
+    /// Runs until every kind of rare work has appeared, at most until `end`.
+    pub(super) fn seek_all_rare(&mut self, end: Time) -> Result<(), RealError> {
+        let mut missing = self.application.rare.get().cloned().unwrap_or_default();
+        self.seek(self.now(), end, |it| missing.remove(&kind(it)) && missing.is_empty())
+    }
+
+    /// Moves the clocks ahead. If the programs do not survive that, the history says why.
     pub(super) fn probe(&mut self) -> Result<(), RealError> {
         self.advance(self.now() + BEFORE_JUMPS)?;
         let mut skipped = Duration::ZERO;
@@ -84,14 +94,42 @@ impl Driver<'_> {
             self.machines.world().advance_clocks(jump);
             skipped += jump;
             self.history.jumps.push(self.now());
-            match self.survey(&mut [], self.now() + Duration::from_secs(length)) {
+            self.history.probe_failure = match self.watch(Duration::from_secs(length)) {
                 Err(RealError::Stopped) => return Err(RealError::Stopped),
-                // A program may not survive a jump, or may repeat a job for every missed period.
-                Err(_) => break,
-                Ok(()) => {}
+                Err(error) => Some(error.to_string()),
+                Ok(()) => self.fatal_failure(),
+            };
+            if self.history.probe_failure.is_some() {
+                break;
             }
         }
         Ok(())
+    }
+
+    /// Runs for this long after a jump. A busy application is watched only until just after the whole hour.
+    fn watch(&mut self, length: Duration) -> Result<(), RealError> {
+        let (steps, entries) = (self.machines.control().steps(), self.history.log.len());
+        let least = self.now() + MIN_WATCH + self.application.file.longest_schedule();
+        let end = self.now() + length;
+        while self.now() < end && (self.now() < least || !self.is_spent(steps, entries)) {
+            self.advance(self.now() + Duration::from_millis(500))?;
+        }
+        Ok(())
+    }
+
+    /// How a worker has failed since the last jump, if none of its copies will run again.
+    fn fatal_failure(&self) -> Option<String> {
+        let since = *self.history.jumps.last()?;
+        let is_gone = |index| self.has_failed_for_good(index, since);
+        let index = self.copies(None).find(|index| self.copies(Some(*index)).all(is_gone))?;
+        let name = &self.application.workers[index].0;
+        Some(format!("{name} fails: {}", self.history.workers[index].last_failure))
+    }
+
+    /// Whether a survey that began at these counts has reached its limits.
+    fn is_spent(&mut self, steps: u64, entries: usize) -> bool {
+        self.machines.control().steps() - steps > SURVEY_STEPS
+            || self.history.log.len() - entries > SURVEY_ENTRIES
     }
 
     /// Runs each check once, and keeps only what it has read.

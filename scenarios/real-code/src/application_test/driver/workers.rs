@@ -87,6 +87,14 @@ impl Driver<'_> {
         }
     }
 
+    /// Whether a worker has failed since this time, and will not start again.
+    pub(super) fn has_failed_for_good(&self, index: usize, since: Time) -> bool {
+        let Worker { processes, failed, .. } = &self.history.workers[index];
+        failed.last().is_some_and(|(_, ended)| *ended >= since)
+            && processes.is_empty()
+            && self.start_of(index).is_none()
+    }
+
     /// Whether every worker has exited for good.
     pub(super) fn are_workers_done(&self) -> bool {
         self.next_start().is_none() && self.history.workers.iter().all(|it| it.processes.is_empty())
