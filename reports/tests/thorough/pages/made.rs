@@ -2,7 +2,6 @@
 
 mod lock;
 mod reference;
-mod schema;
 mod validation;
 
 use super::{Page, TREE};
@@ -31,7 +30,6 @@ pub(super) fn with_made_parts(text: &str) -> String {
 fn part(name: &str) -> String {
     match name.split_once(' ') {
         Some(("lock", folder)) => lock::page(folder),
-        Some(("schema", file)) => schema::tables(file),
         None if name == "validation" => validation::page(),
         _ => reference::part(name),
     }

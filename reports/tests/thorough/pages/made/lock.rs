@@ -1,18 +1,6 @@
-//! The page of a family of locks: what its folder says of it, what comes out of a pause and of the commands in its
-//! `runs.md`, and its settings.
+//! The page of a family of locks: its `page.md`, and the results of a pause and of the commands in its `runs.md`.
 
 use super::super::markdown::quoted;
-use super::{code, table};
-use crate::program::{locklab, stderr, stdout};
-use serde::Deserialize;
-use std::collections::BTreeMap;
-
-/// A setting, as `locklab list settings LOCK --json` has it.
-#[derive(Deserialize)]
-struct Listed {
-    name: String,
-    about: String,
-}
 
 /// The page of the family in a folder.
 pub(super) fn page(folder: &str) -> String {
@@ -26,9 +14,10 @@ pub(super) fn page(folder: &str) -> String {
     let runs: String = names.iter().map(|name| run(name, *name == names[0])).collect();
     format!(
         "{}\n\n## Example\n\nThe holder is paused for 15 seconds, and the storage is not fenced:\n\n\
-         ```console\n{runs}```\n\n{more}## Settings\n\n{}",
+         ```console\n{runs}```\n\n{more}## Settings\n\n\
+         Run `locklab list settings {}` for the meaning, the bounds and the default of each setting.",
         text.trim(),
-        settings(&names)
+        names[0]
     )
 }
 
@@ -40,22 +29,4 @@ fn run(name: &str, is_first: bool) -> String {
         "$ locklab run gc-pause-past-lease-unfenced --protocol {name} --seeds 20 --quiet\n\
          {headings}[...]\nmutual-exclusion\n[...]\nno-lost-update\n[...]\n"
     )
-}
-
-/// The settings of some locks: each with those that have it.
-fn settings(names: &[String]) -> String {
-    let mut known: BTreeMap<(String, String), Vec<String>> = BTreeMap::new();
-    for name in names {
-        let output = locklab(&["list", "settings", name, "--json"]);
-        assert!(output.status.success(), "{}", stderr(&output));
-        let listed: Vec<Listed> = serde_json::from_str(&stdout(&output)).expect("JSON");
-        for Listed { name: setting, about } in listed {
-            known.entry((setting, about)).or_default().push(code(name));
-        }
-    }
-    let rows = known.into_iter().map(|((setting, about), locks)| {
-        let locks = if locks.len() == names.len() { "all".to_owned() } else { locks.join(", ") };
-        [code(&setting), about, locks]
-    });
-    table(["setting", "meaning", "locks"], rows)
 }
