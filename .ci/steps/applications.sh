@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Lints the example applications, and checks that `locklab test` finds the bugs of the scaffold and of the cheapest ones.
+# It also checks that the manual's recipes show the real files.
 # With `compiled`, it lints those in Go instead, which takes a build of their dependencies.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -14,6 +15,22 @@ if [ "${1:-}" = compiled ]; then
     find "$examples" -name go.mod -printf '%h\0' | xargs -0 -n1 go vet -C
     exit
 fi
+
+# Prints the manual's recipes, with each TOML block replaced by the file that is linked before it, without its opening comment.
+recipes_from_files() {
+    awk '
+        match($0, /scenarios\/applications\/[^)]*app\.toml/) { file = substr($0, RSTART, RLENGTH) }
+        /^```$/ { in_block = 0 }
+        !in_block { print }
+        /^```toml$/ {
+            in_block = 1
+            has_begun = 0
+            while (file != "" && (getline line < file) > 0) if (has_begun += line !~ /^(#|$)/) print line
+            file = ""
+        }' docs/how-to/recipes.md
+}
+recipes_from_files | diff --unified docs/how-to/recipes.md - ||
+    { echo "error: a recipe in docs/how-to/recipes.md differs from its application; copy the file into the page" >&2 && exit 1; }
 
 need_virtual_time
 need curl curl
@@ -30,6 +47,7 @@ ruff check --no-cache --config "$examples/ruff.toml" "${sources[@]}"
 ruff format --no-cache --check --config "$examples/ruff.toml" "${sources[@]}"
 # APScheduler has no type annotations.
 mypy --strict --disable-error-code import-untyped --cache-dir "$scratch/mypy" "$examples/apscheduler"
+mypy --strict --cache-dir "$scratch/mypy" "$examples/web-service"
 for application in "$examples"/benchmark/{celery-*,rq}; do
     mypy --strict --ignore-missing-imports --allow-untyped-decorators --cache-dir "$scratch/mypy" "$application"
 done
@@ -45,7 +63,7 @@ cp -R "$examples/benchmark/knex" "$scratch/bullmq/"
 )
 
 export LOCKLAB=$locklab WORK=$scratch/work RUNS=40
-if ! "$examples/run.sh" crash-loop health-check || ! FORMS=0 "$examples/run.sh" apscheduler; then
+if ! "$examples/run.sh" crash-loop health-check || ! FORMS=0 "$examples/run.sh" apscheduler web-service; then
     tail --lines 40 "$WORK"/reports-*/*.txt
     exit 1
 fi

@@ -23,6 +23,7 @@ declare -A reasons=(
     [bullmq]='BUG every-order-is-charged-once'
     [etcd-leader]='returns the row'
     [shedlock]='returns the row'
+    [web-service]='BUG every-order-is-stored-once'
     [celery-eta]='reminders, without any fault'
     [celery-reconnect]='finished work stays at .* after a (connection reset|server crash)'
     [crash-loop]='fails at every start'
