@@ -44,12 +44,18 @@ static bool has_no_waiter(u64 address) {
     return true;
 }
 
+static bool is_idle_poll(int fd, int capacity, int timeout) {
+    return fd >= 0 && (u64)fd == shared[IDLE_EPOLL] && capacity > 0 && timeout == 0;
+}
+
 bool try_shortcut(const struct call *call, long *result) {
     const long *args = call->args;
     *result = 0;
     switch (call->number) {
     case SYS_futex: return (args[1] & FUTEX_CMD_MASK) == FUTEX_WAKE && has_no_waiter(args[0]);
     case SYS_poll: return args[1] == 1 && try_poll((void *)args[0], args[2], result);
+    case SYS_epoll_wait: return is_idle_poll(args[0], args[2], args[3]);
+    case SYS_epoll_pwait: return !args[4] && is_idle_poll(args[0], args[2], args[3]);
     }
     if (!is_lent(args[0])) return false;
     int flags = args[3];

@@ -96,6 +96,8 @@ abi! {
     WATCHES_WRITES = 29;
     /// Whether guests may write to some real files, whose times must stay real.
     WRITES_REAL_FILES = 30;
+    /// The descriptor of an epoll set that has nothing to report, or all ones.
+    IDLE_EPOLL = 31;
     /// The calls that did not reach the host: the number, and the errno in the upper half.
     NATIVE_LOG = 32;
     /// One futex for each thread, and as many for the threads of a forked world.

@@ -1,8 +1,8 @@
 //! Answers that the shim can give without switching to the host, which is most of a call's cost.
 //!
 //! Nothing else happens while a thread runs, so the host knows some answers in advance. It lends
-//! the thread the socket that it will probably use next, and lists the futexes that have waiters.
-//! Both are valid until the thread's next request.
+//! the thread the socket that it will probably use next, lists the futexes that have waiters, and
+//! names an epoll set that is idle. All are valid until the thread's next request.
 
 use super::abi::*;
 use super::channel::Lost;
@@ -38,12 +38,24 @@ impl Turn<'_> {
         }
     }
 
+    /// The set that the thread has just waited on, if nothing in it is ready. Event loops poll it
+    /// once more after their timers.
+    fn idle_epoll(&self) -> Option<u64> {
+        let number = self.request.number as i64;
+        let fd = matches!(number, libc::SYS_epoll_wait | libc::SYS_epoll_pwait)
+            .then_some(self.request.args[0] as i32)?;
+        let file = self.lookup(fd)?;
+        let is_set = matches!(self.kernel.files[&file].kind, FileKind::Epoll(_));
+        (is_set && self.kernel.readiness(file, self.tid).0 == 0).then_some(fd as u64)
+    }
+
     /// Publishes the shortcuts. There are none while another thread of the node could run, because
     /// then every call is a chance to switch to it.
     pub(super) fn offer_shortcuts(&mut self) -> Option<Loan> {
         let channel = self.guest.channel;
         channel.set(LENT_FD, NONE);
         channel.set(AWAITED_COUNT, NONE);
+        channel.set(IDLE_EPOLL, NONE);
         let mut awaited = 0;
         for thread in self.kernel.threads.values().filter(|thread| thread.node == self.node) {
             if thread.is_woken {
@@ -54,6 +66,7 @@ impl Turn<'_> {
             }
         }
         channel.set(AWAITED_COUNT, awaited);
+        channel.set(IDLE_EPOLL, self.idle_epoll().unwrap_or(NONE));
 
         let fd = self.kernel.thread(self.tid).likely_fd?;
         let (file, end) = self.connection(fd)?;

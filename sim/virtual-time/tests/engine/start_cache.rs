@@ -38,6 +38,18 @@ fn a_second_fork_does_not_repeat_the_start() {
 }
 
 #[test]
+fn the_lookup_of_a_user_does_not_end_the_shared_part() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let text = format!("whoami > /dev/null; cat {}", file.path().display());
+    let mut snapshot = snapshot();
+    let outputs = ["a", "b"].map(|content| {
+        std::fs::write(&file, content).unwrap();
+        run(&mut snapshot, |_| {}, &text).0
+    });
+    assert_eq!(outputs, ["a", "a"]);
+}
+
+#[test]
 fn a_run_is_the_same_whether_or_not_its_start_is_cached() {
     let text = "echo $$; od -N8 /dev/urandom | { sleep 1; cat; } | tee /virtual/out; date +%N";
     let alone = run(&mut snapshot(), |_| {}, text);

@@ -2,6 +2,7 @@
 //!
 //! Until that call, the command has seen only its clocks and files that no node has changed.
 
+use super::super::file::FileKind;
 use super::super::overlay::{Layer, Place};
 use super::{Outcome, Stop, Turn};
 use crate::GUEST_ROOT;
@@ -42,6 +43,10 @@ impl Turn<'_> {
         let is_private = match number {
             SYS_fcntl => [F_DUPFD, F_DUPFD_CLOEXEC, F_GETFD, F_SETFD, F_GETFL, F_SETFL]
                 .contains(&self.int(1)),
+            // libc asks for a name service's socket at once. `connect_unix` goes on only if there is none.
+            SYS_connect => self.lookup(self.int(0)).is_some_and(|file| {
+                matches!(self.kernel.files[&file].kind, FileKind::UnixSocket { .. })
+            }),
             SYS_mmap => self.int(2) == PROT_READ && self.int(3) & MAP_ANONYMOUS == 0,
             SYS_clone | SYS_fork | SYS_vfork => {
                 let last = self.kernel.nodes[self.node.0].machine.last_pid;

@@ -78,6 +78,7 @@ impl Turn<'_> {
             self.status_of(&found.place).ok_or(Stop::Errno(ENOENT))?;
             wanted = found.place.seen.into_os_string().into_vec();
         }
+        self.leave_isolation()?;
         let listener = self.kernel.files.iter().rfind(|(_, file)| match &file.kind {
             FileKind::UnixSocket { name, backlog: Some(_), .. } => {
                 file.node == self.node && *name == wanted
