@@ -225,7 +225,8 @@ pub fn text(report: &TestReport, stories: bool, terminal: &Terminal) -> String {
         page += &paragraph(&format!("accepted: {name}: {reason}"), 2);
     }
     for (name, warning) in report.named_warnings() {
-        page += &format!("warning: {warning} [{name}]\n");
+        let name = if name.is_empty() { String::new() } else { format!(" [{name}]") };
+        page += &format!("warning: {warning}{name}\n");
     }
     page + &paragraph(&coverage(report), 0) + &paragraph(&conclusion(report), 0)
 }

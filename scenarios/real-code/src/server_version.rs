@@ -24,7 +24,7 @@ const IN_CONDA: [(&str, &str, bool); 9] = [
     ("etcd-server", "etcd", true),
     ("rabbitmq-server", "rabbitmq-server", true),
     ("valkey-server", "valkey-server", false),
-    ("mysql-server", "mysql-server", false),
+    ("mysql-server", "mysql-server mysql-client", false),
     ("mongodb", "mongodb", false),
     ("consul", "consul", false),
     ("kubernetes-server", "kubernetes-server", false),

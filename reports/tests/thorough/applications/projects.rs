@@ -121,9 +121,9 @@ services:
         0,
         &["compose.yaml and compose.override.yaml, with 2 servers"],
     );
-    let check = r#"get() { redis-cli -h queue -p 6380 "$@" GET job; }
-        get | grep -q NOAUTH && redis-cli -h redis EXISTS job | grep -qx 0 || exit 125
-        get -a "$KEY" | grep -q done"#;
+    let check = r#"queue() { redis-cli -h queue -p 6380 -a "$KEY" "$@"; }
+        queue CONFIG GET requirepass | grep -qx "$KEY" && redis-cli -h redis EXISTS job | grep -qx 0 || exit 125
+        queue GET job | grep -q done"#;
     add_invariant(&project, &format!("command = {check:?}"));
     if is_installed("redis") {
         project.test("--faults restart", 0, &["once held"]);
@@ -250,7 +250,7 @@ fn a_finding_replays_with_its_variables_and_a_fix_can_be_passed() {
 
 #[test]
 fn faults_that_cannot_happen_prove_nothing() {
-    Project::new(&[]).test("--faults failover", 3, &["no fault"]);
+    Project::new(&[]).test("--faults failover,pause", 3, &["no run had a failover fault"]);
 }
 
 #[test]

@@ -128,6 +128,14 @@ impl Fault {
         }
     }
 
+    /// The kinds in `[faults]` to which it belongs.
+    pub(super) fn kinds(&self, application: &Application) -> impl Iterator<Item = &'static str> {
+        let kind = self.action.kind();
+        let is_failover = kind == "server" && application.service_of(self.peer).len() > 1;
+        let narrower = [("restart", self.action.stops_server()), ("failover", is_failover)];
+        [(kind, true)].into_iter().chain(narrower).filter(|it| it.1).map(|it| it.0)
+    }
+
     pub(super) fn end(&self) -> Time {
         self.start() + duration(self.action.size())
     }

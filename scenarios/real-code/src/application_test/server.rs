@@ -114,7 +114,7 @@ impl Server {
     /// Applies what a server must know when it starts.
     fn configure(&self, recipe: &mut Recipe) -> Result<(), String> {
         for process in recipe.processes.iter_mut().filter(|it| it.name == self.program) {
-            let is_script = process.start.get(1).is_some_and(|it| it == "-c");
+            let is_script = process.start.first().is_some_and(|it| it == "sh" || it == "bash");
             if is_script && !self.arguments.is_empty() && !process.start.concat().contains("$@") {
                 return Err(format!(
                     "`{}` starts with a script, so it takes no `arguments`",
@@ -171,9 +171,7 @@ impl Server {
             }
             "mariadb" | "mysql" => {
                 let statements = Some(self.mysql_statements()).filter(|it| !it.is_empty())?;
-                let mut words = sql_command(&statements.join("; "), |it| it == self.program)?.0;
-                words.push("--skip-password".to_owned());
-                words
+                sql_command(&statements.join("; "), |it| it == self.program)?.0
             }
             _ => return None,
         };

@@ -33,6 +33,8 @@ struct Workers<'a> {
     leader_changes: u64,
     /// Whether a check has failed to run.
     has_failed_check: bool,
+    /// The kinds of fault that `--faults` selects, and that no run has had yet.
+    missing_kinds: Vec<String>,
 }
 
 /// Looks for faults that violate the application's invariants. It ends early once all are violated.
@@ -96,6 +98,7 @@ fn plan<'a>(
         standard: runner.standard.clone(),
         leader_changes: 0,
         has_failed_check: false,
+        missing_kinds: application.overrides.faults.clone(),
     };
     Ok(Ok(Plan { workload, jobs, first: Some(runner.recheck(baseline)?), claim }))
 }
@@ -144,6 +147,9 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
         tally.report.suite.planned += further.len() as u64;
         seen.follow_ups.extend(further.into_iter().map(|case| Source::Standard.job(case)));
         run.rare.doubt.iter().for_each(|doubt| tally.report.add_doubt(doubt));
+        for kind in run.case.faults.iter().flat_map(|it| it.kinds(self.application)) {
+            self.missing_kinds.retain(|it| it != kind);
+        }
         self.leader_changes += run.history.leader_changes;
         for (name, (_, verdict)) in &run.history.verdicts {
             tally.report.count_check((name, guarantee(name)), u64::from(*verdict == Verdict::Held));
@@ -182,6 +188,13 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
     }
 
     fn finish(self, report: &mut TestReport) {
+        if !self.missing_kinds.is_empty() && report.findings.is_empty() {
+            let kinds = self.missing_kinds.join(" or ");
+            report.add_doubt(&format!(
+                "no run had a {kinds} fault, although `--faults` selects it; remove the kinds that do \
+                 not apply to this application"
+            ));
+        }
         if !self.survey.has_work(self.application)
             && self.application.file.duration.is_none()
             && self.survey.history.verdicts.is_empty()

@@ -4,6 +4,7 @@
 //! and compilers are kept, and what they would install for all users goes to a directory in `.locklab`.
 
 use super::files::{Files, Place, normal, relative};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The programs that are kept, each with the subcommands for which it is. An empty list admits all.
@@ -61,7 +62,7 @@ pub(super) struct Build {
     /// Lines for the shell, each with its directory.
     steps: Vec<(PathBuf, String)>,
     /// The programs of the commands that were left out.
-    pub(super) skipped: Vec<String>,
+    pub(super) skipped: BTreeSet<String>,
 }
 
 pub(super) fn quote(word: &str) -> String {
@@ -70,6 +71,14 @@ pub(super) fn quote(word: &str) -> String {
         true => word.to_owned(),
         false => format!("'{}'", word.replace('\'', r"'\''")),
     }
+}
+
+/// A variable before a command, unless it describes the container's platform or directories.
+fn assignment(word: &str) -> Option<String> {
+    let (name, value) = word.split_once('=')?;
+    let is_name = name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+    let is_local = !["GOOS", "GOARCH"].contains(&name) && !value.starts_with('/');
+    (is_name && is_local).then(|| format!("{name}={}", quote(value)))
 }
 
 impl Build {
@@ -140,17 +149,19 @@ impl Build {
                     match kept.flatten() {
                         Some(words) if words.is_empty() => {}
                         Some(words) => {
-                            let is_local = |it: &&String| {
-                                !it.starts_with("GOOS=") && !it.starts_with("GOARCH=")
-                            };
-                            let variables = variables.iter().filter(is_local).map(|it| quote(it));
+                            let variables = variables.iter().filter_map(|it| assignment(it));
                             self.push(
                                 &place.outside,
                                 Vec::from_iter(variables.chain(words)).join(" "),
                             );
                         }
-                        None if self.skipped.contains(program) => {}
-                        None => self.skipped.push(program.clone()),
+                        None => {
+                            let is_tool =
+                                TOOLS.iter().any(|it| it.0 == program && !it.1.is_empty());
+                            self.skipped.insert(
+                                words[..words.len().min(1 + usize::from(is_tool))].join(" "),
+                            );
+                        }
                     }
                     outputs.iter().for_each(|(inside, outside)| files.add(inside, outside));
                 }
@@ -184,6 +195,7 @@ impl Build {
             {
                 return Some(Vec::new());
             }
+            ("go", "mod") if operands.get(1) != Some(&"download") => return None,
             ("uv", _) => vec![r#"UV_PROJECT_ENVIRONMENT="$prefix""#.to_owned()],
             ("go", "install") => vec![r#"GOBIN="$prefix/bin""#.to_owned()],
             ("npm", _) if is_global => vec![r#"npm_config_prefix="$prefix""#.to_owned()],

@@ -3,7 +3,7 @@
 use super::build::quote;
 use super::dockerfile::{Image, expand};
 use super::draft::{Draft, Keys, Program, Server, Variables, shell};
-use locklab_scenarios::real::server_name;
+use locklab_scenarios::real::{recipe, server_name};
 use percent_encoding::percent_decode_str;
 use std::path::Path;
 
@@ -54,9 +54,16 @@ const INIT_DIRECTORY: &str = "/docker-entrypoint-initdb.d";
 pub(super) fn config(image: &Image) -> Option<String> {
     let mut words =
         image.entrypoint.iter().chain(&image.command).flat_map(|it| it.split_whitespace());
+    of_product(image).filter(|_| !words.any(|it| CLIENTS.contains(&it)))
+}
+
+/// A service is one process, so an image such as `redis-sentinel` does not stand for a whole cluster.
+pub(super) fn of_product(image: &Image) -> Option<String> {
     let extended = EXTENDED.iter().find(|(name, _)| *name == image.product());
-    server_name(extended.map_or(image.product(), |it| it.1))
-        .filter(|_| !words.any(|it| CLIENTS.contains(&it)))
+    let is_single = |name: &String| {
+        recipe(name).is_ok_and(|it| matches!(&it.processes[..], [one] if one.count == 1))
+    };
+    server_name(extended.map_or(image.product(), |it| it.1)).filter(is_single)
 }
 
 /// Translates a service whose variables are all in `image`.

@@ -76,8 +76,10 @@ pub(super) fn translate(project: &Project, draft: &mut Draft) -> Result<(), Stri
         }
     }
     for (request, _, build) in &built {
-        let (file, skipped) =
-            (draft.shown(&request.file), draft.builds[*build].skipped.join("`, `"));
+        let (file, skipped) = (
+            draft.shown(&request.file),
+            Vec::from_iter(draft.builds[*build].skipped.iter().cloned()).join("`, `"),
+        );
         if !skipped.is_empty() {
             draft.note(format!("`build` leaves out the commands of {file} that run `{skipped}`."));
         }
@@ -157,7 +159,7 @@ fn program(
     draft: &mut Draft,
 ) -> Option<Program> {
     let (name, words) = (&service.name, [&image.entrypoint[..], &image.command].concat());
-    let is_client = locklab_scenarios::real::server_name(image.product()).is_some();
+    let is_client = servers::of_product(image).is_some();
     let is_runnable =
         build.is_some() || is_in(RUNTIMES, image) || is_in(SYSTEMS, image) || is_client;
     if !is_runnable || words.is_empty() || words[0].starts_with('-') || image.product() == "nginx" {
