@@ -159,7 +159,7 @@ fn a_build_keeps_only_the_package_managers_and_writes_only_to_the_project() {
                 COPY package.json .\nCMD node /run/dist/main.js\n";
     let python = "FROM python:3.12\nWORKDIR /app\nCOPY . /app/\nENV PYTHONPATH /app/lib\n\
                   RUN pip install -U pip && pip install --prefix=/usr -r /app/requirements.txt\n\
-                  CMD [\"/opt/venv/bin/celery\", \"worker\"]\n";
+                  CMD [\"/opt/venv/bin/uvicorn\", \"--reload\", \"web:app\"]\n";
     let compose = "services: { go: { build: ../go }, node: { build: ../node, deploy: { replicas: 2 } }, python: { build: ../python } }";
     let project = project(&[
         ("deploy/docker-compose.yml", compose),
@@ -177,7 +177,7 @@ fn a_build_keeps_only_the_package_managers_and_writes_only_to_the_project() {
         [
             r#""go" ["../.locklab/go/bin/app", "work"]"#,
             r#""node" "node dist/main.js""#,
-            r#""python" ["celery", "worker"]"#
+            r#""python" ["uvicorn", "web:app"]"#
         ]
     );
     assert_eq!(file["worker"][1]["count"].as_integer(), Some(2));

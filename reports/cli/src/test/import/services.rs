@@ -216,7 +216,7 @@ fn program(
             draft.note(format!("The volume {volume} is not mounted. Workers share only the directory `$SHARED_DIR`."));
         }
     }
-    let command = command(&words, &place, draft);
+    let command = without_reloading(command(&words, &place, draft), name, draft);
     Some(Program {
         name: name.clone(),
         command,
@@ -269,6 +269,30 @@ fn command(words: &[String], place: &Place<'_>, draft: &mut Draft) -> Vec<String
         }
         false => command,
     }
+}
+
+/// A development server that polls its source files makes every simulated second expensive.
+fn without_reloading(command: Vec<String>, name: &str, draft: &mut Draft) -> Vec<String> {
+    let mut new = command.clone();
+    if !command.iter().any(|it| it.contains("--reload-") || it.contains("--noreload")) {
+        new.retain(|it| it != "--reload");
+        for word in &mut new {
+            *word = word
+                .replace(" --reload", "")
+                .replace(".py runserver ", ".py runserver --noreload ");
+        }
+        let django = new
+            .iter()
+            .position(|it| it == "runserver")
+            .filter(|_| new.concat().contains("manage.py"));
+        django.into_iter().for_each(|at| new.insert(at + 1, "--noreload".to_owned()));
+    }
+    if new != command {
+        draft.note(format!(
+            "{name} does not reload changed files, because watching them would slow the test."
+        ));
+    }
+    new
 }
 
 /// Puts the programs that run once into the setup, after those on which they depend. The others are workers.
