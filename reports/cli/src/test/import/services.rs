@@ -3,7 +3,7 @@
 use super::build::{Build, quote};
 use super::compose::{Project, Service, list, text};
 use super::dockerfile::{self, Image, Request};
-use super::draft::{Draft, Program, shell};
+use super::draft::{Draft, Program, Variables, shell};
 use super::files::{Place, normal};
 use super::servers;
 use locklab_scenarios::real::application_test::read_env_file;
@@ -183,26 +183,7 @@ fn program(
     build.has_python |= image.product() == "python";
     build.complete(&place.outside);
     let mut path = Vec::from_iter(build.path());
-    let mut env = image.env.clone();
-    env.extend(service.env.clone());
-    let own =
-        env.get("PATH").into_iter().flat_map(|it| it.split(':')).filter(|it| it.starts_with('/'));
-    path.extend(own.filter_map(|it| image.files.find(Path::new(it))));
-    env.retain(|key, _| !OF_THE_IMAGE.contains(&key.as_str()));
-    for value in env.values_mut().filter(|it| it.starts_with('/')) {
-        // Other text can begin with a slash too, such as the path of a URL.
-        let is_file = |it: &str| {
-            image
-                .files
-                .find(Path::new(it))
-                .is_some_and(|it| it.ancestors().take(2).any(Path::exists))
-        };
-        let is_project = |it: &str| it != "/" && image.workdir != Path::new("/") && is_file(it);
-        *value = Vec::from_iter(
-            value.split(':').map(|it| if is_project(it) { place.word(it) } else { it.to_owned() }),
-        )
-        .join(":");
-    }
+    let env = variables(service, image, &place, &mut path);
     if is_in(RUNTIMES, image) {
         draft.note(format!(
             "The tools of this machine take the place of {}, whatever their version.",
@@ -226,6 +207,36 @@ fn program(
         env,
         keys: Vec::new(),
     })
+}
+
+/// The variables of a container, with the paths of the checkout. The project's part of `PATH` goes to `path`.
+fn variables(
+    service: &Service,
+    image: &Image,
+    place: &Place<'_>,
+    path: &mut Vec<PathBuf>,
+) -> Variables {
+    let mut env = image.env.clone();
+    env.extend(service.env.clone());
+    let own =
+        env.get("PATH").into_iter().flat_map(|it| it.split(':')).filter(|it| it.starts_with('/'));
+    path.extend(own.filter_map(|it| image.files.find(Path::new(it))));
+    env.retain(|key, _| !OF_THE_IMAGE.contains(&key.as_str()));
+    for value in env.values_mut().filter(|it| it.starts_with('/')) {
+        // Other text can begin with a slash too, such as the path of a URL.
+        let is_file = |it: &str| {
+            image
+                .files
+                .find(Path::new(it))
+                .is_some_and(|it| it.ancestors().take(2).any(Path::exists))
+        };
+        let is_project = |it: &str| it != "/" && image.workdir != Path::new("/") && is_file(it);
+        *value = Vec::from_iter(
+            value.split(':').map(|it| if is_project(it) { place.word(it) } else { it.to_owned() }),
+        )
+        .join(":");
+    }
+    env
 }
 
 /// The command of a container, as it runs in the checkout.
