@@ -38,9 +38,11 @@ fn a_second_fork_does_not_repeat_the_start() {
 }
 
 #[test]
-fn the_lookup_of_a_user_does_not_end_the_shared_part() {
+fn calls_that_always_fail_do_not_end_the_shared_part() {
     let file = tempfile::NamedTempFile::new().unwrap();
-    let text = format!("whoami > /dev/null; cat {}", file.path().display());
+    // libc looks for a name service, and a JVM for a place to publish its counters.
+    let calls = "{ whoami; mkdir /tmp/hsperfdata_me; } 2>&1 | tail -n 0";
+    let text = format!("{calls}; cat {}", file.path().display());
     let mut snapshot = snapshot();
     let outputs = ["a", "b"].map(|content| {
         std::fs::write(&file, content).unwrap();
@@ -75,6 +77,13 @@ fn a_cached_start_sees_the_files_of_its_own_run() {
         run(&mut snapshot, |lab| _ = lab.sh(NODE, &older), text);
         assert_eq!(run(&mut snapshot, |lab| _ = lab.sh(NODE, change), text).0, "new\n", "{text}");
     }
+}
+
+#[test]
+fn a_cached_start_creates_its_directory_in_every_run() {
+    let (mut snapshot, parent) = (snapshot(), tempfile::tempdir().unwrap());
+    let text = format!("mkdir {}/new && sleep 1 && ls {0}", parent.path().display());
+    assert_eq!([(); 2].map(|()| run(&mut snapshot, |_| {}, &text).0), ["new\n"; 2]);
 }
 
 #[test]

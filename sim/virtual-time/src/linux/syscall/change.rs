@@ -53,6 +53,7 @@ impl Turn<'_> {
     pub(super) fn own_name(&mut self, found: &mut Found, if_not_empty: i32) -> Outcome<()> {
         let place = &found.place;
         if place.layer == Layer::Base {
+            self.leave_isolation()?;
             self.check_writable(place.stored.parent().unwrap_or(&place.stored))?;
             if self.status_of(place).is_some_and(|it| it.is_dir())
                 && !self.kernel.overlay.list(self.directory, self.file_node(), place)?.is_empty()
