@@ -115,10 +115,12 @@ fn a_fork_does_not_see_what_earlier_forks_did_to_its_files() {
 #[test]
 fn a_fork_copies_a_deleted_file_that_is_open_for_writing() {
     let (mut lab, ..) =
-        lab_with(&shell("exec 3> f; echo a >&3; rm f; sleep 2; echo b >&3 && echo done"));
+        lab_with(&shell("exec 3>> f; echo a >&3; rm f; sleep 2; echo b >&3; cat /dev/fd/3"));
     lab.text(1.0);
     let mut snapshot = lab.world.snapshot().unwrap();
-    assert!(Lab::from(snapshot.fork(seeded(1)).unwrap()).text(3.0).contains("done"));
+    for _ in 0..2 {
+        assert_eq!(Lab::from(snapshot.fork(seeded(1)).unwrap()).text(3.0), "a\nb\n");
+    }
 }
 
 #[test]
