@@ -50,6 +50,28 @@ fn the_standard_cases_restart_a_server_again_while_a_worker_reconnects() {
 }
 
 #[test]
+fn the_standard_cases_interrupt_the_handshakes_of_all_workers_at_once() {
+    let test = |on_error: &str, code, phrases: &[&str]| {
+        // The workers reconnect at different times, and one that is left is enough.
+        let script = format!(
+            "while sleep 5; do bash store.sh PUT /a; done &
+            connect() {{ until exec 3<> /dev/tcp/store/$STORE_PORT; do sleep 1; done; }}
+            while connect; cat <&3; sleep 1.${{WORKER_NAME#*-}}; do
+                connect; printf 'PUT /resume HTTP/1.0\\r\\n\\r\\n' >&3
+                grep -q HTTP <&3 || {on_error}
+            done"
+        );
+        let check = r#""bash store.sh GET /_requests > /dev/null; [ $(ls $SHARED_DIR | grep -c gone) != 2 ]""#;
+        let edits = [(r#"restart = "on-failure""#, "count = 2"), (CHECK, check)];
+        let project = project("true", "bash worker.sh", &edits);
+        project.write("shop/worker.sh", &script);
+        project.test("--first", code, phrases);
+    };
+    test("touch $SHARED_DIR/gone-$WORKER_NAME", 1, &["a server pause"]);
+    test("true", 0, &[]);
+}
+
+#[test]
 fn a_server_skips_its_ticks_between_scheduled_jobs_but_its_timeouts_expire() {
     let ticks = "while sleep 1; do echo >> /virtual/ticks; \
                  find /virtual/shared -name lease -mmin +MINUTES -delete; done";

@@ -51,6 +51,9 @@ const STANDARD_LATE: usize = 4;
 /// The number of requests after a server's restart at which it restarts again.
 const RELAPSES: usize = 3;
 
+/// How long a restarted server hangs before it fails again. Most clients have reconnected by then.
+const HANG: Ticks = 3 * SECOND;
+
 /// The number of faults at steps that precede the other standard cases.
 const FIRST_STEP_CASES: usize = 16;
 
@@ -213,9 +216,20 @@ pub(super) fn relapses(application: &Application, case: &Case, history: &History
             && !application.spec(it.worker).reliable
             && seen.insert(&it.shape)
     });
-    let faults = requests.filter_map(|it| fault(application, it, first.action, false));
-    let cases = faults.take(RELAPSES).map(|second| case.with_faults(vec![first.clone(), second]));
+    let seconds = requests.filter_map(|it| fault(application, it, first.action, false));
+    let mut sequels = Vec::from_iter(seconds.take(RELAPSES).map(|second| vec![second]));
+    sequels.extend(sequels.first().map(|second| hang_before(&second[0])));
+    let cases =
+        sequels.into_iter().map(|rest| case.with_faults([vec![first.clone()], rest].concat()));
     cases.filter(|case| case.is_tolerated(application)).collect()
+}
+
+/// The server first accepts connections without answering, as a proxy in front of it would. The restart
+/// then finds every connection of every worker in its handshake, and not only one.
+fn hang_before(restart: &Fault) -> Vec<Fault> {
+    let hang = Fault { action: Action::PauseServer(Server::Leader, HANG), ..restart.clone() };
+    let restart = Fault { sent_ns: hang.end().0 + 2, ..restart.clone() };
+    vec![hang, restart]
 }
 
 pub(super) fn standard_cases(jobs: &[Job<Case, ()>]) -> Vec<Case> {
