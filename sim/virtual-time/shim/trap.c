@@ -138,7 +138,11 @@ static long handle(const struct call *call, ucontext_t *context) {
 /* All signals are blocked in here. One that the host raises is delivered on return. */
 static void on_system_call(int signal, siginfo_t *info, void *context) {
     (void)signal;
-    if (info->si_code != CODE_USER_DISPATCH) return;
+    if (info->si_code != CODE_USER_DISPATCH) {
+        /* The host has found the thread in a loop that waits for another: see `spin.rs`. */
+        ask_host(&(struct call){.number = REQUEST_SPIN}, context);
+        return;
+    }
     greg_t *registers = ((ucontext_t *)context)->uc_mcontext.gregs;
     struct call call = {info->si_syscall,
                         {registers[REG_RDI], registers[REG_RSI], registers[REG_RDX],

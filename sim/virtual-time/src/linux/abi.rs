@@ -173,6 +173,8 @@ abi! {
     /// A regular file is about to change: descriptor, device, inode, offset, length, and whether
     /// the write is synchronous.
     REQUEST_WRITE = 1005;
+    /// The host has interrupted a loop that waits for another thread.
+    REQUEST_SPIN = 1006;
 
     /// As an errno: repeat the call after the signal handler has run.
     ERRNO_RESTART = 512;

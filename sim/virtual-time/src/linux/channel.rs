@@ -7,6 +7,7 @@
 use super::abi::*;
 use super::children::{Children, cpu_time};
 use super::os::{SharedMemory, futex_wait, futex_wake};
+use super::spin::{STANDSTILL, SpinWatch};
 use crate::ExitStatus;
 use nix::fcntl::{FcntlArg, SealFlag, fcntl};
 use nix::sys::memfd::{MFdFlags, memfd_create};
@@ -139,6 +140,8 @@ pub(super) struct Guest<'a> {
     pub(super) children: &'a mut Children,
     pub(super) spin_timeout: Duration,
     pub(super) real_pid: Pid,
+    /// Its real id, while it runs the program's code and not an order.
+    pub(super) running: Option<Pid>,
     /// Its index in `WAKE`.
     pub(super) slot: u64,
     /// Changes to its memory, which it applies before its next order.
@@ -192,11 +195,13 @@ impl Guest<'_> {
     pub(super) fn await_turn(&mut self) -> Result<(), Lost> {
         let turn = self.channel.word(TURN);
         let (mut first_cpu_time, mut last_cpu_time) = (None, Duration::ZERO);
-        let mut idle = Duration::ZERO;
+        let (mut idle, mut watch) = (Duration::ZERO, SpinWatch::default());
+        let is_spinner = self.children.spinners.contains(&self.real_pid);
+        let interval = if is_spinner { 2 * STANDSTILL } else { CHECK_INTERVAL };
         loop {
             match turn.load(Acquire) {
                 0 => return Ok(()),
-                1 if futex_wait(turn, 1, CHECK_INTERVAL) => continue,
+                1 if futex_wait(turn, 1, interval) => continue,
                 1 => {}
                 _ => return Err(Lost::Corrupt("the turn is invalid")),
             }
@@ -211,7 +216,15 @@ impl Guest<'_> {
             if used.saturating_sub(*first_cpu_time.get_or_insert(used)) > self.spin_timeout {
                 return Err(Lost::Spinning);
             }
-            idle = if used == last_cpu_time { idle + CHECK_INTERVAL } else { Duration::ZERO };
+            if let Some(tid) = self.running.filter(|_| first_cpu_time != Some(used)) {
+                let calls =
+                    self.channel.get(NATIVE_CALLS).wrapping_add(self.channel.get(CLOCK_READS));
+                if watch.check((self.real_pid, tid), calls, used) {
+                    self.children.spinners.insert(self.real_pid);
+                    self.running = None;
+                }
+            }
+            idle = if used == last_cpu_time { idle + interval } else { Duration::ZERO };
             last_cpu_time = used;
             if idle > BLOCKED_TIMEOUT {
                 return Err(Lost::Blocked);

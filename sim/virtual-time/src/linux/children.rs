@@ -12,13 +12,17 @@ use std::time::Duration;
 /// The processes that have not been reaped. Only these are ever signalled, so a process id that
 /// the kernel has reused cannot be hit. Dropping the set kills them.
 #[derive(Debug, Default)]
-pub(super) struct Children(BTreeSet<Pid>);
+pub(super) struct Children {
+    running: BTreeSet<Pid>,
+    /// Those that have waited in a loop without a system call, and so probably will again.
+    pub(super) spinners: BTreeSet<Pid>,
+}
 
 impl Children {
     /// Adds a process. Returns false if it is not a child of the host.
     pub(super) fn adopt(&mut self, pid: Pid) -> bool {
         let peek = WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT;
-        pid.as_raw() > 0 && waitid(Id::Pid(pid), peek).is_ok() && self.0.insert(pid)
+        pid.as_raw() > 0 && waitid(Id::Pid(pid), peek).is_ok() && self.running.insert(pid)
     }
 
     /// Reaps a process if it has ended by itself.
@@ -29,13 +33,13 @@ impl Children {
             Ok(_) => return None,
             Err(_) => ExitStatus::Signal(libc::SIGKILL),
         };
-        self.0.remove(&pid);
+        self.running.remove(&pid);
         Some(status)
     }
 
     /// Kills a process and waits until it is gone, so that its file locks are released.
     pub(super) fn kill(&mut self, pid: Pid) {
-        if self.0.remove(&pid) {
+        if self.running.remove(&pid) {
             let _ = kill(pid, Signal::SIGKILL);
             while waitpid(pid, None) == Err(Errno::EINTR) {}
         }
@@ -44,7 +48,7 @@ impl Children {
 
 impl Drop for Children {
     fn drop(&mut self) {
-        while let Some(&pid) = self.0.first() {
+        while let Some(&pid) = self.running.first() {
             self.kill(pid);
         }
     }

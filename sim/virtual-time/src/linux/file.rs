@@ -12,6 +12,7 @@ use libc::{EPOLLERR, EPOLLET, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
 use locklab_core::contract::Clock;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddrV4;
+use std::ops::Range;
 
 pub(super) type FileId = u64;
 pub(super) type PipeId = u64;
@@ -99,9 +100,18 @@ pub(super) struct Pipe {
     pub(super) socket_type: i32,
     /// How the bytes are divided, unless they are a stream.
     pub(super) message_lengths: VecDeque<usize>,
+    pub(super) passed: VecDeque<Passed>,
     pub(super) has_reader: bool,
     pub(super) has_writer: bool,
     pub(super) changes: u64,
+}
+
+/// Files that are on their way through a Unix socket, each with one reference.
+#[derive(Clone, Debug)]
+pub(super) struct Passed {
+    /// The unread bytes or, if the pipe has messages, the unread message that they come with.
+    pub(super) place: Range<usize>,
+    pub(super) files: Vec<FileId>,
 }
 
 impl Kernel {
@@ -134,7 +144,13 @@ impl Kernel {
         }
         match self.files.remove(&id).map(|file| file.kind) {
             Some(FileKind::Stream { input, output, .. }) => {
-                input.inspect(|&pipe| self.change_pipe(pipe, |pipe| pipe.has_reader = false));
+                let mut unread = VecDeque::new();
+                input.inspect(|&pipe| {
+                    self.change_pipe(pipe, |pipe| {
+                        (pipe.has_reader, unread) = (false, std::mem::take(&mut pipe.passed));
+                    });
+                });
+                unread.into_iter().flat_map(|it| it.files).for_each(|it| self.release_file(it));
                 output.inspect(|&pipe| self.change_pipe(pipe, |pipe| pipe.has_writer = false));
             }
             Some(FileKind::UnixSocket { backlog: Some(backlog), .. }) => {
@@ -153,6 +169,7 @@ impl Kernel {
             bytes: VecDeque::new(),
             socket_type: libc::SOCK_STREAM,
             message_lengths: VecDeque::new(),
+            passed: VecDeque::new(),
             has_reader: true,
             has_writer: true,
             changes: 0,

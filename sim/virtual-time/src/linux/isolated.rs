@@ -69,7 +69,10 @@ impl Kernel {
         self.recorder.append(&other.recorder);
         self.files_read.extend(other.files_read.iter().cloned());
         self.commands.push(Spawned { stdin: None, ..other.commands[0].clone() });
-        self.pipes.extend(other.pipes.iter().map(|(id, pipe)| (id + offset, pipe.clone())));
+        for (id, mut pipe) in other.pipes.clone() {
+            pipe.passed.iter_mut().flat_map(|it| &mut it.files).for_each(|file| *file += offset);
+            self.pipes.insert(id + offset, pipe);
+        }
         for (id, file) in &other.files {
             let kind = renumbered(&file.kind, offset, command);
             self.files.insert(id + offset, File { kind, ..file.clone() });

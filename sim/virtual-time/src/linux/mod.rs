@@ -2,8 +2,8 @@
 //!
 //! The modules form three layers:
 //!
-//! - The real machine: `os`, `channel`, `children`, `cpu`, `directory`, `image`, `overlay` and
-//!   `disk`.
+//! - The real machine: `os`, `channel`, `children`, `cpu`, `spin`, `directory`, `image`, `overlay`
+//!   and `disk`.
 //! - An emulated kernel, which is plain data and can be cloned: `kernel`, `process`, `signal`,
 //!   `timer`, `machine`, `procfs`, `file`, `address`, `tcp` and `udp`.
 //! - What connects them: `scheduler` runs one thread at a time, `syscall` answers its requests,
@@ -41,6 +41,7 @@ mod shortcut;
 mod signal;
 mod snapshot;
 mod socket_options;
+mod spin;
 mod start_cache;
 mod storage;
 mod syscall;

@@ -64,6 +64,12 @@ pub(super) fn futex_wake(word: &AtomicU64) {
     unsafe { libc::syscall(libc::SYS_futex, word.as_ptr(), libc::FUTEX_WAKE, 1) };
 }
 
+/// Sends a signal to one thread of a process.
+pub(super) fn signal_thread(pid: i32, tid: i32, signal: i32) {
+    // SAFETY: the call takes no pointers.
+    unsafe { libc::syscall(libc::SYS_tgkill, pid, tid, signal) };
+}
+
 /// Makes `command` start with the shim's descriptors, and with none of the host's settings that
 /// could differ between invocations.
 pub(super) fn prepare_guest(command: &mut Command, shared: &File, shim: &File, null: &File) {

@@ -47,6 +47,7 @@ fn start_shim() -> Result<u64, Error> {
         spin_timeout: Config::default().spin_timeout,
         real_pid,
         slot: 0,
+        running: None,
         writes: Vec::new(),
     };
     guest.await_turn().map_err(|lost| match lost {

@@ -108,6 +108,8 @@ pub(super) struct Thread {
     pub(super) yields: u64,
     /// How many calls it has made since then.
     pub(super) streak: u64,
+    /// How often in a row it has been made to yield in a loop without system calls.
+    pub(super) spins: u32,
     pub(super) signal_mask: SignalSet,
     pub(super) pending_signals: SignalSet,
     /// The futex that is cleared and woken when it exits, or 0.
@@ -131,6 +133,7 @@ impl Thread {
             not_before: Time::ZERO,
             yields: 0,
             streak: 0,
+            spins: 0,
             signal_mask: 0,
             pending_signals: 0,
             exit_futex: 0,
@@ -185,6 +188,8 @@ pub(super) struct Request {
     pub(super) held_file: Option<FileId>,
     /// The bytes that it has transferred so far.
     pub(super) transferred: usize,
+    /// The length and the flags of its control messages, if files came with its data.
+    pub(super) control: Option<(usize, i32)>,
     /// Whether no other thread may run until its outputs are applied.
     pub(super) is_atomic: bool,
     /// Its data for the trace.

@@ -1,8 +1,8 @@
 //! The trace hash and the call log.
 
 use super::abi::{
-    REQUEST_LOAD_FAILED, REQUEST_LOADED, REQUEST_SIGNAL, REQUEST_START, REQUEST_WRITE,
-    REQUEST_YIELD,
+    REQUEST_LOAD_FAILED, REQUEST_LOADED, REQUEST_SIGNAL, REQUEST_SPIN, REQUEST_START,
+    REQUEST_WRITE, REQUEST_YIELD,
 };
 use super::machine::pid_number;
 use super::process::Tid;
@@ -55,7 +55,7 @@ pub(super) fn call_name(number: u64) -> &'static str {
     match number {
         REQUEST_START => "<start>",
         REQUEST_LOADED | REQUEST_LOAD_FAILED => "<load>",
-        REQUEST_YIELD => "<yield>",
+        REQUEST_YIELD | REQUEST_SPIN => "<yield>",
         REQUEST_SIGNAL => "<signal>",
         REQUEST_WRITE => "<write>",
         _ => syscalls::Sysno::new(number as usize).map_or("<unknown>", |call| call.name()),

@@ -10,6 +10,7 @@ use super::signal::Delivery;
 use super::syscall::{Outcome, Stop};
 use crate::{Error, ExitStatus, NodeId, Time};
 use locklab_core::contract::Clock;
+use nix::unistd::Pid as RealId;
 
 /// How many emulated calls a thread may make in a row before it must yield.
 const CALLS_PER_TURN: u32 = 100;
@@ -89,6 +90,12 @@ impl<'a> Turn<'a> {
         self.calls >= CALLS_PER_TURN
     }
 
+    /// Yields in a loop without system calls, unless that has used about the CPU time of a timeout.
+    pub(super) fn yield_in_spin(&mut self) -> Outcome {
+        let used = 4 * super::spin::STANDSTILL * self.kernel.thread(self.tid).spins;
+        Err(if used > self.guest.spin_timeout { Lost::Spinning.into() } else { Stop::Yield })
+    }
+
     /// Counts a finished call. Returns true if it is one at which a busy loop yields.
     fn extend_streak(&mut self) -> bool {
         let thread = self.kernel.thread(self.tid);
@@ -156,6 +163,7 @@ impl<'a> Turn<'a> {
         channel.set(PENDING_SIGNALS, self.kernel.pending_signals(self.tid));
         channel.set(NUMBER, self.request.number);
         let loan = self.offer_shortcuts();
+        self.guest.running = Some(RealId::from_raw(self.kernel.thread(self.tid).real_tid as i32));
         let resumed = match (reply, self.request.signal_mask.filter(|_| has_raised)) {
             (Reply::Native, _) => self.guest.order(ORDER_RETURN_NATIVE, &self.request.args),
             (Reply::Value(value), None) => self.guest.order(ORDER_RETURN, &[value as u64]),
@@ -163,6 +171,7 @@ impl<'a> Turn<'a> {
                 self.guest.order(ORDER_RETURN_UNMASKED, &[value as u64, mask])
             }
         };
+        self.guest.running = None;
         // What a guest has sent counts even if it has crashed since.
         self.record_native_calls()?;
         loan.map_or(Ok(()), |loan| self.settle(loan))?;
@@ -222,6 +231,7 @@ impl<'a> Turn<'a> {
         };
         let thread = self.kernel.thread(self.tid);
         thread.state = ThreadState::New;
+        thread.spins = if self.request.number == REQUEST_SPIN { thread.spins + 1 } else { 0 };
         // A program inherits its mask, but the shim blocks all signals while it loads one.
         if self.request.number != REQUEST_START {
             thread.signal_mask = channel.get(SIGNAL_MASK);

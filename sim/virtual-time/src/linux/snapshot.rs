@@ -84,6 +84,7 @@ impl World {
                 spin_timeout: source.config.spin_timeout,
                 real_pid: source.processes[&frozen.pid].real_pid,
                 slot: source.threads[&leader].slot,
+                running: None,
                 writes: Vec::new(),
             };
             let forked = template.order(ORDER_FORK, &[0, 0, 1]);

@@ -338,6 +338,7 @@ impl World {
             spin_timeout: self.kernel.config.spin_timeout,
             real_pid: self.kernel.processes[&thread.pid].real_pid,
             slot: self.first_slot + thread.slot,
+            running: None,
             writes: Vec::new(),
         };
         let result = Turn::new(&mut self.kernel, &self.directory, guest, tid).run(action);

@@ -37,3 +37,5 @@ cases!(
 cases!("files": file_times, socket_files, clock_reads, process_files, capabilities, syncs);
 
 cases!("sockets": loopback_addresses, port_conflicts, options, message_pairs);
+
+cases!("passing": passed_to_a_process, passed_with_bytes, passed_with_messages, passed_and_dropped);

@@ -20,6 +20,32 @@ fn a_spin_loop_ends_the_run() {
     assert!(matches!(error_of("spin"), Error::Spin { .. }));
 }
 
+#[test]
+fn threads_that_wait_for_each_other_with_pause_take_turns_deterministically() {
+    let [first, again] = [(); 2].map(|()| {
+        let (mut lab, ..) = lab_with(&guest("behavior alternate"));
+        (lab.text(1.0), lab.world.trace_hash())
+    });
+    assert_eq!(first.0, "0 1 2 3 4 5 ");
+    assert_eq!(first, again);
+}
+
+#[test]
+fn a_pause_loop_that_counts_is_not_interrupted() {
+    assert_eq!(lab_with(&guest("behavior count_pauses")).0.text(1.0), "alone\n");
+}
+
+#[test]
+fn a_pause_loop_that_nobody_ends_ends_the_run() {
+    assert!(matches!(error_of("pause_forever"), Error::Spin { .. }));
+}
+
+#[test]
+fn passing_a_real_file_is_refused() {
+    let error = lab_with(&guest("passing passed_file /etc/passwd")).0.try_run(1.0).unwrap_err();
+    assert!(error.to_string().contains("`sendmsg` with the descriptor of a file"), "{error}");
+}
+
 /// Preemption must not keep such a loop from yielding.
 #[test]
 fn a_loop_of_calls_lets_time_pass_in_few_steps() {

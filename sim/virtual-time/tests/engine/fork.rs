@@ -61,6 +61,19 @@ fn a_fork_at_any_time_continues_the_run_and_replays_alone() {
 }
 
 #[test]
+fn each_fork_receives_the_descriptors_that_are_on_their_way() {
+    let whole = lab_with(&guest("passing passed_slowly")).0.text(5.0);
+    assert!(whole.contains("1 descriptors") && whole.ends_with(": 0\n"), "{whole}");
+    let (mut lab, ..) = lab_with(&guest("passing passed_slowly"));
+    let start = lab.text(1.0);
+    let mut snapshot = lab.world.snapshot().unwrap();
+    for seed in 0..2 {
+        let rest = Lab::from(snapshot.fork(seeded(seed)).unwrap()).text(5.0);
+        assert_eq!(start.clone() + &rest, whole);
+    }
+}
+
+#[test]
 fn a_fork_keeps_connections_and_can_restart_a_server() {
     let (mut lab, server, _) = lab_with(&guest("network echo 7000"));
     lab.text(1.0);

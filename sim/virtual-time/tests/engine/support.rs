@@ -17,6 +17,7 @@ fn source(name: &str) -> &'static str {
         "conformance" => include_str!("../guests/conformance.c"),
         "files" => include_str!("../guests/files.c"),
         "hosts" => include_str!("../guests/hosts.c"),
+        "passing" => include_str!("../guests/passing.c"),
         "sockets" => include_str!("../guests/sockets.c"),
         "network" => include_str!("../guests/network.c"),
         _ => panic!("there is no guest {name}"),

@@ -89,6 +89,39 @@ static void spin(char **) {
     for (volatile int forever = 1; forever;) {}
 }
 
+static _Atomic long turn;
+
+static void await_turn(long own) {
+    while (turn != own) _mm_pause();
+}
+
+static void *play(void *first) {
+    for (long own = (long)first; own < 6; own += 2) await_turn(own), dprintf(1, "%ld ", own), turn++;
+    return NULL;
+}
+
+static void alternate(char **) {
+    pthread_t other;
+    pthread_create(&other, NULL, play, (void *)1);
+    play(0);
+    pthread_join(other, NULL);
+}
+
+static void *count_forever(void *) {
+    for (;; turn++) sched_yield();
+    return NULL;
+}
+
+static void count_pauses(char **) {
+    pthread_create(&(pthread_t){0}, NULL, count_forever, NULL);
+    usleep(1000);
+    long before = turn;
+    for (int i = 0; i < 20000000; i++) _mm_pause();
+    puts(turn == before ? "alone" : "interrupted");
+}
+
+static void pause_forever(char **) { await_turn(1); }
+
 static void busy(char **) {
     for (;;) poll(&(struct pollfd){0, POLLIN, 0}, 1, 0);
 }
@@ -133,6 +166,9 @@ int main(int, char **argv) {
     RUN_CASE(watch_clock);
     RUN_CASE(counter);
     RUN_CASE(spin);
+    RUN_CASE(alternate);
+    RUN_CASE(count_pauses);
+    RUN_CASE(pause_forever);
     RUN_CASE(busy);
     RUN_CASE(flood);
     RUN_CASE(segfault);

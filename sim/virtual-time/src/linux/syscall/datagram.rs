@@ -13,9 +13,8 @@ use std::net::SocketAddrV4;
 /// The largest payload of a datagram over IPv4.
 const MAX_PAYLOAD: u64 = 65_507;
 
-/// The offsets of fields in a `msghdr`.
+/// The offset of a field in a `msghdr`.
 const NAME_LENGTH_AT: u64 = 8;
-const CONTROL_LENGTH_AT: u64 = 40;
 
 /// A null socket address.
 const NO_NAME: Buffer = (0, 0);
@@ -123,10 +122,7 @@ impl<'a> Turn<'a> {
     }
 
     fn send_datagram_message(&mut self, file: FileId) -> Outcome {
-        let [name, name_length, vector, count, _, control_length] = self.read_words(self.arg(1))?;
-        if control_length != 0 && self.family(file) == Some(AF_UNIX) {
-            return self.unsupported("with control messages, as for passing descriptors");
-        }
+        let [name, name_length, vector, count] = self.read_words(self.arg(1))?;
         let buffers = self.vector(vector, count)?;
         self.send_datagram(file, &buffers, self.int(2), (name, name_length))
     }
@@ -139,11 +135,12 @@ impl<'a> Turn<'a> {
         name: Buffer,
     ) -> Outcome {
         if let Some((_, output)) = self.message_pipes(file) {
+            let files = self.files_to_pass(file)?;
             return match self.send_unix_message(output, buffers) {
                 Err(Stop::Errno(EAGAIN)) if flags & MSG_DONTWAIT == 0 => {
                     self.await_file(file, self.kernel.files[&file].send_timeout)
                 }
-                outcome => outcome,
+                outcome => outcome.inspect(|_| self.pass_files(file, files, 1)),
             };
         }
         let parts = next_parts(buffers, 0);
@@ -173,7 +170,8 @@ impl<'a> Turn<'a> {
 
     fn next_message(&mut self, file: FileId, peek: bool) -> Outcome<Option<Message>> {
         if let Some((input, _)) = self.message_pipes(file) {
-            return Ok(self.next_unix_message(input, peek));
+            let message = self.next_unix_message(input, peek);
+            return self.receive_files(input, message.iter().len(), peek).map(|()| message);
         }
         let socket = self.udp(file)?;
         match socket.error.take() {
@@ -215,8 +213,7 @@ impl<'a> Turn<'a> {
         let (buffers, name) =
             (self.vector(vector, count)?, (name, header.wrapping_add(NAME_LENGTH_AT)));
         let (length, is_truncated) = self.receive_datagram(file, &buffers, self.int(2), name)?;
-        let flags = if is_truncated { MSG_TRUNC as u64 } else { 0 };
-        self.write_words(header.wrapping_add(CONTROL_LENGTH_AT), &[0, flags]);
+        self.store_message_flags(if is_truncated { MSG_TRUNC } else { 0 });
         Ok(length)
     }
 }

@@ -64,18 +64,16 @@ impl Turn<'_> {
     }
 
     fn receive_message(&mut self, header: u64) -> Outcome {
-        let [name, _, vector, count, control, _, _] = self.read_words(header)?;
+        let [name, _, vector, count] = self.read_words(header)?;
         let buffers = self.vector(vector, count)?;
         let received = self.receive_into(&buffers, self.int(2))?;
-        self.write_words(header, &[name, 0, vector, count, control, 0, 0]);
+        self.write_words(header, &[name, 0]);
+        self.store_message_flags(0);
         Ok(received)
     }
 
     fn send_message(&mut self, header: u64) -> Outcome {
-        let [_, _, vector, count, _, control_length] = self.read_words(header)?;
-        if control_length != 0 {
-            return self.unsupported("with control messages, as for passing descriptors");
-        }
+        let [_, _, vector, count] = self.read_words(header)?;
         let buffers = self.vector(vector, count)?;
         self.send_from(&buffers, self.int(2))
     }
@@ -96,7 +94,8 @@ impl Turn<'_> {
             };
             self.scatter(parts, &bytes);
             self.request.transferred += bytes.len();
-            if bytes.is_empty() || flags & (MSG_WAITALL | MSG_PEEK) != MSG_WAITALL {
+            let is_cut = bytes.is_empty() || self.request.control.is_some();
+            if is_cut || flags & (MSG_WAITALL | MSG_PEEK) != MSG_WAITALL {
                 return Ok(self.request.transferred as i64);
             }
         }
@@ -106,6 +105,7 @@ impl Turn<'_> {
         let file = self.target()?;
         self.expect_use_of(self.int(0));
         let timeout = self.kernel.file(file).send_timeout;
+        let mut files = self.files_to_pass(file)?;
         loop {
             let parts = next_parts(buffers, self.request.transferred);
             if parts.is_empty() {
@@ -114,6 +114,7 @@ impl Turn<'_> {
             let bytes = self.gather(parts)?;
             match self.write_file(file, &bytes) {
                 Ok(count) => {
+                    self.pass_files(file, std::mem::take(&mut files), count);
                     self.request.traced.extend(&bytes[..count]);
                     self.request.transferred += count;
                 }
@@ -201,7 +202,8 @@ impl Turn<'_> {
             return fail(EAGAIN);
         }
         let was_full = pipe.bytes.len() + PIPE_BUF > PIPE_CAPACITY;
-        let count = limit.min(pipe.bytes.len());
+        // A read ends with the bytes that files come with.
+        let count = limit.min(pipe.passed.front().map_or(pipe.bytes.len(), |it| it.place.end));
         let bytes = pipe.bytes.make_contiguous()[..count].to_vec();
         if !peek {
             pipe.bytes.drain(..count);
@@ -209,7 +211,7 @@ impl Turn<'_> {
         if was_full {
             self.kernel.change_pipe(id, |_| {});
         }
-        Ok(bytes)
+        self.receive_files(id, count, peek).map(|()| bytes)
     }
 
     fn write_pipe(&mut self, id: PipeId, bytes: &[u8]) -> Outcome<usize> {

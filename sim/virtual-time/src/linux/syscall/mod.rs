@@ -13,6 +13,7 @@ mod io;
 mod isolation;
 mod memory;
 mod netlink;
+mod passing;
 mod path;
 mod poll;
 mod process;
@@ -110,6 +111,7 @@ impl Turn<'_> {
             REQUEST_LOADED => self.note_program(),
             REQUEST_LOAD_FAILED => self.report_load_failure(),
             REQUEST_YIELD => Err(Stop::Yield),
+            REQUEST_SPIN => self.yield_in_spin(),
             REQUEST_SIGNAL => Ok(0),
             REQUEST_WRITE => self.note_write(),
             _ if number == SYS_futex as u64 => self.futex(),
