@@ -33,6 +33,9 @@ mypy --strict --disable-error-code import-untyped --cache-dir "$scratch/mypy" "$
 for application in "$examples"/benchmark/{celery-*,rq}; do
     mypy --strict --ignore-missing-imports --allow-untyped-decorators --cache-dir "$scratch/mypy" "$application"
 done
+mypy --strict --ignore-missing-imports --allow-untyped-decorators --cache-dir "$scratch/mypy" "$examples/celery-rabbitmq"
+mypy --strict --ignore-missing-imports --disable-error-code import-untyped --allow-untyped-decorators --allow-subclassing-any \
+    --cache-dir "$scratch/mypy" "$examples/django-mysql"
 check_gofmt "$examples"
 cp -R "$examples/bullmq" "$scratch/"
 (cd "$scratch/bullmq" && npm install --silent && npm run --silent lint)

@@ -7,9 +7,10 @@
 #
 # Everything, or only what is named: install-servers.sh [SERVER...] [-- LIBRARY...]
 #
-# A SERVER is a Debian package, or one of `consul` and `kubernetes-server` (from conda-forge, with micromamba) and
-# `etcd-current` (built with Go). A LIBRARY is a Python or Node.js package, and gets its pinned version unless it names
-# another. The Java and Go adapters pin their libraries in pom.xml and go.mod, and fetch them when they first run.
+# A SERVER is a Debian package, or one of `consul`, `kubernetes-server` and `mysql-server` (from conda-forge, with
+# micromamba) and `etcd-current` (built with Go). A LIBRARY is a Python or Node.js package, and gets its pinned version
+# unless it names another.
+# The Java and Go adapters pin their libraries in pom.xml and go.mod, and fetch them when they first run.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit
 clients=$PWD/target/clients
@@ -34,11 +35,12 @@ declare -A pins=(
 
 missing() { printf 'NOT installed: %s\n' "$*" >&2; }
 
-# pinned PACKAGE VERSION PROGRAM
+# pinned PACKAGE VERSION PROGRAM...
 pinned() (
     script=$PWD/scenarios/servers/install.sh
     rm -rf "${clients:?}/$1" && mkdir "$clients/$1" && cd "$clients/$1" &&
-        sh "$script" "$1" "$2" && ln -sf "$PWD/bin/$3" "$clients/bin/"
+        sh "$script" "$1" "$2" || exit
+    for program in "${@:3}"; do ln -sf "$PWD/bin/$program" "$clients/bin/"; done
 )
 
 is_apt_ready=
@@ -67,7 +69,8 @@ while [ $# -gt 0 ] && [ "$1" != -- ]; do
 done
 libraries=("${@:2}")
 [ ${#servers[@]} -gt 0 ] ||
-    servers=(redis-server postgresql pgbouncer mariadb-server memcached etcd-server zookeeper etcd-current consul kubernetes-server)
+    servers=(redis-server postgresql pgbouncer mariadb-server memcached etcd-server zookeeper rabbitmq-server
+        etcd-current consul kubernetes-server mysql-server)
 [ ${#libraries[@]} -gt 0 ] || libraries=("${!pins[@]}")
 
 mkdir -p "$clients/bin"
@@ -75,6 +78,7 @@ for server in "${servers[@]}"; do
     case $server in
         consul) pinned consul 1.7.3 consul ;;
         kubernetes-server) pinned kubernetes-server 1.34.3 kube-apiserver ;;
+        mysql-server) pinned mysql-server 8.4.2 mysqld mysql ;;
         etcd-current) pinned etcd-server 3.7.5 etcd ;;
         *) from_debian "$server" ;;
     esac || missing "$server"

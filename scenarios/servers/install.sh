@@ -27,10 +27,19 @@ from_maven() {
     chmod +x "bin/$2-classpath"
 }
 
+# MySQL's client is a separate package. The other programs in `conda/bin` must not hide the user's.
+mysql_from_conda() {
+    micromamba create --quiet --yes --prefix "$PWD/conda" --override-channels --channel conda-forge \
+        "mysql-server=$version" "mysql-client=$version"
+    mkdir bin
+    ln -s "$PWD/conda/bin/mysqld" "$PWD/conda/bin/mysql" bin/
+}
+
 case $package@$version in
     etcd-server@3.[0-4].*) from_conda etcd ;;
     etcd-server@*) from_go go.etcd.io/etcd/server/v3 etcd ;;
     nats-server@*) from_go github.com/nats-io/nats-server/v2 nats-server ;;
     hazelcast@*) from_maven com.hazelcast hazelcast ;;
+    mysql-server@*) mysql_from_conda ;;
     *) from_conda "$package" ;;
 esac

@@ -7,6 +7,7 @@
 //! A fault is stored with its exact time. Runs are deterministic, so a run repeats the one that it
 //! was derived from until that time, and the fault meets the same message.
 
+mod amqp;
 mod application;
 mod artifact;
 mod assertions;

@@ -30,6 +30,7 @@ files! {
     "patroni"
     "pgbouncer"
     "mariadb"
+    "mysql"
     "mongodb"
     "mongodb-three"
     "etcd"
@@ -41,6 +42,7 @@ files! {
     "consul-three"
     "hazelcast"
     "nats-three"
+    "rabbitmq"
     "kubernetes"
     "moto"
 }

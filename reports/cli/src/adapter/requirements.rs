@@ -9,11 +9,13 @@ use std::collections::BTreeSet;
 use std::env;
 
 /// For each Debian package that a server definition names, the Homebrew and conda-forge packages.
-const SERVER_PACKAGES: [(&str, &str, Option<&str>); 5] = [
+const SERVER_PACKAGES: [(&str, &str, Option<&str>); 7] = [
     ("redis-server", "redis", Some("redis-server")),
     ("postgresql", HOMEBREW_POSTGRES, Some("postgresql")),
     ("etcd-server", "etcd", Some("etcd")),
     ("mariadb-server", "mariadb", None),
+    ("mysql-server", "mysql", Some("mysql-server mysql-client")),
+    ("rabbitmq-server", "rabbitmq", Some("rabbitmq-server")),
     ("pgbouncer", "pgbouncer", None),
 ];
 

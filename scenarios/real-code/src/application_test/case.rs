@@ -78,6 +78,9 @@ pub(super) struct Fault {
     pub(super) worker: usize,
     pub(super) peer: usize,
     pub(super) is_request: bool,
+    /// Whether the message is a request that gets no reply.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_unanswered: bool,
     /// The shape of the message, by which it is found again if the run changes.
     pub(super) message: String,
     pub(super) action: Action,
@@ -91,23 +94,23 @@ impl Fault {
     /// Only a partition can have `backoff`.
     pub(super) fn at(message: &Message, action: Action, backoff: bool) -> Self {
         let Message { worker, peer, is_request, sent, .. } = *message;
+        let is_unanswered = is_request && message.is_conclusion();
         let (message, backoff) = (message.shape.clone(), backoff && action.is_partition());
-        Self { sent_ns: sent.0, worker, peer, is_request, message, action, backoff }
+        Self { sent_ns: sent.0, worker, peer, is_request, is_unanswered, message, action, backoff }
     }
 
     /// A fault that holds back its message begins just before that is sent. Others let a reply
-    /// leave, so that its request has taken effect.
+    /// leave, so that its request has taken effect, and likewise a request that gets none.
     pub(super) fn start(&self) -> Time {
         if let Action::Late(_) = self.action {
             return Time(self.sent_ns.saturating_sub(LATE_LEAD.as_nanos() as u64));
         }
-        let holds_back =
-            matches!(self.action, Action::Delay(_) | Action::Cut(_) | Action::CutReplies(_));
-        Time(if self.is_request || holds_back {
-            self.sent_ns.saturating_sub(1)
-        } else {
-            self.sent_ns + 1
-        })
+        Time(if self.follows_message() { self.sent_ns + 1 } else { self.sent_ns.saturating_sub(1) })
+    }
+
+    pub(super) fn follows_message(&self) -> bool {
+        (!self.is_request || self.is_unanswered)
+            && !matches!(self.action, Action::Delay(_) | Action::Cut(_) | Action::CutReplies(_))
     }
 
     /// The longest such fault that the application must tolerate, if any.

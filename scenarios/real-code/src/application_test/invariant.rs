@@ -10,9 +10,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The names of servers, with the client that prints the rows of a query, one on each line.
-const SQL_CLIENTS: [(&[&str], &[&str]); 2] = [
+const SQL_CLIENTS: [(&[&str], &[&str]); 3] = [
     (&["postgres", "pgbouncer", "patroni"], &["psql", "-XqAt", "--pset=null=NULL", "--command"]),
     (&["mariadb"], &["mariadb", "--user=root", "--database=mysql", "-NB", "--execute"]),
+    (&["mysql"], &["mysql", "--user=root", "--database=app", "-NB", "--execute"]),
 ];
 
 #[derive(Debug, Deserialize)]
@@ -128,7 +129,7 @@ impl Invariant {
                 if sql_command(query, |name| targets.get(name) == Some(&Target::Server))
                     .is_none() =>
             {
-                let why = "`sql` needs either PostgreSQL or MariaDB in `servers`; with both, use a `command`";
+                let why = "`sql` needs one of PostgreSQL, MySQL and MariaDB in `servers`; with several, use a `command`";
                 Err(("sql =".to_owned(), why.to_owned()))
             }
             Test::Command(_) | Test::NoRows(_) => Ok(()),

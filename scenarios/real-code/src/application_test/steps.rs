@@ -14,12 +14,12 @@ use std::collections::{BTreeMap, BTreeSet};
 /// data, such as names. Only this many count: the first ones and the last ones.
 const MAX_LOOKALIKES: usize = 24;
 
-/// The reply that ends the first occurrence of each step after the warm-up.
+/// The message that ends the first occurrence of each step after the warm-up.
 pub(super) fn steps<'a>(application: &Application, history: &'a History) -> Vec<&'a Message> {
     let (mut steps, mut last_reads) = (Vec::new(), BTreeMap::new());
     let is_target =
         |it: &&Message| it.sent > history.start && !application.spec(it.worker).reliable;
-    for reply in history.messages().filter(is_target).filter(|message| !message.is_request) {
+    for reply in history.messages().filter(is_target).filter(|it| it.is_conclusion()) {
         // Whatever an endpoint or another worker is asked, the outside world has seen it.
         let is_outside = !application.is_fallible_server(reply.peer);
         let is_commit = reply.shape.to_lowercase().starts_with("commit");
@@ -48,7 +48,7 @@ pub(super) fn awakenings<'a>(application: &Application, history: &'a History) ->
             pending.insert(message.worker, (message, before.is_none()));
         }
         if message.effect == Effect::Change
-            && !message.is_request
+            && message.is_conclusion()
             && let Some((first, is_start)) = pending.remove(&message.worker)
             && seen.insert((application.workers[message.worker].1, is_start, &message.shape))
         {

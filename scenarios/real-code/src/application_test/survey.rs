@@ -51,7 +51,7 @@ pub(super) struct Survey {
 
 /// The replies to the requests that may have changed something.
 fn changes(history: &History) -> impl DoubleEndedIterator<Item = &Message> {
-    history.messages().filter(|it| !it.is_request && it.effect == Effect::Change)
+    history.messages().filter(|it| it.is_conclusion() && it.effect == Effect::Change)
 }
 
 /// The shapes of the changes that have kept their pace until the end.

@@ -1,5 +1,6 @@
 //! What the workers' messages reveal: their kinds, their effects, and the timeouts in them.
 
+use super::amqp;
 use super::case::{MAX_SIZE, SECOND};
 use crate::campaign::fault::Ticks;
 use locklab_protocols::time::Time;
@@ -32,6 +33,13 @@ pub(super) struct Message {
     /// The text without its values. That of a reply includes its request's.
     pub(super) shape: String,
     pub(super) effect: Effect,
+}
+
+impl Message {
+    /// Whether it is the last message of an exchange: a reply, or a request that gets none.
+    pub(super) fn is_conclusion(&self) -> bool {
+        !self.is_request || self.effect == Effect::Change && amqp::is_unanswered(&self.text)
+    }
 }
 
 /// What a request, or the request of a reply, may have done. What is not recognised is a change.
@@ -69,6 +77,9 @@ pub(super) fn request_shape(text: &str) -> String {
 }
 
 pub(super) fn reply_shape(request: &str, text: &str) -> String {
+    if amqp::effect(request, text).is_some() {
+        return format!("=> {}", request_shape(text));
+    }
     // A final zero usually means that nothing was changed or granted.
     let zero = if text == "0" || text.ends_with(" 0") { " 0" } else { "" };
     format!("{} => {}{zero}", request_shape(request), outline(text, SHAPE_WORDS.1))
@@ -76,6 +87,9 @@ pub(super) fn reply_shape(request: &str, text: &str) -> String {
 
 /// `reply` is empty for the request itself.
 pub(super) fn effect(request: &str, reply: &str) -> Effect {
+    if let Some(effect) = amqp::effect(request, reply) {
+        return effect;
+    }
     let (request, reply) = (request.to_lowercase(), reply.to_lowercase());
     let words = Vec::from_iter(request.split([' ', ';']).filter(|it| !["", "--"].contains(it)));
     let first = words.first().copied().unwrap_or_default();
@@ -122,7 +136,7 @@ pub(super) fn timeouts(text: &str) -> Vec<Ticks> {
     // These are the commands of etcd and memcached.
     let counts_seconds = text.contains("lease/")
         || ["add", "cas", "set", "touch"].contains(&word(Some(0))) && text.contains(" ttl=");
-    let mut found = Vec::new();
+    let mut found = Vec::from_iter(amqp::silence_limit(&text).map(f64::from));
     for (at, own) in words.iter().enumerate() {
         let (number, suffix) =
             own.split_at(own.find(|it: char| it.is_alphabetic()).unwrap_or(own.len()));

@@ -6,9 +6,11 @@ use std::collections::BTreeMap;
 /// Names of variables, each with its value.
 type Variables = &'static [(&'static str, &'static str)];
 
+const AMQP_URL: &str = "amqp://guest:guest@{host}:{port}/%2F";
+
 /// By the names of servers. `{host}` and `{port}` are those of the first server, `{all}` lists the
 /// addresses of all, and `{urls}` their URLs.
-const USUAL: [(&[&str], Variables); 8] = [
+const USUAL: [(&[&str], Variables); 10] = [
     (
         &["redis", "valkey"],
         &[
@@ -26,6 +28,10 @@ const USUAL: [(&[&str], Variables); 8] = [
         ],
     ),
     (
+        &["mysql"],
+        &[("DATABASE_URL", "mysql://root@{host}:{port}/app"), ("MYSQL_TCP_PORT", "{port}")],
+    ),
+    (
         &["postgres", "pgbouncer", "patroni"],
         &[
             ("DATABASE_URL", "postgresql://postgres@{host}:{port}/postgres"),
@@ -37,6 +43,10 @@ const USUAL: [(&[&str], Variables); 8] = [
             ("SPRING_DATASOURCE_URL", "jdbc:postgresql://{host}:{port}/postgres"),
             ("SPRING_DATASOURCE_USERNAME", "postgres"),
         ],
+    ),
+    (
+        &["rabbitmq"],
+        &[("AMQP_URL", AMQP_URL), ("RABBITMQ_URL", AMQP_URL), ("CELERY_BROKER_URL", AMQP_URL)],
     ),
     (&["etcd"], &[("ETCD_ENDPOINTS", "{urls}"), ("ETCDCTL_ENDPOINTS", "{urls}")]),
     (&["zookeeper"], &[("ZOOKEEPER_HOSTS", "{all}")]),

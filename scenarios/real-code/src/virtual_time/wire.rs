@@ -4,6 +4,7 @@
 //! writes is rendered with the last of them. Bytes that cannot be decoded are shown with their
 //! printable parts.
 
+mod amqp;
 mod etcd;
 mod http;
 mod http2;
@@ -68,6 +69,7 @@ enum Protocol {
     Memcached,
     MongoDb,
     Nats,
+    Amqp(amqp::Session),
     Postgres(postgres::Session),
     MySql(mysql::Session),
     ZooKeeper(zookeeper::Session),
@@ -91,6 +93,7 @@ impl Protocol {
             Sender::Server => Self::Unknown,
             Sender::Client => match bytes {
                 [b'*', b'1'..=b'9', ..] | [b'P', b'I', b'N', b'G', b'\r', ..] => Self::Redis,
+                _ if bytes.starts_with(amqp::PREFACE) => Self::Amqp(Default::default()),
                 _ if bytes.starts_with(http2::PREFACE) => Self::Http2(Default::default()),
                 _ if http::is_request(bytes) => Self::Http(Default::default()),
                 _ if postgres::is_startup(bytes) => Self::Postgres(Default::default()),
@@ -109,6 +112,7 @@ impl Protocol {
             Self::Memcached => memcached::next(input),
             Self::MongoDb => mongodb::next(input),
             Self::Nats => nats::next(input),
+            Self::Amqp(session) => session.next(sender, input),
             Self::Postgres(session) => session.next(sender, input),
             Self::MySql(session) => session.next(sender, input),
             Self::ZooKeeper(session) => session.next(sender, input),

@@ -7,6 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+/// For how many seconds' worth of steps a start may exceed the limit later. RabbitMQ needs that.
+const RESERVE_SECONDS: u64 = 4;
+
 #[derive(Debug, Default)]
 pub(super) struct Limits {
     interrupt: Arc<AtomicBool>,
@@ -15,6 +18,8 @@ pub(super) struct Limits {
     second_end: Time,
     /// The numbers of steps and of commands before it began.
     before: (u64, usize),
+    /// What is left of the reserve of the latest start.
+    reserve: u64,
 }
 
 impl World {
@@ -25,7 +30,8 @@ impl World {
     }
 
     /// Makes [`run_until`](Self::run_until) fail if one second takes more [`steps`](Self::steps) than
-    /// this, and as many again for each command that starts in it. A fork does not inherit the limit.
+    /// this, and as many again for each command that starts in it. The latest start also has a
+    /// reserve of four times as many, which later seconds can use up. A fork does not inherit the limit.
     pub fn limit_steps_per_second(&mut self, steps: u64) {
         self.limits.steps_per_second = Some(steps);
     }
@@ -36,12 +42,19 @@ impl World {
             return Err(Error::Interrupted);
         }
         let Some(most) = limits.steps_per_second else { return Ok(()) };
+        if kernel.commands.len() > limits.before.1 {
+            limits.reserve = most.saturating_mul(RESERVE_SECONDS);
+        }
         if kernel.now >= limits.second_end {
+            let excess = (kernel.steps - limits.before.0).saturating_sub(most);
+            limits.reserve = limits.reserve.saturating_sub(excess);
             limits.second_end = kernel.now + Duration::from_secs(1);
             limits.before = (kernel.steps, kernel.commands.len());
         }
         let starts = (kernel.commands.len() - limits.before.1) as u64;
-        if kernel.steps - limits.before.0 > most.saturating_mul(1 + starts) {
+        if kernel.steps - limits.before.0
+            > most.saturating_mul(1 + starts).saturating_add(limits.reserve)
+        {
             let why = format!("threads had over {most} turns in one second, as in a busy loop");
             return Err(Error::io("continue")(io::Error::other(why)));
         }

@@ -59,14 +59,13 @@ impl Driver<'_> {
         });
     }
 
-    fn inject(
-        &mut self,
-        &Fault { worker, peer, is_request, action, backoff, sent_ns, .. }: &Fault,
-    ) {
+    fn inject(&mut self, fault: &Fault) {
+        let &Fault { worker, peer, is_request, action, backoff, sent_ns, .. } = fault;
         let service = self.application.service_of(peer);
         let leader = self.leaders.iter().copied().find(|it| service.contains(it)).unwrap_or(peer);
         let (client, message) =
             (self.application.slot(worker), Some(Message { is_request, peer: Some(peer) }));
+        let message = message.filter(|_| !(is_request && fault.follows_message()));
         let mut fault = Injection { action, client, service, leader, message, backoff };
         let (victim, mut text) = (fault.victim(), self.injector.describe(&fault));
         if let Action::Late(size) = action {

@@ -18,11 +18,12 @@ fn check(writes: &[(Sender, &[u8], &str)]) {
 }
 
 /// Each capture is one connection between a real client and its server: etcdctl, PyMongo, MySQL
-/// Connector/Python, nats-py, pymemcache, python-binary-memcached, asyncpg, Psycopg, and an HTTP
-/// client of Consul. A line with the direction and the bytes of a write is followed by its text.
+/// Connector/Python, nats-py, pymemcache, python-binary-memcached, asyncpg, Psycopg, Pika, and an
+/// HTTP client of Consul. A line with the direction and the bytes of a write is followed by its text.
 #[test]
 fn captured_traffic_is_decoded() {
     for capture in [
+        include_str!("captures/amqp.txt"),
         include_str!("captures/consul-gzip.txt"),
         include_str!("captures/etcd.txt"),
         include_str!("captures/memcached-binary.txt"),
@@ -47,6 +48,25 @@ fn captured_traffic_is_decoded() {
             }
         }
     }
+}
+
+#[test]
+fn amqp_joins_the_frames_of_a_message_on_each_channel() {
+    let frame = |kind, channel, body: &[u8]| [&[kind, 0, channel], &*sized(body), b"\xce"].concat();
+    let publish = |channel, size| {
+        // The properties are a table of headers and the delivery mode.
+        let properties = [&[0x30, 0], &*sized(b"\x01nt\x01\x04taskS\0\0\0\x02go"), &[2]].concat();
+        let header = [&[0, 60, 0, 0], &u64::to_be_bytes(size)[..], &properties].concat();
+        [frame(1, channel, b"\0\x3c\0\x28\0\0\0\x04jobs\0"), frame(2, channel, &header)].concat()
+    };
+    check(&[
+        (Client, amqp::PREFACE, "connection.header"),
+        (Client, &[publish(1, 4), frame(3, 1, b"ab")].concat(), CONTROL),
+        (Client, &[publish(2, 1), frame(3, 2, b"x")].concat(), "basic.publish jobs (go) x"),
+        (Server, &frame(8, 0, b""), "heartbeat"),
+        (Client, &frame(3, 1, b"cd"), "basic.publish jobs (go) abcd"),
+        (Client, &frame(3, 1, b"stray"), "stray"),
+    ]);
 }
 
 #[test]
