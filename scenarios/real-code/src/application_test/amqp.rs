@@ -63,8 +63,11 @@ pub(super) fn silence_limit(request: &str) -> Option<Ticks> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::traffic::{Effect, effect, reply_shape, timeouts};
+    use super::super::case::Fault;
+    use super::super::traffic::{Effect, Message, effect, reply_shape, timeouts};
     use super::is_unanswered;
+    use crate::campaign::fault::Action;
+    use locklab_protocols::time::Time;
 
     const PUBLISH: &str = "basic.publish jobs (charge) [7]";
     const DELIVER: &str = "basic.deliver jobs (charge) [7] tag=1";
@@ -85,6 +88,20 @@ mod tests {
         assert!(
             !["heartbeat", "basic.get jobs", "SET a; basic.ack"].into_iter().any(is_unanswered)
         );
+    }
+
+    #[test]
+    fn a_crash_follows_an_acknowledgement_but_precedes_a_request_that_is_answered() {
+        let start = |text: &str, action| {
+            let (sent, effect) = (Time(100), effect(text, ""));
+            let (text, shape) = (text.to_owned(), String::new());
+            let message =
+                Message { worker: 0, peer: 0, is_request: true, sent, text, shape, effect };
+            Fault::at(&message, action, false).start().0
+        };
+        assert_eq!(start("basic.ack tag=1", Action::Crash), 101);
+        assert_eq!(start("basic.ack tag=1", Action::Delay(1)), 99);
+        assert_eq!(start("queue.purge jobs", Action::Crash), 99);
     }
 
     #[test]

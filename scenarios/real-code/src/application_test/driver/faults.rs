@@ -65,7 +65,10 @@ impl Driver<'_> {
         let leader = self.leaders.iter().copied().find(|it| service.contains(it)).unwrap_or(peer);
         let (client, message) =
             (self.application.slot(worker), Some(Message { is_request, peer: Some(peer) }));
-        let message = message.filter(|_| !(is_request && fault.follows_message()));
+        let message = match is_request && fault.follows_message() {
+            true => (action != Action::Reset).then_some(Message { is_request, peer: None }),
+            false => message,
+        };
         let mut fault = Injection { action, client, service, leader, message, backoff };
         let (victim, mut text) = (fault.victim(), self.injector.describe(&fault));
         if let Action::Late(size) = action {
