@@ -136,6 +136,15 @@ pub(super) fn refusal(reply: &[u8]) -> Option<String> {
     if REFUSALS.iter().any(|it| reply.starts_with(it.as_bytes())) {
         return String::from_utf8_lossy(reply).lines().next().map(|it| it.trim_matches('-').into());
     }
+    // MySQL's error is one packet, with a length, a sequence number, a marker, a code and the SQLSTATE.
+    if let [low, high, 0, _, 0xff, _, _, b'#', rest @ ..] = reply
+        && usize::from(u16::from_le_bytes([*low, *high])) + 4 == reply.len()
+    {
+        let message = rest.get(5..).filter(|_| SQL_TROUBLE.iter().any(|it| rest.starts_with(it)));
+        // The `mysql` client provokes this error to learn the server's syntax.
+        let message = message.filter(|it| !it.ends_with(b"near '$$' at line 1"));
+        return message.map(|it| String::from_utf8_lossy(it).into_owned());
+    }
     // PostgreSQL's error has the fields severity, code and message, in this order.
     let fields = Vec::from_iter(reply.split(|it| *it == 0));
     fields.windows(3).find_map(|it| {
@@ -224,6 +233,9 @@ mod tests {
     fn an_error_about_the_data_is_no_refusal() {
         let error = |code| refusal(format!("E\0\0\0xSERROR\0VERROR\0C{code}\0Mwhy\0\0").as_bytes());
         assert_eq!((error("42P01"), error("P0004")), (Some("why".to_owned()), None));
+        let error = |state: &[u8]| refusal(&[b"\x0c\0\0\x01\xff\x7a\x04#", state, b"why"].concat());
+        assert_eq!((error(b"42S02"), error(b"23000")), (Some("why".to_owned()), None));
+        assert_eq!(refusal(b"\x1c\0\0\x01\xff\x28\x04#42000near '$$' at line 1"), None);
         assert_eq!(refusal(b"-LOADING wait\r\n"), Some("LOADING wait".to_owned()));
         assert_eq!(refusal(b"-ERR unknown subcommand 'SETINFO'\r\n"), None);
     }
