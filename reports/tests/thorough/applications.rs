@@ -114,6 +114,14 @@ fn a_finding_is_reported_replayed_and_gated() {
 }
 
 #[test]
+fn one_standard_case_that_ends_early_makes_the_test_inconclusive() {
+    // Only a graceful stop provokes the flood of output.
+    let work = r#""trap 'yes | head -n 200000; exit' TERM; bash http.sh POST /charge; sleep 1""#;
+    let project = Project::new(&[NO_RETRY, (WORK, work)]);
+    project.test("", 3, &["a standard case ended early"]);
+}
+
+#[test]
 fn shards_are_merged() {
     let project = Project::new(&[NO_RETRY]);
     project.test("--shard 1/2 --json 1.json", 0, &[]);

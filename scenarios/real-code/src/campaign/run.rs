@@ -148,6 +148,9 @@ impl<R: Runner, W: Workload<R>> Campaign<'_, R, W> {
         if !workload.ended_early(job.purpose) {
             schedule.charge(job.source, FAILED_RUN_STEPS);
             tally.ended_early(error);
+            if W::NEEDS_EVERY_STANDARD_CASE && job.source == Source::Standard {
+                tally.report.add_doubt("a standard case ended early; see the warning");
+            }
         }
     }
 
