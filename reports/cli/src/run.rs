@@ -147,7 +147,7 @@ impl Run {
         if let Some(file) = crate::test::scenario::ScriptedFile::load(&self.scenario)? {
             return match self.unscripted_option() {
                 Some(option) => Err(CliError::Asked(format!(
-                    "{option} does not apply to a file with `[[session]]`, which has its own seed \
+                    "{option} does not apply to a file with `[[session]]` or `application`, which has its own seed \
                      and runs with `--adapter PATH`"
                 ))),
                 None => file.run(&self.library, self.quiet, terminal),

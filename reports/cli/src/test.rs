@@ -2,6 +2,7 @@
 
 mod accepted;
 mod application;
+mod application_finding;
 pub(super) mod artifact;
 pub(super) mod endpoint;
 mod failure;

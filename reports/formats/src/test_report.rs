@@ -77,14 +77,16 @@ pub(crate) fn coverage(report: &TestReport) -> String {
 
 /// The verdict on one guarantee.
 pub(crate) fn verdict(report: &TestReport, row: &GuaranteeRow) -> (TextStyle, String) {
-    let violates = |finding: &TestFinding| match finding.invariant() {
-        Some((name, _)) => name == report.name_of(row),
+    let violates = |finding: &TestFinding| match invariant(finding) {
+        Some((name, _)) => name == visible(&report.name_of(row)),
         None => finding.violates(row.guarantee),
     };
     if report.new_findings().any(violates) {
         (TextStyle::Bad, "VIOLATED".to_owned())
     } else if report.findings.iter().any(violates) {
         (TextStyle::Dim, "violated (accepted)".to_owned())
+    } else if report.has_unreported(&report.name_of(row)) {
+        (TextStyle::Dim, "violated in a run that is not a finding; see the warning".to_owned())
     } else if row.exercised_runs == 0 {
         (TextStyle::Dim, "not exercised".to_owned())
     } else {
@@ -115,7 +117,7 @@ pub(crate) fn facts(library: &str, finding: &TestFinding) -> Vec<(&'static str, 
         ("Faults", faults),
     ];
     facts.extend(finding.variants().map(|variant| ("Variant", variant.to_owned())));
-    if let Some((name, observed)) = finding.invariant() {
+    if let Some((name, observed)) = invariant(finding) {
         facts.splice(..3, [("Expected", name), ("Observed", observed.to_owned())]);
     }
     if !finding.reproducible {
@@ -125,13 +127,23 @@ pub(crate) fn facts(library: &str, finding: &TestFinding) -> Vec<(&'static str, 
 }
 
 /// Explains the names and arrows of a story.
-pub(crate) const LEGEND: &str = "`c1`, `c2` and so on are client processes, and `s1` is a server. \
+const LEGEND: &str = "`c1`, `c2` and so on are client processes, and `s1` is a server. \
     `->` is a request, `<-` a reply, and `!` an injected fault. Brackets name the source lines that \
     sent a request, innermost first.";
 
 /// [`LEGEND`] for a finding in an application.
-pub(crate) const APPLICATION_LEGEND: &str =
-    "`->` is a worker's request, `<-` a reply, and `!` an injected fault.";
+const APPLICATION_LEGEND: &str = "`->` is a worker's request, `=>` or `<-` its reply, and `!` an injected fault. \
+    These are selected steps; `trace.txt` in the finding's directory has all of them.";
+
+/// The legend that fits a finding.
+pub(crate) fn legend(finding: &TestFinding) -> &'static str {
+    if finding.invariant().is_some() { APPLICATION_LEGEND } else { LEGEND }
+}
+
+/// The name of the check that a finding violates, as it is shown, and what was observed.
+pub(crate) fn invariant(finding: &TestFinding) -> Option<(String, &str)> {
+    finding.invariant().map(|(name, observed)| (visible(&name).into_owned(), observed))
+}
 
 /// A story, one event per line.
 pub fn story(lines: &[StoryLine], terminal: &Terminal) -> String {
@@ -157,6 +169,9 @@ pub fn finding(library: &str, finding: &TestFinding, terminal: &Terminal) -> Str
         page += &format!("{}\n", terminal.wrap(&format!("  {label:<9} {text}"), 12));
     }
     page += &format!("\n{}\n", story(finding.steps(), terminal));
+    if finding.invariant().is_some() {
+        page += &format!("{}\n", terminal.wrap(&format!("  Legend    {APPLICATION_LEGEND}"), 12));
+    }
     if !finding.replay.is_empty() {
         page += &format!("  Replay    {}\n", finding.replay);
     }

@@ -3,7 +3,7 @@
 use super::Test;
 use super::accepted::Accepted;
 use super::artifact::replay_within;
-use super::reporter::{Reporter, Subject, command, save};
+use super::reporter::{Reporter, command, save};
 use crate::error::CliError;
 use crate::named::library::{LibraryOptions, new_site, open_application, warn_of_changes};
 use crate::output;
@@ -14,7 +14,7 @@ use locklab_formats::test_report;
 use locklab_formats::visible::{visible, visible_path};
 use locklab_scenarios::artifact::Programs;
 use locklab_scenarios::program;
-use locklab_scenarios::real::application_test::{self, APP_FILE, Application, ApplicationArtifact};
+use locklab_scenarios::real::application_test::{self, APP_FILE, ApplicationArtifact};
 use locklab_scenarios::real::{self, VirtualLibrary};
 use locklab_scenarios::test_report::{TestFinding, TestReport};
 use std::path::Path;
@@ -88,22 +88,6 @@ pub(super) fn test(
     let application = open_application(new_site()?, directory)?;
     let reporter = Reporter::new(test, accepted, Some(&application));
     application_test::test(&application, &test.settings(), &reporter).map_err(CliError::asked)
-}
-
-impl Subject for Application {
-    type Artifact = ApplicationArtifact;
-
-    fn save(&self, directory: &Path, artifact: &ApplicationArtifact, finding: &TestFinding) {
-        let text = test_report::finding(&visible(&self.name()), finding, &Terminal::plain(100));
-        output::write_folder(directory, |directory| {
-            artifact.save(directory, self)?;
-            std::fs::write(directory.join("report.txt"), &text)
-        });
-    }
-
-    fn save_note(&self, directory: &Path, artifact: &ApplicationArtifact, _: &TestFinding) {
-        output::write_folder(directory, |directory| artifact.save(directory, self));
-    }
 }
 
 /// Replays a finding. Returns `None` if it is not one of an application.

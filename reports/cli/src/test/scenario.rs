@@ -8,10 +8,14 @@ use locklab_formats::exit::Exit;
 use locklab_formats::terminal::Terminal;
 use locklab_formats::test_report;
 use locklab_formats::visible::visible;
+use locklab_scenarios::real::application_test::ApplicationScenario;
 use locklab_scenarios::real::library_test::TestArtifact;
 use std::path::Path;
 
-pub(crate) struct ScriptedFile(TestArtifact);
+pub(crate) enum ScriptedFile {
+    Library(Box<TestArtifact>),
+    Application(ApplicationScenario),
+}
 
 impl ScriptedFile {
     /// Returns `None` if the argument names another kind of scenario.
@@ -19,8 +23,12 @@ impl ScriptedFile {
         let path = Path::new(argument);
         // A pipe can be read only once.
         let text = path.is_file().then(|| read_text(path).ok()).flatten();
-        let artifact = text.and_then(|text| TestArtifact::from_scenario(&text)).transpose();
-        Ok(artifact.map_err(|why| CliError::unfit("a scripted scenario", path, &why))?.map(Self))
+        let Some(text) = text else { return Ok(None) };
+        let file = match TestArtifact::from_scenario(&text) {
+            Some(artifact) => artifact.map(|it| Some(Self::Library(Box::new(it)))),
+            None => ApplicationScenario::parse(&text).map(|it| it.map(Self::Application)),
+        };
+        file.map_err(|why| CliError::unfit("a scripted scenario", path, &why))
     }
 
     pub(crate) fn run(
@@ -30,8 +38,14 @@ impl ScriptedFile {
         terminal: &Terminal,
     ) -> Result<Exit, CliError> {
         end_on_ctrl_c()?;
-        let library = options.open(&self.0)?;
-        let (run, notes) = self.0.run_scenario(&library).map_err(CliError::asked)?;
+        let artifact = match self {
+            Self::Library(artifact) => &**artifact,
+            Self::Application(it) => {
+                return super::application_finding::run(it, options, quiet, terminal);
+            }
+        };
+        let library = options.open(artifact)?;
+        let (run, notes) = artifact.run_scenario(&library).map_err(CliError::asked)?;
         if !quiet {
             output::print(&(test_report::story(&run.story, terminal) + "\n"));
         }

@@ -4,7 +4,7 @@ mod diagram;
 
 use super::{DIAGRAM, DOM, PLAYER, command, data, moment, prose};
 use crate::exit::Exit;
-use crate::test_report::{APPLICATION_LEGEND, LEGEND, conclusion, coverage, exit, facts, verdict};
+use crate::test_report::{conclusion, coverage, exit, facts, legend, verdict};
 use crate::visible::visible_record;
 use locklab_scenarios::test_report::{StoryLineKind, TestFinding, TestReport};
 use maud::{Markup, html};
@@ -77,9 +77,9 @@ fn finding(library: &str, number: usize, finding: &TestFinding) -> Markup {
         @if !finding.replay.is_empty() { (command(&finding.replay)) }
         div class="timeline" {}
         h3 { "Steps" }
-        p class="dim small" { (prose(if finding.invariant().is_some() { APPLICATION_LEGEND } else { LEGEND })) }
-        ol class="story" { @for line in finding.steps() {
-            li class=(diagram::mark(line)) {
+        p class="dim small" { (prose(legend(finding))) }
+        ol class="story" { @for (index, line) in finding.steps().iter().enumerate() {
+            li class=(diagram::mark(finding.steps(), index)) {
                 time { (moment(line.at)) }
                 span class="node" { (line.node) }
                 span class=(if line.kind == StoryLineKind::Detail { "text mono" } else { "text" }) { (line.text) }

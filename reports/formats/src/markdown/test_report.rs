@@ -7,7 +7,7 @@ use crate::escaped::{escaped, write_command};
 use crate::exit::Exit;
 use crate::gate::TestGate;
 use crate::terminal::Terminal;
-use crate::test_report::{LEGEND, conclusion, coverage, exit, facts, story, verdict};
+use crate::test_report::{conclusion, coverage, exit, facts, legend, story, verdict};
 use crate::visible::{visible, visible_record};
 use locklab_scenarios::test_report::{TestFinding, TestReport};
 use std::fmt::Write;
@@ -64,7 +64,7 @@ pub fn finding_markdown(
         let _ = writeln!(page, "- **{label}:** {}", escaped(&text));
     }
     let steps = fenced("text", &story(finding.steps(), &Terminal::plain(100)));
-    let _ = write!(page, "\n## Steps\n\n{LEGEND}\n\n{steps}\n## Reproduce\n\n");
+    let _ = write!(page, "\n## Steps\n\n{}\n\n{steps}\n## Reproduce\n\n", legend(finding));
     let scenario: String = scenario.lines().map(|line| format!("{}\n", visible(line))).collect();
     let _ = write!(
         page,

@@ -4,6 +4,7 @@ use super::TestReport;
 
 const COVERAGE: &str = "coverage: ";
 const DOUBT: &str = "inconclusive: ";
+const VIOLATED: &str = " was violated ";
 
 pub(super) fn is_remark(warning: &str) -> bool {
     warning.starts_with(COVERAGE) || warning.starts_with(DOUBT)
@@ -25,6 +26,21 @@ impl TestReport {
         if self.stated_doubt().is_none() {
             self.warnings.push(format!("{DOUBT}{reason}"));
         }
+    }
+
+    /// Records that a run has violated a check, unless a finding says so.
+    pub fn add_unreported(&mut self, name: &str) {
+        if !self.findings.iter().any(|it| it.is_of_check(name)) {
+            self.warnings
+                .push(format!("{name}{VIOLATED}in a run that the test did not go on to examine"));
+        }
+    }
+
+    /// Whether a warning says that a guarantee or a check was violated.
+    pub fn has_unreported(&self, name: &str) -> bool {
+        self.warnings
+            .iter()
+            .any(|it| it.strip_prefix(name).is_some_and(|it| it.starts_with(VIOLATED)))
     }
 
     pub(super) fn stated_doubt(&self) -> Option<String> {

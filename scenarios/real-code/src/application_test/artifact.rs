@@ -6,7 +6,7 @@ use super::driver::Mode;
 use super::outcome::Verdict;
 use super::plan::{single_faults, standard_cases};
 use super::runner::{Run, Runner};
-use super::story::{finding, story};
+use super::story::{finding, story, trace};
 use super::survey::Survey;
 use crate::RealError;
 use crate::campaign::replay::Outcome;
@@ -17,6 +17,7 @@ use locklab_scenarios_core::test_report::{StoryLine, TestFinding};
 use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 
 const FILE: &str = "application-case.json";
 
@@ -31,6 +32,8 @@ pub struct ApplicationArtifact {
     check: String,
     hash: String,
     case: Case,
+    #[serde(skip)]
+    trace: Arc<[StoryLine]>,
 }
 
 /// The result of replaying a finding in an application.
@@ -52,8 +55,19 @@ fn hash(run: &Run) -> String {
 }
 
 impl ApplicationArtifact {
-    pub(super) fn new(run: &Run, check: &str) -> Self {
-        Self { check: check.to_owned(), hash: hash(run), case: run.case.clone() }
+    pub(super) fn new(application: &Application, run: &Run, check: &str) -> Self {
+        let trace = trace(application, &run.history).into();
+        Self { check: check.to_owned(), hash: hash(run), case: run.case.clone(), trace }
+    }
+
+    /// Every message, line of output and event of the run. It is empty after [`load`](Self::load).
+    pub fn trace(&self) -> &[StoryLine] {
+        &self.trace
+    }
+
+    /// The case as a file that users can edit, and run as an [`ApplicationScenario`](super::ApplicationScenario).
+    pub fn scenario(&self, application: &Application) -> String {
+        super::scenario::write(application, &self.case)
     }
 
     /// The name of the invariant or assertion.
@@ -142,11 +156,19 @@ impl ApplicationArtifact {
         application: &Application,
         limits: &ReplayLimits<'_>,
     ) -> Result<ApplicationReplay, RealError> {
-        let (run, similar) = limits
-            .enforce(application.timing(), || self.find(&mut Runner::new(application), limits))?;
+        limits
+            .enforce(application.timing(), || self.replay_on(&mut Runner::new(application), limits))
+    }
+
+    fn replay_on(
+        &self,
+        runner: &mut Runner<'_>,
+        limits: &ReplayLimits<'_>,
+    ) -> Result<ApplicationReplay, RealError> {
+        let (run, similar) = self.find(runner, limits)?;
         let mut names = [&self.check].into_iter().chain(run.history.verdicts.keys());
         let violated = names.find(|name| run.history.violation(name).is_some());
-        let finding = violated.map(|name| finding(application, &run, name));
+        let finding = violated.map(|name| finding(runner, &run, name));
         let doubt = match run.history.verdicts.get(&self.check) {
             Some((_, Verdict::Failed(why))) => Some(format!("it could not be checked: {why}")),
             Some((_, Verdict::Held | Verdict::Violated(_))) => None,
@@ -159,9 +181,8 @@ impl ApplicationArtifact {
                 format!("{count} similar cases pass too, with longer faults or at other messages")
             }),
         ];
-        let story = finding
-            .as_ref()
-            .map_or_else(|| story(application, &run, run.history.end), |it| it.story.clone());
+        let story =
+            finding.as_ref().map_or_else(|| story(runner, &run, None), |it| it.story.clone());
         Ok(ApplicationReplay {
             finding,
             story,

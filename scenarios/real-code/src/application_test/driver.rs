@@ -299,6 +299,7 @@ impl<'a> Driver<'a> {
             self.note_handlers(worker);
         }
         self.record(Entry::Message(Message {
+            connection,
             worker,
             peer,
             is_request,

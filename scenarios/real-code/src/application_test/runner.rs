@@ -7,10 +7,11 @@ use super::config::PROGRESS;
 use super::driver::{Driver, History, Mode};
 use super::outcome::Verdict;
 use super::rare::{RareWork, look_ahead};
-use super::story::finding;
+use super::story::{finding, outline};
 use crate::RealError;
 use crate::campaign::fault::{Action, Ticks};
 use crate::campaign::findings::Cause;
+use crate::campaign::shrink::Shrunk;
 use crate::campaign::workload::{self, Summary, Witness};
 use crate::virtual_time::machines::FrozenMachines;
 use crate::virtual_time::scripted::Conditions;
@@ -275,6 +276,14 @@ impl workload::Runner for Runner<'_> {
 
     fn describe(&self, witness: &Witness<Self>) -> (TestFinding, ApplicationArtifact) {
         let Witness { run, violation: name } = witness;
-        (finding(self.application, run, name), ApplicationArtifact::new(run, name))
+        (
+            outline(self.application, run, name),
+            ApplicationArtifact::new(self.application, run, name),
+        )
+    }
+
+    fn explain(&mut self, shrunk: &Shrunk<Self>) -> (TestFinding, ApplicationArtifact) {
+        let Witness { run, violation: name } = &shrunk.shortest;
+        (finding(self, run, name), ApplicationArtifact::new(self.application, run, name))
     }
 }

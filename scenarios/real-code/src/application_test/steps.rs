@@ -86,6 +86,7 @@ mod tests {
         shapes.splice(50..50, ["SET lock", "SET lock", "DEL lock"].map(str::to_owned));
         let (sent, effect) = (Time::ZERO, Effect::Change);
         let reply = |shape| Message {
+            connection: locklab_virtual_time::ConnectionId(0),
             worker: 0,
             peer: 0,
             is_request: false,

@@ -3,6 +3,7 @@
 use super::case::{MAX_SIZE, SECOND};
 use crate::campaign::fault::Ticks;
 use locklab_protocols::time::Time;
+use locklab_virtual_time::ConnectionId;
 
 /// The number of words that make up the shape of a request, and of a reply.
 const SHAPE_WORDS: (usize, usize) = (6, 3);
@@ -24,6 +25,7 @@ const READS: [&str; 21] = [
 /// One write between a worker and a node to which it has connected.
 #[derive(Clone, Debug)]
 pub(super) struct Message {
+    pub(super) connection: ConnectionId,
     pub(super) worker: usize,
     pub(super) peer: usize,
     pub(super) is_request: bool,

@@ -20,6 +20,7 @@ use crate::campaign::tally::Tally;
 use crate::campaign::workload::{Observation, Witness, Workload};
 use crate::campaign::{Observer, Settings, TestOptions};
 use locklab_scenarios_core::test_report::{AdapterCheckRow, TestReport};
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::Relaxed;
 
 /// How many standard cases precede the search for rare jobs. Most bugs show by then.
@@ -33,6 +34,8 @@ struct Workers<'a> {
     leader_changes: u64,
     /// Whether a check has failed to run.
     has_failed_check: bool,
+    /// The checks that some run has violated.
+    violated: BTreeSet<String>,
 }
 
 /// Looks for faults that violate the application's invariants. It ends early once all are violated.
@@ -96,6 +99,7 @@ fn plan<'a>(
         standard: runner.standard.clone(),
         leader_changes: 0,
         has_failed_check: false,
+        violated: BTreeSet::new(),
     };
     Ok(Ok(Plan { workload, jobs, first: Some(runner.recheck(baseline)?), claim }))
 }
@@ -161,6 +165,7 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
                 _ => {}
             }
         }
+        self.violated.extend(seen.bugs.iter().cloned());
         if seen.bugs.is_empty() {
             self.search.observe(self.application, &run.case, &run.history);
         }
@@ -187,6 +192,7 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
     }
 
     fn finish(self, report: &mut TestReport) {
+        self.violated.iter().for_each(|name| report.add_unreported(name));
         if !self.survey.has_work(self.application)
             && self.application.file.duration.is_none()
             && self.survey.history.verdicts.is_empty()

@@ -76,7 +76,7 @@ pub(crate) trait Runner: Sized {
     fn describe(&self, witness: &Witness<Self>) -> (TestFinding, Self::Artifact);
 
     /// Like [`describe`](Self::describe), for the final form of a bug.
-    fn explain(&self, shrunk: &Shrunk<Self>) -> (TestFinding, Self::Artifact) {
+    fn explain(&mut self, shrunk: &Shrunk<Self>) -> (TestFinding, Self::Artifact) {
         self.describe(&shrunk.shortest)
     }
 

@@ -203,7 +203,10 @@ impl workload::Runner for Runner<'_> {
     }
 
     /// The story keeps the longer faults, because the shortest ones understate an overlap.
-    fn explain(&self, Shrunk { simplest, shortest }: &Shrunk<Self>) -> (TestFinding, TestArtifact) {
+    fn explain(
+        &mut self,
+        Shrunk { simplest, shortest }: &Shrunk<Self>,
+    ) -> (TestFinding, TestArtifact) {
         let (run, violation) = (with_sources(self, &simplest.run), simplest.violation.clone());
         let (mut finding, artifact) = self.describe(&Witness { run, violation });
         if shortest.case() != simplest.case() {

@@ -2,6 +2,7 @@
 
 use crate::diagram::{Arrow, ArrowFate, Band, Bar, Diagram};
 use crate::report::{ReportFailure, ReportLine};
+use crate::test_report::invariant;
 use locklab_scenarios::test_report::{StoryLine, StoryLineKind, TestFinding};
 use std::collections::BTreeSet;
 
@@ -12,11 +13,14 @@ const MAX_LABEL: usize = 72;
 const LATENCY: u64 = 200_000;
 
 /// The style of a line.
-pub(super) fn mark(line: &StoryLine) -> &'static str {
+pub(super) fn mark(lines: &[StoryLine], index: usize) -> &'static str {
+    let is_decisive = |it: &StoryLine| it.node.is_empty() && it.text.starts_with("(^ decisive");
+    let line = &lines[index];
     match line.kind {
         StoryLineKind::Fault => "fault",
+        _ if lines.get(index + 1).is_some_and(is_decisive) => "consequence",
         StoryLineKind::Detail if line.node.is_empty() => "fold",
-        StoryLineKind::Detail if Message::of(line).is_some_and(|it| !it.fate.is_empty()) => {
+        StoryLineKind::Detail if Message::of(line).is_some_and(|it| it.is_disturbed()) => {
             "consequence"
         }
         StoryLineKind::Call | StoryLineKind::Detail => "event",
@@ -38,14 +42,33 @@ impl<'a> Message<'a> {
         Some(Self { is_request: arrow == "->", server, text, fate: fate.unwrap_or_default() })
     }
 
+    fn is_disturbed(&self) -> bool {
+        !self.fate.is_empty()
+            && !self.fate.contains("more like it")
+            && !self.fate.contains("answered at")
+    }
+
+    /// The request and the reply, if the line has both.
+    fn exchange(&self) -> Option<(&'a str, &'a str)> {
+        self.text.rsplit_once(" => ").filter(|_| self.is_request)
+    }
+
     fn label(&self) -> String {
         let short = |word: &str| match word.char_indices().nth(24) {
             Some(_) => word.chars().take(20).chain(['\u{2026}']).collect(),
             None => word.to_owned(),
         };
-        let text = self.text.split(' ').map(short).collect::<Vec<_>>().join(" ");
-        let rest = (text.chars().count() > MAX_LABEL).then_some('\u{2026}');
-        let text: String = text.chars().take(MAX_LABEL).chain(rest).collect();
+        let cut = |text: &str, length: usize| -> String {
+            let text = text.split(' ').map(short).collect::<Vec<_>>().join(" ");
+            let rest = (text.chars().count() > length).then_some('\u{2026}');
+            text.chars().take(length).chain(rest).collect()
+        };
+        let text = match self.exchange() {
+            Some((request, reply)) => {
+                format!("{} => {}", cut(request, MAX_LABEL), cut(reply, MAX_LABEL / 2))
+            }
+            None => cut(self.text, MAX_LABEL),
+        };
         let arrow = if self.is_request { '\u{2192}' } else { '\u{2190}' };
         format!("{arrow} {} {text} {}", self.server, self.fate).trim_end().to_owned()
     }
@@ -70,23 +93,26 @@ struct Drawing<'a> {
 
 /// A finding as a run with a diagram.
 pub(super) fn run(finding: &TestFinding) -> ReportFailure {
-    let lines = finding.steps();
+    let all = finding.steps();
+    let end = all.last().map_or(0, |line| line.at);
+    // The last line of an application's story is its violation, which has a row of its own.
+    let lines = &all[..all.len().saturating_sub(finding.invariant().is_some().into())];
     let servers = lines.iter().filter_map(|line| Some(Message::of(line)?.server));
     let nodes = lines.iter().map(|line| &*line.node).chain(servers).filter(|it| !it.is_empty());
     let lanes = Vec::from_iter(BTreeSet::from_iter(nodes));
-    let drawing = Drawing { lines, lanes, end: lines.last().map_or(0, |line| line.at) };
-    let row = |line: &StoryLine| ReportLine {
+    let drawing = Drawing { lines, lanes, end };
+    let row = |(index, line): (usize, &StoryLine)| ReportLine {
         at: line.at,
         node: Some(line.node.clone()).filter(|it| !it.is_empty()),
-        mark: mark(line).to_owned(),
+        mark: mark(lines, index).to_owned(),
         text: Message::of(line).map_or_else(|| line.text.clone(), |it| it.label()),
     };
-    let text = match finding.invariant() {
-        Some((name, observed)) => format!("{name:?} is violated: {observed}"),
+    let text = match invariant(finding) {
+        Some((name, observed)) => format!("\"{name}\" is violated: {observed}"),
         None => format!("{} is violated: {}", finding.guarantee, finding.summary),
     };
     let violation = ReportLine { at: drawing.end, node: None, mark: "break".to_owned(), text };
-    let story: Vec<ReportLine> = lines.iter().map(row).chain([violation]).collect();
+    let story: Vec<ReportLine> = lines.iter().enumerate().map(row).chain([violation]).collect();
     let diagram = Diagram {
         from: 0,
         to: drawing.end,
@@ -94,7 +120,11 @@ pub(super) fn run(finding: &TestFinding) -> ReportFailure {
         lines: (0, story.len()),
         lanes: drawing.lanes.iter().map(|it| (*it).to_owned()).collect(),
         lanes_left_out: 0,
-        messages: lines.iter().filter_map(|line| drawing.arrow(line)).collect(),
+        messages: lines
+            .iter()
+            .flat_map(|line| [drawing.arrow(line), drawing.reply(line)])
+            .flatten()
+            .collect(),
         messages_left_out: 0,
         beliefs: (0..lines.len()).filter_map(|index| drawing.belief(index)).collect(),
         accounts: Vec::new(),
@@ -126,7 +156,7 @@ impl Drawing<'_> {
         let (client, server) = (self.lane(&line.node)?, self.lane(message.server)?);
         let (from, to) = if message.is_request { (client, server) } else { (server, client) };
         let (sent, arrived) = match time_after(message.fate, "delayed until ") {
-            _ if message.fate == "(lost)" => (line.at, None),
+            _ if message.fate.starts_with("(lost") => (line.at, None),
             Some(arrived) => (line.at, Some(arrived)),
             None => (line.at.saturating_sub(LATENCY), Some(line.at)),
         };
@@ -142,7 +172,18 @@ impl Drawing<'_> {
         };
         let arrived = arrived.map(|at| exact(at).unwrap_or(at));
         let fate = if arrived.is_some() { ArrowFate::Delivered } else { ArrowFate::Lost };
-        Some(Arrow { from, to, sent, arrived, fate, text: message.text.to_owned() })
+        let text = message.exchange().map_or(message.text, |(request, _)| request).to_owned();
+        Some(Arrow { from, to, sent, arrived, fate, text })
+    }
+
+    /// The reply on the line of its request.
+    fn reply(&self, line: &StoryLine) -> Option<Arrow> {
+        let message = Message::of(line)?;
+        let (from, to) = (self.lane(message.server)?, self.lane(&line.node)?);
+        let sent = time_after(message.fate, "answered at ").unwrap_or(line.at);
+        let (arrived, text) =
+            (Some(sent.saturating_add(LATENCY)), message.exchange()?.1.to_owned());
+        Some(Arrow { from, to, sent, arrived, fate: ArrowFate::Delivered, text })
     }
 
     /// The period from a grant until its holder releases the lock, learns of its loss, or crashes.
@@ -170,11 +211,15 @@ impl Drawing<'_> {
 
     fn band(&self, index: usize) -> Option<Band> {
         let fault = Some(&self.lines[index]).filter(|it| it.kind == StoryLineKind::Fault)?;
-        let kinds = [("is paused", "pause"), ("crashes", "crash"), ("", "fault")];
+        let kinds =
+            [("is paused", "pause"), ("crashes", "crash"), ("loses power", "crash"), ("", "fault")];
         let (_, kind) = kinds.into_iter().find(|(start, _)| fault.text.starts_with(start))?;
-        let restart =
-            self.lines[index..].iter().find(|it| it.node == fault.node && it.text == "restarts");
-        let to = match time_after(&fault.text, " for ") {
+        let restart = self.lines[index..].iter().find(|it| {
+            it.node == fault.node
+                && ["restarts", "starts"].iter().any(|text| it.text.starts_with(text))
+        });
+        // A request may follow a colon.
+        let to = match time_after(fault.text.split(':').next()?, " for ") {
             Some(duration) => fault.at.saturating_add(duration).min(self.end),
             None => (kind == "crash").then(|| restart.map_or(self.end, |it| it.at))?,
         };

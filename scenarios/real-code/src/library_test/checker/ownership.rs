@@ -124,7 +124,7 @@ impl<'a> Checker<'a> {
         let is_lost = (first.outcome, last.outcome) == (Outcome::Held, Outcome::Lost);
         let summary = format!(
             "{} acquired its lost lock again at {} without releasing it first, and had lost it \
-             again by {at}, although no fault affected it",
+             again by {at}, although nothing disturbed it in between",
             hold.record.name, again.granted,
         );
         (is_lost && self.faults(&again, at).is_empty() && self.data_losses(&again, at).is_empty())

@@ -1,0 +1,252 @@
+//! The steps of a run: each request with its reply, each line of output, and each event.
+
+use super::words;
+use crate::application_test::application::Application;
+use crate::application_test::case::Fault;
+use crate::application_test::driver::Entry;
+use crate::application_test::focus::Focus;
+use crate::application_test::traffic::{Effect, Message, effect, reply_shape};
+use crate::campaign::fault::Action;
+use crate::virtual_time::wire::CONTROL;
+use locklab_protocols::time::Time;
+use locklab_virtual_time::ConnectionId;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// Writes on one connection that follow each other within this time belong together.
+const TOGETHER: Duration = Duration::from_millis(5);
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Role {
+    /// A request to this peer, its reply, or both.
+    Exchange(usize),
+    Output,
+    Event,
+    Fault,
+}
+
+/// A request or a reply.
+#[derive(Clone, Debug)]
+pub(super) struct Part {
+    pub(super) sent: Time,
+    /// `None` if it was lost.
+    pub(super) arrived: Option<Time>,
+    pub(super) text: String,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Step {
+    pub(super) at: Time,
+    pub(super) slot: usize,
+    pub(super) role: Role,
+    /// The text of anything but an exchange.
+    pub(super) text: String,
+    pub(super) request: Option<Part>,
+    pub(super) reply: Option<Part>,
+    /// The text or the request without its values, and the same with the reply.
+    pub(super) kind: String,
+    pub(super) outcome: String,
+    /// Whether the request can change data, whether it was denied, and whether a check can notice it.
+    pub(super) is_write: bool,
+    pub(super) is_denied: bool,
+    pub(super) is_work: bool,
+    /// Whether a fault met one of its messages.
+    pub(super) is_struck: bool,
+}
+
+impl Step {
+    fn new(at: Time, slot: usize, role: Role, text: &str) -> Self {
+        let (kind, text) = (words::output_kind(text), text.to_owned());
+        let (request, reply, is_write, is_denied, is_work, is_struck) = Default::default();
+        let outcome = kind.clone();
+        Self {
+            at,
+            slot,
+            role,
+            text,
+            request,
+            reply,
+            kind,
+            outcome,
+            is_write,
+            is_denied,
+            is_work,
+            is_struck,
+        }
+    }
+
+    pub(super) fn request(&self) -> &str {
+        self.request.as_ref().map_or("", |it| &it.text)
+    }
+
+    pub(super) fn reply(&self) -> &str {
+        self.reply.as_ref().map_or("", |it| words::result(&it.text))
+    }
+
+    pub(super) fn mentions(&self, value: &str) -> bool {
+        [&*self.text, self.request(), self.reply()].iter().any(|it| words::mentions(it, value))
+    }
+
+    /// Whether it is an exchange that can be read.
+    pub(super) fn is_exchange(&self) -> bool {
+        matches!(self.role, Role::Exchange(_)) && !self.kind.is_empty()
+    }
+
+    /// Whether it is a write that may have taken effect.
+    pub(super) fn is_change(&self) -> bool {
+        self.is_write && !self.is_denied
+    }
+
+    /// Leaves `kind` empty for an exchange that says nothing about the application.
+    fn classify(&mut self) {
+        let (request, reply) = (self.request(), self.reply());
+        let is_empty = |text: &str| text == CONTROL || words::is_opaque(text);
+        let is_chatter = self.request.is_some() && effect(request, reply) == Effect::Chatter;
+        if is_chatter || is_empty(request) || is_empty(reply) {
+            self.is_work = false;
+            return;
+        }
+        let is_write = self.request.is_some() && effect(request, "") == Effect::Change;
+        let is_denied = self.reply.is_some() && words::is_denial(reply);
+        let kind = match self.request {
+            Some(_) => words::request_kind(request),
+            None => reply_shape("", reply),
+        };
+        self.outcome = format!("{kind}{} {is_denied}", reply_shape("", reply));
+        (self.kind, self.is_write, self.is_denied) = (kind, is_write, is_denied);
+    }
+}
+
+/// The state of a connection.
+#[derive(Default)]
+struct Connection {
+    /// The requests without a reply.
+    pending: Vec<usize>,
+    /// The step of its last message, and when that was sent.
+    last: Option<(usize, Time)>,
+}
+
+fn extend(part: &mut Part, text: &str) {
+    match (&*part.text, text) {
+        (_, CONTROL) => {}
+        (CONTROL, _) => text.clone_into(&mut part.text),
+        _ => part.text += &format!("; {text}"),
+    }
+}
+
+impl Connection {
+    /// Adds a message to the step that it continues or answers. Returns false if it begins a new one.
+    fn join(&mut self, steps: &mut [Step], message: &Message, part: &Part) -> bool {
+        let recent = self.last.filter(|(_, at)| message.sent <= *at + TOGETHER).map(|it| it.0);
+        if message.is_request {
+            // The body of an HTTP request can follow its head in another write.
+            let is_head = |it: &&mut Part| {
+                it.text.split(' ').nth(1).is_some_and(|it| it.starts_with('/'))
+                    && ["POST", "PUT", "PATCH"].iter().any(|method| it.text.starts_with(method))
+            };
+            let open = self.pending.last().and_then(|index| steps[*index].request.as_mut());
+            return open.filter(is_head).map(|head| extend(head, &part.text)).is_some();
+        }
+        if self.pending.is_empty() {
+            let reply = recent.and_then(|index| steps[index].reply.as_mut());
+            return reply.map(|reply| extend(reply, &part.text)).is_some();
+        }
+        // Pipelined requests are answered in order. Any other reply is taken to be for the last request.
+        let mut answers = &Vec::from_iter(part.text.split("; "))[..];
+        let size = |step: &Step| step.request().split("; ").count();
+        let mut sums = self.pending.iter().scan(0, |sum, index| {
+            *sum += size(&steps[*index]);
+            Some(*sum)
+        });
+        let is_pipeline =
+            self.pending.windows(2).all(|it| steps[it[1]].at <= steps[it[0]].at + TOGETHER);
+        match sums.position(|sum| sum == answers.len()).filter(|_| is_pipeline) {
+            Some(last) => {
+                for index in self.pending.drain(..=last) {
+                    let (own, rest) = answers.split_at(size(&steps[index]));
+                    steps[index].reply = Some(Part { text: own.join("; "), ..*part });
+                    (answers, self.last) = (rest, Some((index, message.sent)));
+                }
+            }
+            None => {
+                let index = self.pending[self.pending.len() - 1];
+                (steps[index].reply, self.last) = (Some(part.clone()), Some((index, message.sent)));
+                self.pending.clear();
+            }
+        }
+        true
+    }
+}
+
+/// The steps of a log, in the order in which they begin.
+pub(super) fn of(application: &Application, focus: &Focus, log: &[(Time, Entry)]) -> Vec<Step> {
+    let (mut steps, mut connections) = (Vec::new(), BTreeMap::<ConnectionId, Connection>::new());
+    for (at, entry) in log {
+        let (slot, role, text) = match entry {
+            Entry::Fault(slot, text) => (*slot, Role::Fault, text),
+            Entry::Event(slot, text) => (*slot, Role::Event, text),
+            Entry::Output(worker, line) => (application.slot(*worker), Role::Output, line),
+            Entry::Message(message) => {
+                let Message { worker, peer, is_request, sent, .. } = *message;
+                let part = Part { sent, arrived: Some(*at), text: message.text.clone() };
+                let connection = connections.entry(message.connection).or_default();
+                if !connection.join(&mut steps, message, &part) && part.text != CONTROL {
+                    let mut step =
+                        Step::new(sent, application.slot(worker), Role::Exchange(peer), "");
+                    step.is_work = focus.covers(application, message);
+                    *(if is_request { &mut step.request } else { &mut step.reply }) = Some(part);
+                    connection.pending.extend(is_request.then_some(steps.len()));
+                    connection.last = Some((steps.len(), sent));
+                    steps.push(step);
+                }
+                continue;
+            }
+        };
+        steps.push(Step::new(*at, slot, role, text));
+    }
+    steps.iter_mut().filter(|it| matches!(it.role, Role::Exchange(_))).for_each(Step::classify);
+    steps.sort_by_key(|it| it.at);
+    steps
+}
+
+/// Marks the message that each fault has met and whether it was lost, and names its request in the fault.
+pub(super) fn add_faults(
+    steps: &mut [Step],
+    faults: &[Fault],
+    struck: &[Option<(&Message, bool)>],
+) {
+    for (fault, struck) in faults.iter().zip(struck) {
+        let Some((message, is_lost)) = *struck else { continue };
+        if matches!(fault.action, Action::Late(_) | Action::Deploy(_)) {
+            continue;
+        }
+        let mut request = if message.is_request { message.text.clone() } else { String::new() };
+        for step in steps.iter_mut().filter(|it| it.role == Role::Exchange(message.peer)) {
+            let part = if message.is_request { &mut step.request } else { &mut step.reply };
+            let is_it = |it: &&mut Part| {
+                (it.sent..=it.sent + TOGETHER).contains(&message.sent)
+                    && it.text.contains(&message.text)
+            };
+            if let Some(part) = part
+                .as_mut()
+                .filter(is_it)
+                .filter(|it| it.sent == message.sent || it.text != message.text)
+            {
+                part.arrived = part.arrived.filter(|_| !is_lost);
+                (step.is_struck, request) = (true, step.request().to_owned());
+                break;
+            }
+        }
+        let is_own = |it: &&mut Step| {
+            it.role == Role::Fault && (fault.start()..=fault.start() + TOGETHER).contains(&it.at)
+        };
+        // Any other message has its own line.
+        let is_named = message.is_request || matches!(fault.action, Action::Delay(_));
+        if let Some(line) =
+            steps.iter_mut().find(is_own).filter(|_| is_named && !request.is_empty())
+        {
+            let noun = if message.is_request { "" } else { "the reply to " };
+            line.text += &format!(": {noun}{}", words::shorten(&request, 70, &[]));
+        }
+    }
+}
