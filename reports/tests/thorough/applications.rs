@@ -7,6 +7,7 @@ mod deployments;
 mod invariants;
 mod rare_work;
 mod servers;
+mod stories;
 
 use std::fs;
 use std::process::Command;

@@ -4,6 +4,7 @@
 //! with their replies, `evidence` ranks the steps by comparing the run with the same case without faults,
 //! and `lines` writes as many of them as fit.
 
+mod differences;
 mod evidence;
 mod harm;
 mod lines;
@@ -13,10 +14,11 @@ mod words;
 pub(super) use lines::trace;
 
 use super::application::Application;
+use super::case::Fault;
 use super::config::{PROGRESS, RECOVERY};
 use super::driver::{Entry, History, Mode};
 use super::runner::{Run, Runner};
-use super::traffic::Message;
+
 use crate::campaign::fault::Action;
 use crate::campaign::story;
 use locklab_protocols::time::Time;
@@ -73,34 +75,33 @@ pub(super) fn story(
 ) -> Vec<StoryLine> {
     let (application, faults) = (runner.application, &run.case.faults);
     let until = violation.map_or(run.history.end, |(at, _)| at);
-    let without = |(index, fault): (usize, &super::case::Fault)| {
+    let without = |(index, fault): (usize, &Fault)| {
         let end = if index == 0 { until } else { Time(fault.sent_ns) } + MARGIN;
         let case = run.case.with_faults(faults[..index].to_vec());
         runner.run_in(case, Mode::Survey(end)).ok().map(|it| it.history)
     };
     let earlier = Vec::from_iter(faults.iter().enumerate().map(without));
     let mut log = run.history.log.clone();
-    let struck = Vec::from_iter(faults.iter().zip(&earlier).map(|(fault, earlier)| {
-        let is_it = |it: &&Message| {
-            (it.sent.0, it.worker, it.peer, it.is_request)
-                == (fault.sent_ns, fault.worker, fault.peer, fault.is_request)
-        };
-        let arrived = run.history.messages().find(is_it);
-        let message = arrived.or_else(|| earlier.as_ref()?.messages().find(is_it))?;
+    let struck = Vec::from_iter(faults.iter().zip(&earlier).filter_map(|(fault, earlier)| {
+        let arrived = run.history.messages().find(|it| fault.meets(it));
+        let message =
+            arrived.or_else(|| earlier.as_ref()?.messages().find(|it| fault.meets(it)))?;
         // Most faults strike before a request is sent, which is therefore not lost.
-        let is_lost = arrived.is_none() && (!fault.is_request || fault.action == Action::Reset);
+        let is_lost = arrived.is_none()
+            && !matches!(fault.action, Action::Late(_))
+            && (!fault.is_request || fault.action == Action::Reset);
         if is_lost {
             let at = message.sent.max(fault.start());
             let position = log.partition_point(|(own, _)| *own <= at);
             log.insert(position, (at, Entry::Message(message.clone())));
         }
-        Some((message, is_lost))
+        Some(steps::Struck { fault, text: &message.text, is_lost })
     }));
     log.truncate(log.partition_point(|(at, _)| *at <= until));
     let focus = &run.history.focus;
-    let mut steps = steps::of(application, focus, &log);
-    steps::add_faults(&mut steps, faults, &struck);
-    let of_history = |it: &History| steps::of(application, focus, &it.log);
+    let mut steps = steps::of(application, focus, &log, &struck);
+    steps::name_requests(&mut steps, &struck);
+    let of_history = |it: &History| steps::of(application, focus, &it.log, &[]);
     let usual = earlier.first().and_then(Option::as_ref).map(of_history);
     let reason = violation.map_or("", |(_, reason)| reason);
     let runs = evidence::Runs::new(application, &run.case, (&steps, usual.as_deref()), reason);

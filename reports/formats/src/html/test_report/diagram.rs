@@ -43,9 +43,8 @@ impl<'a> Message<'a> {
     }
 
     fn is_disturbed(&self) -> bool {
-        !self.fate.is_empty()
-            && !self.fate.contains("more like it")
-            && !self.fate.contains("answered at")
+        let remarks = ["more like it", "answered at", "its request of", "not seen without"];
+        !self.fate.is_empty() && remarks.iter().all(|it| !self.fate.contains(it))
     }
 
     /// The request and the reply, if the line has both.

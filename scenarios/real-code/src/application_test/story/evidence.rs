@@ -6,17 +6,17 @@ use super::steps::{Role, Step};
 use super::words;
 use crate::application_test::application::Application;
 use crate::application_test::case::Case;
-use locklab_protocols::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
 
-/// A step that occurs at least this often is a loop.
-const LOOP: usize = 3;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A request that always has the same kind of reply, and occurs this often, may be a heartbeat.
 const BACKGROUND: usize = 20;
 
+/// How many kinds of request before a fault are considered.
+const RECENT: usize = 12;
+
 /// How many steps one kind of evidence can add.
-const FEW: usize = 3;
+pub(super) const FEW: usize = 3;
 
 /// The order in which steps are given room in a story.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -40,15 +40,22 @@ pub(super) struct Pick<'a> {
     pub(super) missing: Option<&'a Step>,
     /// Whether to say how often it recurs.
     pub(super) is_counted: bool,
+    /// Whether to say that the run without faults has no such step.
+    pub(super) is_new: bool,
 }
 
 impl Pick<'_> {
     pub(super) fn step(tier: Tier, index: usize) -> Self {
-        Self { tier, index, note: None, missing: None, is_counted: false }
+        Self { tier, index, note: None, missing: None, is_counted: false, is_new: false }
     }
 
-    fn counted(tier: Tier, index: usize) -> Self {
+    pub(super) fn counted(tier: Tier, index: usize) -> Self {
         Self { is_counted: true, ..Self::step(tier, index) }
+    }
+
+    /// Two decisive steps.
+    pub(super) fn pair(steps: [usize; 2], notes: [String; 2]) -> impl Iterator<Item = Self> {
+        steps.into_iter().zip(notes).map(|(it, note)| Self::step(Tier::Decisive, it).noted(note))
     }
 
     pub(super) fn noted(self, note: String) -> Self {
@@ -58,7 +65,7 @@ impl Pick<'_> {
 
 /// A run, and the same case without faults.
 pub(super) struct Runs<'a> {
-    application: &'a Application,
+    pub(super) application: &'a Application,
     case: &'a Case,
     pub(super) steps: &'a [Step],
     pub(super) usual: &'a [Step],
@@ -67,11 +74,11 @@ pub(super) struct Runs<'a> {
     /// The words of the check's message that may identify a job.
     pub(super) values: Vec<&'a str>,
     /// The position of the first fault.
-    start: usize,
+    pub(super) start: usize,
     /// The kinds of request that either run has seen denied.
     denied: BTreeSet<&'a str>,
     /// The positions of the steps with each outcome, in this run and without faults.
-    outcomes: [BTreeMap<&'a str, Vec<usize>>; 2],
+    pub(super) outcomes: [BTreeMap<&'a str, Vec<usize>>; 2],
 }
 
 impl<'a> Runs<'a> {
@@ -123,7 +130,7 @@ impl<'a> Runs<'a> {
         self.values.iter().copied().filter(|it| is_name(it) && is_sent(it)).collect()
     }
 
-    fn positions(
+    pub(super) fn positions(
         &self,
         from: usize,
         is_wanted: impl Fn(&Step) -> bool,
@@ -132,7 +139,7 @@ impl<'a> Runs<'a> {
     }
 
     /// The first of these steps with each outcome.
-    fn distinct(&self, all: impl Iterator<Item = usize>) -> impl Iterator<Item = usize> {
+    pub(super) fn distinct(&self, all: impl Iterator<Item = usize>) -> impl Iterator<Item = usize> {
         let mut seen = BTreeSet::new();
         all.filter(move |it| seen.insert(&self.steps[*it].outcome))
     }
@@ -141,7 +148,7 @@ impl<'a> Runs<'a> {
     pub(super) fn picks(&self) -> Vec<Pick<'a>> {
         let faults = self.positions(0, |it| {
             it.role == Role::Fault
-                || it.is_struck
+                || it.is_struck()
                 || it.role == Role::Event && it.text.starts_with("fails")
         });
         let mut picks = Vec::from_iter(faults.map(|it| Pick::step(Tier::Fault, it)));
@@ -156,6 +163,7 @@ impl<'a> Runs<'a> {
             }
         }
         self.surroundings(has_duplicate, &mut picks);
+        self.reactions(&mut picks);
         if !self.is_compared && !has_duplicate {
             self.ending(&mut picks);
         }
@@ -166,7 +174,7 @@ impl<'a> Runs<'a> {
     /// The steps with an identifier from the check's message.
     fn named(&self, has_duplicate: bool, picks: &mut Vec<Pick<'a>>) {
         let Some(&value) = self.identifiers().first() else { return };
-        picks.extend(self.mentions(value).into_iter().map(|it| Pick::counted(Tier::Cause, it)));
+        picks.extend(self.mentions(value).into_iter().map(|it| Pick::step(Tier::Cause, it)));
         let last = self.positions(0, |it| it.is_exchange() && it.mentions(value)).next_back();
         let note = format!("the last message with `{value}`, which the check names");
         picks.extend(
@@ -181,129 +189,17 @@ impl<'a> Runs<'a> {
             let step = &self.steps[index];
             if !self.case.faults.is_empty() && seen.insert((step.slot, &step.text)) {
                 picks.push(Pick::counted(Tier::Cause, index));
-            }
-        }
-    }
-
-    /// The output that the run without faults does not have, or has only from another worker.
-    fn output(&self, picks: &mut Vec<Pick<'a>>) {
-        let all = self.positions(self.start, |it| it.role == Role::Output && !it.kind.is_empty());
-        // A line that ends with a colon only announces a stack trace.
-        let mut all = Vec::from_iter(all.filter(|it| !self.steps[*it].text.ends_with(':')));
-        let usual = |it: &usize| self.outcomes[1].get(&*self.steps[*it].outcome);
-        let (trouble, others): (Vec<_>, Vec<_>) = self
-            .distinct(all.iter().copied().filter(|it| usual(it).is_none()))
-            .partition(|it| words::is_trouble(&self.steps[*it].text));
-        let tiers = [Tier::Cause, Tier::Cause, Tier::Context, Tier::Background];
-        picks.extend(
-            tiers
-                .into_iter()
-                .zip(trouble.into_iter().chain(others))
-                .map(|(tier, it)| Pick::counted(tier, it)),
-        );
-        // A worker has taken over a role, such as that of the leader, which only one has without faults.
-        all.retain(|it| {
-            usual(it).is_some_and(|all| {
-                all.len() == 1 && self.usual[all[0]].slot != self.steps[*it].slot
-            })
-        });
-        for index in self.distinct(all.into_iter()).take(2) {
-            let first = self.outcomes[0][&*self.steps[index].outcome][0];
-            if self.steps[first].slot != self.steps[index].slot
-                && !words::is_trouble(&self.steps[index].text)
-            {
-                picks.extend([first, index].map(|it| Pick::step(Tier::Cause, it)));
-            }
-        }
-    }
-
-    /// The exchanges after the fault that do not occur without it, and the loops that end without it.
-    fn differences(&self, has_duplicate: bool, picks: &mut Vec<Pick<'a>>) {
-        let (end, usual_end) = (last_time(self.steps), last_time(self.usual));
-        let later =
-            self.distinct(self.positions(self.start, |it| it.is_exchange() && !it.is_struck));
-        let (mut loops, mut others) = (Vec::new(), Vec::new());
-        for index in later {
-            let step = &self.steps[index];
-            let (own, usual) =
-                (&self.outcomes[0][&*step.outcome], self.outcomes[1].get(&*step.outcome));
-            let goes_on = |steps: &[Step], all: &[usize], end: Time| {
-                all.len() >= LOOP
-                    && steps[all[all.len() - 1]].at >= halfway(self.steps[self.start].at, end)
-            };
-            if !has_duplicate
-                && goes_on(self.steps, own, end)
-                && usual.is_none_or(|it| !goes_on(self.usual, it, usual_end))
-            {
-                loops.push((usual.is_some(), index));
-            } else if usual.is_none() && step.at <= usual_end && step.reply.is_some() {
-                others.push(index);
-            }
-        }
-        // A loop that asks about what was changed before the fault is probably waiting for that.
-        let changed = Vec::from_iter(
-            self.steps[..self.start]
-                .iter()
-                .filter(|it| it.is_change())
-                .map(|it| words::object(it.request())),
-        );
-        loops.sort_by_key(|&(is_usual, index)| {
-            let step = &self.steps[index];
-            (is_usual, !step.is_denied, !changed.contains(&words::object(step.request())))
-        });
-        for (rank, &(is_usual, index)) in loops.iter().take(FEW).enumerate() {
-            let mut pick =
-                Pick::counted(if rank == 0 { Tier::Cause } else { Tier::Context }, index);
-            let object = words::object(self.steps[index].request());
-            let is_last_change = |it: &usize| {
-                self.steps[*it].is_change() && words::object(self.steps[*it].request()) == object
-            };
-            if let Some(change) = (0..self.steps.len())
-                .rfind(is_last_change)
-                .filter(|it| *it < self.start && rank == 0)
-            {
-                let usually = if is_usual { "stops" } else { "does not occur" };
-                pick =
-                    pick.noted(format!("this reply keeps recurring; without faults, it {usually}"));
-                picks.push(
-                    Pick::step(Tier::Decisive, change)
-                        .noted(format!("the last successful write to `{object}`")),
+                // A worker may have ended before the fault.
+                let previous = self.steps[..index].iter().rposition(|it| {
+                    it.slot == step.slot && matches!(it.role, Role::Event | Role::Fault)
+                });
+                picks.extend(
+                    previous
+                        .filter(|it| self.steps[*it].text.starts_with("ends"))
+                        .map(|it| Pick::step(Tier::Context, it)),
                 );
             }
-            picks.push(pick);
         }
-        let tiers = [Tier::Difference, Tier::Context, Tier::Background];
-        picks.extend(tiers.into_iter().zip(others).map(|(tier, it)| Pick::counted(tier, it)));
-    }
-
-    /// The requests that go on without faults, but have stopped in this run.
-    fn stopped(&self, picks: &mut Vec<Pick<'a>>) {
-        let fault = self.steps[self.start].at;
-        let late = halfway(fault, last_time(self.steps).min(last_time(self.usual)));
-        let kinds = |steps: &'a [Step]| {
-            let mut counts = BTreeMap::<&str, usize>::new();
-            steps
-                .iter()
-                .filter(|it| it.at >= late && it.is_exchange() && it.request.is_some())
-                .for_each(|it| *counts.entry(&it.kind).or_default() += 1);
-            counts
-        };
-        let (own, usual) = (kinds(self.steps), kinds(self.usual));
-        let gone =
-            usual.into_iter().filter(|(kind, count)| *count >= LOOP && !own.contains_key(kind));
-        let last = |(kind, _)| self.steps.iter().rposition(|it| it.kind == kind);
-        let mut gone = Vec::from_iter(gone.filter_map(last));
-        // The others usually depend on the request that fetches a job or takes a lock.
-        gone.sort_by_key(|it| {
-            (!words::is_conditional(self.steps[*it].request()), !self.steps[*it].is_work)
-        });
-        let note = "the last request of this kind; without faults, they go on".to_owned();
-        picks.extend(gone.first().map(|it| Pick::step(Tier::Decisive, *it).noted(note)));
-        // What still goes on shows which workers are alive.
-        let alive = self
-            .positions(self.start, |it| it.at >= late && it.is_exchange() && it.request.is_some());
-        let alive = self.distinct(alive).take(if gone.is_empty() { 0 } else { FEW });
-        picks.extend(alive.map(|it| Pick::counted(Tier::Context, it)));
     }
 
     /// What the worker of each fault did just before and after it, and what it left undone.
@@ -312,14 +208,19 @@ impl<'a> Runs<'a> {
             let slot = self.application.slot(fault.worker);
             let position = self.steps.partition_point(|it| it.at < fault.start());
             let is_own = |it: &usize| self.steps[*it].slot == slot && self.steps[*it].is_exchange();
-            let before = Vec::from_iter(self.distinct((0..position).rev().filter(is_own)).take(8));
+            let before =
+                Vec::from_iter(self.distinct((0..position).rev().filter(is_own)).take(RECENT));
             let tier = if has_duplicate { Tier::Background } else { Tier::Context };
-            let grant = before.iter().find(|it| self.is_grant(&self.steps[**it]));
-            picks.extend(grant.map(|it| Pick::step(Tier::Context, *it)));
-            picks.extend(before.iter().take(FEW).map(|it| Pick::step(tier, *it)));
-            let after =
-                (position..self.steps.len()).filter(is_own).filter(|it| self.steps[*it].is_write);
-            picks.extend(self.distinct(after).take(2).map(|it| Pick::step(Tier::Background, it)));
+            let is_grant = |it: &usize| self.is_grant(&self.steps[*it]);
+            picks.extend(before.iter().copied().find(is_grant).map(|it| Pick::step(tier, it)));
+            let last =
+                before.iter().filter(|it| !has_duplicate && !self.steps[**it].object().is_empty());
+            picks.extend(last.take(FEW).map(|it| Pick::step(tier, *it)));
+            let is_acquired =
+                |it: &usize| is_grant(it) && words::is_conditional(self.steps[*it].request());
+            let next = (position..self.steps.len()).filter(is_own).find(is_acquired);
+            picks
+                .extend(next.filter(|_| !has_duplicate).map(|it| Pick::step(Tier::Background, it)));
             let line = self.positions(position, |it| it.role == Role::Fault).next();
             if let Some(line) = line.filter(|_| number == 0 && !has_duplicate) {
                 let missing = self.undone(slot, &before).into_iter();
@@ -331,27 +232,21 @@ impl<'a> Runs<'a> {
         }
     }
 
-    /// The first writes that a worker makes after the time of the fault only if there is no fault.
-    fn undone(&self, slot: usize, before: &[usize]) -> Vec<&'a Step> {
-        let fault = self.steps[self.start].at;
-        let done = BTreeSet::from_iter(self.steps[self.start..].iter().map(|it| &it.kind));
-        let later = || self.usual.iter().filter(|it| it.at >= fault && it.is_write);
-        let is_sent = |step: &Step, value| {
-            self.steps.iter().any(|it| it.kind == step.kind && it.mentions(value))
+    /// The first request of a worker after it has resumed or got a signal, even if that cannot be read.
+    fn reactions(&self, picks: &mut Vec<Pick<'a>>) {
+        let is_prompt = |it: &Step| {
+            it.role == Role::Fault && (it.text == "resumes" || it.text.contains("SIGTERM"))
         };
-        let named = self.values.iter().find_map(|value| {
-            later().find(|it| {
-                it.is_work && words::mentions(it.request(), value) && !is_sent(it, value)
-            })
-        });
-        let undone = || later().filter(|it| it.slot == slot && !done.contains(&it.kind));
-        let changes = before.iter().map(|it| &self.steps[*it]).filter(|it| self.is_grant(it));
-        let objects = Vec::from_iter(changes.map(|it| words::object(it.request())));
-        let related = undone().find(|it| objects.contains(&words::object(it.request())));
-        let mut all = Vec::from_iter([undone().next(), related, named].into_iter().flatten());
-        all.sort_by_key(|it| it.at);
-        all.dedup_by_key(|it| it.at);
-        all
+        for index in self.positions(0, is_prompt) {
+            let is_reaction = |it: &Step| {
+                it.slot == self.steps[index].slot
+                    && it.request.is_some()
+                    && (it.is_exchange() || words::is_opaque(it.request()))
+            };
+            picks.extend(
+                self.positions(index, is_reaction).next().map(|it| Pick::step(Tier::Context, it)),
+            );
+        }
     }
 
     /// The last steps of each kind, for a run that has nothing to be compared with.
@@ -361,12 +256,4 @@ impl<'a> Runs<'a> {
         all.sort_by_key(|it| (!self.steps[*it].is_work, !self.steps[*it].is_change()));
         picks.extend(all.into_iter().take(BACKGROUND).map(|it| Pick::step(Tier::Background, it)));
     }
-}
-
-fn last_time(steps: &[Step]) -> Time {
-    steps.last().map_or(Time::ZERO, |it| it.at)
-}
-
-fn halfway(from: Time, to: Time) -> Time {
-    Time(from.0.midpoint(to.0))
 }

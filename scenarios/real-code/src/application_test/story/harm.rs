@@ -28,35 +28,52 @@ fn work_by<'a>(
 }
 
 impl<'a> Runs<'a> {
-    /// The requests that did the same work, and what they have in common. Without faults, none may
-    /// repeat in that way.
-    fn duplicates(&self) -> Option<(Vec<usize>, String)> {
-        let earliest = |all: Vec<Vec<usize>>| all.into_iter().min_by_key(|it| it[1]);
+    /// The requests that did the same work, and the value of the check that they share, if any. Without
+    /// faults, none may repeat in that way.
+    fn duplicates(&self) -> Option<(Vec<usize>, Option<&'a str>)> {
         let by_value = self.values.iter().find_map(|value| {
             let key = |it: &Step| words::mentions(it.request(), value).then_some("");
             let (usual, groups) = (work_by(self.usual, key), work_by(self.steps, key));
-            let is_new = |key: &_| usual.get(key).map_or(!self.is_compared, |it| it.len() == 1);
-            let twice = groups.into_iter().filter(|(key, all)| all.len() > 1 && is_new(key));
-            Some((earliest(twice.map(|it| it.1).collect())?, format!("request with `{value}`")))
+            let twice = groups.into_iter().filter(|(key, all)| {
+                all.len() > 1
+                    && match usual.get(key) {
+                        Some(usual) => {
+                            usual.len() == 1 && (words::is_identifier(value) || self.is_job(all[0]))
+                        }
+                        None => !self.is_compared && self.is_job(all[0]),
+                    }
+            });
+            Some((twice.map(|it| it.1).min_by_key(|it| it[1])?, Some(*value)))
         });
         by_value.or_else(|| {
             let [usual, groups] =
                 [self.usual, self.steps].map(|it| work_by(it, |it| Some(it.request())));
-            // Without a run to compare with, work is what differs from one request to the next.
-            let is_new = |kind: &str| match self.is_compared {
-                true => {
-                    let mut alike = usual.iter().filter(|it| it.0.0 == kind).peekable();
-                    alike.peek().is_some() && alike.all(|it| it.1.len() == 1)
+            let is_new = |kind: &str, first: usize| {
+                let alike =
+                    Vec::from_iter(usual.iter().filter(|it| it.0.0 == kind).map(|it| it.1.len()));
+                match self.is_compared {
+                    true => {
+                        alike.iter().all(|it| *it == 1)
+                            && (alike.len() > 2 || !alike.is_empty() && self.is_job(first))
+                    }
+                    // Work differs from one request to the next, and a heartbeat does not.
+                    false => {
+                        self.is_job(first) && groups.keys().filter(|it| it.0 == kind).count() > 1
+                    }
                 }
-                false => groups.keys().filter(|it| it.0 == kind).count() > 1,
             };
-            let twice = groups.iter().filter(|((kind, _), all)| all.len() > 1 && is_new(kind));
-            let twice = twice.map(|it| it.1.clone()).collect();
-            Some((
-                earliest(twice).filter(|_| self.identifiers().is_empty())?,
-                "identical request".to_owned(),
-            ))
+            let twice =
+                groups.iter().filter(|((kind, _), all)| all.len() > 1 && is_new(kind, all[0]));
+            let earliest = twice.map(|it| it.1).min_by_key(|it| it[1]);
+            Some((earliest.filter(|_| self.identifiers().is_empty())?.clone(), None))
         })
+    }
+
+    /// Whether repeating a request can do harm. Much of what a program sends when it connects cannot.
+    fn is_job(&self, index: usize) -> bool {
+        let step = &self.steps[index];
+        matches!(step.role, Role::Exchange(peer) if !self.application.is_fallible_server(peer))
+            || words::is_cumulative(step.request())
     }
 
     /// The last exchange of each kind since the worker's previous piece of work, latest first.
@@ -66,96 +83,118 @@ impl<'a> Runs<'a> {
         let is_boundary =
             |it: &Step| it.kind == step.kind || it.role == Role::Event && it.text == "starts";
         let cycle = own.take_while(|it| !is_boundary(&self.steps[*it]));
-        let is_cause = |it: &'a Step| {
+        let mut is_cause = |it: &'a Step| {
             it.is_exchange() && !(it.is_write && it.is_denied) && seen.insert(&it.kind)
         };
-        let mut is_cause = is_cause;
         cycle.filter(|it| is_cause(&self.steps[*it])).collect()
     }
 
-    /// Shows the first two duplicates, and the grants and reads that led to them.
+    /// Shows the first two duplicates, and the grants and reads that led to them. Returns false if there are none.
     pub(super) fn harm(&self, picks: &mut Vec<Pick<'a>>) -> bool {
-        let Some((all, what)) = self.duplicates() else { return false };
-        let [first, second] = [all[0], all[1]];
+        let Some((all, value)) = self.duplicates() else { return false };
+        let pair = [all[0], all[1]];
         let more = if all.len() > 2 { format!(", of {} in all", all.len()) } else { String::new() };
         let usual = if self.is_compared { "; without faults, there is no second" } else { "" };
-        picks.push(
-            Pick::step(Tier::Decisive, first).noted(
-                format!("the first {what}")
-                    .replace("first identical request", "first of the identical requests"),
-            ),
-        );
-        picks.push(
-            Pick::step(Tier::Decisive, second).noted(format!("the second {what}{more}{usual}")),
-        );
-        let causes = [first, second].map(|it| self.causes(it));
-        let grant = |all: &[usize]| all.iter().copied().find(|it| self.is_grant(&self.steps[*it]));
-        let grants = [grant(&causes[0]), grant(&causes[1])];
-        if let [Some(a), Some(b)] = grants
-            && a != b
-            && words::object(self.steps[a].request()) == words::object(self.steps[b].request())
-        {
-            let [a, b] = [a.min(b), a.max(b)];
-            let gap = seconds(self.steps[b].at.since(self.steps[a].at));
-            picks.push(Pick::step(Tier::Decisive, a).noted("the first grant".to_owned()));
-            picks.push(
-                Pick::step(Tier::Decisive, b)
-                    .noted(format!("the second grant, {gap} after the first")),
-            );
+        let notes = match value {
+            Some(value) => [
+                format!("the first request with `{value}`"),
+                format!("the second request with `{value}`{more}{usual}"),
+            ],
+            None => [
+                "this request is repeated below".to_owned(),
+                format!("the second identical request{more}{usual}"),
+            ],
+        };
+        picks.extend(Pick::pair(pair, notes));
+        let causes = pair.map(|it| self.causes(it));
+        if !self.follow_job(pair, picks) {
+            self.grants(&causes, picks);
         }
-        picks.extend(grants.into_iter().flatten().map(|it| Pick::step(Tier::Cause, it)));
-        for (work, causes) in [first, second].into_iter().zip(&causes) {
+        for (work, causes) in pair.into_iter().zip(&causes) {
             let request = self.steps[work].request();
             let (related, others): (Vec<_>, Vec<_>) = causes.iter().copied().partition(|it| {
-                let object = words::object(self.steps[*it].request());
+                let object = self.steps[*it].object();
                 !object.is_empty() && request.contains(object)
             });
             picks.extend(related.into_iter().take(2).map(|it| Pick::step(Tier::Cause, it)));
-            let others = others.into_iter().filter(|it| !self.is_background(&self.steps[*it]));
+            let others = others.into_iter().filter(|it| {
+                !self.is_background(&self.steps[*it])
+                    && !self.steps[*it].request().eq_ignore_ascii_case("commit")
+            });
             picks.extend(others.take(MAX_CAUSES).map(|it| Pick::step(Tier::Context, it)));
             // What follows a piece of work is its commit, its acknowledgement or the release of its lock.
-            let next = (work + 1..self.steps.len()).find(|it| {
-                let step = &self.steps[*it];
-                step.slot == self.steps[work].slot
-                    && step.is_exchange()
-                    && !self.is_background(step)
-            });
-            picks.extend(next.map(|it| Pick::step(Tier::Context, it)));
-            if work == first {
-                self.follow_job(next, picks);
-            }
+            picks.extend(
+                self.neighbour(work, work + 1..self.steps.len())
+                    .map(|it| Pick::step(Tier::Context, it)),
+            );
         }
         true
     }
 
-    /// Shows where the identifier in an acknowledgement has been, if it was delivered more than once.
-    fn follow_job(&self, acknowledgement: Option<usize>, picks: &mut Vec<Pick<'a>>) {
-        let request = acknowledgement.map_or("", |it| self.steps[it].request());
-        let is_redelivered = |word: &&str| {
-            let has_it = |it: &&Step| self.is_grant(it) && words::mentions(it.reply(), word);
-            self.steps.iter().filter(has_it).count() > 1
+    /// The first of these steps that is another kind of exchange of the same worker, and no heartbeat.
+    fn neighbour(&self, work: usize, mut others: impl Iterator<Item = usize>) -> Option<usize> {
+        let work = &self.steps[work];
+        others.find(|it| {
+            let step = &self.steps[*it];
+            step.slot == work.slot
+                && step.kind != work.kind
+                && step.is_exchange()
+                && !self.is_background(step)
+        })
+    }
+
+    /// Shows the last grant before each duplicate, and marks them if they are for the same thing.
+    fn grants(&self, causes: &[Vec<usize>; 2], picks: &mut Vec<Pick<'a>>) {
+        // A release can be denied too, so a request that is known to acquire is preferred.
+        let grants = causes.each_ref().map(|all| {
+            let grants = all.iter().copied().filter(|it| self.is_grant(&self.steps[*it]));
+            grants.min_by_key(|it| !words::is_conditional(self.steps[*it].request()))
+        });
+
+        if let [Some(a), Some(b)] = grants
+            && a != b
+            && self.steps[a].kind == self.steps[b].kind
+        {
+            let [a, b] = [a.min(b), a.max(b)];
+            let gap = seconds(self.steps[b].at.since(self.steps[a].at));
+            picks.extend(Pick::pair(
+                [a, b],
+                ["the first grant".to_owned(), format!("the second grant, {gap} after the first")],
+            ));
+        }
+        picks.extend(grants.into_iter().flatten().map(|it| Pick::step(Tier::Cause, it)));
+    }
+
+    /// Shows the history of an identifier that a request next to each duplicate has, such as an
+    /// acknowledgement. Returns false unless one was delivered more than once.
+    fn follow_job(&self, pair: [usize; 2], picks: &mut Vec<Pick<'a>>) -> bool {
+        let [first, second] = pair.map(|work| {
+            let near = [
+                self.neighbour(work, (0..work).rev()),
+                self.neighbour(work, work + 1..self.steps.len()),
+            ];
+            let words =
+                near.into_iter().flatten().flat_map(|it| words::tokens(self.steps[it].request()));
+            BTreeSet::from_iter(words.filter(|it| words::is_identifier(it)))
+        });
+        let deliveries = |job: &str| {
+            let is_delivery = |it: &Step| {
+                self.is_grant(it)
+                    && words::mentions(it.reply(), job)
+                    && !words::mentions(it.request(), job)
+            };
+            Vec::from_iter(self.positions(0, is_delivery))
         };
-        let Some(job) =
-            words::tokens(request).filter(|it| words::is_identifier(it)).find(is_redelivered)
-        else {
-            return;
-        };
-        let is_delivery = |it: &usize| {
-            self.is_grant(&self.steps[*it]) && words::mentions(self.steps[*it].reply(), job)
-        };
-        let deliveries = Vec::from_iter((0..self.steps.len()).filter(is_delivery));
+        let mut jobs = first.intersection(&second).map(|job| (*job, deliveries(job)));
+        let Some((job, all)) = jobs.find(|(_, all)| all.len() > 1) else { return false };
         let name = words::shorten(job, 40, &[]);
         let notes = [
             format!("the first delivery of `{name}`"),
-            format!("the second delivery of `{name}`, of {} in all", deliveries.len()),
+            format!("the second delivery of `{name}`, of {} in all", all.len()),
         ];
-        picks.extend(
-            deliveries
-                .iter()
-                .zip(notes)
-                .map(|(it, note)| Pick::step(Tier::Decisive, *it).noted(note)),
-        );
+        picks.extend(Pick::pair([all[0], all[1]], notes));
         picks.extend(self.mentions(job).into_iter().map(|it| Pick::step(Tier::Cause, it)));
+        true
     }
 
     /// The first step of each kind that has a value.

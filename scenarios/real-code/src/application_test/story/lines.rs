@@ -16,6 +16,8 @@ const MAX_LINES: usize = 24;
 /// The characters of a request, of a reply and of a line of output.
 const LENGTHS: (usize, usize, usize) = (110, 70, 150);
 
+const NEW: &str = "not seen without faults";
+
 /// A message that takes longer than this is shown with both of its times.
 const SLOW: Duration = Duration::from_millis(60);
 
@@ -81,26 +83,19 @@ impl Writer<'_> {
             let (step, picks) = (&self.steps[index], picks.iter().filter(|it| it.index == index));
             let repeats =
                 picks.clone().any(|it| it.is_counted).then(|| self.repeats(index, &shown));
-            let mut lines = self.lines(index, &shown, repeats.flatten());
+            let new = picks.clone().any(|it| it.is_new).then(|| NEW.to_owned());
+            let mut lines = self.lines(index, &shown, repeats.flatten().or(new));
             let at = lines.last().map_or(step.at.0, |it| it.at);
-            let note = picks.clone().find_map(|it| it.note.as_ref());
-            let missing = picks.filter_map(|it| it.missing).map(|it| self.missing(it));
-            let remarks =
-                note.map(|note| format!("(^ decisive: {note})")).into_iter().chain(missing);
             let remark =
-                |text| StoryLine { at, node: String::new(), kind: StoryLineKind::Detail, text };
-            lines.extend(remarks.map(remark));
-            blocks.extend(lines.into_iter().map(|line| {
-                (
-                    line.at,
-                    line.kind != StoryLineKind::Fault && step.is_struck && line.at > step.at.0,
-                    index,
-                    line,
-                )
-            }));
+                |at, text| StoryLine { at, node: String::new(), kind: StoryLineKind::Detail, text };
+            let note = picks.clone().find_map(|it| it.note.as_ref());
+            lines.extend(note.map(|note| remark(at, format!("(^ decisive: {note})"))));
+            // These follow the message that the fault has met.
+            lines.extend(picks.filter_map(|it| Some(remark(at + 3, self.missing(it.missing?)))));
+            blocks.extend(lines.into_iter().map(|line| (index, line)));
         }
-        blocks.sort_by_key(|(at, is_late, index, _)| (*at, *is_late, *index));
-        blocks.into_iter().map(|it| it.3).collect()
+        blocks.sort_by_key(|(index, line)| (line.at, *index));
+        blocks.into_iter().map(|it| it.1).collect()
     }
 
     fn missing(&self, step: &Step) -> String {
@@ -147,7 +142,8 @@ impl Writer<'_> {
             }
         };
         let asked = words::shorten(step.request(), LENGTHS.0, &self.values);
-        let answer = words::shorten(step.reply(), LENGTHS.1, &self.values);
+        let length = if step.request.is_some() { LENGTHS.1 } else { LENGTHS.2 };
+        let answer = words::shorten(step.reply(), length, &self.values);
         let detail = |at, text, notes: &[_]| line(at, StoryLineKind::Detail, text, notes);
         let request =
             |it: &Part, notes: &[_]| detail(it.sent, format!("-> {peer}  {asked}"), notes);
@@ -166,7 +162,7 @@ impl Writer<'_> {
                         .then(|| format!("the reply to its request of {}", first.sent));
                     // A fault at a reply is injected a nanosecond after that is sent.
                     let mut answer = reply(second, &[fate(second), to, repeats]);
-                    answer.at += u64::from(step.is_struck);
+                    answer.at += 2 * u64::from(second.is_struck);
                     return vec![request(first, &[fate(first)]), answer];
                 }
                 let wait = is_slow.then(|| format!("answered at {}", second.sent));

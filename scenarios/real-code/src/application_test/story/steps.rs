@@ -2,11 +2,11 @@
 
 use super::words;
 use crate::application_test::application::Application;
-use crate::application_test::case::Fault;
+use crate::application_test::case::{Fault, duration};
 use crate::application_test::driver::Entry;
 use crate::application_test::focus::Focus;
 use crate::application_test::traffic::{Effect, Message, effect, reply_shape};
-use crate::campaign::fault::Action;
+use crate::campaign::fault::{Action, seconds};
 use crate::virtual_time::wire::CONTROL;
 use locklab_protocols::time::Time;
 use locklab_virtual_time::ConnectionId;
@@ -31,6 +31,8 @@ pub(super) struct Part {
     pub(super) sent: Time,
     /// `None` if it was lost.
     pub(super) arrived: Option<Time>,
+    /// Whether a fault met it.
+    pub(super) is_struck: bool,
     pub(super) text: String,
 }
 
@@ -50,29 +52,14 @@ pub(super) struct Step {
     pub(super) is_write: bool,
     pub(super) is_denied: bool,
     pub(super) is_work: bool,
-    /// Whether a fault met one of its messages.
-    pub(super) is_struck: bool,
 }
 
 impl Step {
     fn new(at: Time, slot: usize, role: Role, text: &str) -> Self {
         let (kind, text) = (words::output_kind(text), text.to_owned());
-        let (request, reply, is_write, is_denied, is_work, is_struck) = Default::default();
+        let (request, reply, is_write, is_denied, is_work) = Default::default();
         let outcome = kind.clone();
-        Self {
-            at,
-            slot,
-            role,
-            text,
-            request,
-            reply,
-            kind,
-            outcome,
-            is_write,
-            is_denied,
-            is_work,
-            is_struck,
-        }
+        Self { at, slot, role, text, request, reply, kind, outcome, is_write, is_denied, is_work }
     }
 
     pub(super) fn request(&self) -> &str {
@@ -81,6 +68,14 @@ impl Step {
 
     pub(super) fn reply(&self) -> &str {
         self.reply.as_ref().map_or("", |it| words::result(&it.text))
+    }
+
+    pub(super) fn is_struck(&self) -> bool {
+        self.request.iter().chain(&self.reply).any(|it| it.is_struck)
+    }
+
+    pub(super) fn object(&self) -> &str {
+        words::object(self.request())
     }
 
     pub(super) fn mentions(&self, value: &str) -> bool {
@@ -102,11 +97,12 @@ impl Step {
         let (request, reply) = (self.request(), self.reply());
         let is_empty = |text: &str| text == CONTROL || words::is_opaque(text);
         let is_chatter = self.request.is_some() && effect(request, reply) == Effect::Chatter;
-        if is_chatter || is_empty(request) || is_empty(reply) {
+        // A client that is told that a script is unknown loads it, and repeats its request.
+        if is_chatter || reply.contains("NOSCRIPT") || is_empty(request) || is_empty(reply) {
             self.is_work = false;
             return;
         }
-        let is_write = self.request.is_some() && effect(request, "") == Effect::Change;
+        let is_write = self.request.is_some() && words::is_write(request);
         let is_denied = self.reply.is_some() && words::is_denial(reply);
         let kind = match self.request {
             Some(_) => words::request_kind(request),
@@ -114,6 +110,20 @@ impl Step {
         };
         self.outcome = format!("{kind}{} {is_denied}", reply_shape("", reply));
         (self.kind, self.is_write, self.is_denied) = (kind, is_write, is_denied);
+    }
+}
+
+/// The message at which a fault was aimed.
+pub(super) struct Struck<'a> {
+    pub(super) fault: &'a Fault,
+    pub(super) text: &'a str,
+    pub(super) is_lost: bool,
+}
+
+impl Fault {
+    pub(super) fn meets(&self, message: &Message) -> bool {
+        (message.sent.0, message.worker, message.peer, message.is_request)
+            == (self.sent_ns, self.worker, self.peer, self.is_request)
     }
 }
 
@@ -126,12 +136,13 @@ struct Connection {
     last: Option<(usize, Time)>,
 }
 
-fn extend(part: &mut Part, text: &str) {
-    match (&*part.text, text) {
+fn extend(part: &mut Part, rest: &Part) {
+    match (&*part.text, &*rest.text) {
         (_, CONTROL) => {}
-        (CONTROL, _) => text.clone_into(&mut part.text),
-        _ => part.text += &format!("; {text}"),
+        (CONTROL, text) => text.clone_into(&mut part.text),
+        (_, text) => part.text += &format!("; {text}"),
     }
+    (part.arrived, part.is_struck) = (rest.arrived, part.is_struck || rest.is_struck);
 }
 
 impl Connection {
@@ -145,11 +156,11 @@ impl Connection {
                     && ["POST", "PUT", "PATCH"].iter().any(|method| it.text.starts_with(method))
             };
             let open = self.pending.last().and_then(|index| steps[*index].request.as_mut());
-            return open.filter(is_head).map(|head| extend(head, &part.text)).is_some();
+            return open.filter(is_head).map(|head| extend(head, part)).is_some();
         }
         if self.pending.is_empty() {
             let reply = recent.and_then(|index| steps[index].reply.as_mut());
-            return reply.map(|reply| extend(reply, &part.text)).is_some();
+            return reply.map(|reply| extend(reply, part)).is_some();
         }
         // Pipelined requests are answered in order. Any other reply is taken to be for the last request.
         let mut answers = &Vec::from_iter(part.text.split("; "))[..];
@@ -179,7 +190,12 @@ impl Connection {
 }
 
 /// The steps of a log, in the order in which they begin.
-pub(super) fn of(application: &Application, focus: &Focus, log: &[(Time, Entry)]) -> Vec<Step> {
+pub(super) fn of(
+    application: &Application,
+    focus: &Focus,
+    log: &[(Time, Entry)],
+    struck: &[Struck<'_>],
+) -> Vec<Step> {
     let (mut steps, mut connections) = (Vec::new(), BTreeMap::<ConnectionId, Connection>::new());
     for (at, entry) in log {
         let (slot, role, text) = match entry {
@@ -188,7 +204,10 @@ pub(super) fn of(application: &Application, focus: &Focus, log: &[(Time, Entry)]
             Entry::Output(worker, line) => (application.slot(*worker), Role::Output, line),
             Entry::Message(message) => {
                 let Message { worker, peer, is_request, sent, .. } = *message;
-                let part = Part { sent, arrived: Some(*at), text: message.text.clone() };
+                let fault = struck.iter().find(|it| it.fault.meets(message));
+                let arrived = Some(*at).filter(|_| fault.is_none_or(|it| !it.is_lost));
+                let part =
+                    Part { sent, arrived, is_struck: fault.is_some(), text: message.text.clone() };
                 let connection = connections.entry(message.connection).or_default();
                 if !connection.join(&mut steps, message, &part) && part.text != CONTROL {
                     let mut step =
@@ -209,44 +228,28 @@ pub(super) fn of(application: &Application, focus: &Focus, log: &[(Time, Entry)]
     steps
 }
 
-/// Marks the message that each fault has met and whether it was lost, and names its request in the fault.
-pub(super) fn add_faults(
-    steps: &mut [Step],
-    faults: &[Fault],
-    struck: &[Option<(&Message, bool)>],
-) {
-    for (fault, struck) in faults.iter().zip(struck) {
-        let Some((message, is_lost)) = *struck else { continue };
-        if matches!(fault.action, Action::Late(_) | Action::Deploy(_)) {
-            continue;
-        }
-        let mut request = if message.is_request { message.text.clone() } else { String::new() };
-        for step in steps.iter_mut().filter(|it| it.role == Role::Exchange(message.peer)) {
-            let part = if message.is_request { &mut step.request } else { &mut step.reply };
-            let is_it = |it: &&mut Part| {
-                (it.sent..=it.sent + TOGETHER).contains(&message.sent)
-                    && it.text.contains(&message.text)
-            };
-            if let Some(part) = part
-                .as_mut()
-                .filter(is_it)
-                .filter(|it| it.sent == message.sent || it.text != message.text)
-            {
-                part.arrived = part.arrived.filter(|_| !is_lost);
-                (step.is_struck, request) = (true, step.request().to_owned());
-                break;
-            }
-        }
+/// Adds to the line of each fault what its description lacks: the request, or the pause that causes a delay.
+pub(super) fn name_requests(steps: &mut [Step], struck: &[Struck<'_>]) {
+    for &Struck { fault, text, .. } in struck {
+        let is_answer = |it: &&Step| {
+            it.reply
+                .as_ref()
+                .is_some_and(|it| it.is_struck && Time(fault.sent_ns) <= it.sent + TOGETHER)
+        };
+        let answered = steps.iter().find(is_answer).map(|it| words::shorten(it.request(), 70, &[]));
         let is_own = |it: &&mut Step| {
             it.role == Role::Fault && (fault.start()..=fault.start() + TOGETHER).contains(&it.at)
         };
-        // Any other message has its own line.
-        let is_named = message.is_request || matches!(fault.action, Action::Delay(_));
-        if let Some(line) =
-            steps.iter_mut().find(is_own).filter(|_| is_named && !request.is_empty())
-        {
-            let noun = if message.is_request { "" } else { "the reply to " };
-            line.text += &format!(": {noun}{}", words::shorten(&request, 70, &[]));
+        let Some(line) = steps.iter_mut().find(is_own) else { continue };
+        match (fault.action, answered.filter(|it| !it.is_empty())) {
+            (Action::Late(size), _) => {
+                let pause = seconds(duration(size) + Time(fault.sent_ns).since(line.at));
+                line.text = format!("is paused for {pause}, so it {}", line.text);
+            }
+            (Action::Deploy(_), _) => {}
+            _ if fault.is_request => line.text += &format!(": {}", words::shorten(text, 70, &[])),
+            (Action::Delay(_), Some(request)) => line.text += &format!(": the reply to {request}"),
+            _ => {}
         }
     }
 }

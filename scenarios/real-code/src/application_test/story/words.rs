@@ -1,6 +1,6 @@
 //! Reads and shortens the text of messages and output, without knowing the framework that wrote it.
 
-use crate::application_test::traffic::request_shape;
+use crate::application_test::traffic::{Effect, effect, request_shape};
 
 /// The most characters of a word, such as an identifier, that are shown in full.
 const MAX_WORD: usize = 34;
@@ -69,10 +69,22 @@ pub(super) fn is_identifier(word: &str) -> bool {
 pub(super) fn request_kind(request: &str) -> String {
     let script = request.split_once('“').map(|(_, rest)| rest.chars().take(60).collect());
     let hash = request.split(' ').nth(1).filter(|_| request.to_lowercase().starts_with("evalsha"));
-    match hash.map(str::to_owned).or(script) {
-        Some(script) => format!("{script} {}", request_shape(object(request))),
-        None => request_shape(request),
+    script.or(hash.map(str::to_owned)).unwrap_or_else(|| request_shape(request))
+}
+
+/// Whether a request, or any command of a Redis transaction, can change data.
+pub(super) fn is_write(request: &str) -> bool {
+    let is_change = |it: &str| effect(it, "") == Effect::Change;
+    match request.strip_prefix("MULTI; ") {
+        Some(commands) => commands.trim_end_matches("; EXEC").split("; ").any(is_change),
+        None => is_change(request),
     }
+}
+
+/// Whether a request adds something each time that it is sent.
+pub(super) fn is_cumulative(request: &str) -> bool {
+    let commands = ["insert", "rpush", "lpush", "xadd", "incr", "incrby", "hincrby", "post"];
+    tokens(request).any(|word| commands.iter().any(|it| word.eq_ignore_ascii_case(it)))
 }
 
 pub(super) fn output_kind(line: &str) -> String {
@@ -131,7 +143,7 @@ pub(super) fn result(reply: &str) -> &str {
 /// Shortens a text to about `length` characters. It keeps the words that have one of `values`.
 pub(super) fn shorten(text: &str, length: usize, values: &[&str]) -> String {
     if is_opaque(text) {
-        return text.split_inclusive(')').next().unwrap_or(text).to_owned();
+        return format!("{}, not decoded)", text.split(')').next().unwrap_or(text));
     }
     let is_kept = |word: &str| values.iter().any(|it| mentions(word, it));
     let short = |word: &str| match is_kept(word) || word.chars().count() <= MAX_WORD - 3 {
@@ -193,7 +205,7 @@ mod tests {
         assert!(short.starts_with("PUT word") && short.ends_with("PX 2000"), "{short}");
         assert!(short.contains("... order-7 ...") && short.len() < 70, "{short}");
         assert_eq!(shorten("DEL é:414595f89eb54d339bb7ab07cf4c5128", 40, &[]), "DEL é:414595f8…");
-        assert_eq!(shorten("(389 bytes) KX>cT", 40, &[]), "(389 bytes)");
+        assert_eq!(shorten("(389 bytes) KX>cT", 40, &[]), "(389 bytes, not decoded)");
     }
 
     #[test]

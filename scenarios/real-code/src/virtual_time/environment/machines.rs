@@ -148,7 +148,11 @@ impl Machines {
                 let sent = it.run_time(delivery.sent);
                 it.tracer.delivery(it.world.now(), &delivery, sent);
                 let text = it.tracer.take().into_iter().find_map(|(_, event)| match event {
-                    TraceEvent::Delivered { message, .. } => Some(message.trim_matches('`').into()),
+                    TraceEvent::Delivered { message, .. } => {
+                        let unquoted =
+                            message.strip_prefix('`').and_then(|it| it.strip_suffix('`'));
+                        Some(unquoted.unwrap_or(&message).into())
+                    }
                     _ => None,
                 });
                 Some(Activity::Message(Delivery { sent, ..delivery }, text))
