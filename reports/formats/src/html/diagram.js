@@ -339,7 +339,7 @@ const KEYS = [
   ["dropped message", ["path", { d: "M3 3l9 9m0 -9l-9 9", stroke: "var(--bad)", "stroke-width": 2 }]],
   ["token", ["rect", { x: 0.5, y: 1.5, width: 13, height: 12, rx: 3, fill: "none", stroke: "var(--hold)" }]],
   ["fault event", ["circle", { cx: 7, cy: 7, r: 5, fill: "var(--fault)" }]],
-  ["consequence of a fault", ["circle", { cx: 7, cy: 7, r: 5, fill: "var(--notable)" }]],
+  ["consequence or decisive step", ["circle", { cx: 7, cy: 7, r: 5, fill: "var(--notable)" }]],
   ["violation", ["line", { y1: 7, x2: 14, y2: 7, stroke: "var(--bad)", "stroke-width": 2 }]],
 ];
 

@@ -37,7 +37,7 @@ pub fn test_report(report: &TestReport) -> String {
                 ol class="findings" { @for (number, found) in (1..).zip(&report.findings) { li {
                     a href={ "#finding-" (number) } { (found.id()) }
                     @if report.reason_for(&found.id()).is_some() { " (accepted)" }
-                    ": " (prose(&found.summary))
+                    ": " (prose(found.invariant().map_or(&found.summary, |(_, observed)| observed)))
                 } } }
             }
             @for (name, reason) in report.accepted() { p { "Accepted: " code { (name) } ": " (reason) } }
@@ -78,7 +78,7 @@ fn finding(library: &str, number: usize, finding: &TestFinding) -> Markup {
         div class="timeline" {}
         h3 { "Steps" }
         p class="dim small" { (prose(legend(finding))) }
-        ol class="story" { @for (index, line) in finding.steps().iter().enumerate() {
+        ol class="story steps" { @for (index, line) in finding.steps().iter().enumerate() {
             li class=(diagram::mark(finding.steps(), index)) {
                 time { (moment(line.at)) }
                 span class="node" { (line.node) }

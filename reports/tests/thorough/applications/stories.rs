@@ -79,7 +79,6 @@ fn a_delay_names_its_request_and_its_case_can_be_edited() {
     run("seed", "sead = 1", 2, "unknown field `sead`");
     let side = if scenario.contains("\nreply") { "reply" } else { "request" };
     run(side, "request = 'DELETE /all'", 2, "worker-1 has no message `DELETE all`");
-    project.expect("run edited.toml", 2, &["--adapter DIR"]);
 }
 
 #[test]

@@ -105,5 +105,12 @@ pub(super) fn story(
     let usual = earlier.first().and_then(Option::as_ref).map(of_history);
     let reason = violation.map_or("", |(_, reason)| reason);
     let runs = evidence::Runs::new(application, &run.case, (&steps, usual.as_deref()), reason);
-    lines::fit(application, &steps, &runs.picks(), reason)
+    let warm_up =
+        log.first().filter(|(at, _)| *at > Time::ZERO + MARGIN).map(|(at, _)| StoryLine {
+            at: at.0,
+            node: String::new(),
+            kind: StoryLineKind::Detail,
+            text: "(earlier steps belong to the warm-up, and are not recorded)".to_owned(),
+        });
+    lines::fit(application, &steps, &runs.picks(), (warm_up, reason))
 }

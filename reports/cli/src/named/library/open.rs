@@ -201,11 +201,6 @@ impl super::LibraryOptions {
             }
             ([directory], _) => directory,
             ([], Some(it)) if used::contains(&it.adapter, &it.server) => &it.adapter,
-            (_, None) => {
-                return Err(CliError::asked(
-                    "the case is of an application\n  help: name its directory with `--adapter DIR`",
-                ));
-            }
             _ => {
                 return Err(CliError::asked(
                     "the artifact is of an application that you have not tested on this machine\n  \

@@ -88,6 +88,8 @@ struct Drawing<'a> {
     lines: &'a [StoryLine],
     lanes: Vec<&'a str>,
     end: u64,
+    /// Whether a message has its line when it is sent, as in an application, and not when it arrives.
+    has_send_times: bool,
 }
 
 /// A finding as a run with a diagram.
@@ -99,7 +101,7 @@ pub(super) fn run(finding: &TestFinding) -> ReportFailure {
     let servers = lines.iter().filter_map(|line| Some(Message::of(line)?.server));
     let nodes = lines.iter().map(|line| &*line.node).chain(servers).filter(|it| !it.is_empty());
     let lanes = Vec::from_iter(BTreeSet::from_iter(nodes));
-    let drawing = Drawing { lines, lanes, end };
+    let drawing = Drawing { lines, lanes, end, has_send_times: finding.invariant().is_some() };
     let row = |(index, line): (usize, &StoryLine)| ReportLine {
         at: line.at,
         node: Some(line.node.clone()).filter(|it| !it.is_empty()),
@@ -157,6 +159,7 @@ impl Drawing<'_> {
         let (sent, arrived) = match time_after(message.fate, "delayed until ") {
             _ if message.fate.starts_with("(lost") => (line.at, None),
             Some(arrived) => (line.at, Some(arrived)),
+            None if self.has_send_times => (line.at, Some(line.at.saturating_add(LATENCY))),
             None => (line.at.saturating_sub(LATENCY), Some(line.at)),
         };
         // The story gives times in whole milliseconds.
@@ -179,7 +182,8 @@ impl Drawing<'_> {
     fn reply(&self, line: &StoryLine) -> Option<Arrow> {
         let message = Message::of(line)?;
         let (from, to) = (self.lane(message.server)?, self.lane(&line.node)?);
-        let sent = time_after(message.fate, "answered at ").unwrap_or(line.at);
+        let sent =
+            time_after(message.fate, "answered at ").unwrap_or(line.at.saturating_add(LATENCY));
         let (arrived, text) =
             (Some(sent.saturating_add(LATENCY)), message.exchange()?.1.to_owned());
         Some(Arrow { from, to, sent, arrived, fate: ArrowFate::Delivered, text })

@@ -142,7 +142,16 @@ impl<'a> Runs<'a> {
         // What still goes on shows which workers are alive.
         let mut alive = Vec::from_iter(self.distinct(self.positions(self.start, is_late)));
         alive.sort_by_key(|it| !self.steps[*it].is_write);
-        picks.extend(alive.into_iter().take(FEW).map(|it| Pick::counted(Tier::Difference, it)));
+        let first = |it: usize| {
+            self.positions(self.start, move |own| own.outcome == self.steps[it].outcome).next()
+        };
+        picks.extend(
+            alive
+                .into_iter()
+                .take(FEW)
+                .filter_map(first)
+                .map(|it| Pick::counted(Tier::Difference, it)),
+        );
     }
 
     /// The writes that a worker makes after the time of the fault only if there is no fault: the first,

@@ -123,10 +123,15 @@ impl<'a> Runs<'a> {
             });
             picks.extend(others.take(MAX_CAUSES).map(|it| Pick::step(Tier::Context, it)));
             // What follows a piece of work is its commit, its acknowledgement or the release of its lock.
-            picks.extend(
-                self.neighbour(work, work + 1..self.steps.len())
-                    .map(|it| Pick::step(Tier::Context, it)),
-            );
+            let next = self.neighbour(work, work + 1..self.steps.len());
+            let is_routine = |it: &usize| {
+                causes.iter().any(|own| {
+                    self.steps[*own].kind == self.steps[*it].kind
+                        && !self.steps[*it].object().is_empty()
+                        && !self.steps[*it].is_write
+                })
+            };
+            picks.extend(next.filter(|it| !is_routine(it)).map(|it| Pick::step(Tier::Context, it)));
         }
         true
     }
@@ -145,16 +150,20 @@ impl<'a> Runs<'a> {
 
     /// Shows the last grant before each duplicate, and marks them if they are for the same thing.
     fn grants(&self, causes: &[Vec<usize>; 2], picks: &mut Vec<Pick<'a>>) {
-        // A release can be denied too, so a request that is known to acquire is preferred.
-        let grants = causes.each_ref().map(|all| {
-            let grants = all.iter().copied().filter(|it| self.is_grant(&self.steps[*it]));
-            grants.min_by_key(|it| !words::is_conditional(self.steps[*it].request()))
+        let [first, second] = causes.each_ref().map(|all| {
+            let mut grants =
+                Vec::from_iter(all.iter().copied().filter(|it| self.is_grant(&self.steps[*it])));
+            // A release can be denied too, so a request that is known to acquire is preferred.
+            grants.sort_by_key(|it| !words::is_conditional(self.steps[*it].request()));
+            grants
         });
-
-        if let [Some(a), Some(b)] = grants
-            && a != b
-            && self.steps[a].kind == self.steps[b].kind
-        {
+        let alike = |a: &usize| {
+            second
+                .iter()
+                .find(|b| *b != a && self.steps[**b].kind == self.steps[*a].kind)
+                .map(|b| (*a, *b))
+        };
+        if let Some((a, b)) = first.iter().find_map(alike) {
             let [a, b] = [a.min(b), a.max(b)];
             let gap = seconds(self.steps[b].at.since(self.steps[a].at));
             picks.extend(Pick::pair(
@@ -162,7 +171,9 @@ impl<'a> Runs<'a> {
                 ["the first grant".to_owned(), format!("the second grant, {gap} after the first")],
             ));
         }
-        picks.extend(grants.into_iter().flatten().map(|it| Pick::step(Tier::Cause, it)));
+        picks.extend(
+            first.first().into_iter().chain(second.first()).map(|it| Pick::step(Tier::Cause, *it)),
+        );
     }
 
     /// Shows the history of an identifier that a request next to each duplicate has, such as an
@@ -188,10 +199,7 @@ impl<'a> Runs<'a> {
         let mut jobs = first.intersection(&second).map(|job| (*job, deliveries(job)));
         let Some((job, all)) = jobs.find(|(_, all)| all.len() > 1) else { return false };
         let name = words::shorten(job, 40, &[]);
-        let notes = [
-            format!("the first delivery of `{name}`"),
-            format!("the second delivery of `{name}`, of {} in all", all.len()),
-        ];
+        let notes = [format!("`{name}` is delivered"), format!("`{name}` is delivered again")];
         picks.extend(Pick::pair([all[0], all[1]], notes));
         picks.extend(self.mentions(job).into_iter().map(|it| Pick::step(Tier::Cause, it)));
         true

@@ -48,17 +48,19 @@ pub(super) fn fit(
     application: &Application,
     steps: &[Step],
     picks: &[Pick<'_>],
-    reason: &str,
+    (preface, reason): (Option<StoryLine>, &str),
 ) -> Vec<StoryLine> {
     let values = words::values(reason).into_iter().filter(|it| words::is_identifier(it)).collect();
     let (writer, mut chosen) = (Writer { application, steps, values }, Vec::new());
     for pick in picks {
         chosen.push(pick);
-        if pick.tier != Tier::Fault && writer.story(&chosen).len() > MAX_LINES {
+        if pick.tier != Tier::Fault
+            && writer.story(&chosen).len() + preface.iter().len() > MAX_LINES
+        {
             chosen.pop();
         }
     }
-    writer.story(&chosen)
+    preface.into_iter().chain(writer.story(&chosen)).collect()
 }
 
 struct Writer<'a> {

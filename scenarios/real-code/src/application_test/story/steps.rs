@@ -103,7 +103,7 @@ impl Step {
             return;
         }
         let is_write = self.request.is_some() && words::is_write(request);
-        let is_denied = self.reply.is_some() && words::is_denial(reply);
+        let is_denied = self.reply.is_some() && words::is_denial(request, reply);
         let kind = match self.request {
             Some(_) => words::request_kind(request),
             None => reply_shape("", reply),

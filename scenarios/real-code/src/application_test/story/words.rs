@@ -15,6 +15,9 @@ const DENIALS: [&str; 11] = [
     "not_stored", "409 ", "412 ",
 ];
 
+/// Parts of the names of further Redis commands that only read. A fault's place does not depend on them.
+const READS: [&str; 8] = ["range", "mget", "card", "score", "exists", "len", "member", "scan"];
+
 /// What programs say, in lower case, when something has gone wrong.
 const TROUBLE: [&str; 10] = [
     "error",
@@ -74,7 +77,13 @@ pub(super) fn request_kind(request: &str) -> String {
 
 /// Whether a request, or any command of a Redis transaction, can change data.
 pub(super) fn is_write(request: &str) -> bool {
-    let is_change = |it: &str| effect(it, "") == Effect::Change;
+    let is_change = |it: &str| {
+        let command = it.split(' ').next().unwrap_or_default().to_lowercase();
+        let is_read = READS.iter().any(|it| command.contains(it))
+            && !command.contains("rem")
+            && !command.contains("store");
+        effect(it, "") == Effect::Change && !is_read
+    };
     match request.strip_prefix("MULTI; ") {
         Some(commands) => commands.trim_end_matches("; EXEC").split("; ").any(is_change),
         None => is_change(request),
@@ -108,10 +117,14 @@ pub(super) fn object(request: &str) -> &str {
 }
 
 /// Whether a reply says that nothing was found, changed or granted.
-pub(super) fn is_denial(reply: &str) -> bool {
+pub(super) fn is_denial(request: &str, reply: &str) -> bool {
+    // This reply only counts the subscribers.
+    if request.split(' ').next().is_some_and(|it| it.eq_ignore_ascii_case("publish")) {
+        return false;
+    }
     let reply = reply.to_lowercase();
     DENIALS.iter().any(|it| reply.starts_with(it))
-        || tokens(&reply).all(|it| ["0", "nil"].contains(&it) || it.is_empty())
+        || tokens(&reply).all(|it| ["0", "nil"].contains(&it))
         || tokens(&reply).count() == 1 && reply.starts_with('-')
 }
 
