@@ -100,7 +100,7 @@ pub(super) fn story(
     log.truncate(log.partition_point(|(at, _)| *at <= until));
     let focus = &run.history.focus;
     let mut steps = steps::of(application, focus, &log, &struck);
-    steps::name_requests(&mut steps, &struck);
+    steps::name_requests(&mut steps, faults, &struck);
     let of_history = |it: &History| steps::of(application, focus, &it.log, &[]);
     let usual = earlier.first().and_then(Option::as_ref).map(of_history);
     let reason = violation.map_or("", |(_, reason)| reason);

@@ -229,8 +229,10 @@ pub(super) fn of(
 }
 
 /// Adds to the line of each fault what its description lacks: the request, or the pause that causes a delay.
-pub(super) fn name_requests(steps: &mut [Step], struck: &[Struck<'_>]) {
-    for &Struck { fault, text, .. } in struck {
+pub(super) fn name_requests(steps: &mut [Step], faults: &[Fault], struck: &[Struck<'_>]) {
+    for fault in faults {
+        let text =
+            struck.iter().find(|it| it.fault == fault).map(|it| words::shorten(it.text, 70, &[]));
         let is_answer = |it: &&Step| {
             it.reply
                 .as_ref()
@@ -247,7 +249,7 @@ pub(super) fn name_requests(steps: &mut [Step], struck: &[Struck<'_>]) {
                 line.text = format!("is paused for {pause}, so it {}", line.text);
             }
             (Action::Deploy(_), _) => {}
-            _ if fault.is_request => line.text += &format!(": {}", words::shorten(text, 70, &[])),
+            _ if fault.is_request => line.text.extend(text.map(|it| format!(": {it}"))),
             (Action::Delay(_), Some(request)) => line.text += &format!(": the reply to {request}"),
             _ => {}
         }

@@ -105,7 +105,7 @@ pub(super) fn object(request: &str) -> &str {
     let request = request.trim_start_matches("MULTI; ").trim_start_matches("BEGIN; ");
     let is = |word: &str, names: &[&str]| names.iter().any(|it| word.eq_ignore_ascii_case(it));
     let mut words = request.split(' ');
-    let name = match words.clone().position(|it| is(it, &["from", "into", "update"])) {
+    let name = match words.clone().position(|it| is(it, &["from", "into", "update", "table"])) {
         _ if request.to_lowercase().starts_with("evalsha") => words.nth(3),
         _ if request.to_lowercase().starts_with("eval ") => {
             request.split_once("” ").and_then(|(_, rest)| rest.split(' ').nth(1))
