@@ -8,6 +8,7 @@ mod invariants;
 mod projects;
 mod rare_work;
 mod servers;
+mod stories;
 
 use std::fs;
 use std::process::Command;
@@ -112,6 +113,14 @@ fn a_finding_is_reported_replayed_and_gated() {
     project.test("--json other.json", 0, &[]);
     let gate = "gate --baseline fixed.json --report other.json";
     project.expect(gate, 1, &["one charge", "not exercised"]);
+}
+
+#[test]
+fn one_standard_case_that_ends_early_makes_the_test_inconclusive() {
+    // Only a graceful stop provokes the flood of output.
+    let work = r#""trap 'yes | head -n 200000; exit' TERM; bash http.sh POST /charge; sleep 1""#;
+    let project = Project::new(&[NO_RETRY, (WORK, work)]);
+    project.test("", 3, &["a standard case ended early"]);
 }
 
 #[test]

@@ -7,6 +7,7 @@
 //! A fault is stored with its exact time. Runs are deterministic, so a run repeats the one that it
 //! was derived from until that time, and the fault meets the same message.
 
+mod amqp;
 mod application;
 mod artifact;
 mod assertions;
@@ -26,6 +27,7 @@ mod plan;
 mod rare;
 mod requests;
 mod runner;
+mod scenario;
 mod search;
 mod server;
 mod steps;
@@ -39,4 +41,5 @@ pub use application::{Application, ENDPOINT_COMMAND};
 pub use artifact::{ApplicationArtifact, ApplicationReplay};
 pub use config::APP_FILE;
 pub use context::{Overrides, read_env_file};
+pub use scenario::ApplicationScenario;
 pub use workload::test;

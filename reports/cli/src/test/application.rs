@@ -4,7 +4,7 @@ use super::Test;
 use super::accepted::Accepted;
 use super::artifact::replay_within;
 use super::import;
-use super::reporter::{Reporter, Subject, command, save};
+use super::reporter::{Reporter, command, save};
 use crate::error::CliError;
 use crate::named::library::{LibraryOptions, open_application, warn_of_changes};
 use crate::output;
@@ -15,9 +15,7 @@ use locklab_formats::test_report;
 use locklab_formats::visible::{visible, visible_path};
 use locklab_scenarios::artifact::Programs;
 use locklab_scenarios::program;
-use locklab_scenarios::real::application_test::{
-    self, APP_FILE, Application, ApplicationArtifact, Overrides,
-};
+use locklab_scenarios::real::application_test::{self, APP_FILE, ApplicationArtifact, Overrides};
 use locklab_scenarios::real::{self, VirtualLibrary};
 use locklab_scenarios::test_report::{TestFinding, TestReport};
 use std::path::Path;
@@ -122,22 +120,6 @@ pub(super) fn test(
     let application = open_application(directory, overrides)?;
     let reporter = Reporter::new(test, accepted, Some(&application));
     application_test::test(&application, &test.settings(), &reporter).map_err(CliError::asked)
-}
-
-impl Subject for Application {
-    type Artifact = ApplicationArtifact;
-
-    fn save(&self, directory: &Path, artifact: &ApplicationArtifact, finding: &TestFinding) {
-        let text = test_report::finding(&visible(&self.name()), finding, &Terminal::plain(100));
-        output::write_folder(directory, |directory| {
-            artifact.save(directory, self)?;
-            std::fs::write(directory.join("report.txt"), &text)
-        });
-    }
-
-    fn save_note(&self, directory: &Path, artifact: &ApplicationArtifact, _: &TestFinding) {
-        output::write_folder(directory, |directory| artifact.save(directory, self));
-    }
 }
 
 /// Replays a finding. Returns `None` if it is not one of an application.

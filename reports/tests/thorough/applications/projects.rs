@@ -244,6 +244,7 @@ fn a_finding_replays_with_its_variables_and_a_fix_can_be_passed() {
     let replay = "replay findings/shop-one-charge";
     project.expect(replay, 1, &["replaying with ONCE=0", "is still violated"]);
     project.expect(&format!("{replay} --env ONCE=1"), 0, &["now holds"]);
+    project.expect("run findings/shop-one-charge/scenario.toml --adapter shop", 1, &["2 charges"]);
     project.expect("shrink findings/shop-one-charge", 0, &["2 charges"]);
     project.expect(replay, 1, &["is still violated"]);
 }

@@ -7,7 +7,7 @@ use super::driver::Mode;
 use super::outcome::Verdict;
 use super::plan::{single_faults, standard_cases};
 use super::runner::{Run, Runner};
-use super::story::{finding, story};
+use super::story::{finding, story, trace};
 use super::survey::Survey;
 use crate::RealError;
 use crate::campaign::replay::Outcome;
@@ -18,6 +18,7 @@ use locklab_scenarios_core::test_report::{StoryLine, TestFinding};
 use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 
 const FILE: &str = "application-case.json";
 
@@ -32,9 +33,10 @@ pub struct ApplicationArtifact {
     check: String,
     hash: String,
     case: Case,
-    /// Those of the application when the artifact was saved.
     #[serde(default, skip_serializing_if = "Overrides::is_empty")]
     overrides: Overrides,
+    #[serde(skip)]
+    trace: Arc<[StoryLine]>,
 }
 
 /// The result of replaying a finding in an application.
@@ -56,12 +58,23 @@ fn hash(run: &Run) -> String {
 }
 
 impl ApplicationArtifact {
-    pub(super) fn new(run: &Run, check: &str) -> Self {
-        let overrides = Overrides::default();
-        Self { check: check.to_owned(), hash: hash(run), case: run.case.clone(), overrides }
+    pub(super) fn new(application: &Application, run: &Run, check: &str) -> Self {
+        let trace = trace(application, &run.history).into();
+        let overrides = application.overrides.clone();
+        Self { check: check.to_owned(), hash: hash(run), case: run.case.clone(), overrides, trace }
     }
 
-    /// The variables and faults that the command line gave to the test that saved it.
+    /// Every message, line of output and event of the run. It is empty after [`load`](Self::load).
+    pub fn trace(&self) -> &[StoryLine] {
+        &self.trace
+    }
+
+    /// The case as a file that users can edit, and run as an [`ApplicationScenario`](super::ApplicationScenario).
+    pub fn scenario(&self, application: &Application) -> String {
+        super::scenario::write(application, &self.case)
+    }
+
+    /// The variables and faults that the command line gave to the test that found it.
     pub fn overrides(&self) -> &Overrides {
         &self.overrides
     }
@@ -86,8 +99,7 @@ impl ApplicationArtifact {
     ///
     /// If a file cannot be written.
     pub fn save(&self, directory: &Path, application: &Application) -> io::Result<()> {
-        let saved = Self { overrides: application.overrides.clone(), ..self.clone() };
-        artifact::save(&directory.join(FILE), &saved, &application.programs())
+        artifact::save(&directory.join(FILE), self, &application.programs())
     }
 
     /// Returns the first run in which the check fails or cannot run, or else one that passes. If
@@ -153,11 +165,19 @@ impl ApplicationArtifact {
         application: &Application,
         limits: &ReplayLimits<'_>,
     ) -> Result<ApplicationReplay, RealError> {
-        let (run, similar) = limits
-            .enforce(application.timing(), || self.find(&mut Runner::new(application), limits))?;
+        limits
+            .enforce(application.timing(), || self.replay_on(&mut Runner::new(application), limits))
+    }
+
+    fn replay_on(
+        &self,
+        runner: &mut Runner<'_>,
+        limits: &ReplayLimits<'_>,
+    ) -> Result<ApplicationReplay, RealError> {
+        let (run, similar) = self.find(runner, limits)?;
         let mut names = [&self.check].into_iter().chain(run.history.verdicts.keys());
         let violated = names.find(|name| run.history.violation(name).is_some());
-        let finding = violated.map(|name| finding(application, &run, name));
+        let finding = violated.map(|name| finding(runner, &run, name));
         let doubt = match run.history.verdicts.get(&self.check) {
             Some((_, Verdict::Failed(why))) => Some(format!("it could not be checked: {why}")),
             Some((_, Verdict::Held | Verdict::Violated(_))) => None,
@@ -170,9 +190,8 @@ impl ApplicationArtifact {
                 format!("{count} similar cases pass too, with longer faults or at other messages")
             }),
         ];
-        let story = finding
-            .as_ref()
-            .map_or_else(|| story(application, &run, run.history.end), |it| it.story.clone());
+        let story =
+            finding.as_ref().map_or_else(|| story(runner, &run, None), |it| it.story.clone());
         Ok(ApplicationReplay {
             finding,
             story,

@@ -20,6 +20,7 @@ use crate::campaign::tally::Tally;
 use crate::campaign::workload::{Observation, Witness, Workload};
 use crate::campaign::{Observer, Settings, TestOptions};
 use locklab_scenarios_core::test_report::{AdapterCheckRow, TestReport};
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::Relaxed;
 
 /// How many standard cases precede the search for rare jobs. Most bugs show by then.
@@ -35,6 +36,8 @@ struct Workers<'a> {
     has_failed_check: bool,
     /// The kinds of fault that `--faults` selects, and that no run has had yet.
     missing_kinds: Vec<String>,
+    /// The checks that some run has violated.
+    violated: BTreeSet<String>,
 }
 
 /// Looks for faults that violate the application's invariants. It ends early once all are violated.
@@ -99,6 +102,7 @@ fn plan<'a>(
         leader_changes: 0,
         has_failed_check: false,
         missing_kinds: application.overrides.faults.clone(),
+        violated: BTreeSet::new(),
     };
     Ok(Ok(Plan { workload, jobs, first: Some(runner.recheck(baseline)?), claim }))
 }
@@ -128,6 +132,8 @@ fn doubt(name: &str, problem: String) -> AdapterCheckRow {
 
 impl<'a> Workload<Runner<'a>> for Workers<'a> {
     type Purpose = ();
+
+    const NEEDS_EVERY_STANDARD_CASE: bool = true;
 
     fn random(&mut self) -> Option<((), Case)> {
         Some(((), self.search.next(self.application, &self.survey)))
@@ -162,6 +168,7 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
                 _ => {}
             }
         }
+        self.violated.extend(seen.bugs.iter().cloned());
         if seen.bugs.is_empty() {
             self.search.observe(self.application, &run.case, &run.history);
         }
@@ -188,6 +195,7 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
     }
 
     fn finish(self, report: &mut TestReport) {
+        self.violated.iter().for_each(|name| report.add_unreported(name));
         if !self.missing_kinds.is_empty() && report.findings.is_empty() {
             let kinds = self.missing_kinds.join(" or ");
             report.add_doubt(&format!(

@@ -76,7 +76,7 @@ pub(crate) trait Runner: Sized {
     fn describe(&self, witness: &Witness<Self>) -> (TestFinding, Self::Artifact);
 
     /// Like [`describe`](Self::describe), for the final form of a bug.
-    fn explain(&self, shrunk: &Shrunk<Self>) -> (TestFinding, Self::Artifact) {
+    fn explain(&mut self, shrunk: &Shrunk<Self>) -> (TestFinding, Self::Artifact) {
         self.describe(&shrunk.shortest)
     }
 
@@ -101,6 +101,9 @@ pub(crate) struct Observation<R: Runner, P> {
 pub(crate) trait Workload<R: Runner>: Send {
     /// Why a case is run.
     type Purpose: Copy + Default + Send;
+
+    /// Whether one standard case that ends early makes the test inconclusive.
+    const NEEDS_EVERY_STANDARD_CASE: bool = false;
 
     /// The next case of the search, if there is a search.
     fn random(&mut self) -> Option<(Self::Purpose, R::Case)>;
