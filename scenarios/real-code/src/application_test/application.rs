@@ -103,7 +103,7 @@ impl Application {
         let services = topology.services();
         let mut variables = variables::of_services(&services);
         file.servers().for_each(|server| server.sign(&services, &mut variables));
-        let accounts = Vec::from_iter(file.servers().filter_map(|it| it.account(&services)));
+        let accounts = Vec::from_iter(file.servers().flat_map(|it| it.setup(&services)));
         file.setup.0.splice(0..0, accounts);
         for Endpoint { name, port, .. } in &file.endpoints {
             variables.insert(variables::prefix(name) + "_URL", format!("http://{name}:{port}"));

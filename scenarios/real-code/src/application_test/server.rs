@@ -5,7 +5,7 @@ use super::config::Words;
 use super::context::Step;
 use super::invariant::sql_command;
 use crate::virtual_time::topology::Service;
-use crate::{Durability, Recipe, recipe, recipe_text};
+use crate::{Durability, Recipe, ServerCheck, recipe, recipe_text};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -14,6 +14,14 @@ use std::path::Path;
 
 const RESERVED_IN_URLS: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+
+/// Logs in to MySQL, given a host, a port, and pairs of a user and a password. Without TLS, most clients
+/// can use a password only after one such login, which a restart forgets. An account may not exist yet.
+const MYSQL_LOGIN: &str = r#"host=$1 port=$2
+while shift 2 && [ $# -gt 0 ]; do
+    said=$(mysql --host="$host" --port="$port" --user="$1" --password="$2" --loose-get-server-public-key -e 'DO 0' 2>&1) ||
+        case $said in *'ERROR 1045'*) ;; *) echo "$said"; exit 1 ;; esac
+done"#;
 
 #[derive(Debug, Deserialize)]
 #[serde(try_from = "toml::Value")]
@@ -135,6 +143,12 @@ impl Server {
                         process.ready.ask.iter_mut().for_each(|ask| ask.insert_str(0, &login));
                     }
                 }
+                "mysql" => {
+                    if let Some(Words(run)) = self.mysql_login("127.0.0.1", "{port}") {
+                        process.ready =
+                            ServerCheck { ask: None, port: None, hears: String::new(), run };
+                    }
+                }
                 "rabbitmq" => {
                     let keys =
                         [("USER", &self.user), ("PASS", &self.password), ("VHOST", &self.database)];
@@ -157,8 +171,26 @@ impl Server {
         services.iter().find(|it| it.name == self.name)?.addresses.first()
     }
 
+    fn mysql_login(&self, host: &str, port: &str) -> Option<Words> {
+        let own = self.user.as_deref().zip(self.password.as_deref());
+        let logins = own.into_iter().chain(self.root_password().map(|it| ("root", it)));
+        let logins = Vec::from_iter(logins.flat_map(|(user, password)| [user, password]));
+        let words = ["sh", "-c", MYSQL_LOGIN, "sh", host, port].into_iter().chain(logins.clone());
+        (self.program == "mysql" && !logins.is_empty())
+            .then(|| Words(words.map(str::to_owned).collect()))
+    }
+
+    /// The commands that make its account usable.
+    pub(super) fn setup(&self, services: &[Service]) -> impl Iterator<Item = Step> + use<> {
+        let login = self
+            .address(services)
+            .and_then(|(host, port)| self.mysql_login(host, &port.to_string()));
+        let login = login.map(|it| Step::new(Some(format!("the login to {}", self.name)), it));
+        self.account(services).into_iter().chain(login)
+    }
+
     /// The command that creates the user and the database of an SQL server, as its image does.
-    pub(super) fn account(&self, services: &[Service]) -> Option<Step> {
+    fn account(&self, services: &[Service]) -> Option<Step> {
         let (host, port) = self.address(services)?;
         let mut words = match &*self.program {
             "postgres" => {
