@@ -62,7 +62,8 @@ pub(super) fn run(
     quiet: bool,
     terminal: &Terminal,
 ) -> Result<Exit, CliError> {
-    let application = options.recorded_application(None)?;
+    let overrides = scenario.overrides().map_err(CliError::asked)?;
+    let application = options.recorded_application(None, overrides)?;
     let run = scenario.run(&application).map_err(CliError::asked)?;
     if !quiet {
         output::print(&(test_report::story(&run.story, terminal) + "\n"));

@@ -2,6 +2,7 @@
 
 use super::application::{Application, failure};
 use super::case::{Case, Fault, MAX_EXTRA_ATTEMPTS};
+use super::context::Overrides;
 use super::driver::Mode;
 use super::outcome::Verdict;
 use super::plan::{single_faults, standard_cases};
@@ -34,6 +35,9 @@ pub struct ApplicationArtifact {
     case: Case,
     #[serde(skip)]
     trace: Arc<[StoryLine]>,
+    /// Those of the application when the artifact was saved.
+    #[serde(default, skip_serializing_if = "Overrides::is_empty")]
+    overrides: Overrides,
 }
 
 /// The result of replaying a finding in an application.
@@ -57,7 +61,8 @@ fn hash(run: &Run) -> String {
 impl ApplicationArtifact {
     pub(super) fn new(application: &Application, run: &Run, check: &str) -> Self {
         let trace = trace(application, &run.history).into();
-        Self { check: check.to_owned(), hash: hash(run), case: run.case.clone(), trace }
+        let overrides = Overrides::default();
+        Self { check: check.to_owned(), hash: hash(run), case: run.case.clone(), trace, overrides }
     }
 
     /// Every message, line of output and event of the run. It is empty after [`load`](Self::load).
@@ -68,6 +73,11 @@ impl ApplicationArtifact {
     /// The case as a file that users can edit, and run as an [`ApplicationScenario`](super::ApplicationScenario).
     pub fn scenario(&self, application: &Application) -> String {
         super::scenario::write(application, &self.case)
+    }
+
+    /// The variables and faults that the command line gave to the test that saved it.
+    pub fn overrides(&self) -> &Overrides {
+        &self.overrides
     }
 
     /// The name of the invariant or assertion.
@@ -90,7 +100,8 @@ impl ApplicationArtifact {
     ///
     /// If a file cannot be written.
     pub fn save(&self, directory: &Path, application: &Application) -> io::Result<()> {
-        artifact::save(&directory.join(FILE), self, &application.programs())
+        let saved = Self { overrides: application.overrides.clone(), ..self.clone() };
+        artifact::save(&directory.join(FILE), &saved, &application.programs())
     }
 
     /// Returns the first run in which the check fails or cannot run, or else one that passes. If

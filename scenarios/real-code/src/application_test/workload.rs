@@ -36,6 +36,8 @@ struct Workers<'a> {
     has_failed_check: bool,
     /// The checks that some run has violated.
     violated: BTreeSet<String>,
+    /// The kinds of fault that `--faults` selects, and that no run has had yet.
+    missing_kinds: Vec<String>,
 }
 
 /// Looks for faults that violate the application's invariants. It ends early once all are violated.
@@ -100,6 +102,7 @@ fn plan<'a>(
         leader_changes: 0,
         has_failed_check: false,
         violated: BTreeSet::new(),
+        missing_kinds: application.overrides.faults.clone(),
     };
     Ok(Ok(Plan { workload, jobs, first: Some(runner.recheck(baseline)?), claim }))
 }
@@ -119,12 +122,7 @@ fn empty_report(application: &Application) -> TestReport {
     for name in super::catalogue::declared(&application.directory) {
         report.count_check((&name, guarantee(&name)), 0);
     }
-    let ambiguity = super::variables::ambiguity(&application.topology.services());
-    report.warnings.extend(ambiguity.filter(|_| !file.env.contains_key("DATABASE_URL")));
-    let limits = file.faults.describe();
-    if !limits.is_empty() {
-        report.warnings.push(format!("the faults are limited, as `[faults]` states: {limits}"));
-    }
+    report.warnings.extend(application.warnings());
     report
 }
 
@@ -155,6 +153,9 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
         tally.report.suite.planned += further.len() as u64;
         seen.follow_ups.extend(further.into_iter().map(|case| Source::Standard.job(case)));
         run.rare.doubt.iter().for_each(|doubt| tally.report.add_doubt(doubt));
+        for kind in run.case.faults.iter().flat_map(|it| it.kinds(self.application)) {
+            self.missing_kinds.retain(|it| it != kind);
+        }
         self.leader_changes += run.history.leader_changes;
         for (name, (_, verdict)) in &run.history.verdicts {
             tally.report.count_check((name, guarantee(name)), u64::from(*verdict == Verdict::Held));
@@ -195,6 +196,13 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
 
     fn finish(self, report: &mut TestReport) {
         self.violated.iter().for_each(|name| report.add_unreported(name));
+        if !self.missing_kinds.is_empty() && report.findings.is_empty() {
+            let kinds = self.missing_kinds.join(" or ");
+            report.add_doubt(&format!(
+                "no run had a {kinds} fault, although `--faults` selects it; remove the kinds that do \
+                 not apply to this application"
+            ));
+        }
         if !self.survey.has_work(self.application)
             && self.application.file.duration.is_none()
             && self.survey.history.verdicts.is_empty()
