@@ -34,8 +34,10 @@ fn shop(kind: &str) -> Project {
 #[test]
 fn a_story_has_the_duplicate_and_the_lost_reply_but_no_routine() {
     let project = shop("crash");
-    let marks =
-        ["decisive: the first request with `order-", "decisive: the second request with `order-"];
+    let marks = [
+        "decisive: the first such request with `order-",
+        "decisive: the second such request with `order-",
+    ];
     project.test("--first", 1, &marks);
     let [report, trace, issue] =
         ["report.txt", "trace.txt", "issue.md"].map(|it| project.read(&format!("{FINDING}/{it}")));
@@ -52,6 +54,14 @@ fn a_story_has_the_duplicate_and_the_lost_reply_but_no_routine() {
         story.iter().all(|line| issue.contains(line)) && issue.contains("[[fault]]"),
         "{issue}"
     );
+}
+
+#[test]
+fn an_editable_case_keeps_the_variables_of_its_test() {
+    let project = Project::new(&[(WORK, r#""bash http.sh POST /$ACTION""#)]);
+    project.test("--first --env ACTION=charge", 1, &[]);
+    let run = format!("run {FINDING}/scenario.toml --adapter shop");
+    project.expect(&run, 1, &["\"one charge\" is violated"]);
 }
 
 #[test]

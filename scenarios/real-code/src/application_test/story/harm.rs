@@ -97,8 +97,8 @@ impl<'a> Runs<'a> {
         let usual = if self.is_compared { "; without faults, there is no second" } else { "" };
         let notes = match value {
             Some(value) => [
-                format!("the first request with `{value}`"),
-                format!("the second request with `{value}`{more}{usual}"),
+                format!("the first such request with `{value}`"),
+                format!("the second such request with `{value}`{more}{usual}"),
             ],
             None => [
                 "this request is repeated below".to_owned(),
