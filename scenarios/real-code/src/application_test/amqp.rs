@@ -95,8 +95,9 @@ mod tests {
         let start = |text: &str, action| {
             let (sent, effect) = (Time(100), effect(text, ""));
             let (text, shape) = (text.to_owned(), String::new());
+            let (connection, is_request) = (locklab_virtual_time::ConnectionId(0), true);
             let message =
-                Message { worker: 0, peer: 0, is_request: true, sent, text, shape, effect };
+                Message { worker: 0, peer: 0, connection, is_request, sent, text, shape, effect };
             Fault::at(&message, action, false).start().0
         };
         assert_eq!(start("basic.ack tag=1", Action::Crash), 101);

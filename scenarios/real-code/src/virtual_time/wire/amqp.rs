@@ -13,9 +13,11 @@ const FRAME_END: u8 = 0xce;
 /// The headers in which Celery and Spring say what kind of message it is.
 const KIND_HEADERS: [&[u8]; 2] = [b"task", b"__TypeId__"];
 
-/// The id and name of each class, with those of its methods.
+/// The id and name of a class, with those of its methods.
+type Class = (i16, &'static str, &'static [(i16, &'static str)]);
+
 #[rustfmt::skip]
-const METHODS: [(i16, &str, &[(i16, &str)]); 7] = [
+const METHODS: [Class; 7] = [
     (10, "connection", &[
         (10, "start"), (11, "start-ok"), (20, "secure"), (21, "secure-ok"), (30, "tune"), (31, "tune-ok"),
         (40, "open"), (41, "open-ok"), (50, "close"), (51, "close-ok"), (60, "blocked"), (61, "unblocked"),
