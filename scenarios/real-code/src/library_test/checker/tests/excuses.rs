@@ -44,6 +44,9 @@ fn a_lock_that_is_acquired_again_after_a_loss_must_be_renewed() {
     };
     let (profile, loss) = (renewed_lease(), pause(100, 2600));
     assert_eq!(bug(reacquired(Held, Lost), &[loss], &profile), Some(Property::HolderKeepsLock));
+    let paused = history(vec![reacquired(Held, Lost)], &[loss]);
+    let verdict = super::super::check(&paused, &profile);
+    assert!(!verdict.bug().unwrap().summary.contains("no fault"));
     assert_eq!(bug(reacquired(Held, Held), &[loss], &profile), None);
     assert_eq!(bug(reacquired(Lost, Lost), &[loss], &profile), None);
     assert_eq!(bug(reacquired(Held, Lost), &[loss, pause(4400, 2000)], &profile), None);
