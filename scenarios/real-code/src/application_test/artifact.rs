@@ -33,10 +33,11 @@ pub struct ApplicationArtifact {
     check: String,
     hash: String,
     case: Case,
-    #[serde(default, skip_serializing_if = "Overrides::is_empty")]
-    overrides: Overrides,
     #[serde(skip)]
     trace: Arc<[StoryLine]>,
+    /// Those of the application when the artifact was saved.
+    #[serde(default, skip_serializing_if = "Overrides::is_empty")]
+    overrides: Overrides,
 }
 
 /// The result of replaying a finding in an application.
@@ -60,8 +61,8 @@ fn hash(run: &Run) -> String {
 impl ApplicationArtifact {
     pub(super) fn new(application: &Application, run: &Run, check: &str) -> Self {
         let trace = trace(application, &run.history).into();
-        let overrides = application.overrides.clone();
-        Self { check: check.to_owned(), hash: hash(run), case: run.case.clone(), overrides, trace }
+        let overrides = Overrides::default();
+        Self { check: check.to_owned(), hash: hash(run), case: run.case.clone(), trace, overrides }
     }
 
     /// Every message, line of output and event of the run. It is empty after [`load`](Self::load).
@@ -74,7 +75,7 @@ impl ApplicationArtifact {
         super::scenario::write(application, &self.case)
     }
 
-    /// The variables and faults that the command line gave to the test that found it.
+    /// The variables and faults that the command line gave to the test that saved it.
     pub fn overrides(&self) -> &Overrides {
         &self.overrides
     }
@@ -99,7 +100,8 @@ impl ApplicationArtifact {
     ///
     /// If a file cannot be written.
     pub fn save(&self, directory: &Path, application: &Application) -> io::Result<()> {
-        artifact::save(&directory.join(FILE), self, &application.programs())
+        let saved = Self { overrides: application.overrides.clone(), ..self.clone() };
+        artifact::save(&directory.join(FILE), &saved, &application.programs())
     }
 
     /// Returns the first run in which the check fails or cannot run, or else one that passes. If

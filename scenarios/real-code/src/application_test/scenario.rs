@@ -38,9 +38,9 @@ pub(super) fn write(application: &Application, case: &Case) -> String {
     };
     let mut top = Table::from_iter(top.into_iter().map(readable));
     top.insert("application".to_owned(), json!(application.name()));
-    let env = application.overrides.env.iter().map(|(key, value)| format!("{key}={value}"));
-    let env = Some(Vec::from_iter(env)).filter(|it| !it.is_empty());
-    top.extend(env.map(|it| ("env".to_owned(), json!(it))));
+    if !application.overrides.env.is_empty() {
+        top.insert("env".to_owned(), json!(application.overrides.env));
+    }
     write_table(&mut text, top, &["application"]);
     for fault @ Fault { sent_ns, worker, peer, is_request, message, action, .. } in &case.faults {
         let (name, mut settings) = write_action(json!(action), MILLISECONDS);
@@ -117,23 +117,20 @@ impl ApplicationScenario {
         text.lines().take_while(|it| !it.starts_with('[')).any(is_name).then(parse).transpose()
     }
 
-    /// The variables that `--env` gave to the test of its finding.
+    /// The variables that the application must be opened with.
     ///
     /// # Errors
     ///
-    /// If its key `env` is invalid.
-    pub fn overrides(&self) -> Result<Overrides, &'static str> {
-        let why = r#"`env` must be a list such as ["FIXED=1"]"#;
-        let env = self.0.get("env").cloned().unwrap_or(json!([]));
-        let env: Vec<String> = serde_json::from_value(env).or(Err(why))?;
-        let pairs = env.iter().map(|it| it.split_once('=').map(|(a, b)| (a.into(), b.into())));
-        Ok(Overrides { env: pairs.collect::<Option<_>>().ok_or(why)?, faults: Vec::new() })
+    /// If `env` is not a table of strings.
+    pub fn overrides(&self) -> Result<Overrides, String> {
+        let env = self.0.get("env").cloned().map(serde_json::from_value).transpose();
+        let env = env.map_err(|_| "the scenario's `env` must be a table of strings".to_owned())?;
+        Ok(Overrides { env: env.unwrap_or_default(), ..Overrides::default() })
     }
 
     fn case(&self, application: &Application) -> Result<Case, String> {
         let (mut top, mut case) = (self.0.clone(), table(json!(Case::default())));
-        top.remove("application");
-        top.remove("env");
+        top.retain(|key, _| key != "application" && key != "env");
         let read = |(number, fault)| {
             read_fault(application, fault).map_err(|why| format!("fault {number}: {why}"))
         };

@@ -34,10 +34,10 @@ struct Workers<'a> {
     leader_changes: u64,
     /// Whether a check has failed to run.
     has_failed_check: bool,
-    /// The kinds of fault that `--faults` selects, and that no run has had yet.
-    missing_kinds: Vec<String>,
     /// The checks that some run has violated.
     violated: BTreeSet<String>,
+    /// The kinds of fault that `--faults` selects, and that no run has had yet.
+    missing_kinds: Vec<String>,
 }
 
 /// Looks for faults that violate the application's invariants. It ends early once all are violated.
@@ -101,8 +101,8 @@ fn plan<'a>(
         standard: runner.standard.clone(),
         leader_changes: 0,
         has_failed_check: false,
-        missing_kinds: application.overrides.faults.clone(),
         violated: BTreeSet::new(),
+        missing_kinds: application.overrides.faults.clone(),
     };
     Ok(Ok(Plan { workload, jobs, first: Some(runner.recheck(baseline)?), claim }))
 }
