@@ -57,3 +57,10 @@ fn a_worker_that_does_not_survive_the_jump_makes_the_test_inconclusive() {
     project.configure(&[(WORK, r#""bash worker.sh""#), NO_RETRY]);
     project.expect(TEST, 3, &["rare jobs could not be looked for"]);
 }
+
+#[test]
+fn a_job_that_the_first_jump_hides_is_not_taken_for_a_daily_one() {
+    let job = "[[ $now = *01[12] ]] || \
+               { until bash http.sh POST /charge; do :; done; touch $SHARED_DIR/done; }";
+    project(600, job).expect(TEST, 1, &["2 charges, after a connection reset"]);
+}

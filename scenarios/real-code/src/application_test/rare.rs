@@ -103,14 +103,15 @@ fn cases_at(
 fn cases_of_jobs(
     runner: &mut Runner<'_>,
     case: &Case,
-    kinds: &BTreeSet<String>,
+    [hourly, daily]: &[BTreeSet<String>; 2],
 ) -> Result<(Vec<Case>, Option<String>), RealError> {
     let end = Time::ZERO + HORIZON;
     let history = runner.run_in(case.clone(), Mode::SeekAllRare(end))?.history;
     let mut times = first_times(runner.application, &history);
-    // What has not come by the time of the jump was only a reaction to it.
+    // What has not come by the time of the jump by hours was only a reaction to it.
     let is_complete = history.end >= end || !history.has_work_left;
-    let mut untested = kinds.iter().find(|it| !is_complete && !times.contains_key(*it)).cloned();
+    let mut expected = daily.iter().chain(hourly.iter().filter(|_| !is_complete));
+    let mut untested = expected.find(|it| !times.contains_key(*it)).cloned();
     let mut cases = Vec::new();
     while let Some((next, time)) = times.clone().into_iter().min_by_key(|(_, at)| *at) {
         let (more, covered) = cases_at(runner, case, time)?;
@@ -122,12 +123,14 @@ fn cases_of_jobs(
 }
 
 pub(super) fn look_ahead(runner: &mut Runner<'_>, seed: u64) -> Result<RareWork, RealError> {
-    let Hints { kinds: [hourly, daily], failure } = hints(runner, seed)?;
-    let (cases, untested) = match runner.application.rare.get_or_init(|| hourly) {
-        kinds if kinds.is_empty() => Default::default(),
-        kinds => cases_of_jobs(runner, &Case::first(seed), kinds)?,
+    let Hints { kinds, failure } = hints(runner, seed)?;
+    // A jump can reset a timer, so a job that only the jump by weeks has shown may still be frequent.
+    let all = runner.application.rare.get_or_init(|| &kinds[0] | &kinds[1]);
+    let (cases, untested) = match all.is_empty() {
+        true => Default::default(),
+        false => cases_of_jobs(runner, &Case::first(seed), &kinds)?,
     };
-    let untested = untested.or(daily.into_iter().next()).map(|request| {
+    let untested = untested.map(|request| {
         format!(
             "a rare job changes what the checks read (`{request}`), but no run lasts until it \
              starts; shorten its interval, or set `duration` to test without it"
