@@ -86,7 +86,7 @@ library() {
 
 # describe PROGRAM NAME FIXED: writes the application's app.toml for one program and form.
 describe() {
-    sed -E -e '/^build = /d' -e "/^env/s/(FIXED|CONDITIONAL) = \"0\"/\\1 = \"$3\"/" \
+    sed -E -e '/^build = """$/,/^"""$/d' -e '/^build = /d' -e "/^env/s/(FIXED|CONDITIONAL) = \"0\"/\\1 = \"$3\"/" \
         -e 's/^sql = "(.*)"$/command = "! psql -Atc '"'\\1'"' | grep ."/' "$2/original.toml" > "$2/app.toml"
     [[ $1 == "$new" ]] || return 0
     grep -q '^\[faults\]' "$2/app.toml" || echo '[faults]' >> "$2/app.toml"
