@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Overrides {
-    /// Variables for every simulated command. They take precedence over those of `app.toml`.
+    /// Variables for the workers, the checks and `setup`. They take precedence over those of `app.toml`.
     pub env: BTreeMap<String, String>,
     /// The only kinds of fault to inject. If it is empty, `[faults]` alone decides.
     pub faults: Vec<String>,

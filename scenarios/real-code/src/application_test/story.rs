@@ -82,7 +82,7 @@ pub(super) fn story(
     };
     let earlier = Vec::from_iter(faults.iter().enumerate().map(without));
     let mut log = run.history.log.clone();
-    let struck = Vec::from_iter(faults.iter().zip(&earlier).filter_map(|(fault, earlier)| {
+    let targets = Vec::from_iter(faults.iter().zip(&earlier).filter_map(|(fault, earlier)| {
         let arrived = run.history.messages().find(|it| fault.meets(it));
         let message =
             arrived.or_else(|| earlier.as_ref()?.messages().find(|it| fault.meets(it)))?;
@@ -95,12 +95,12 @@ pub(super) fn story(
             let position = log.partition_point(|(own, _)| *own <= at);
             log.insert(position, (at, Entry::Message(message.clone())));
         }
-        Some(steps::Struck { fault, text: &message.text, is_lost })
+        Some(steps::FaultTarget { fault, text: &message.text, is_lost })
     }));
     log.truncate(log.partition_point(|(at, _)| *at <= until));
     let focus = &run.history.focus;
-    let mut steps = steps::of(application, focus, &log, &struck);
-    steps::name_requests(&mut steps, faults, &struck);
+    let mut steps = steps::of(application, focus, &log, &targets);
+    steps::name_requests(&mut steps, faults, &targets);
     let of_history = |it: &History| steps::of(application, focus, &it.log, &[]);
     let usual = earlier.first().and_then(Option::as_ref).map(of_history);
     let reason = violation.map_or("", |(_, reason)| reason);

@@ -73,7 +73,7 @@ impl<'a> Runs<'a> {
                 && !goes_on(self.usual, self.usually(*it))
         };
         let later = self
-            .positions(self.start, |it| it.is_exchange() && !it.is_struck() && it.reply.is_some());
+            .positions(self.start, |it| it.is_exchange() && !it.has_fault() && it.reply.is_some());
         let (loops, mut others): (Vec<_>, Vec<_>) = self.distinct(later).partition(is_loop);
         self.loops(loops, picks);
         others.retain(|it| {

@@ -148,7 +148,7 @@ impl<'a> Runs<'a> {
     pub(super) fn picks(&self) -> Vec<Pick<'a>> {
         let faults = self.positions(0, |it| {
             it.role == Role::Fault
-                || it.is_struck()
+                || it.has_fault()
                 || it.role == Role::Event && it.text.starts_with("fails")
         });
         let mut picks = Vec::from_iter(faults.map(|it| Pick::step(Tier::Fault, it)));

@@ -164,7 +164,7 @@ impl Writer<'_> {
                         .then(|| format!("the reply to its request of {}", first.sent));
                     // A fault at a reply is injected a nanosecond after that is sent.
                     let mut answer = reply(second, &[fate(second), to, repeats]);
-                    answer.at += 2 * u64::from(second.is_struck);
+                    answer.at += 2 * u64::from(second.has_fault);
                     return vec![request(first, &[fate(first)]), answer];
                 }
                 let wait = is_slow.then(|| format!("answered at {}", second.sent));

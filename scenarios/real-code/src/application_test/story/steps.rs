@@ -32,7 +32,7 @@ pub(super) struct Part {
     /// `None` if it was lost.
     pub(super) arrived: Option<Time>,
     /// Whether a fault met it.
-    pub(super) is_struck: bool,
+    pub(super) has_fault: bool,
     pub(super) text: String,
 }
 
@@ -70,8 +70,8 @@ impl Step {
         self.reply.as_ref().map_or("", |it| words::result(&it.text))
     }
 
-    pub(super) fn is_struck(&self) -> bool {
-        self.request.iter().chain(&self.reply).any(|it| it.is_struck)
+    pub(super) fn has_fault(&self) -> bool {
+        self.request.iter().chain(&self.reply).any(|it| it.has_fault)
     }
 
     pub(super) fn object(&self) -> &str {
@@ -114,7 +114,7 @@ impl Step {
 }
 
 /// The message at which a fault was aimed.
-pub(super) struct Struck<'a> {
+pub(super) struct FaultTarget<'a> {
     pub(super) fault: &'a Fault,
     pub(super) text: &'a str,
     pub(super) is_lost: bool,
@@ -142,7 +142,7 @@ fn extend(part: &mut Part, rest: &Part) {
         (CONTROL, text) => text.clone_into(&mut part.text),
         (_, text) => part.text += &format!("; {text}"),
     }
-    (part.arrived, part.is_struck) = (rest.arrived, part.is_struck || rest.is_struck);
+    (part.arrived, part.has_fault) = (rest.arrived, part.has_fault || rest.has_fault);
 }
 
 impl Connection {
@@ -194,7 +194,7 @@ pub(super) fn of(
     application: &Application,
     focus: &Focus,
     log: &[(Time, Entry)],
-    struck: &[Struck<'_>],
+    targets: &[FaultTarget<'_>],
 ) -> Vec<Step> {
     let (mut steps, mut connections) = (Vec::new(), BTreeMap::<ConnectionId, Connection>::new());
     for (at, entry) in log {
@@ -204,10 +204,10 @@ pub(super) fn of(
             Entry::Output(worker, line) => (application.slot(*worker), Role::Output, line),
             Entry::Message(message) => {
                 let Message { worker, peer, is_request, sent, .. } = *message;
-                let fault = struck.iter().find(|it| it.fault.meets(message));
+                let fault = targets.iter().find(|it| it.fault.meets(message));
                 let arrived = Some(*at).filter(|_| fault.is_none_or(|it| !it.is_lost));
                 let part =
-                    Part { sent, arrived, is_struck: fault.is_some(), text: message.text.clone() };
+                    Part { sent, arrived, has_fault: fault.is_some(), text: message.text.clone() };
                 let connection = connections.entry(message.connection).or_default();
                 if !connection.join(&mut steps, message, &part) && part.text != CONTROL {
                     let mut step =
@@ -229,14 +229,14 @@ pub(super) fn of(
 }
 
 /// Adds to the line of each fault what its description lacks: the request, or the pause that causes a delay.
-pub(super) fn name_requests(steps: &mut [Step], faults: &[Fault], struck: &[Struck<'_>]) {
+pub(super) fn name_requests(steps: &mut [Step], faults: &[Fault], targets: &[FaultTarget<'_>]) {
     for fault in faults {
         let text =
-            struck.iter().find(|it| it.fault == fault).map(|it| words::shorten(it.text, 70, &[]));
+            targets.iter().find(|it| it.fault == fault).map(|it| words::shorten(it.text, 70, &[]));
         let is_answer = |it: &&Step| {
             it.reply
                 .as_ref()
-                .is_some_and(|it| it.is_struck && Time(fault.sent_ns) <= it.sent + TOGETHER)
+                .is_some_and(|it| it.has_fault && Time(fault.sent_ns) <= it.sent + TOGETHER)
         };
         let answered = steps.iter().find(is_answer).map(|it| words::shorten(it.request(), 70, &[]));
         let is_own = |it: &&mut Step| {
