@@ -42,6 +42,23 @@ fn the_standard_cases_keep_a_server_down_for_minutes() {
 }
 
 #[test]
+fn a_worker_may_back_off_for_as_long_as_an_outage_unless_the_recovery_time_is_set() {
+    let test = |recovery: &str, on_long_delay: &str, code, phrases: &[&str]| {
+        let work = format!(
+            "while sleep 5; do n=4; until bash store.sh PUT /a; do sleep $((n *= 2)); \
+             [ $n -lt 200 ] || {on_long_delay}; done; echo >> $SHARED_DIR/done; done"
+        );
+        let keys = format!("{recovery}\nprogress = 'cat $SHARED_DIR/done | wc -l'\n[[endpoint]]");
+        let edits = [("[[endpoint]]", &*keys), NOT_GIVEN_UP];
+        project("true", &work, &edits).test("--first", code, phrases);
+    };
+    let stuck = ["finished work stays at", "after a server crash"];
+    test("", "true", 0, &[]);
+    test("", "sleep 1d", 1, &stuck);
+    test("recovery = '1m'", "true", 1, &stuck);
+}
+
+#[test]
 fn the_standard_cases_restart_a_server_again_while_a_worker_reconnects() {
     let reconnect = |then| format!("until put ping; do sleep 5; done; put resume || {then}");
     let restarts_first = |then| format!("sleep 1; {}", reconnect(then));

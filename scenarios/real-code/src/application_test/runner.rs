@@ -111,7 +111,8 @@ impl<'a> Runner<'a> {
         {
             let usual = match self.all_work.filter(|all| *all == count) {
                 None => {
-                    self.simulate(&case.with_faults(Vec::new()), Mode::Count(history.end))?.progress
+                    self.simulate(&case.with_faults(Vec::new()), Mode::Count(history.end, count))?
+                        .progress
                 }
                 known => known,
             };

@@ -24,7 +24,7 @@ const SAMPLES: u32 = 8;
 /// After this many periodic checks, their interval doubles, until the next fault begins or ends.
 const CHECKS_PER_INTERVAL: u32 = 8;
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 pub(in super::super) enum Mode {
     Full,
     /// The first failure of an invariant counts. This is cheaper, but may be a false alarm.
@@ -33,8 +33,8 @@ pub(in super::super) enum Mode {
     BeforeWork,
     /// Runs the invariants several times, to see whether they fail on work in progress.
     Sample,
-    /// Runs until this time, and then only the progress command.
-    Count(Time),
+    /// Runs until this time, or until the progress command prints more than this count.
+    Count(Time, f64),
     /// Runs until this time or a limit on the work, without final checks.
     Survey(Time),
     /// Like [`Survey`](Self::Survey), but then records what the checks read.
@@ -92,10 +92,7 @@ impl<'a> Driver<'a> {
                 let _kept_in_the_history = self.count()?;
             }
             Mode::Sample => self.sample()?,
-            Mode::Count(end) => {
-                self.advance(end)?;
-                let _kept_in_the_history = self.count()?;
-            }
+            Mode::Count(end, count) => self.count_beyond(end, count)?,
             Mode::Survey(end) | Mode::Learn(end) => self.survey(&mut periodic, end)?,
             Mode::Seek(from, end) => self.seek(from, end, |it| application.is_work(it))?,
             Mode::SeekRare(end) => self.seek(self.now(), end, |it| application.is_rare_work(it))?,
@@ -133,7 +130,7 @@ impl<'a> Driver<'a> {
             .max(start + duration(self.case.length_ms) + lost);
         self.advance_with_checks(periodic, self.rounded(end))?;
         self.history.checked_from = Some(self.now());
-        let recovery = duration(self.case.recovery_ms);
+        let recovery = self.recovery_time();
         let mut times = vec![Duration::ZERO, RETRY_DELAY, RETRY_DELAY + recovery / 8, recovery];
         times.extend(spread(self.case.extra_attempts, recovery));
         times.sort();
@@ -251,6 +248,18 @@ impl<'a> Driver<'a> {
         }
         self.conclude(self.operator(), PROGRESS, verdict);
         Ok(())
+    }
+
+    /// Counts at growing intervals, because work that goes on is usually seen long before `end`.
+    fn count_beyond(&mut self, end: Time, count: f64) -> Result<(), RealError> {
+        loop {
+            let interval = self.now().since(self.history.start).max(duration(self.case.settle_ms));
+            self.advance(end.min(self.rounded(self.now() + interval)))?;
+            let is_last = self.now() >= end;
+            if matches!(self.count()?, Some(Ok(it)) if it > count) || is_last {
+                return Ok(());
+            }
+        }
     }
 
     /// Runs the progress command, if there is one.

@@ -2,7 +2,7 @@
 
 use super::Driver;
 use crate::RealError;
-use crate::application_test::case::duration;
+use crate::application_test::case::{Fault, duration};
 use crate::application_test::config::RECOVERY;
 use crate::application_test::outcome::Verdict;
 use locklab_protocols::time::Time;
@@ -14,6 +14,16 @@ const CRASH_LOOP: usize = 3;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Driver<'_> {
+    /// How long a check may go on failing. A client that doubles its delay after each failed attempt,
+    /// as gRPC's nearly does, can need as long as the outage has lasted to notice its end.
+    pub(super) fn recovery_time(&self) -> Duration {
+        let is_outage = |it: &&Fault| matches!(it.action.kind(), "server" | "partition");
+        let outages = self.case.faults.iter().filter(is_outage).map(Fault::outage);
+        let backoff =
+            if self.application.file.recovery.is_none() { outages.sum() } else { Duration::ZERO };
+        duration(self.case.recovery_ms).max(backoff)
+    }
+
     /// The present workers with the command of this one, or all of them.
     pub(super) fn copies(&self, of: Option<usize>) -> impl Iterator<Item = usize> {
         let workers = &self.application.workers;
@@ -44,7 +54,7 @@ impl Driver<'_> {
         if self.case.faults.is_empty() || self.history.verdicts.contains_key(RECOVERY) {
             return Ok(());
         }
-        let deadline = healed + duration(self.case.settle_ms) + duration(self.case.recovery_ms);
+        let deadline = healed + duration(self.case.settle_ms) + self.recovery_time();
         let mut verdict = Verdict::Held;
         while let Some((index, failures)) = self.failing_worker(healed) {
             // A backoff must not use up the time, so only a start after the deadline decides.
@@ -74,7 +84,7 @@ impl Driver<'_> {
     /// was some, because an invariant about recent work may then have ceased to hold.
     pub(super) fn await_recurring_work(&mut self) -> Result<bool, RealError> {
         let (start, lately) = (self.now(), duration(self.case.settle_ms) / 2);
-        let deadline = start + duration(self.case.recovery_ms) * 2;
+        let deadline = start + self.recovery_time() * 2;
         let is_missing = |driver: &Self| {
             let recent =
                 || driver.history.messages().rev().take_while(|it| it.sent + lately >= start);
