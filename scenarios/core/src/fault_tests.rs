@@ -18,7 +18,6 @@ use crate::scenario::{Exceptions, KnownLocks, Scenario};
 use crate::{catalogue, single_run};
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
 use locklab_protocols::contract::Guarantee;
-use locklab_protocols::spec::Verdict;
 use locklab_sim::{Recording, RunOutcome};
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -190,57 +189,66 @@ fn why_for_none(scenario: &Scenario, locks: &Registry) -> String {
 fn trial(scenario: Arc<Scenario>, entry: RegisteredLock, seeds: u64) -> Trial {
     let name = format!("{}::{}", words(&scenario.name), words(entry.name()));
     let test = name.clone();
-    Trial::ignorable_test(name, move || match asked_seed()? {
-        Some(seed) => told(&scenario, &entry, seed),
-        None => tested(&scenario, &entry, seeds).map_err(|complaint| {
+    Trial::ignorable_test(name, move || match selected_seed()? {
+        Some(seed) => test_one_seed(&scenario, &entry, seed),
+        None => test_all_seeds(&scenario, &entry, seeds).map_err(|complaint| {
             let replay = replay(&test, complaint.seed);
-            let story =
-                single_run::run(entry.build(&scenario).as_ref(), &scenario, complaint.seed).story();
-            Failed::from(format!(
-                "{}\n\nseed {}:\n{story}\n{replay}",
-                complaint.text, complaint.seed
-            ))
+            let (story, _) = narrate(&scenario, &entry, complaint.seed);
+            Failed::from(format!("{}\n\nseed {}:\n{story}{replay}", complaint.text, complaint.seed))
         }),
     })
 }
 
-/// The seed that somebody asked for.
-fn asked_seed() -> Result<Option<u64>, Failed> {
+/// The value of [`SEED`], if it is set.
+fn selected_seed() -> Result<Option<u64>, Failed> {
     let Ok(text) = env::var(SEED) else { return Ok(None) };
     let seed = text.parse().map_err(|_| format!("{SEED} is `{text}`, but must be an integer"))?;
     Ok(Some(seed))
 }
 
-/// Plays one run and tells it. It fails if a promise broke that is not known to.
-fn told(scenario: &Scenario, entry: &RegisteredLock, seed: u64) -> Result<Completion, Failed> {
+/// One run, as its story and its verdicts.
+fn narrate(scenario: &Scenario, entry: &RegisteredLock, seed: u64) -> (String, Vec<Cell>) {
     let lock = entry.build(scenario);
     let run = single_run::run(lock.as_ref(), scenario, seed);
-    println!("{} in {}, seed {seed}\n\n{}", entry.name(), scenario.name, run.story());
-    let known = scenario.expect.get(entry.name());
-    let known: Vec<Guarantee> = known.into_iter().flat_map(Exceptions::breaks).collect();
-    let broken = run.broken_promises().into_iter().filter(|broken| !known.contains(broken));
-    let broken: Vec<String> =
-        broken.map(|broken| format!("{broken} is promised here but was violated")).collect();
-    if !broken.is_empty() {
-        return Err(Failed::from(broken.join("\n")));
+    let totals = Totals::of(RunOutcome::clone(&run));
+    let cells = judge(&Expectations::of(lock.as_ref(), scenario), &totals);
+    let mut text = format!("{}\n", run.story());
+    for cell in cells.iter().filter(|it| it.verdict == Judgement::Broken && it.assessment.is_fine())
+    {
+        let guarantee = cell.guarantee;
+        let why = match violated_assumption(&lock.promises(), guarantee, scenario) {
+            _ if cell.expected.is_some() => "the scenario expects that".to_owned(),
+            Some(assumption) => format!("its promise assumes that {assumption}"),
+            None => "the lock does not promise it here".to_owned(),
+        };
+        text += &format!("{guarantee} was violated, which does not fail the test, because {why}\n");
     }
-    let promises = lock.promises();
-    for (&guarantee, verdict) in &run.verdicts {
-        match verdict {
-            Verdict::Broken { .. } => {
-                let why = match violated_assumption(&promises, guarantee, scenario) {
-                    _ if known.contains(&guarantee) => "the scenario expects that".to_owned(),
-                    Some(assumption) => format!("its promise assumes that {assumption}"),
-                    None => "the lock does not promise it here".to_owned(),
-                };
-                println!("{guarantee} was violated, which does not fail the test, because {why}");
+    (text, cells)
+}
+
+/// Prints one run. It fails for every violation that would fail the whole test.
+fn test_one_seed(
+    scenario: &Scenario,
+    entry: &RegisteredLock,
+    seed: u64,
+) -> Result<Completion, Failed> {
+    let (story, cells) = narrate(scenario, entry, seed);
+    print!("{} in {}, seed {seed}\n\n{story}", entry.name(), scenario.name);
+    let mut violations = Vec::new();
+    for cell in &cells {
+        match (cell.verdict, cell.assessment.why()) {
+            (Judgement::Unknown, _) => {
+                println!("{} is inconclusive: {}", cell.guarantee, cell.reason);
             }
-            Verdict::Unknown { reason } => println!("{guarantee} is inconclusive: {reason}"),
-            _ => {}
+            (_, "") => {}
+            (Judgement::Broken, why) => violations.push(why),
+            (_, why) => println!("the whole test fails if this is true of all its runs: {why}"),
         }
     }
-    let totals = Totals::of(RunOutcome::clone(&run));
-    Ok(completion(scenario, entry, &judge(&Expectations::of(lock.as_ref(), scenario), &totals)))
+    match violations.is_empty() {
+        true => Ok(completion(scenario, entry, &cells)),
+        false => Err(Failed::from(violations.join("\n"))),
+    }
 }
 
 /// A test that exercised nothing is ignored, unless that is its expected result: the scenario has
@@ -261,7 +269,7 @@ fn completion(scenario: &Scenario, entry: &RegisteredLock, cells: &[Cell]) -> Co
     }
 }
 
-/// The command that plays one run of a test again.
+/// The command that repeats one run of a test.
 fn replay(test: &str, seed: u64) -> String {
     let program = env::args().next().unwrap_or_default();
     let stem = Path::new(&program).file_stem().unwrap_or_default().to_string_lossy().into_owned();
@@ -276,7 +284,7 @@ struct Complaint {
     seed: u64,
 }
 
-fn tested(
+fn test_all_seeds(
     scenario: &Scenario,
     entry: &RegisteredLock,
     seeds: u64,
@@ -286,7 +294,7 @@ fn tested(
     let (mut totals, mut made, mut wanted) = (Totals::default(), 0, seeds);
     let mut found;
     loop {
-        totals = totals.merge(played(lock.as_ref(), scenario, made..wanted));
+        totals = totals.merge(run_seeds(lock.as_ref(), scenario, made..wanted));
         found = complaint(&judge(&expectations, &totals));
         if found.is_none() || wanted >= SEEDS_FOR_RARE_BREAKS {
             break;
@@ -298,14 +306,14 @@ fn tested(
     if found.is_none() && !breaks.is_empty() && !scenario.faults.is_empty() {
         let calm = scenario.without_faults();
         let lock = entry.build(&calm);
-        let totals = played(lock.as_ref(), &calm, 0..CALM_SEEDS);
+        let totals = run_seeds(lock.as_ref(), &calm, 0..CALM_SEEDS);
         let cells = judge(&Expectations::of(lock.as_ref(), &calm), &totals);
         found = complaint_without_faults(&cells, &breaks);
     }
     found.map_or_else(|| Ok(completion(scenario, entry, &judge(&expectations, &totals))), Err)
 }
 
-fn played(lock: &dyn AnyLock, scenario: &Scenario, seeds: Range<u64>) -> Totals {
+fn run_seeds(lock: &dyn AnyLock, scenario: &Scenario, seeds: Range<u64>) -> Totals {
     let runs = seeds.map(|seed| lock.run(scenario, seed, Recording::Nothing));
     runs.map(Totals::of).fold(Totals::default(), Totals::merge)
 }
@@ -342,4 +350,24 @@ fn complaint_without_faults(cells: &[Cell], breaks: &[Guarantee]) -> Option<Comp
     };
     let text: Vec<String> = wrong.map(text).collect();
     (!text.is_empty()).then(|| Complaint { text: text.join("\n"), seed: 0 })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_seed_fails_for_the_same_violations_as_the_whole_test() {
+        let locks = Registry::shelf();
+        let lock = locks.entry("ttl").unwrap();
+        let mut scenario = catalogue::find("gc-pause-past-lease-unfenced").unwrap();
+        scenario.expect.clear();
+        assert!(test_all_seeds(&scenario, lock, 1).is_ok());
+        assert!(test_one_seed(&scenario, lock, 0).is_ok());
+
+        let scenario = scenario.require(Guarantee::NoLostUpdate);
+        let complaint = test_all_seeds(&scenario, lock, 1).err().unwrap();
+        let failure = test_one_seed(&scenario, lock, complaint.seed).err().unwrap();
+        assert!(failure.message().unwrap().starts_with("no-lost-update"), "{failure:?}");
+    }
 }

@@ -14,7 +14,7 @@ pub fn findings(summary: &SummaryTable<'_>, calls: &ReplayCommands, terminal: &T
     if !known.is_empty() {
         let heading = "Violations of guarantees that are not promised";
         page += &format!("{}\n", terminal.paint(TextStyle::Bold, heading));
-        let legend = "Each command replays one failing run.";
+        let legend = "Each command repeats one failing run.";
         let legend = &terminal.wrap(legend, 0);
         page += &format!("{}\n", terminal.paint(TextStyle::Dim, legend));
         page += &tell(&known, summary.report.seeds, calls, terminal, |found| found.line(terminal));
