@@ -439,7 +439,11 @@ fn one_bug_is_one_finding_that_can_be_filed_edited_and_accepted() {
     let output = project.run("test small --runs 160 --time 10m --jobs 1 --out all", 1);
     assert_contains(&output, &["Found 1 bug in", "Variant", "owner-isolation VIOLATED"]);
     let test = "test small --runs 45 --time 10m --jobs 1 --quiet --first --junit junit.xml";
-    project.run(test, 1);
+    // The run of the finding goes on to violate a second guarantee.
+    assert_contains(
+        &project.run(test, 1),
+        &["loss-reported violated in a run that is not a finding"],
+    );
     let finding = "findings/small@one-owner-isolation";
     let issue = project.read(&format!("{finding}/issue.md"));
     assert_contains(&issue, &["**Expected:**", "-> s1  free L1", "[[session]]", finding]);

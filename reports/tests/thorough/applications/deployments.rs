@@ -61,6 +61,15 @@ fn a_plain_race_is_reported_as_a_late_start() {
 }
 
 #[test]
+fn a_worker_that_has_begun_its_job_is_paused_and_not_late() {
+    let script = "bash http.sh PUT /begin; start=$(date +%s); sleep 1; bash http.sh POST /charge
+        touch $SHARED_DIR/done; (($(date +%s) - start < 3)) || touch $SHARED_DIR/slow";
+    let phrases = ["after a pause of", "Faults pause", "which delays its next request by"];
+    let check = (CHECK, r#""test ! -e $SHARED_DIR/slow""#);
+    project("pause = true", script, &[check]).test("--first --faults late", 1, &phrases);
+}
+
+#[test]
 fn a_partner_may_be_slower_than_the_network() {
     let script = "timeout 10 bash http.sh POST /charge || bash http.sh POST /charge";
     project("delay = '1s'", script, &[]).test("", 0, &[]);
@@ -119,5 +128,9 @@ fn a_loss_of_data_is_a_finding_of_its_own() {
     project.test("", 1, &["2, after a crash"]);
     project.write("shop/accepted.toml", "one-charge = 'Known.'");
     project.test("--json report.json", 0, &["one-charge-after-data-loss"]);
-    assert!(project.read("report.json").contains("The restart erased the data of cache"));
+    let report = project.read("report.json");
+    assert!(
+        report.contains("The restart erased the data of cache, but that need not be the cause")
+    );
+    assert!(report.contains(" s, with a reply to worker-1 in flight"), "{report}");
 }

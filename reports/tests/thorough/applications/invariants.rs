@@ -15,10 +15,10 @@ fn assertion(condition: bool) -> String {
 fn an_endpoint_gets_each_request_at_most_once() {
     let rule = |keys| format!("at_most_once = {{ endpoint = 'payments', {keys} }}");
     let by_path = rule("key = 'path'");
-    Project::new(&[(COMMAND, &by_path)]).test(
+    Project::new(&[(COMMAND, &rule("key = 'path', path = '/ch'"))]).test(
         "",
         1,
-        &["payments got 2 requests with path = /charge"],
+        &["payments got 2 requests with path = /charge", "requests whose path begins with `/ch`"],
     );
     Project::new(&[(COMMAND, &by_path), NO_RETRY]).test("", 0, &[]);
     Project::new(&[(COMMAND, &rule("key = 'body.id'"))]).test("", 3, &["has no `body.id`"]);

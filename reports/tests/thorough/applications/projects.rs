@@ -20,7 +20,7 @@ fn add_invariant(project: &Project, check: &str) {
     project.write("shop/app.toml", &format!("{text}[[invariant]]\nname = 'once'\n{check}\n"));
 }
 
-fn is_installed(server: &str) -> bool {
+pub(super) fn is_installed(server: &str) -> bool {
     let why_not = locklab::scenarios::real::recipe(server).unwrap().why_not();
     why_not.inspect(|why| eprintln!("skipped, because {server} is {why}")).is_none()
 }
@@ -95,7 +95,11 @@ fn a_compose_project_goes_from_new_to_a_finding() {
     project.expect("test shop --new", 2, &["`shop/app.toml` already exists"]);
     assert_eq!(project.read("shop/app.toml"), written);
     if is_installed("postgres") {
-        project.test("--first --faults crash", 1, &["returns the row `1`, after a crash"]);
+        project.test(
+            "--first --faults crash",
+            1,
+            &["returns the row `1`, after a crash. The query is `SELECT id FROM payments GROUP BY"],
+        );
         assert!(!project.0.path().join("shop/backend/was-run").exists());
     }
 }

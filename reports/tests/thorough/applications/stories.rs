@@ -1,5 +1,6 @@
 //! What a finding tells its reader, and the files in which it is saved.
 
+use super::projects::is_installed;
 use super::{CHECK, Project, WORK};
 use locklab::scenarios::test_report::TestReport;
 
@@ -57,6 +58,54 @@ fn a_story_has_the_duplicate_and_the_lost_reply_but_no_routine() {
 }
 
 #[test]
+fn the_second_grant_has_the_expiry_of_the_first_unless_that_was_renewed() {
+    if !is_installed("redis") {
+        return;
+    }
+    let project =
+        Project::new(&[("\n", "servers = ['redis']\n"), (WORK, "'bash job.sh'\ncount = 2")]);
+    project.write("shop/once.sh", TWICE);
+    let job = |renewal: &str| {
+        let lock =
+            r#"until [ "$(redis-cli -h redis SET job 1 NX PX 2000)" = OK ]; do sleep 1; done"#;
+        let work =
+            "[ -e $SHARED_DIR/done ] || bash http.sh POST /charge/order-1; touch $SHARED_DIR/done";
+        project.write("shop/job.sh", &format!("{lock}\n{renewal}\n{work}"));
+    };
+    let run = |fault: &str, code, phrases: &[&str]| {
+        let case = "application = 'shop'\nlength = '9s'\nsettle = '1s'\nrecovery = '1s'";
+        let place = "worker = 'worker-1'\nnear = '0s'";
+        project.write("case.toml", &format!("{case}\n[[fault]]\n{place}\n{fault}"));
+        project.expect("run case.toml --adapter shop", code, phrases);
+    };
+    let pause = "peer = 'payments'\nrequest = 'POST charge order #'\npause = { for = '6s' }";
+    job("");
+    run(pause, 1, &["the first grant, with a lease of 2 s", "whose lease expired at 2.0"]);
+    let isolate = "peer = 'redis'\nrequest = 'SET job # NX PX #'\npartition = { target = 'leader', for = '1s' }";
+    let line = "redis ! is partitioned for 1 s from its cluster and every client but worker-1, with a request from worker-1";
+    run(isolate, 0, &[line]);
+    job("redis-cli -h redis PEXPIRE job 3000");
+    run(pause, 1, &["(^ decisive: the first grant)", "s after the first)"]);
+}
+
+#[test]
+fn a_retry_between_workers_is_followed_to_its_effect() {
+    let web = r#"$s = IO::Socket::INET->new(LocalPort => 80, Listen => 9, ReuseAddr => 1); $SIG{PIPE} = 'IGNORE';
+        while ($c = $s->accept) { `bash http.sh POST /charge/$1` if <$c> =~ /(order-\d)/; print $c "HTTP/1.0 200 OK\r\n\r\n"; close $c }"#;
+    let client = "sleep 1; until timeout 2 bash web.sh POST /buy/order-1; do sleep 1; done";
+    let workers = "[[invariant]]\nname = 'up'\nurl = 'http://web/'\n\
+         [[worker]]\nname = 'web'\ncommand = 'perl -MIO::Socket::INET web.pl'\n[[worker]]\nreliable = true";
+    let project = Project::new(&[("[[worker]]", workers), (WORK, &format!("{client:?}"))]);
+    project.write("shop/web.pl", web);
+    project.write("shop/web.sh", &super::HTTP.replace("payments", "web"));
+    project.write("shop/once.sh", TWICE);
+    project.test("--first --faults crash", 1, &["the second such request with `order-1`"]);
+    let report = project.read(&format!("{FINDING}/report.txt"));
+    let (_, later) = report.split_once("the second such request").unwrap();
+    assert!(later.contains("-> payments  POST /charge/order-1"), "{report}");
+}
+
+#[test]
 fn an_editable_case_keeps_the_variables_of_its_test() {
     let project = Project::new(&[(WORK, r#""bash http.sh POST /$ACTION""#)]);
     project.test("--first --env ACTION=charge", 1, &[]);
@@ -67,7 +116,11 @@ fn an_editable_case_keeps_the_variables_of_its_test() {
 #[test]
 fn a_delay_names_its_request_and_its_case_can_be_edited() {
     let project = shop("delay");
-    project.test("--first", 1, &["output: error: no answer"]);
+    project.test(
+        "--first",
+        1,
+        &["output: error: no answer", "ends with exit code 1, after printing: error: no answer"],
+    );
     let report = project.read(&format!("{FINDING}/report.txt"));
     let fault = report.lines().find(|it| it.contains("! has a")).unwrap();
     assert!(

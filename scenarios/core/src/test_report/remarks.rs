@@ -1,6 +1,6 @@
 //! What a test has covered, and why it is inconclusive. A report stores these among its warnings.
 
-use super::TestReport;
+use super::{TestFinding, TestReport};
 
 const COVERAGE: &str = "coverage: ";
 const DOUBT: &str = "inconclusive: ";
@@ -28,11 +28,17 @@ impl TestReport {
         }
     }
 
-    /// Records that a run has violated a check, unless a finding says so.
+    /// Records that a run has violated a check or a guarantee, unless a finding or a warning says so.
     pub fn add_unreported(&mut self, name: &str) {
-        if !self.findings.iter().any(|it| it.is_of_check(name)) {
-            self.warnings
-                .push(format!("{name}{VIOLATED}in a run that the test did not go on to examine"));
+        let row = self.guarantees.iter().find(|row| row.guarantee.to_string() == name);
+        let violates = |it: &TestFinding| match it.invariant() {
+            Some((own, _)) => own == name,
+            None => row.is_some_and(|row| it.violates(row.guarantee)),
+        };
+        if !self.findings.iter().any(violates) && !self.has_unreported(name) {
+            let run =
+                "a run that shows another bug first, or that the test did not go on to examine";
+            self.warnings.push(format!("{name}{VIOLATED}in {run}"));
         }
     }
 

@@ -19,6 +19,7 @@ use super::focus::Focus;
 use super::outcome::{Outcome, Verdict, refusal};
 use super::traffic::{Effect, Message, effect, reply_shape, request_shape};
 use crate::RealError;
+use crate::campaign::fault::Action;
 use crate::campaign::injector::Injector;
 use crate::campaign::workload::{MAX_ENTRIES, too_costly};
 use crate::virtual_time::machines::{Activity, Machines};
@@ -63,6 +64,8 @@ pub(super) struct History {
     pub(super) focus: Focus,
     /// The first server that has lost its data in a restart.
     pub(super) erased_server: Option<usize>,
+    /// The pauses that late faults have turned out to be, by the time of their message.
+    pub(super) pauses: BTreeMap<u64, Action>,
     /// When the run left its snapshot.
     pub(super) start: Time,
     /// The last number that the progress command printed.
@@ -296,6 +299,8 @@ impl<'a> Driver<'a> {
         };
         if is_request {
             request.clone_from(&text);
+            let processes = self.history.workers[worker].processes.iter_mut();
+            processes.for_each(|it| it.has_begun |= effect != Effect::Chatter);
         }
         if effect == Effect::Change {
             self.read_assertions(worker);

@@ -107,6 +107,23 @@ pub(super) fn sql_command(query: &str, has_server: impl Fn(&str) -> bool) -> Opt
     Some(Words(words.iter().chain([&query]).map(|word| (*word).to_owned()).collect()))
 }
 
+impl Test {
+    /// A sentence with the parts of a built-in check that the message of its violation lacks.
+    pub(super) fn details(&self) -> Option<String> {
+        let line = |text: &str| Vec::from_iter(text.split_whitespace()).join(" ");
+        match self {
+            Self::NoRows(query) => Some(format!("The query is `{}`", line(query))),
+            Self::AtMostOnce(Requests { path, .. })
+            | Self::AtLeastOnce(AtLeastOnce { requests: Requests { path, .. }, .. })
+                if !path.is_empty() =>
+            {
+                Some(format!("The check counts the requests whose path begins with `{path}`"))
+            }
+            _ => None,
+        }
+    }
+}
+
 impl Invariant {
     /// Checks that the application has what it names.
     pub(super) fn check(&self, targets: &BTreeMap<&str, Target>) -> Result<(), Problem> {

@@ -13,6 +13,9 @@ const CANNOT_CHECK: std::ops::RangeInclusive<i32> = 125..=192;
 const MAX_REASON_LINES: usize = 3;
 const MAX_LINE_LENGTH: usize = 300;
 
+/// The start of a line that PostgreSQL adds to every error of a `DO` block.
+const INLINE_CONTEXT: &str = "CONTEXT:  PL/pgSQL function inline_code_block";
+
 /// What programs print, in lower case, if they cannot be loaded or cannot reach a server.
 #[rustfmt::skip]
 const TROUBLE: [&str; 22] = [
@@ -74,7 +77,16 @@ impl Outcome {
     /// The gist of the output.
     fn reason(&self) -> String {
         let output = String::from_utf8_lossy(&self.output);
-        exception::find(&output).map_or_else(|| last_lines(&output), |it| shortened(&it.text))
+        let told = output.split_inclusive('\n').filter(|it| !it.starts_with(INLINE_CONTEXT));
+        let last = || last_lines(&String::from_iter(told));
+        exception::find(&output).map_or_else(last, |it| shortened(&it.text))
+    }
+
+    /// Its uncaught exception, or else its last line.
+    pub(super) fn last_words(&self) -> Option<String> {
+        let output = String::from_utf8_lossy(&self.output);
+        let last = || output.lines().map(shortened).rfind(|line| !line.is_empty());
+        exception::find(&output).map(|it| shortened(&it.text)).or_else(last)
     }
 
     /// How it ended, and why.

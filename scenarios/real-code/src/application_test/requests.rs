@@ -13,7 +13,7 @@ pub(super) struct Requests {
     pub(super) key: Key,
     /// Only the requests whose path begins with this count.
     #[serde(default)]
-    path: String,
+    pub(super) path: String,
 }
 
 #[derive(Debug, Deserialize)]

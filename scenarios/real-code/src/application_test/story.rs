@@ -14,7 +14,7 @@ mod words;
 pub(super) use lines::trace;
 
 use super::application::Application;
-use super::case::Fault;
+use super::case::{Case, Fault};
 use super::config::{PROGRESS, RECOVERY};
 use super::driver::{Entry, History, Mode};
 use super::runner::{Run, Runner};
@@ -33,16 +33,30 @@ pub(super) fn guarantee(name: &str) -> Property {
     if [PROGRESS, RECOVERY].contains(&name) { Property::NoLeak } else { Property::MutualExclusion }
 }
 
+impl Run {
+    /// Its case, with each fault named for what it did. Only a worker that has not begun is late.
+    pub(super) fn as_injected(&self) -> Case {
+        let named = |fault: &Fault| match (fault.action, self.history.pauses.get(&fault.sent_ns)) {
+            (Action::Late(_), Some(&action)) => Fault { action, ..fault.clone() },
+            _ => fault.clone(),
+        };
+        self.case.with_faults(self.case.faults.iter().map(named).collect())
+    }
+}
+
 /// Describes a check that is violated, or could not run. Its story has only the result of the check.
 pub(super) fn outline(application: &Application, run: &Run, name: &str) -> TestFinding {
     let (at, reason) = run.history.violation(name).unwrap_or((run.history.end, "it could not run"));
     let text = format!("{name:?} is violated: {reason}");
     let end = StoryLine { at: at.0, node: "check".to_owned(), kind: StoryLineKind::Call, text };
     let erased = run.history.erased_server.map(|slot| data_loss(application.target_name(slot)));
-    let text =
-        format!("{reason}, {}{}", run.case.describe(), erased.as_deref().unwrap_or_default());
-    let summary = TestFinding::invariant_summary(name, &text);
-    let faults = run.case.faults.iter().map(|it| it.action);
+    let invariant = application.file.invariants.iter().find(|it| it.name == name);
+    let case = run.as_injected();
+    let sentences = [format!("{reason}, {}", case.describe())].into_iter();
+    let sentences =
+        sentences.chain(invariant.and_then(|it| it.test.details())).chain(erased.clone());
+    let summary = TestFinding::invariant_summary(name, &Vec::from_iter(sentences).join(". "));
+    let faults = case.faults.iter().map(|it| it.action);
     let mut finding = story::finding((guarantee(name), summary), faults, vec![end]);
     finding.faults.extend(erased.map(|_| TestFinding::DATA_LOSS.to_owned()));
     finding
@@ -57,12 +71,13 @@ pub(super) fn finding(runner: &mut Runner<'_>, run: &Run, name: &str) -> TestFin
 
 fn data_loss(server: &str) -> String {
     let durable = match server {
-        "redis" | "valkey" => {
-            "use the server `redis-synced` (`appendonly yes`, `appendfsync always`)".to_owned()
-        }
-        _ => format!("set `restart = false` in `[faults.{server}]`"),
+        "redis" | "valkey" => "the server `redis-synced`, which",
+        _ => "a configuration that",
     };
-    format!(". The restart erased the data of {server}. If yours keeps its data, {durable}")
+    format!(
+        "The restart erased the data of {server}, but that need not be the cause. To find out, test again \
+         with {durable} keeps its data"
+    )
 }
 
 /// The steps that explain a run, up to its violation if it has one.

@@ -20,7 +20,6 @@ use crate::campaign::tally::Tally;
 use crate::campaign::workload::{Observation, Witness, Workload};
 use crate::campaign::{Observer, Settings, TestOptions};
 use locklab_scenarios_core::test_report::{AdapterCheckRow, TestReport};
-use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::Relaxed;
 
 /// How many standard cases precede the search for rare jobs. Most bugs show by then.
@@ -34,8 +33,6 @@ struct Workers<'a> {
     leader_changes: u64,
     /// Whether a check has failed to run.
     has_failed_check: bool,
-    /// The checks that some run has violated.
-    violated: BTreeSet<String>,
     /// The kinds of fault that `--faults` selects, and that no run has had yet.
     missing_kinds: Vec<String>,
 }
@@ -101,7 +98,6 @@ fn plan<'a>(
         standard: runner.standard.clone(),
         leader_changes: 0,
         has_failed_check: false,
-        violated: BTreeSet::new(),
         missing_kinds: application.overrides.faults.clone(),
     };
     Ok(Ok(Plan { workload, jobs, first: Some(runner.recheck(baseline)?), claim }))
@@ -168,7 +164,7 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
                 _ => {}
             }
         }
-        self.violated.extend(seen.bugs.iter().cloned());
+        tally.violated.extend(seen.bugs.iter().cloned());
         if seen.bugs.is_empty() {
             self.search.observe(self.application, &run.case, &run.history);
         }
@@ -178,8 +174,10 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
     fn report_note(&self, witness: &Witness<Runner<'a>>, see: &str, tally: &mut Tally) {
         let Witness { run, violation: name } = witness;
         if let Some((_, Verdict::Failed(why))) = run.history.verdicts.get(name) {
-            let problem =
-                format!("the check {name:?} could not run {}: {why}{see}", run.case.describe());
+            let problem = format!(
+                "the check {name:?} could not run {}: {why}{see}",
+                run.as_injected().describe()
+            );
             tally.report.adapter_checks.push(doubt("every check runs", problem));
         }
     }
@@ -195,7 +193,6 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
     }
 
     fn finish(self, report: &mut TestReport) {
-        self.violated.iter().for_each(|name| report.add_unreported(name));
         if !self.missing_kinds.is_empty() && report.findings.is_empty() {
             let kinds = self.missing_kinds.join(" or ");
             report.add_doubt(&format!(

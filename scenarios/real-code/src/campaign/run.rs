@@ -90,8 +90,9 @@ pub(crate) fn run<R: Runner, W: Workload<R>>(
         campaign.work(runner);
     });
     let has_stopped_early = campaign.has_found_enough(&campaign.state());
-    let State { workload, schedule, tally, .. } =
+    let State { workload, schedule, mut tally, .. } =
         campaign.state.into_inner().unwrap_or_else(PoisonError::into_inner);
+    tally.warn_of_unreported();
     if has_stopped_early {
         return stamp(tally.report, budget);
     }

@@ -15,11 +15,24 @@ pub(crate) struct Tally {
     pub(super) misses: u64,
     /// The steps that a standard case was to hit, and did not.
     pub(super) missed_steps: BTreeSet<String>,
+    /// The guarantees or checks that some run has violated without an excuse.
+    pub(crate) violated: BTreeSet<String>,
 }
 
 impl Tally {
     pub(super) fn new(report: TestReport) -> Self {
-        Self { report, warned: BTreeSet::new(), misses: 0, missed_steps: BTreeSet::new() }
+        let (warned, misses, missed_steps, violated) = Default::default();
+        Self { report, warned, misses, missed_steps, violated }
+    }
+
+    /// Keeps the report from saying that something held which a run has violated. A library that
+    /// passes has had only violations that a longer lease has refuted, and those have their own warning.
+    pub(super) fn warn_of_unreported(&mut self) {
+        let report = &mut self.report;
+        let has_passed = report.findings.is_empty() && report.why_inconclusive().is_none();
+        if report.is_of_application() || !has_passed {
+            self.violated.iter().for_each(|name| report.add_unreported(name));
+        }
     }
 
     fn list(&mut self, source: Source) -> Option<&mut Coverage> {

@@ -144,6 +144,8 @@ impl<'a> Workload<Runner<'a>> for Library {
             return Observation { bugs, ..Observation::default() };
         }
         self.charge(purpose, run.history.steps);
+        let unexcused = run.verdict.violations.iter().filter(|it| it.excuse.is_none());
+        tally.violated.extend(unexcused.map(|it| it.property.to_string()));
         self.leader_changes += run.history.elections.len();
         if run.history.is_cut_short {
             tally.ended_early(&"it had shown a bug, and was too costly to finish");

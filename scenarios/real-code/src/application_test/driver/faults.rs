@@ -4,7 +4,7 @@ use super::{Driver, Entry};
 use crate::RealError;
 use crate::application_test::application::Application;
 use crate::application_test::case::{Fault, duration, ticks};
-use crate::campaign::fault::Action;
+use crate::campaign::fault::{Action, seconds};
 use crate::campaign::injector::{Injection, Injector, Message};
 use locklab_protocols::time::Time;
 use locklab_sim::chance::Chance;
@@ -73,6 +73,14 @@ impl Driver<'_> {
         let (victim, mut text) = (fault.victim(), self.injector.describe(&fault));
         if let Action::Late(size) = action {
             fault.action = Action::Pause(size + ticks(Time(sent_ns).since(self.now())));
+            let [pause, delay] = [fault.action.size(), size].map(|it| seconds(duration(it)));
+            // Silence does not tell an idle worker from one that is in the middle of a job.
+            text = if self.history.workers[worker].processes.iter().any(|it| it.has_begun) {
+                self.history.pauses.insert(sent_ns, fault.action);
+                format!("is paused for {pause}, which delays its next request by {delay}")
+            } else {
+                format!("is paused for {pause}, so its work starts {delay} late")
+            };
         }
         if !self.injector.can_inject(&fault)
             || matches!(action, Action::Deploy(_)) && self.successor(worker).is_none()

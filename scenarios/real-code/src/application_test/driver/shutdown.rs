@@ -99,7 +99,7 @@ impl Driver<'_> {
                     .push(Timer { due, task: Task::AwaitEnd { process, deadline } });
             }
             true => Entry::Fault(slot, "gets SIGKILL at the end of its grace period".to_owned()),
-            false => Entry::Event(slot, "has stopped".to_owned()),
+            false => Entry::Event(slot, "ends after its SIGTERM".to_owned()),
         };
         self.end_process(index, position, false);
         self.record(entry);

@@ -30,6 +30,8 @@ pub(super) struct Process {
     pub(super) id: ProcessId,
     /// Whether it has been asked to end.
     pub(super) is_stopping: bool,
+    /// Whether its machine has sent a request since its start, apart from those that set up a connection.
+    pub(super) has_begun: bool,
     started: Time,
     output: Vec<u8>,
     assertions: AssertionFiles,
@@ -134,6 +136,7 @@ impl Driver<'_> {
         worker.processes.push(Process {
             id,
             is_stopping: false,
+            has_begun: false,
             started,
             output: Vec::new(),
             assertions,
@@ -172,15 +175,20 @@ impl Driver<'_> {
         let life = (self.history.workers[index].processes[position].started, self.now());
         let output = self.end_process(index, position, status.success());
         let worker = &mut self.history.workers[index];
+        let mut text = format!("ends with {status}");
         if status.success() {
             worker.successes += 1;
             worker.failed.clear();
         } else {
             worker.failed.push(life);
             let outcome = Outcome { status: Some(status), output, ..Outcome::default() };
+            text += &match outcome.last_words() {
+                Some(words) => format!(", after printing: {words}"),
+                None => ", and has printed nothing".to_owned(),
+            };
             (worker.failures, worker.last_failure) = (worker.failures + 1, outcome.describe());
         }
-        self.record(Entry::Event(self.application.slot(index), format!("ends with {status}")));
+        self.record(Entry::Event(self.application.slot(index), text));
     }
 
     pub(super) fn crash_worker(&mut self, index: usize) {

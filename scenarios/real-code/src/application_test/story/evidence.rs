@@ -174,7 +174,7 @@ impl<'a> Runs<'a> {
     /// The steps with an identifier from the check's message.
     fn named(&self, has_duplicate: bool, picks: &mut Vec<Pick<'a>>) {
         let Some(&value) = self.identifiers().first() else { return };
-        picks.extend(self.mentions(value).into_iter().map(|it| Pick::step(Tier::Cause, it)));
+        picks.extend(self.mentions(0, value).into_iter().map(|it| Pick::step(Tier::Cause, it)));
         let last = self.positions(0, |it| it.is_exchange() && it.mentions(value)).next_back();
         let note = format!("the last message with `{value}`, which the check names");
         picks.extend(
@@ -187,7 +187,9 @@ impl<'a> Runs<'a> {
         let mut seen = BTreeSet::new();
         for index in self.positions(self.start, |it| it.role == Role::Event) {
             let step = &self.steps[index];
-            if !self.case.faults.is_empty() && seen.insert((step.slot, &step.text)) {
+            // The last output of a worker, which follows a colon, may differ at each end.
+            if !self.case.faults.is_empty() && seen.insert((step.slot, step.text.split(':').next()))
+            {
                 picks.push(Pick::counted(Tier::Cause, index));
                 // A worker may have ended before the fault.
                 let previous = self.steps[..index].iter().rposition(|it| {

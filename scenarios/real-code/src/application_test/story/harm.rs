@@ -3,8 +3,11 @@
 use super::evidence::{Pick, Runs, Tier};
 use super::steps::{Role, Step};
 use super::words;
+use crate::application_test::case::duration;
 use crate::campaign::fault::seconds;
+use locklab_protocols::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 /// How many of a worker's steps before its duplicate are shown.
 const MAX_CAUSES: usize = 4;
@@ -106,6 +109,11 @@ impl<'a> Runs<'a> {
             ],
         };
         picks.extend(Pick::pair(pair, notes));
+        // A request that one worker repeats to another does its harm in what the other then sends.
+        let effects =
+            value.filter(|it| words::is_identifier(it)).map(|it| self.mentions(pair[1], it));
+        let effects = effects.into_iter().flatten().filter(|it| self.steps[*it].is_work);
+        picks.extend(effects.map(|it| Pick::step(Tier::Cause, it)));
         let causes = pair.map(|it| self.causes(it));
         if !self.follow_job(pair, picks) {
             self.grants(&causes, picks);
@@ -166,14 +174,38 @@ impl<'a> Runs<'a> {
         if let Some((a, b)) = first.iter().find_map(alike) {
             let [a, b] = [a.min(b), a.max(b)];
             let gap = seconds(self.steps[b].at.since(self.steps[a].at));
-            picks.extend(Pick::pair(
-                [a, b],
-                ["the first grant".to_owned(), format!("the second grant, {gap} after the first")],
-            ));
+            let mut notes =
+                ["the first grant".to_owned(), format!("the second grant, {gap} after the first")];
+            let granted = self.steps[b].reply.as_ref().map_or(self.steps[b].at, |it| it.sent);
+            if let Some((length, end)) = self.lease(a, granted) {
+                let verb = if end <= granted { "expired at" } else { "should last until" };
+                notes[0] += &format!(", with a lease of {}", seconds(length));
+                notes[1] += &format!(", whose lease {verb} {end}");
+            }
+            picks.extend(Pick::pair([a, b], notes));
         }
         picks.extend(
             first.first().into_iter().chain(second.first()).map(|it| Pick::step(Tier::Cause, *it)),
         );
+    }
+
+    /// The length and the end of the lease that a grant has asked for. They are unknown if its request has
+    /// several durations, or if its worker may have renewed or released it before `until`.
+    fn lease(&self, grant: usize, until: Time) -> Option<(Duration, Time)> {
+        let step = &self.steps[grant];
+        let [length] = words::leases(step.request())[..] else { return None };
+        let service = |it: &Step| match it.role {
+            Role::Exchange(peer) => Some(self.application.service_of(peer)),
+            _ => None,
+        };
+        let end = step.request.as_ref()?.arrived? + duration(length);
+        let may_alter = |it: &Step| {
+            (it.slot, service(it)) == (step.slot, service(step))
+                && it.is_write
+                && (it.request().contains(step.object()) || !words::leases(it.request()).is_empty())
+        };
+        let mut later = self.steps[grant + 1..].iter().take_while(|it| it.at < end.min(until));
+        (!later.any(may_alter)).then_some((duration(length), end))
     }
 
     /// Shows the history of an identifier that a request next to each duplicate has, such as an
@@ -201,16 +233,23 @@ impl<'a> Runs<'a> {
         let name = words::shorten(job, 40, &[]);
         let notes = [format!("`{name}` is delivered"), format!("`{name}` is delivered again")];
         picks.extend(Pick::pair([all[0], all[1]], notes));
-        picks.extend(self.mentions(job).into_iter().map(|it| Pick::step(Tier::Cause, it)));
+        picks.extend(self.mentions(0, job).into_iter().map(|it| Pick::step(Tier::Cause, it)));
         true
     }
 
-    /// The first step of each kind that has a value.
-    pub(super) fn mentions(&self, value: &str) -> Vec<usize> {
+    /// The first step of each kind that has a value, from a position on.
+    pub(super) fn mentions(&self, from: usize, value: &str) -> Vec<usize> {
         let mut seen = BTreeSet::new();
         let is_new = |(_, it): &(usize, &'a Step)| {
             !it.kind.is_empty() && it.mentions(value) && seen.insert(&it.kind)
         };
-        self.steps.iter().enumerate().filter(is_new).map(|it| it.0).take(MAX_MENTIONS).collect()
+        self.steps
+            .iter()
+            .enumerate()
+            .skip(from)
+            .filter(is_new)
+            .map(|it| it.0)
+            .take(MAX_MENTIONS)
+            .collect()
     }
 }

@@ -135,7 +135,14 @@ impl Writer<'_> {
                 return vec![line(step.at, StoryLineKind::Fault, step.text.clone(), &[])];
             }
             Role::Event => {
-                return vec![line(step.at, StoryLineKind::Call, step.text.clone(), &[repeats])];
+                let text =
+                    match step.text.split_once(": ").filter(|_| step.text.starts_with("ends")) {
+                        Some((end, words)) => {
+                            format!("{end}: {}", words::shorten(words, LENGTHS.2, &self.values))
+                        }
+                        None => step.text.clone(),
+                    };
+                return vec![line(step.at, StoryLineKind::Call, text, &[repeats])];
             }
             Role::Output => {
                 let text =

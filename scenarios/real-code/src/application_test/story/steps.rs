@@ -2,11 +2,11 @@
 
 use super::words;
 use crate::application_test::application::Application;
-use crate::application_test::case::{Fault, duration};
+use crate::application_test::case::Fault;
 use crate::application_test::driver::Entry;
 use crate::application_test::focus::Focus;
 use crate::application_test::traffic::{Effect, Message, effect, reply_shape};
-use crate::campaign::fault::{Action, seconds};
+use crate::campaign::fault::Action;
 use crate::virtual_time::wire::CONTROL;
 use locklab_protocols::time::Time;
 use locklab_virtual_time::ConnectionId;
@@ -228,7 +228,7 @@ pub(super) fn of(
     steps
 }
 
-/// Adds to the line of each fault what its description lacks: the request, or the pause that causes a delay.
+/// Adds to the line of each fault the request that it has met.
 pub(super) fn name_requests(steps: &mut [Step], faults: &[Fault], targets: &[FaultTarget<'_>]) {
     for fault in faults {
         let text =
@@ -244,11 +244,7 @@ pub(super) fn name_requests(steps: &mut [Step], faults: &[Fault], targets: &[Fau
         };
         let Some(line) = steps.iter_mut().find(is_own) else { continue };
         match (fault.action, answered.filter(|it| !it.is_empty())) {
-            (Action::Late(size), _) => {
-                let pause = seconds(duration(size) + Time(fault.sent_ns).since(line.at));
-                line.text = format!("is paused for {pause}, so it {}", line.text);
-            }
-            (Action::Deploy(_), _) => {}
+            (Action::Late(_) | Action::Deploy(_), _) => {}
             _ if fault.is_request => line.text.extend(text.map(|it| format!(": {it}"))),
             (Action::Delay(_), Some(request)) => line.text += &format!(": the reply to {request}"),
             _ => {}

@@ -1,6 +1,7 @@
 //! Reads and shortens the text of messages and output, without knowing the framework that wrote it.
 
-use crate::application_test::traffic::{Effect, effect, request_shape};
+use crate::application_test::traffic::{Effect, effect, request_shape, timeouts};
+use crate::campaign::fault::Ticks;
 
 /// The most characters of a word, such as an identifier, that are shown in full.
 const MAX_WORD: usize = 34;
@@ -136,6 +137,14 @@ pub(super) fn is_conditional(request: &str) -> bool {
         || command == "setnx"
         || command == "set" && mentions(&request, "nx")
         || ["advisory_lock", "get_lock(", "skip locked"].iter().any(|it| request.contains(it))
+}
+
+/// The durations in a request that sets an expiry. Those of other requests may be an age or a wait.
+pub(super) fn leases(request: &str) -> Vec<Ticks> {
+    let request = request.to_lowercase();
+    let is_expiry = ["set ", "eval"].iter().any(|it| request.starts_with(it))
+        || ["until", "expir", "lease", "ttl"].iter().any(|it| request.contains(it));
+    if is_expiry { timeouts(&request) } else { Vec::new() }
 }
 
 pub(super) fn is_trouble(line: &str) -> bool {

@@ -32,10 +32,17 @@ impl Injector {
     pub(crate) fn describe(&self, fault: &Injection) -> String {
         let duration = seconds(self.tick * fault.action.duration());
         let message = fault.message.map(|message| {
-            let (noun, direction) =
-                if message.is_request { ("request", "to") } else { ("reply", "from") };
-            let peer = message.peer.map(|slot| format!(" {direction} {}", self.names[slot]));
-            format!("{noun}{}", peer.unwrap_or_default())
+            let (noun, of_client, of_peer) = if message.is_request {
+                ("request", "from", "to")
+            } else {
+                ("reply", "to", "from")
+            };
+            // The victim is the subject of the sentence, so only the other ends are named.
+            let ends = message.peer.map(|peer| [(of_client, fault.client), (of_peer, peer)]);
+            let others = ends.into_iter().flatten().filter(|(_, slot)| *slot != fault.victim());
+            others.fold(noun.to_owned(), |text, (word, slot)| {
+                format!("{text} {word} {}", self.names[slot])
+            })
         });
         let what = match (fault.action, &message) {
             (Action::Reset, Some(message)) => {
@@ -47,14 +54,15 @@ impl Injector {
             (Action::Reset, None) => "has its connections reset".to_owned(),
             (Action::Stop, _) => "gets SIGTERM".to_owned(),
             (Action::Deploy(_), _) => {
-                return format!("gets a successor, and keeps running for {duration}");
+                return format!("is redeployed, and will overlap with its new copy for {duration}");
             }
-            (Action::Late(_), _) => return format!("will be {duration} late"),
             (Action::Crash, _) => "crashes".to_owned(),
             (Action::PowerOff, _) => "loses power".to_owned(),
             (Action::Cancel, _) => "cancels its call".to_owned(),
             (Action::Release, _) => "releases early".to_owned(),
-            (Action::Pause(_) | Action::PauseServer(..), _) => format!("is paused for {duration}"),
+            (Action::Pause(_) | Action::Late(_) | Action::PauseServer(..), _) => {
+                format!("is paused for {duration}")
+            }
             (Action::Delay(_) | Action::Cut(_), _) => format!("is partitioned for {duration}"),
             (Action::CutReplies(_), _) => format!("receives no packets for {duration}"),
             (Action::Slow(_), _) => {
@@ -86,9 +94,9 @@ impl Injector {
                 format!("{} for {duration}", partition(links))
             }
             (Action::IsolateServer(..), _) => {
+                let client = &self.names[fault.client];
                 format!(
-                    "and {} are partitioned from the others for {duration}",
-                    self.names[fault.client]
+                    "is partitioned for {duration} from its cluster and every client but {client}"
                 )
             }
         };
