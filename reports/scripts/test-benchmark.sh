@@ -6,13 +6,14 @@
 #   OLD        a release build of that commit
 #   NEW        the program to measure (target/release/locklab)
 #   ONLY       the names of the subjects to measure within those groups
-#   RUNS       the further runs of an application (8, and 2 for the hourly job)
+#   RUNS       the further runs of an application (20, and 2 for the hourly job)
 #   FIRST      the runs within which a bug must be found (60); 0 omits that measurement
 #   WORK       the directory for builds and outputs (target/test-benchmark)
 #
 # Start-up is a test of one run. The cost of a run is the difference between a long and a short invocation.
 # - A library replays the cases in library-cases.jsonl, each under nine schedules, so both programs run the same cases.
-# - An application is tested in its fixed form, with the same files, seed and kinds of fault. Each program plans its own cases.
+# - An application is tested in its fixed form, with the same files and seed, and only with pauses, crashes and resets. No
+#   release can be given a list of cases, so each program chooses the messages for these faults.
 # The first finding is that of an application's buggy form, or of an adapter that never checks its lock.
 #
 # It needs jq, GNU time, and what scenarios/applications/run.sh needs.
@@ -28,6 +29,9 @@ cd "$work"
 
 # The kinds of fault that the old program lacks, and rejects in app.toml.
 newer_faults=(late stop deploy)
+
+# The kinds whose cases differ most between the programs, such as outages of several minutes.
+other_faults=(server partition delay clock)
 
 # measure PROGRAM ARGUMENT...: sets `cpu` in seconds, `memory` in MiB and `code`. An error ends the benchmark.
 measure() {
@@ -88,9 +92,13 @@ library() {
 describe() {
     sed -E -e '/^build = """$/,/^"""$/d' -e '/^build = /d' -e "/^env/s/(FIXED|CONDITIONAL) = \"0\"/\\1 = \"$3\"/" \
         -e 's/^sql = "(.*)"$/command = "! psql -Atc '"'\\1'"' | grep ."/' "$2/original.toml" > "$2/app.toml"
-    [[ $1 == "$new" ]] || return 0
+    local excluded=()
+    [[ $3 == 0 ]] || excluded+=("${other_faults[@]}")
+    [[ $1 != "$new" ]] || excluded+=("${newer_faults[@]}")
     grep -q '^\[faults\]' "$2/app.toml" || echo '[faults]' >> "$2/app.toml"
-    for kind in "${newer_faults[@]}"; do sed --in-place "/^\\[faults\\]/a $kind = false" "$2/app.toml"; done
+    for kind in "${excluded[@]}"; do
+        sed --in-place -e "/^$kind = /d" -e "/^\\[faults\\]/a $kind = false" "$2/app.toml"
+    done
 }
 
 # application PROGRAM NAME SOURCE FURTHER_RUNS [no-bug]
@@ -131,14 +139,14 @@ compare() {
 subjects() {
     case $1 in
         applications)
-            compare application my-app --new 8
+            compare application my-app --new 20
             for name in benchmark/celery-reconnect benchmark/rq bullmq etcd-leader; do
-                compare application "${name#*/}" "$examples/$name" 8
+                compare application "${name#*/}" "$examples/$name" 20
             done
             ;;
         jvm)
             compare library curator 3000
-            compare application liquibase-stale-lock "$examples/benchmark/liquibase-stale-lock" 8
+            compare application liquibase-stale-lock "$examples/benchmark/liquibase-stale-lock" 20
             ;;
         libraries)
             for name in redis-py redsync postgres-advisory; do compare library "$name" 2000; done
