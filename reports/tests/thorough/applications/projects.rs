@@ -148,7 +148,22 @@ fn a_procfile_finds_its_servers_in_the_variables() {
     }
 }
 
-/// The build of each Dockerfile runs with stand-ins for its tools, which record their calls.
+/// Runs `build` with stand-ins for its tools, and returns their calls. `uv` exists once `pip` has installed it.
+fn build_calls(project: &Project) -> Vec<String> {
+    let tools = ["go", "npm", "python3", "apk", "rm"];
+    let tools = tools.map(|it| format!("{it}() {{ echo \"$PWD: {it} $*\"; }}\n")).concat();
+    let pip = r#"pip() { echo "$PWD: pip $*"; [ "$2" != uv ] || uv() { echo "$PWD: uv $*"; }; }"#;
+    let file: toml::Table = project.read("shop/app.toml").parse().unwrap();
+    let script = format!(
+        "{tools}{pip}\nmkdir() {{ /bin/mkdir \"$@\"; }}\nPATH=/none\n{}",
+        file["build"].as_str().unwrap()
+    );
+    let directory = project.0.path().join("shop").canonicalize().unwrap();
+    let output = Command::new("sh").args(["-c", &script]).current_dir(&directory).output();
+    let calls = String::from_utf8(output.unwrap().stdout).unwrap();
+    calls.lines().map(|it| it.replace(directory.to_str().unwrap(), ".")).collect()
+}
+
 #[test]
 fn a_build_keeps_only_the_package_managers_and_writes_only_to_the_project() {
     let go = "FROM golang:1.26 AS build\nWORKDIR /src\nCOPY . .\nARG NAME=app\n\
@@ -183,19 +198,8 @@ fn a_build_keeps_only_the_package_managers_and_writes_only_to_the_project() {
     assert_eq!(file["worker"][1]["count"].as_integer(), Some(2));
     assert_eq!(file["worker"][2]["env"]["PYTHONPATH"].as_str(), Some("./lib"));
     assert_eq!(file["worker"][2]["path"][0].as_str(), Some(".locklab/python/bin"));
-    let tools = ["go", "npm", "pip", "python3", "apk", "rm"];
-    let tools = tools.map(|it| format!("{it}() {{ echo \"$PWD: {it} $*\"; }}\n")).concat();
-    let directory = project.0.path().join("shop").canonicalize().unwrap();
-    let mut build = Command::new("sh");
-    let output = build
-        .args(["-c", &(tools + file["build"].as_str().unwrap())])
-        .current_dir(&directory)
-        .output();
-    let calls = String::from_utf8(output.unwrap().stdout)
-        .unwrap()
-        .replace(directory.to_str().unwrap(), ".");
     assert_eq!(
-        Vec::from_iter(calls.lines()),
+        build_calls(&project),
         [
             "./go: go build -o ./.locklab/go/bin/app ./cmd",
             "./node: npm install --no-save",
@@ -204,6 +208,52 @@ fn a_build_keeps_only_the_package_managers_and_writes_only_to_the_project() {
             "./python: pip install -r requirements.txt",
         ]
     );
+}
+
+#[test]
+fn packages_that_a_script_would_install_come_from_the_nearest_list() {
+    let compose = "services: { jobs: { build: jobs }, web: { build: web } }";
+    let jobs = "FROM python:3\nCOPY . /app\nWORKDIR /app/src\nRUN npm install && ../install.sh\nCMD celery worker";
+    let web = "FROM python:3\nWORKDIR /app\nCOPY . .\nRUN pip install $(grep web requirements.txt)\nCMD web";
+    let project = project(&[
+        ("compose.yml", compose),
+        ("jobs/Dockerfile", jobs),
+        ("jobs/uv.lock", ""),
+        ("jobs/src/tasks.py", ""),
+        ("web/Dockerfile", web),
+        ("web/requirements.txt", ""),
+    ]);
+    project.expect("test shop --new", 0, &["packages of jobs/uv.lock", "of web/requirements.txt"]);
+    assert_eq!(
+        build_calls(&project),
+        [
+            ".: python3 -m venv ./.locklab/jobs",
+            ".: pip install uv",
+            "./jobs/src: npm install --no-save",
+            "./jobs: uv sync --frozen --no-install-project",
+            ".: python3 -m venv ./.locklab/web",
+            "./web: pip install -r requirements.txt",
+        ]
+    );
+}
+
+#[test]
+fn the_variables_select_the_profiles() {
+    let compose = "services:
+      redis: { image: redis, profiles: [data] }
+      worker: { image: alpine, command: sleep 1, profiles: [all, jobs] }
+      debug: { image: alpine, command: sleep 1, profiles: [job] }";
+    for (selected, phrases) in [
+        (
+            "data,jobs",
+            &["1 server and 1 worker", "debug is left out, because `COMPOSE_PROFILES`"][..],
+        ),
+        ("*", &["1 server and 2 workers"]),
+    ] {
+        let variables = format!("COMPOSE_PROFILES={selected}");
+        let project = project(&[("compose.yml", compose), (".env.example", &variables)]);
+        project.expect("test shop --new", 0, phrases);
+    }
 }
 
 #[test]

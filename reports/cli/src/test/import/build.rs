@@ -53,6 +53,9 @@ const MANIFESTS: [(&str, &str); 5] = [
     ("go.mod", "go build -o \"$prefix/bin/\" ./..."),
 ];
 
+const UV_LOCK: (&str, &str) =
+    ("uv.lock", r#"UV_PROJECT_ENVIRONMENT="$prefix" uv sync --frozen --no-install-project"#);
+
 /// The build of one image.
 #[derive(Clone, Default)]
 pub(super) struct Build {
@@ -113,14 +116,20 @@ impl Build {
         }
     }
 
-    /// Installs the requirements if the commands that did so were left out.
-    pub(super) fn complete(&mut self, directory: &Path) {
-        let (file, line) = MANIFESTS[0];
+    /// Installs Python's packages if the commands that did so were left out. Returns the file that
+    /// lists them, which is the nearest one from `directory` up to `root`.
+    pub(super) fn complete(&mut self, directory: &Path, root: &Path) -> Option<PathBuf> {
+        let installers = ["pip install", "pip sync", "poetry install", "pipenv ", "uv sync"];
         let is_installed =
-            self.steps.iter().any(|it| it.1.contains(" install") || it.1.contains(" sync"));
-        if self.has_python && !is_installed && directory.join(file).is_file() {
-            self.push(directory, line.to_owned());
-        }
+            self.steps.iter().any(|step| installers.iter().any(|it| step.1.contains(it)));
+        (self.has_python && !is_installed).then_some(())?;
+        let directories =
+            directory.ancestors().take_while(|it| *it == directory || it.starts_with(root));
+        let mut files = directories
+            .flat_map(|it| [UV_LOCK, MANIFESTS[0]].map(|(name, line)| (it.join(name), line)));
+        let (file, line) = files.find(|it| it.0.is_file())?;
+        self.push(file.parent()?, line.to_owned());
+        Some(file)
     }
 
     /// Adds what can be kept of a `RUN` line. `context` stands for a directory that is not copied.
@@ -252,6 +261,10 @@ pub(super) fn script(builds: &[Build], root: &Path) -> Option<String> {
         if build.has_python {
             script += "  test -e \"$prefix/bin/pip\" || python3 -m venv \"$prefix\"\n";
             script += "  export VIRTUAL_ENV=\"$prefix\" PIP_DISABLE_PIP_VERSION_CHECK=1\n";
+        }
+        // Dockerfiles usually copy this program from its own image.
+        if build.steps.iter().any(|it| it.1.contains("$prefix\" uv ")) {
+            script += "  command -v uv > /dev/null || pip install uv\n";
         }
         let mut current = root;
         for (directory, line) in &build.steps {

@@ -43,6 +43,8 @@ const MAX_EXTENDS: usize = 16;
 
 pub(super) struct Project {
     pub(super) services: Vec<Service>,
+    /// The value of `COMPOSE_PROFILES` in `.env`.
+    profiles: String,
 }
 
 pub(super) struct Service {
@@ -170,7 +172,10 @@ fn note_variables(source: &str, dotenv: &Variables, draft: &mut Draft) {
 impl Project {
     pub(super) fn read(file: &Path, draft: &mut Draft) -> Result<Self, String> {
         let directory = file.parent().unwrap_or(file);
-        let is_needed = super::read(file)?.contains('$') || directory.join(".env").is_file();
+        let source = super::read(file)?;
+        let is_needed = source.contains('$')
+            || source.contains("profiles:")
+            || directory.join(".env").is_file();
         let dotenv = is_needed.then(|| draft.env_file(&directory.join(".env"))).flatten();
         let dotenv = dotenv.map(|it| read_env_file(&it)).transpose()?.unwrap_or_default();
         let overrides = ["override.yaml", "override.yml"].map(|it| file.with_extension(it));
@@ -208,7 +213,14 @@ impl Project {
                 env,
             });
         }
-        Ok(Self { services })
+        Ok(Self { services, profiles: dotenv.get("COMPOSE_PROFILES").cloned().unwrap_or_default() })
+    }
+
+    /// Whether a service has no profile, or one that is selected.
+    pub(super) fn selects(&self, service: &Service) -> bool {
+        let own = list(&service.keys["profiles"]);
+        let mut selected = self.profiles.split(',').map(str::trim);
+        own.is_empty() || selected.any(|name| name == "*" || own.iter().any(|it| it == name))
     }
 
     /// The host names of a service, its own first.

@@ -1,7 +1,7 @@
 //! Turns each service of a Compose file into a server, a worker or a step of the setup.
 
 use super::build::{Build, quote};
-use super::compose::{Project, Service, list, text};
+use super::compose::{Project, Service, text};
 use super::dockerfile::{self, Image, Request};
 use super::draft::{Draft, Program, Variables, shell};
 use super::files::{Place, normal};
@@ -48,9 +48,13 @@ pub(super) fn translate(project: &Project, draft: &mut Draft) -> Result<(), Stri
         let count = count.map_err(|_| {
             format!("the number of replicas of the service `{name}` is not a number")
         })?;
-        if count == 0 || !list(&service.keys["profiles"]).is_empty() {
-            draft
-                .note(format!("{name} is left out, because Compose does not start it by default."));
+        if count == 0 || !project.selects(service) {
+            let why = if count == 0 {
+                "it has no replicas"
+            } else {
+                "`COMPOSE_PROFILES` in `.env` does not select it"
+            };
+            draft.note(format!("{name} is left out, because {why}."));
             continue;
         }
         let Some((mut image, build)) = image(project, service, &mut built, draft)? else {
@@ -181,8 +185,11 @@ fn program(
     });
     let build = &mut draft.builds[build?];
     build.has_python |= image.product() == "python";
-    build.complete(&place.outside);
+    let added = build.complete(&place.outside, &draft.root);
     let mut path = Vec::from_iter(build.path());
+    if let Some(file) = added {
+        draft.note(format!("`build` installs all packages of {}.", draft.shown(&file)));
+    }
     let env = variables(service, image, &place, &mut path);
     if is_in(RUNTIMES, image) {
         draft.note(format!(
