@@ -141,6 +141,8 @@ pub(super) fn run(argument: &Path) -> Result<Exit, CliError> {
         text.extend(draft.notes.iter().map(|note| format!("  - {}\n", visible(note))));
     }
     let test = visible(&command("test", directory)).into_owned();
-    output::print(&format!("{text}\nRead it, add an `[[invariant]]`, and run\n  {test}\n"));
+    output::print(&format!(
+        "{text}\nRead it, and add an `[[invariant]]`. If the project only waits for requests, also add a worker that sends some. Then run\n  {test}\n"
+    ));
     Ok(Exit::Fine)
 }

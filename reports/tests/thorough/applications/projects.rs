@@ -2,6 +2,7 @@
 
 use super::{CHECK, Project, WORK};
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 /// A project in `shop/` with these files, and no `app.toml`.
@@ -155,7 +156,7 @@ fn build_calls(project: &Project) -> Vec<String> {
     let pip = r#"pip() { echo "$PWD: pip $*"; [ "$2" != uv ] || uv() { echo "$PWD: uv $*"; }; }"#;
     let file: toml::Table = project.read("shop/app.toml").parse().unwrap();
     let script = format!(
-        "{tools}{pip}\nmkdir() {{ /bin/mkdir \"$@\"; }}\nPATH=/none\n{}",
+        "{tools}{pip}\nmkdir() {{ /bin/mkdir \"$@\"; }}\nPATH=$PWD/bin\n{}",
         file["build"].as_str().unwrap()
     );
     let directory = project.0.path().join("shop").canonicalize().unwrap();
@@ -233,6 +234,30 @@ fn packages_that_a_script_would_install_come_from_the_nearest_list() {
             "./jobs: uv sync --frozen --no-install-project",
             ".: python3 -m venv ./.locklab/web",
             "./web: pip install -r requirements.txt",
+        ]
+    );
+}
+
+#[test]
+fn the_python_of_the_image_is_used_if_it_works() {
+    let service = |tag| format!("{{ image: 'python:{tag}', command: 'true' }}");
+    let [a, b, c] = ["3.8.2-slim", "3.9", "3.10-alpine"].map(service);
+    let project = project(&[
+        ("compose.yml", &format!("services: {{ a: {a}, b: {b}, c: {c} }}")),
+        ("bin/python3.8", "#!/bin/sh\necho python3.8 $*"),
+        ("bin/python3.9", "#!/bin/sh\nexit 127"),
+    ]);
+    for name in ["shop/bin/python3.8", "shop/bin/python3.9"] {
+        fs::set_permissions(project.0.path().join(name), fs::Permissions::from_mode(0o755))
+            .unwrap();
+    }
+    project.expect("test shop --new", 0, &["python3 unless this machine has python3.10."]);
+    assert_eq!(
+        build_calls(&project),
+        [
+            "python3.8 -m venv ./.locklab/a",
+            ".: python3 -m venv ./.locklab/b",
+            ".: python3 -m venv ./.locklab/c"
         ]
     );
 }

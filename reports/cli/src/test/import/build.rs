@@ -62,6 +62,8 @@ pub(super) struct Build {
     /// It is a virtual environment if the image has Python, and its `bin` has the compiled programs.
     pub(super) prefix: PathBuf,
     pub(super) has_python: bool,
+    /// The interpreter that is preferred to `python3`.
+    pub(super) python: Option<String>,
     /// Lines for the shell, each with its directory.
     steps: Vec<(PathBuf, String)>,
     /// The programs of the commands that were left out.
@@ -259,7 +261,13 @@ pub(super) fn script(builds: &[Build], root: &Path) -> Option<String> {
             );
         }
         if build.has_python {
-            script += "  test -e \"$prefix/bin/pip\" || python3 -m venv \"$prefix\"\n";
+            let mut python = "python3";
+            if let Some(own) = &build.python {
+                script +=
+                    &format!("  python={own}; $python -V > /dev/null 2>&1 || python=python3\n");
+                python = "$python";
+            }
+            script += &format!("  test -e \"$prefix/bin/pip\" || {python} -m venv \"$prefix\"\n");
             script += "  export VIRTUAL_ENV=\"$prefix\" PIP_DISABLE_PIP_VERSION_CHECK=1\n";
         }
         // Dockerfiles usually copy this program from its own image.

@@ -32,6 +32,13 @@ impl Image {
         let name = self.base.split('@').next().unwrap_or_default();
         name.rsplit('/').next().and_then(|it| it.split(':').next()).unwrap_or_default()
     }
+
+    /// The program of a Python image whose tag has a minor version, such as `python3.8`.
+    pub(super) fn python(&self) -> Option<String> {
+        let (_, tag) = self.base.split('@').next()?.rsplit_once(':')?;
+        let minor: u8 = tag.strip_prefix("3.")?.split(['.', '-']).next()?.parse().ok()?;
+        (self.product() == "python").then(|| format!("python3.{minor}"))
+    }
 }
 
 /// The `build` key of a service.

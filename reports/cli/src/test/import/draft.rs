@@ -8,6 +8,12 @@ use std::path::{Path, PathBuf};
 use toml::Value;
 
 const INVARIANT: &str = r#"
+# If the project only waits for requests, add a client. Without one, the faults miss the work, even if a check starts some.
+# [[worker]]
+# name = "client"
+# command = "./send-requests.sh"
+# reliable = true
+
 # State what must be true of the data after any fault. A check is a `command` that exits with 1 if the
 # data is wrong, an `sql` query that must return no rows, or a `url` that must answer.
 # [[invariant]]

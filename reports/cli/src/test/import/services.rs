@@ -185,13 +185,18 @@ fn program(
     });
     let build = &mut draft.builds[build?];
     build.has_python |= image.product() == "python";
+    build.python = image.python();
     let added = build.complete(&place.outside, &draft.root);
     let mut path = Vec::from_iter(build.path());
     if let Some(file) = added {
         draft.note(format!("`build` installs all packages of {}.", draft.shown(&file)));
     }
     let env = variables(service, image, &place, &mut path);
-    if is_in(RUNTIMES, image) {
+    if let Some(python) = image.python() {
+        draft.note(format!(
+            "`build` uses python3 unless this machine has {python}. If you install that later, delete `.locklab`."
+        ));
+    } else if is_in(RUNTIMES, image) {
         draft.note(format!(
             "The tools of this machine take the place of {}, whatever their version.",
             image.base
