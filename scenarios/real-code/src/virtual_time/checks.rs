@@ -96,7 +96,8 @@ impl Checks {
         definition: &ServerCheck,
     ) -> Result<(), RealError> {
         if !definition.run.is_empty() {
-            return self.start_command((world, layout), check, &definition.run);
+            let words = layout.check_words(check.slot, &definition.run);
+            return self.start_command((world, layout), check, &words);
         }
         let name = definition.port.as_deref().unwrap_or_default();
         let unknown = || layout.server_error(check.slot, format!("has no port named `{name}`"));

@@ -109,12 +109,22 @@ impl Layout {
     /// address or another server has the same port.
     pub(super) fn address(&self, slot: usize, name: &str) -> Option<SocketAddrV4> {
         let port = self.port(slot, name)?;
-        let is_shared =
-            (0..self.servers.len()).any(|it| it != slot && self.port(it, "") == Some(port));
+        let is_shared = self.is_shared(slot, port);
         let knows_address = self.servers[slot].templates().any(|text| text.contains("{host}"));
         let host =
             if is_shared || knows_address { NodeId(slot).address() } else { Ipv4Addr::LOCALHOST };
         Some(SocketAddrV4::new(host, port))
+    }
+
+    fn is_shared(&self, slot: usize, port: u16) -> bool {
+        (0..self.servers.len()).any(|it| it != slot && self.port(it, "") == Some(port))
+    }
+
+    /// The command of a check. If another server has the same port, 127.0.0.1 could lead to that one.
+    pub(super) fn check_words(&self, slot: usize, words: &[String]) -> Vec<String> {
+        let is_shared = self.port(slot, "").is_some_and(|port| self.is_shared(slot, port));
+        let host = if is_shared { "{host}" } else { "127.0.0.1" };
+        words.iter().map(|it| it.replace("127.0.0.1", host)).collect()
     }
 
     /// The addresses that clients are given.
