@@ -110,6 +110,8 @@ pub(super) struct Thread {
     pub(super) streak: u64,
     /// How often in a row it has been made to yield in a loop without system calls.
     pub(super) spins: u32,
+    /// How often in a row it has spent its budget on little but reading clocks.
+    pub(super) clock_polls: u32,
     pub(super) signal_mask: SignalSet,
     pub(super) pending_signals: SignalSet,
     /// The futex that is cleared and woken when it exits, or 0.
@@ -134,6 +136,7 @@ impl Thread {
             yields: 0,
             streak: 0,
             spins: 0,
+            clock_polls: 0,
             signal_mask: 0,
             pending_signals: 0,
             exit_futex: 0,

@@ -20,6 +20,10 @@ const CALLS_PER_TURN: u32 = 100;
 const YIELD_STEP: u64 = 5_000;
 const YIELD_LIMIT: u64 = 5_000_000;
 
+/// After this many yields in a row for reading clocks, a thread is waiting for a time, as Celery's
+/// scheduler does for its last 10 ms. Its yields then grow geometrically, up to the same limit.
+const CLOCK_POLLS: u32 = 4;
+
 /// A thread that has made this many calls without waiting is in a busy loop. Preemption ends most
 /// of its turns before it must yield, so its yields then follow from its calls: their interval halves
 /// with every [`BUSY_STEP`] further ones.
@@ -217,6 +221,8 @@ impl<'a> Turn<'a> {
         let reads = channel.take(CLOCK_READS).min(2 * BUDGET);
         self.kernel.nodes[self.node.0].clock_reads += reads;
         self.kernel.process(self.pid).clock_reads += reads;
+        let thread = self.kernel.thread(self.tid);
+        thread.clock_polls = if reads >= BUDGET * 7 / 8 { thread.clock_polls + 1 } else { 0 };
         Ok(())
     }
 
@@ -265,7 +271,8 @@ impl<'a> Turn<'a> {
             }
             Stop::Yield => {
                 let thread = self.kernel.thread(tid);
-                thread.yields += 1;
+                let factor = if thread.clock_polls > CLOCK_POLLS { 4 } else { 1 };
+                thread.yields = (thread.yields * factor + 1).min(YIELD_LIMIT / YIELD_STEP);
                 let delay = (thread.yields * YIELD_STEP).min(YIELD_LIMIT);
                 self.kernel.run_after(tid, Time(now.0.saturating_add(delay)));
             }

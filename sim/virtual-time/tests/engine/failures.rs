@@ -46,6 +46,14 @@ fn passing_a_real_file_is_refused() {
     assert!(error.to_string().contains("`sendmsg` with the descriptor of a file"), "{error}");
 }
 
+#[test]
+fn a_loop_that_waits_for_a_time_needs_few_readings_and_is_barely_late() {
+    let text = lab_with(&guest("behavior poll_clock")).0.text(1.0);
+    let (reads, micros) = text.split_once(' ').unwrap();
+    assert!(reads.parse::<u32>().unwrap() < 3_000, "{text}");
+    assert!((10_000..15_100).contains(&micros.parse::<u32>().unwrap()), "{text}");
+}
+
 /// Preemption must not keep such a loop from yielding.
 #[test]
 fn a_loop_of_calls_lets_time_pass_in_few_steps() {

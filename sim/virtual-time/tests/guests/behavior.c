@@ -126,6 +126,17 @@ static void busy(char **) {
     for (;;) poll(&(struct pollfd){0, POLLIN, 0}, 1, 0);
 }
 
+/* Polls the clock for 10 ms, and prints the number of readings and the microseconds that have passed. */
+static void poll_clock(char **) {
+    struct timespec start, now;
+    long reads = 0, micros = 0;
+    for (clock_gettime(CLOCK_MONOTONIC, &start); micros < 10000; reads++) {
+        clock_gettime(CLOCK_MONOTONIC, &now);
+        micros = (now.tv_sec - start.tv_sec) * 1000000 + (now.tv_nsec - start.tv_nsec) / 1000;
+    }
+    printf("%ld %ld", reads, micros);
+}
+
 static void flood(char **) {
     for (;;) puts("again and again");
 }
@@ -170,6 +181,7 @@ int main(int, char **argv) {
     RUN_CASE(count_pauses);
     RUN_CASE(pause_forever);
     RUN_CASE(busy);
+    RUN_CASE(poll_clock);
     RUN_CASE(flood);
     RUN_CASE(segfault);
     RUN_CASE(unsupported);
