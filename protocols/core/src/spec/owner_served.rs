@@ -67,7 +67,8 @@ impl Monitor for OwnerServed {
     }
 
     fn verdict(&self, _: Time, _: &RunState) -> Verdict {
-        let idle = "no lock owner accessed the storage with a token";
+        let idle =
+            "no client that the servers report as the owner accessed the storage with a token";
         self.broken.verdict_unless((!self.served).then_some(idle))
     }
 }

@@ -47,6 +47,22 @@ fn an_endpoint_gets_each_request_at_least_once() {
 }
 
 #[test]
+fn work_that_only_a_periodic_check_starts_is_not_passed_untested() {
+    let test = |client: &str, code, phrases: &[&str]| {
+        let work = "while sleep 4; do bash http.sh PUT /heartbeat; \
+                    rm $SHARED_DIR/job 2> /dev/null && bash http.sh POST /charge; done";
+        let check =
+            "command = 'touch $SHARED_DIR/job; sleep 5; bash http.sh GET /_requests > /dev/null'";
+        let rest = format!("{check}\nevery = '5s'\n{client}");
+        let edits = [(WORK, &*format!("{work:?}")), (COMMAND, &rest), ("\n", "duration = '5s'\n")];
+        Project::new(&edits).expect("test shop --jobs 1 --runs 5 --faults crash", code, phrases);
+    };
+    test("", 3, &["only an invariant makes the workers send `POST", "reliable = true"]);
+    let client = "while sleep 9; do touch $SHARED_DIR/job; done";
+    test(&format!("[[worker]]\nname = 'client'\ncommand = '{client}'\nreliable = true"), 0, &[]);
+}
+
+#[test]
 fn a_url_must_answer() {
     let serve = r#"exec perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(LocalPort => 80, Listen => 9, ReuseAddr => 1);
         while ($c = $s->accept) { <$c>; print $c "HTTP/1.0 200 OK\r\n\r\n"; close $c }'"#;

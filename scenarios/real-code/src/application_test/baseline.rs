@@ -1,14 +1,16 @@
 //! The checked run without faults, which shows whether a test can prove anything.
 
-use super::application::failure;
+use super::application::{Application, failure};
 use super::case::{Case, ticks};
 use super::config::PROGRESS;
-use super::driver::Mode;
+use super::driver::{History, Mode};
 use super::outcome::Verdict;
+use super::rare::kind;
 use super::runner::{Run, Runner};
 use super::steps::steps;
 use super::survey::Survey;
 use crate::RealError;
+use std::collections::BTreeSet;
 
 /// Checks a run without faults. If its invariants hold only late, all runs become that long.
 pub(super) fn baseline(runner: &mut Runner<'_>, survey: &mut Survey) -> Result<Run, RealError> {
@@ -22,6 +24,26 @@ pub(super) fn baseline(runner: &mut Runner<'_>, survey: &mut Survey) -> Result<R
         survey.base.length_ms = ticks(run.history.held_at.since(run.history.start));
     }
     Ok(run)
+}
+
+/// Why a pass would prove too little, if a periodic check is what gives the workers some of their
+/// work. The survey runs no checks, so no fault is aimed at that work.
+pub(super) fn unsurveyed_work(
+    application: &Application,
+    survey: &Survey,
+    baseline: &History,
+) -> Option<String> {
+    let known = BTreeSet::from_iter(survey.history.messages().map(kind));
+    let request = baseline.messages().find(|it| {
+        baseline.periodic_checks.iter().any(|check| check.contains(&it.sent))
+            && application.is_work(it)
+            && !known.contains(&kind(it))
+    })?;
+    Some(format!(
+        "only an invariant makes the workers send `{}`, so no fault is aimed at that work; also \
+         send the load from a worker with `reliable = true`",
+        kind(request)
+    ))
 }
 
 /// Why a test would prove nothing, judging by the run without faults.

@@ -28,6 +28,7 @@ use locklab_protocols::time::Time;
 use locklab_virtual_time::{ConnectionId, Delivery, ProcessId};
 use starts::Start;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::path::Path;
 use std::time::Duration;
 use workers::Worker;
@@ -82,6 +83,8 @@ pub(super) struct History {
     pub(super) has_work_left: bool,
     /// When the final checks began.
     pub(super) checked_from: Option<Time>,
+    /// When the invariants with an interval have run, if the case has no fault.
+    pub(super) periodic_checks: Vec<RangeInclusive<Time>>,
     /// Whether some servers elect a leader.
     pub(super) has_leaders: bool,
     pub(super) leader_changes: u64,

@@ -2,7 +2,7 @@
 
 use super::application::Application;
 use super::artifact::ApplicationArtifact;
-use super::baseline::{baseline, diagnose};
+use super::baseline::{baseline, diagnose, unsurveyed_work};
 use super::case::{Case, MAX_EXTRA_ATTEMPTS};
 use super::config::{PROGRESS, RECOVERY};
 use super::outcome::Verdict;
@@ -35,6 +35,8 @@ struct Workers<'a> {
     has_failed_check: bool,
     /// The kinds of fault that `--faults` selects, and that no run has had yet.
     missing_kinds: Vec<String>,
+    /// Why the faults miss some of the work, if they do.
+    unsurveyed_work: Option<String>,
 }
 
 /// Looks for faults that violate the application's invariants. It ends early once all are violated.
@@ -93,6 +95,7 @@ fn plan<'a>(
     let search = Search::new(application, &survey, (options.seed, options.shard.0));
     let workload = Workers {
         application,
+        unsurveyed_work: unsurveyed_work(application, &survey, &baseline.history),
         survey,
         search,
         standard: runner.standard.clone(),
@@ -193,6 +196,7 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
     }
 
     fn finish(self, report: &mut TestReport) {
+        self.unsurveyed_work.iter().for_each(|doubt| report.add_doubt(doubt));
         if !self.missing_kinds.is_empty() && report.findings.is_empty() {
             let kinds = self.missing_kinds.join(" or ");
             report.add_doubt(&format!(

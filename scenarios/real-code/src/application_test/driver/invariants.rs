@@ -26,6 +26,14 @@ type Attempt<T> = Result<Result<T, String>, RealError>;
 
 impl Driver<'_> {
     pub(super) fn check(&mut self, invariant: &Invariant) -> Result<Verdict, RealError> {
+        let (start, verdict) = (self.now(), self.evaluate(invariant)?);
+        if invariant.every.is_some() && self.case.faults.is_empty() {
+            self.history.periodic_checks.push(start..=self.now());
+        }
+        Ok(verdict)
+    }
+
+    fn evaluate(&mut self, invariant: &Invariant) -> Result<Verdict, RealError> {
         let violation = match &invariant.test {
             Test::Command(words) => return self.check_command(words),
             Test::Answers(url) => self.silence(url)?,
