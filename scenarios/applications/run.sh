@@ -47,11 +47,14 @@ mkdir -p "$reports"
 
 # run_test NAME FORM REPORT: saves the output, and the exit code if that is a verdict.
 run_test() {
-    local source=$here/$1 status=0
+    local source=$here/$1 status=0 options=()
+    # With its hourly job, the standard cases of this fixed form would take over an hour. An outage can cover
+    # a short period, whose report River never makes up, so the workers are only crashed and stopped.
+    [[ $1-$2 != river-periodic-1 ]] || options=(--env INTERVAL=30s --faults 'crash,stop')
     [[ -d $source ]] || source=$here/benchmark/$1
     cp -Rp "$source" "$work/"
     sed --in-place "/^env/s/FIXED = \"0\"/FIXED = \"$2\"/" "$work/$1/app.toml"
-    "$locklab" test "$work/$1" --first --quiet ${RUNS:+--runs "$RUNS"} --out "$3" > "$3.txt" 2>&1 || status=$?
+    "$locklab" test "$work/$1" --first --quiet "${options[@]}" ${RUNS:+--runs "$RUNS"} --out "$3" > "$3.txt" 2>&1 || status=$?
     case $status in
         0 | 1 | 3) echo "$status" > "$3.status" ;;
         130) exit 130 ;;
