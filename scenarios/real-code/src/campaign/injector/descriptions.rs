@@ -28,10 +28,9 @@ fn partition(links: Links) -> &'static str {
 }
 
 impl Injector {
-    /// What happens to the victim of a fault.
-    pub(crate) fn describe(&self, fault: &Injection) -> String {
-        let duration = seconds(self.tick * fault.action.duration());
-        let message = fault.message.map(|message| {
+    /// Such as "reply from redis", if the fault is at a message.
+    fn name_message(&self, fault: &Injection) -> Option<String> {
+        fault.message.map(|message| {
             let (noun, of_client, of_peer) = if message.is_request {
                 ("request", "from", "to")
             } else {
@@ -43,7 +42,13 @@ impl Injector {
             others.fold(noun.to_owned(), |text, (word, slot)| {
                 format!("{text} {word} {}", self.names[slot])
             })
-        });
+        })
+    }
+
+    /// What happens to the victim of a fault.
+    pub(crate) fn describe(&self, fault: &Injection) -> String {
+        let duration = seconds(self.tick * fault.action.duration());
+        let message = self.name_message(fault);
         let what = match (fault.action, &message) {
             (Action::Reset, Some(message)) => {
                 return format!("loses a {message}: its connections are reset");
