@@ -226,7 +226,7 @@ fn narrate(scenario: &Scenario, entry: &RegisteredLock, seed: u64) -> (String, V
     (text, cells)
 }
 
-/// Prints one run. It fails for every violation that would fail the whole test.
+/// Runs one seed and prints its story. A violation is an error if it also fails [`test_all_seeds`].
 fn test_one_seed(
     scenario: &Scenario,
     entry: &RegisteredLock,
