@@ -4,7 +4,10 @@
 #include <elf.h>
 #include <sys/mman.h>
 
-bool budget_is_spent(void) { return shared[NATIVE_CALLS] + shared[CLOCK_READS] >= BUDGET; }
+bool budget_is_spent(void) {
+    return shared[NATIVE_CALLS] + shared[CLOCK_READS] >= BUDGET ||
+           (shared[WALL_READ_LIMIT] && shared[WALL_READS] >= shared[WALL_READ_LIMIT]);
+}
 
 /* While a thread runs, its node's clocks only gain a nanosecond with each read, so one that keeps
  * reading has to yield. This must not be called from the SIGSYS handler with the budget spent. */
@@ -18,6 +21,7 @@ u64 read_clock(long clock) {
     if (clock == CLOCK_PROCESS_CPUTIME_ID || clock == CLOCK_THREAD_CPUTIME_ID || clock < 0)
         return (shared[PROCESS_READS] + reads) * CPU_PER_READ;
     bool is_wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE || clock == CLOCK_TAI;
+    shared[WALL_READS] += is_wall;
     return shared[is_wall ? WALL : MONOTONIC] + reads;
 }
 

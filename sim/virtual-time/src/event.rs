@@ -74,6 +74,12 @@ pub enum Event {
     /// A guest wrote these bytes to another guest. If they arrive, an equal
     /// [`Delivered`](Self::Delivered) follows.
     Written(Delivery),
+    /// A guest has made the read that [`watch_wall_clock`](crate::World::watch_wall_clock) asked for.
+    /// It has not read a clock or made a system call since.
+    ClockRead {
+        /// Its machine.
+        node: NodeId,
+    },
 }
 
 /// Bytes that reached a socket. Each byte of a connection is reported once, in order.

@@ -94,6 +94,8 @@ impl World {
         fn calls(&Self) -> &[Call];
         fn files_read(&Self) -> Vec<PathBuf>;
         fn clock_reads(&Self, NodeId) -> u64;
+        fn wall_clock_reads(&Self, NodeId) -> u64;
+        fn watch_wall_clock(&mut Self, NodeId, u64);
         fn steps(&Self) -> u64;
         fn snapshot(Self) -> Result<Snapshot, Error>;
     }
@@ -119,6 +121,7 @@ mod tests {
             include_str!("linux/storage.rs"),
             include_str!("linux/termination.rs"),
             include_str!("linux/start_cache.rs"),
+            include_str!("linux/wall_clock.rs"),
             include_str!("linux/snapshot.rs")
         );
         let functions = engine.split("pub fn ").skip(1).filter_map(|rest| rest.split_once('('));

@@ -98,8 +98,12 @@ abi! {
     WRITES_REAL_FILES = 30;
     /// The descriptor of an epoll set that has nothing to report, or all ones.
     IDLE_EPOLL = 31;
+    /// How many of `CLOCK_READS` were of the wall clock.
+    WALL_READS = 32;
+    /// The value of `WALL_READS` at which the thread must yield, or 0.
+    WALL_READ_LIMIT = 33;
     /// The calls that did not reach the host: the number, and the errno in the upper half.
-    NATIVE_LOG = 32;
+    NATIVE_LOG = 34;
     /// One futex for each thread, and as many for the threads of a forked world.
     WAKE = NATIVE_LOG + 2 * BUDGET;
     /// The addresses of the futexes that threads of the running node wait on.

@@ -34,6 +34,7 @@ impl Kernel {
                 disk: Disk::default(),
                 clocks: it.clocks,
                 clock_reads: 0,
+                wall_clock: Default::default(),
                 paused: false,
                 timer_check: None,
                 entropy: stream("entropy of a start"),

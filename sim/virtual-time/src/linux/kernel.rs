@@ -9,6 +9,7 @@ use super::process::{Pid, Process, Spawned, Thread, ThreadState, Tid, Wait};
 use super::recorder::Recorder;
 use super::tcp::{Effect, EndId, Segment, Tcp};
 use super::udp::{Datagram, Udp};
+use super::wall_clock::WallClockWatch;
 use crate::{Clocks, Config, Event, Network, NodeId, Packet, Time};
 use locklab_core::contract::Clock;
 use locklab_core::time::nanos;
@@ -33,6 +34,7 @@ pub(super) struct Node {
     pub(super) disk: Disk,
     pub(super) clocks: Clocks,
     pub(super) clock_reads: u64,
+    pub(super) wall_clock: WallClockWatch,
     pub(super) paused: bool,
     /// When its alarms and timer descriptors are next checked.
     pub(super) timer_check: Option<Time>,
@@ -129,6 +131,7 @@ impl Kernel {
             disk: Disk::default(),
             clocks: Clocks::default(),
             clock_reads: 0,
+            wall_clock: WallClockWatch::default(),
             paused: false,
             timer_check: None,
             entropy,

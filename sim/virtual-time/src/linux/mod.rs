@@ -49,6 +49,7 @@ mod tcp;
 mod termination;
 mod timer;
 mod udp;
+mod wall_clock;
 mod world;
 
 pub use probe::{addresses_are_random, probe};

@@ -8,7 +8,7 @@ use super::machine::pid_number;
 use super::process::{Pid, Reply, Request, ThreadState, Tid};
 use super::signal::Delivery;
 use super::syscall::{Outcome, Stop};
-use crate::{Error, ExitStatus, NodeId, Time};
+use crate::{Error, Event, ExitStatus, NodeId, Time};
 use locklab_core::contract::Clock;
 use nix::unistd::Pid as RealId;
 
@@ -162,6 +162,7 @@ impl<'a> Turn<'a> {
         channel.set(PID, pid_number(self.pid).into());
         channel.set(TID, pid_number(self.tid).into());
         channel.set(PROCESS_READS, self.kernel.process(self.pid).clock_reads);
+        channel.set(WALL_READ_LIMIT, self.kernel.nodes[self.node.0].wall_clock.left);
         let disk = &self.kernel.nodes[self.node.0].disk;
         channel.set(WATCHES_WRITES, (disk.is_watched || disk.is_stalled).into());
         channel.set(PENDING_SIGNALS, self.kernel.pending_signals(self.tid));
@@ -221,6 +222,9 @@ impl<'a> Turn<'a> {
         let reads = channel.take(CLOCK_READS).min(2 * BUDGET);
         self.kernel.nodes[self.node.0].clock_reads += reads;
         self.kernel.process(self.pid).clock_reads += reads;
+        if self.kernel.nodes[self.node.0].wall_clock.count(channel.take(WALL_READS).min(reads)) {
+            self.kernel.events.push_back(Event::ClockRead { node: self.node });
+        }
         let thread = self.kernel.thread(self.tid);
         thread.clock_polls = if reads >= BUDGET * 7 / 8 { thread.clock_polls + 1 } else { 0 };
         Ok(())

@@ -1,7 +1,8 @@
 //! Virtual clocks and their faults.
 
-use crate::support::{guest, lab_with};
+use crate::support::{guest, lab_with, seconds};
 use locklab_sim::text::SignedDuration;
+use locklab_virtual_time::{Event, Packet};
 use std::time::Duration;
 
 #[test]
@@ -39,6 +40,21 @@ fn clocks_keep_running_during_a_pause() {
     assert_eq!(lab.text(30.0), "");
     lab.world.resume(node);
     assert_eq!(lab.timed(40.0), ["30.0 wall 30 monotonic 30"]);
+}
+
+#[test]
+fn a_pause_can_fall_between_any_two_reads_of_the_wall_clock() {
+    for (reads, elapsed) in [(1, "7 7 7\n"), (2, "0 7 7\n"), (3, "0 0 7\n")] {
+        let (mut lab, node, _) = lab_with(&guest("behavior read_thrice"));
+        lab.world.watch_wall_clock(node, reads);
+        let event = lab.world.run_until(seconds(1.0), &mut |_: Packet| None).unwrap();
+        assert_eq!(event, Some(Event::ClockRead { node }));
+        assert_eq!(lab.world.wall_clock_reads(node), reads);
+        lab.world.pause(node);
+        lab.text(7.0);
+        lab.world.resume(node);
+        assert_eq!(lab.text(8.0), elapsed);
+    }
 }
 
 #[test]

@@ -53,6 +53,12 @@ static void sleeper(char **) {
     print_elapsed(wall, monotonic);
 }
 
+static void read_thrice(char **) {
+    double first = now(CLOCK_REALTIME), monotonic = now(CLOCK_MONOTONIC);
+    double second = now(CLOCK_REALTIME), third = now(CLOCK_REALTIME);
+    printf("%.0f %.0f %.0f\n", second - first, third - first, now(CLOCK_MONOTONIC) - monotonic);
+}
+
 static void watch_clock(char **) {
     for (double end = now(CLOCK_MONOTONIC) + 1; now(CLOCK_MONOTONIC) < end;) {}
     puts("done");
@@ -174,6 +180,7 @@ static void forbid(char **args) {
 int main(int, char **argv) {
     RUN_CASE(entropy);
     RUN_CASE(sleeper);
+    RUN_CASE(read_thrice);
     RUN_CASE(watch_clock);
     RUN_CASE(counter);
     RUN_CASE(spin);
