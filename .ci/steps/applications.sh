@@ -57,13 +57,17 @@ mypy --strict --ignore-missing-imports --disable-error-code import-untyped --all
 check_gofmt "$examples"
 cp -R "$examples/bullmq" "$scratch/"
 (cd "$scratch/bullmq" && npm install --silent && npm run --silent lint)
-cp -R "$examples/benchmark/knex" "$scratch/bullmq/"
-(
-    cd "$scratch/bullmq/knex" && npm install --silent
-    PATH=../node_modules/.bin:$PATH
-    oxlint --deny-warnings ./*.js migrations
-    tsc --allowJs --checkJs --noEmit --strict --skipLibCheck --module nodenext ./*.js migrations/*.js
-)
+for application in bull-reconnect cron-stall knex; do
+    cp -R "$examples/benchmark/$application" "$scratch/bullmq/"
+    (
+        cd "$scratch/bullmq/$application"
+        mapfile -t scripts < <(find . -name node_modules -prune -o -name '*.js' -print)
+        npm install --silent
+        PATH=../node_modules/.bin:$PATH
+        oxlint --deny-warnings "${scripts[@]}"
+        tsc --allowJs --checkJs --noEmit --strict --skipLibCheck --module nodenext "${scripts[@]}"
+    )
+done
 
 export LOCKLAB=$locklab WORK=$scratch/work RUNS=40
 if ! "$examples/run.sh" crash-loop health-check || ! FORMS=0 "$examples/run.sh" apscheduler web-service; then

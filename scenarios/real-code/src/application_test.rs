@@ -29,12 +29,14 @@ mod requests;
 mod runner;
 mod scenario;
 mod search;
+mod sequels;
 mod server;
 mod steps;
 mod story;
 mod survey;
 mod traffic;
 mod variables;
+mod waits;
 mod workload;
 
 pub use application::{Application, ENDPOINT_COMMAND};

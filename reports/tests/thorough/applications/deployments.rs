@@ -70,6 +70,66 @@ fn a_worker_that_has_begun_its_job_is_paused_and_not_late() {
 }
 
 #[test]
+fn a_worker_is_not_late_in_the_middle_of_a_job_unless_it_may_be_paused() {
+    let job = |timed: &str| {
+        let script = format!(
+            "post() {{ bash http.sh POST /$1; }}; touch $SHARED_DIR/ran
+            on_time() {{ start=$EPOCHSECONDS; sleep 1; post $1; ((EPOCHSECONDS - start < 3)) || touch $SHARED_DIR/slow; }}
+            post hello; for job in 1 2 3; do {timed}; done"
+        );
+        project("late = '3s'", &script, &[(CHECK, r#""test ! -e $SHARED_DIR/slow""#)])
+    };
+    job("sleep 1; post lock; on_time unlock").test("", 0, &[]);
+    job("on_time lock; sleep 1; post unlock").test("--first", 1, &["delays its next request"]);
+}
+
+/// A scheduler that reads the clock once for its next time and again for its delay. It runs `if_overdue`
+/// if that delay is negative.
+fn scheduler(if_overdue: &str, count: u32) -> Project {
+    let script = format!(
+        "bash http.sh PUT /hello
+        while :; do
+            next=$((EPOCHSECONDS / 20 * 20 + 20)); delay=$((next - EPOCHSECONDS))
+            [ $delay -ge 0 ] || {if_overdue}
+            sleep $delay; bash http.sh POST /export && echo >> $SHARED_DIR/log
+        done"
+    );
+    let progress = "progress = 'cat $SHARED_DIR/log | wc -l'\nduration = '1s'\n[[endpoint]]";
+    project(
+        "pause = true",
+        &script,
+        &[("[[endpoint]]", progress), (RESTART, &format!("count = {count}"))],
+    )
+}
+
+#[test]
+fn the_standard_cases_pause_a_worker_between_two_reads_of_its_clock() {
+    let found = scheduler("delay=1d", 1);
+    found.test("--first", 1, &["finished work stays at", "just after it has read its clock"]);
+    found.expect("replay findings/shop-work-resumes", 1, &["is still violated"]);
+    let file = found.read("findings/shop-work-resumes/scenario.toml");
+    let run = |text: &str, code, phrase| {
+        found.write("edited.toml", text);
+        found.expect("run edited.toml --adapter shop", code, &[phrase]);
+    };
+    run(&file, 1, "is violated");
+    run(
+        &file.replace("after_clock_reads = ", "after_clock_reads = 1000000"),
+        3,
+        "a fault had no effect",
+    );
+    run(&file.replace("pause =", "late ="), 2, "only a pause can have `after_clock_reads`");
+    scheduler("delay=0", 1).test("", 0, &[]);
+}
+
+#[test]
+fn a_fault_that_silences_one_copy_is_repeated_on_the_others() {
+    let test = "test shop --jobs 1 --time 10m --runs 16 --first";
+    scheduler("delay=1d", 3).expect(test, 1, &["and a pause of", "worker-3 ! is paused"]);
+    scheduler("delay=0", 2).expect(test, 0, &[]);
+}
+
+#[test]
 fn a_partner_may_be_slower_than_the_network() {
     let script = "timeout 10 bash http.sh POST /charge || bash http.sh POST /charge";
     project("delay = '1s'", script, &[]).test("", 0, &[]);

@@ -47,19 +47,22 @@ fn an_endpoint_gets_each_request_at_least_once() {
 }
 
 #[test]
-fn work_that_only_a_periodic_check_starts_is_not_passed_untested() {
-    let test = |client: &str, code, phrases: &[&str]| {
+fn work_that_only_a_check_starts_is_not_passed_untested() {
+    let test = |keys: &str, code, phrases: &[&str]| {
         let work = "while sleep 4; do bash http.sh PUT /heartbeat; \
                     rm $SHARED_DIR/job 2> /dev/null && bash http.sh POST /charge; done";
         let check =
             "command = 'touch $SHARED_DIR/job; sleep 5; bash http.sh GET /_requests > /dev/null'";
-        let rest = format!("{check}\nevery = '5s'\n{client}");
+        let rest = format!("{check}\n{keys}");
         let edits = [(WORK, &*format!("{work:?}")), (COMMAND, &rest), ("\n", "duration = '5s'\n")];
         Project::new(&edits).expect("test shop --jobs 1 --runs 5 --faults crash", code, phrases);
     };
-    test("", 3, &["only an invariant makes the workers send `POST", "reliable = true"]);
-    let client = "while sleep 9; do touch $SHARED_DIR/job; done";
-    test(&format!("[[worker]]\nname = 'client'\ncommand = '{client}'\nreliable = true"), 0, &[]);
+    let client =
+        "[[worker]]\nname = 'client'\ncommand = 'while sleep 9; do touch $SHARED_DIR/job; done'";
+    for every in ["", "every = '5s'"] {
+        test(every, 3, &["only an invariant makes the workers send `POST", "reliable = true"]);
+        test(&format!("{every}\n{client}\nreliable = true"), 0, &[]);
+    }
 }
 
 #[test]

@@ -59,6 +59,28 @@ fn a_worker_that_does_not_survive_the_jump_makes_the_test_inconclusive() {
 }
 
 #[test]
+fn a_job_is_found_although_every_jump_restarts_its_timer() {
+    let test = |on_jump: &str, charge: &str, code, phrases: &[&str]| {
+        let project = Project::new(&[(WORK, r#""bash worker.sh""#)]);
+        let script = format!(
+            "elect() {{ due=$((EPOCHSECONDS + 900)); }}; elect
+            while last=$EPOCHSECONDS; bash http.sh POST /heartbeat; sleep 30; do
+                ((EPOCHSECONDS - last < 60)) || {{ {on_jump}; }}
+                ((EPOCHSECONDS < due)) || [ -e $SHARED_DIR/done ] || {{ touch $SHARED_DIR/done; {charge}; }}
+            done"
+        );
+        let start = if on_jump.contains("/elect") { "bash http.sh PUT /elect\n" } else { "" };
+        project.write("shop/worker.sh", &format!("{start}{script}"));
+        project.expect(TEST, code, phrases);
+    };
+    let retries = "until bash http.sh POST /charge; do :; done";
+    for on_jump in ["exit 1", "bash http.sh PUT /elect; elect"] {
+        test(on_jump, retries, 1, &["2 charges, after a connection reset"]);
+    }
+    test("exit 1", "bash http.sh POST /charge", 0, &[]);
+}
+
+#[test]
 fn a_job_that_the_first_jump_hides_is_not_taken_for_a_daily_one() {
     let job = "[[ $now = *01[12] ]] || \
                { until bash http.sh POST /charge; do :; done; touch $SHARED_DIR/done; }";

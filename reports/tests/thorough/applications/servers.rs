@@ -89,6 +89,27 @@ fn the_standard_cases_interrupt_the_handshakes_of_all_workers_at_once() {
 }
 
 #[test]
+fn the_standard_cases_restart_a_server_while_the_workers_are_blocked_in_it() {
+    let test = |on_error: &str, code, phrases: &[&str]| {
+        // Only a worker that was blocked has to resume, and the second restart interrupts that.
+        let work = format!(
+            "while :; do redis-cli -e -h redis BLPOP jobs 10 || {{ sleep 3; redis-cli -e -h redis GET resume || {on_error}; }}; \
+             redis-cli -h redis INCR done; sleep 1; done"
+        );
+        let edits = [
+            ("\n", "servers = ['redis-synced']\nduration = '1s'\nfaults.restart = '1s'\n"),
+            (WORK, &format!("{work:?}")),
+            (CHECK, r#""redis-cli -h redis GET done; test ! -e $SHARED_DIR/gave-up""#),
+        ];
+        Project::new(&edits).test("--first --faults restart", code, phrases);
+    };
+    if super::projects::is_installed("redis") {
+        test("touch $SHARED_DIR/gave-up", 1, &["and a server crash", "BLPOP"]);
+        test("true", 0, &[]);
+    }
+}
+
+#[test]
 fn a_server_skips_its_ticks_between_scheduled_jobs_but_its_timeouts_expire() {
     let ticks = "while sleep 1; do echo >> /virtual/ticks; \
                  find /virtual/shared -name lease -mmin +MINUTES -delete; done";

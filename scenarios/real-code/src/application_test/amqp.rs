@@ -96,8 +96,17 @@ mod tests {
             let (sent, effect) = (Time(100), effect(text, ""));
             let (text, shape) = (text.to_owned(), String::new());
             let (connection, is_request) = (locklab_virtual_time::ConnectionId(0), true);
-            let message =
-                Message { worker: 0, peer: 0, connection, is_request, sent, text, shape, effect };
+            let message = Message {
+                worker: 0,
+                peer: 0,
+                connection,
+                is_request,
+                sent,
+                text,
+                shape,
+                effect,
+                clock_reads: 0,
+            };
             Fault::at(&message, action, false).start().0
         };
         assert_eq!(start("basic.ack tag=1", Action::Crash), 101);

@@ -3,6 +3,7 @@
 use super::config::{APP_FILE, AppFile, Endpoint, Words, WorkerSpec};
 use super::context::{Context, Overrides, why_invalid};
 use super::focus::Focus;
+use super::rare::Usual;
 use super::variables;
 use crate::supervision::clocks::Epoch;
 use crate::virtual_time::machines::Machines;
@@ -41,8 +42,8 @@ pub struct Application {
     pub(super) overrides: Overrides,
     /// What the checks read, once a survey has shown it.
     pub(super) focus: OnceLock<Focus>,
-    /// The kinds of request in the survey, and those of jobs that are too rare for it.
-    pub(super) usual: OnceLock<BTreeSet<String>>,
+    pub(super) usual: OnceLock<Usual>,
+    /// The kinds of request of jobs that are too rare for the survey.
     pub(super) rare: OnceLock<BTreeSet<String>>,
     /// The files that a run without faults has read.
     pub(super) files: OnceLock<Vec<PathBuf>>,

@@ -26,7 +26,7 @@ pub(super) fn baseline(runner: &mut Runner<'_>, survey: &mut Survey) -> Result<R
     Ok(run)
 }
 
-/// Why a pass would prove too little, if a periodic check is what gives the workers some of their
+/// Why a pass would prove too little, if a check is what gives the workers some of their
 /// work. The survey runs no checks, so no fault is aimed at that work.
 pub(super) fn unsurveyed_work(
     application: &Application,
@@ -35,7 +35,7 @@ pub(super) fn unsurveyed_work(
 ) -> Option<String> {
     let known = BTreeSet::from_iter(survey.history.messages().map(kind));
     let request = baseline.messages().find(|it| {
-        baseline.periodic_checks.iter().any(|check| check.contains(&it.sent))
+        baseline.checks.iter().any(|check| check.contains(&it.sent))
             && application.is_work(it)
             && !known.contains(&kind(it))
     })?;

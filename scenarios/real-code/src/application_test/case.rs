@@ -88,6 +88,13 @@ pub(super) struct Fault {
     /// of at once.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) backoff: bool,
+    /// A pause can wait until the worker has read its wall clock this many times since the message.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(super) after_clock_reads: u64,
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 impl Fault {
@@ -96,7 +103,26 @@ impl Fault {
         let Message { worker, peer, is_request, sent, .. } = *message;
         let is_unanswered = is_request && message.is_conclusion();
         let (message, backoff) = (message.shape.clone(), backoff && action.is_partition());
-        Self { sent_ns: sent.0, worker, peer, is_request, is_unanswered, message, action, backoff }
+        let (sent_ns, after_clock_reads) = (sent.0, 0);
+        Self {
+            sent_ns,
+            worker,
+            peer,
+            is_request,
+            is_unanswered,
+            message,
+            action,
+            backoff,
+            after_clock_reads,
+        }
+    }
+
+    /// The same fault at another message.
+    pub(super) fn moved_to(&self, message: &Message) -> Self {
+        Self {
+            after_clock_reads: self.after_clock_reads,
+            ..Self::at(message, self.action, self.backoff)
+        }
     }
 
     /// A fault that holds back its message begins just before that is sent. Others let a reply
@@ -219,6 +245,12 @@ impl Case {
         } else if self.faults.iter().any(|it| matches!(it.action, Action::Cancel | Action::Release))
         {
             Err("only the call of a library can be cancelled or released")
+        } else if self
+            .faults
+            .iter()
+            .any(|it| it.after_clock_reads > 0 && it.action.kind() != "pause")
+        {
+            Err("only a pause can have `after_clock_reads`")
         } else if !self.faults.iter().all(|fault| fault.action.has_valid_percentage()) {
             Err("a percentage is out of range")
         } else if !self.faults.iter().all(fits) {

@@ -25,7 +25,7 @@ use crate::campaign::workload::{MAX_ENTRIES, too_costly};
 use crate::virtual_time::machines::{Activity, Machines};
 use locklab_host::environment::Notice;
 use locklab_protocols::time::Time;
-use locklab_virtual_time::{ConnectionId, Delivery, ProcessId};
+use locklab_virtual_time::{ConnectionId, Delivery, NodeId, ProcessId};
 use starts::Start;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -81,10 +81,12 @@ pub(super) struct History {
     pub(super) effective_faults: usize,
     /// Whether a worker is still running or scheduled at the end.
     pub(super) has_work_left: bool,
+    /// When the faults had ended, and the workers had been restarted.
+    pub(super) healed: Time,
     /// When the final checks began.
     pub(super) checked_from: Option<Time>,
-    /// When the invariants with an interval have run, if the case has no fault.
-    pub(super) periodic_checks: Vec<RangeInclusive<Time>>,
+    /// When the invariants have run, if the case has no fault.
+    pub(super) checks: Vec<RangeInclusive<Time>>,
     /// Whether some servers elect a leader.
     pub(super) has_leaders: bool,
     pub(super) leader_changes: u64,
@@ -134,6 +136,8 @@ pub(super) struct Driver<'a> {
     case: Case,
     /// The faults of the case that are still to come.
     armed: Vec<Fault>,
+    /// Those that have begun, but wait for their worker to read its clock.
+    watching: Vec<Fault>,
     injector: Injector,
     /// The running setup command or check.
     command: Option<(ProcessId, Outcome)>,
@@ -160,6 +164,7 @@ impl<'a> Driver<'a> {
             history,
             case: Case::default(),
             armed: Vec::new(),
+            watching: Vec::new(),
             injector: faults::injector(application, 0),
             command: None,
             reply: Default::default(),
@@ -252,6 +257,7 @@ impl<'a> Driver<'a> {
             },
             Some(Activity::Reply(Some(bytes))) => self.reply.0.extend(bytes),
             Some(Activity::Reply(None)) => self.reply.1 = true,
+            Some(Activity::ClockRead(slot)) => self.clock_read(slot),
             Some(Activity::Notice(Notice::ServerReady(slot))) => self.server_ready(slot),
             Some(Activity::Notice(Notice::Hits { fault, count })) => {
                 self.loaded.insert(fault);
@@ -309,6 +315,7 @@ impl<'a> Driver<'a> {
             self.read_assertions(worker);
             self.note_handlers(worker);
         }
+        let clock_reads = self.machines.world().wall_clock_reads(NodeId(client));
         self.record(Entry::Message(Message {
             connection,
             worker,
@@ -318,6 +325,7 @@ impl<'a> Driver<'a> {
             text,
             shape,
             effect,
+            clock_reads,
         }));
     }
 }

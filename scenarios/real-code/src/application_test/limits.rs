@@ -88,14 +88,19 @@ impl Target {
 }
 
 impl Limits {
-    /// The longest fault of a kind that must be tolerated, if any. The first target that has a limit
-    /// of its own decides.
+    /// The longest fault of a kind to inject, if any.
     pub(super) fn longest(&self, kind: &str, targets: &[&str]) -> Option<Ticks> {
         // `server` is the only kind that includes others.
         let is_selected = |it: &String| it == kind || it == "server" && OF_SERVERS.contains(&kind);
         if !self.1.is_empty() && !self.1.iter().any(is_selected) {
             return None;
         }
+        self.tolerated(kind, targets)
+    }
+
+    /// The longest fault of a kind that must be tolerated, if any, even if the kind is not selected. The
+    /// first target that has a limit of its own decides.
+    pub(super) fn tolerated(&self, kind: &str, targets: &[&str]) -> Option<Ticks> {
         let tables = targets.iter().filter_map(|name| match self.0.get(*name)? {
             Entry::Target(table) => Some(table),
             Entry::Kind(_) => None,

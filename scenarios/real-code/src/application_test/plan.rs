@@ -3,9 +3,10 @@
 use super::application::Application;
 use super::case::{Case, Fault, QUICK_RESTART, SECOND};
 use super::driver::History;
-use super::steps::{awakenings, steps};
+use super::steps::steps;
 use super::survey::Survey;
 use super::traffic::{Effect, Message};
+use super::waits::{awakenings, blocked, clock_reads, continues_job};
 use crate::campaign::fault::{Action, Links, Server, Ticks};
 use crate::campaign::schedule::{Job, Source};
 use crate::campaign::tally::step_claim;
@@ -47,12 +48,6 @@ const LATENESS: [Ticks; 3] = [3 * SECOND, 300, 20];
 
 /// The number of standard cases in which a worker is late.
 const STANDARD_LATE: usize = 4;
-
-/// The number of requests after a server's restart at which it restarts again.
-const RELAPSES: usize = 3;
-
-/// How long a restarted server hangs before it fails again. Most clients have reconnected by then.
-const HANG: Ticks = 3 * SECOND;
 
 /// The number of faults at steps that precede the other standard cases.
 const FIRST_STEP_CASES: usize = 16;
@@ -155,23 +150,12 @@ pub(super) fn single_faults(
         jobs.extend(fault_of_peer(application, survey, step).map(|it| job(Source::Standard, it)));
     }
     let claim = step_claim(&kinds, "worker", steps.len()).map(|claim| claim + " of the work");
-    // The last step of a service comes after the workers have started.
-    let (mut services, restart) =
-        (BTreeSet::new(), Action::RestartServer(Server::Leader, QUICK_RESTART));
-    let last_steps =
-        steps.iter().rev().filter(|step| services.insert(application.service_of(step.peer).start));
-    // A session or a retry limit may be longer than any timeout that the messages show.
-    let outage = restart.resized(survey.sizes.iter().copied().max().unwrap_or(QUICK_RESTART));
-    let restarts = |step| [restart, outage].map(|action| fault(application, step, action, false));
-    let mut broad = Vec::from_iter(last_steps.copied().flat_map(restarts).flatten());
-    broad.dedup();
-    let awakenings = awakenings(application, history);
-    let late = |size| {
-        awakenings.iter().filter_map(move |it| fault(application, it, Action::Late(size), false))
-    };
-    broad.extend(late(LATENESS[0]).take(STANDARD_LATE));
+    let mut broad = restarts(application, survey, &steps);
+    broad.extend(late_starts(application, history, LATENESS[0]).take(STANDARD_LATE));
+    let [standard_stalls, other_stalls] = stalls(application, survey);
+    let late = LATENESS.into_iter().flat_map(|size| late_starts(application, history, size));
     let mut others =
-        Vec::from_iter(LATENESS.into_iter().flat_map(late).chain(all_faults(application, survey)));
+        Vec::from_iter(late.chain(other_stalls).chain(all_faults(application, survey)));
     others.retain(|it| {
         is_distinct(application, history, it)
             && !broad.contains(it)
@@ -185,9 +169,58 @@ pub(super) fn single_faults(
     // These few must not wait behind the many steps of a framework.
     let position = jobs.len().min(FIRST_STEP_CASES);
     jobs.splice(position..position, broad.into_iter().map(|fault| job(Source::Standard, fault)));
+    jobs.extend(standard_stalls.into_iter().map(|fault| job(Source::Standard, fault)));
     jobs.extend(start_up_cases(application, survey).map(|case| Source::Standard.job(case)));
     jobs.extend(others.into_iter().map(|fault| job(Source::Enumerated, fault)));
     (jobs, claim)
+}
+
+/// A short and a long outage of each service during the work, and a short one while the workers wait for it.
+fn restarts(application: &Application, survey: &Survey, steps: &[&Message]) -> Vec<Fault> {
+    // The last step of a service comes after the workers have started.
+    let mut services = BTreeSet::new();
+    let last_steps =
+        steps.iter().rev().filter(|step| services.insert(application.service_of(step.peer).start));
+    let restart = Action::RestartServer(Server::Leader, QUICK_RESTART);
+    // A session or a retry limit may be longer than any timeout that the messages show.
+    let outage = restart.resized(survey.sizes.iter().copied().max().unwrap_or(QUICK_RESTART));
+    let busy = last_steps.flat_map(|step| [(*step, restart), (*step, outage)]);
+    let idle = blocked(application, &survey.history).into_iter().map(|request| (request, restart));
+    let mut faults = Vec::from_iter(
+        busy.chain(idle).filter_map(|(at, action)| fault(application, at, action, false)),
+    );
+    faults.dedup();
+    faults
+}
+
+/// Delays each awakening. One in the middle of a job is a pause, which must be tolerated too.
+fn late_starts(
+    application: &Application,
+    history: &History,
+    size: Ticks,
+) -> impl Iterator<Item = Fault> {
+    awakenings(application, history).into_iter().filter_map(move |request| {
+        let size = match continues_job(history, request) {
+            true => application
+                .file
+                .faults
+                .tolerated("pause", &[&application.spec(request.worker).name])?
+                .min(size),
+            false => size,
+        };
+        fault(application, request, Action::Late(size), false)
+    })
+}
+
+/// The pauses between two reads of the clock: the standard ones, and the others.
+fn stalls(application: &Application, survey: &Survey) -> [Vec<Fault>; 2] {
+    let mut stalls = [Vec::new(), Vec::new()];
+    for read in clock_reads(application, &survey.history) {
+        let pause = fault(application, read.after, Action::Pause(survey.sizes[0]), false);
+        let stall = pause.map(|pause| Fault { after_clock_reads: read.number, ..pause });
+        stalls[usize::from(!read.is_standard)].extend(stall);
+    }
+    stalls
 }
 
 /// A crash at each step that precedes the warm-up, such as those of a migration.
@@ -198,38 +231,6 @@ fn start_up_cases(application: &Application, survey: &Survey) -> impl Iterator<I
     early.filter(move |step| later.iter().all(|other| other.shape != step.shape)).filter_map(
         move |step| Some(cold.with_faults(vec![fault(application, step, Action::Crash, false)?])),
     )
-}
-
-/// The cases in which a server that has just restarted does so again, at one of the first requests
-/// with which the workers reconnect. Code that handles an error rarely expects another one.
-pub(super) fn relapses(application: &Application, case: &Case, history: &History) -> Vec<Case> {
-    let [first @ Fault { action: Action::RestartServer(_, QUICK_RESTART), .. }] = &case.faults[..]
-    else {
-        return Vec::new();
-    };
-    let (service, mut seen) = (application.service_of(first.peer), BTreeSet::new());
-    let requests = history.messages().filter(|it| {
-        it.is_request
-            && it.sent > first.end()
-            && history.checked_from.is_none_or(|from| it.sent < from)
-            && service.contains(&it.peer)
-            && !application.spec(it.worker).reliable
-            && seen.insert(&it.shape)
-    });
-    let seconds = requests.filter_map(|it| fault(application, it, first.action, false));
-    let mut sequels = Vec::from_iter(seconds.take(RELAPSES).map(|second| vec![second]));
-    sequels.extend(sequels.first().map(|second| hang_before(&second[0])));
-    let cases =
-        sequels.into_iter().map(|rest| case.with_faults([vec![first.clone()], rest].concat()));
-    cases.filter(|case| case.is_tolerated(application)).collect()
-}
-
-/// The server first accepts connections without answering, as a proxy in front of it would. The restart
-/// then finds every connection of every worker in its handshake, and not only one.
-fn hang_before(restart: &Fault) -> Vec<Fault> {
-    let hang = Fault { action: Action::PauseServer(Server::Leader, HANG), ..restart.clone() };
-    let restart = Fault { sent_ns: hang.end().0 + 2, ..restart.clone() };
-    vec![hang, restart]
 }
 
 pub(super) fn standard_cases(jobs: &[Job<Case, ()>]) -> Vec<Case> {

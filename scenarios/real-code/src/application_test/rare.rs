@@ -2,18 +2,77 @@
 //!
 //! A probe moves all clocks ahead, which makes such jobs run at once. That is only a hint, because a
 //! jump also provokes reactions. A job is tested only after a run has really waited for it.
+//!
+//! A jump can also end a lease or a process, and the timers of the successor then start from zero.
+//! If that has happened, a run waits for an hour instead.
 
 use super::application::Application;
 use super::case::{Case, ticks};
 use super::driver::{History, Mode};
 use super::plan::{single_faults, standard_cases};
 use super::runner::Runner;
-use super::survey::{HORIZON, LEAD, Survey};
+use super::survey::{HORIZON, LEAD, Survey, changes};
 use super::traffic::Message;
 use crate::RealError;
 use locklab_protocols::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+
+/// How long a run waits for jobs that a jump cannot show. An hourly timer has expired by then.
+const LONG_WAIT: Duration = Duration::from_secs(3720);
+
+/// What the survey has shown, and a probe is compared with.
+#[derive(Debug, Default)]
+pub(super) struct Usual {
+    /// The kinds of all requests.
+    kinds: BTreeSet<String>,
+    /// The shapes of changes that come only at the start, such as an election.
+    initial: BTreeSet<String>,
+    /// Those that only one worker keeps making, as a leader does, with that worker.
+    exclusive: BTreeMap<String, usize>,
+}
+
+impl Usual {
+    pub(super) fn of(survey: &Survey) -> Self {
+        let histories = || survey.start_up.iter().chain([&survey.history]);
+        let requests = histories().flat_map(History::messages).filter(|it| it.is_request);
+        let mut usual = Self { kinds: requests.map(kind).collect(), ..Self::default() };
+        let first = survey.start_up.as_ref().unwrap_or(&survey.history);
+        let started = first.start + first.end.since(first.start) / 4;
+        let mut later: BTreeMap<&String, Vec<usize>> = BTreeMap::new();
+        for change in histories().flat_map(changes) {
+            later
+                .entry(&change.shape)
+                .or_default()
+                .extend((change.sent > started).then_some(change.worker));
+        }
+        for (shape, workers) in later {
+            match workers[..] {
+                [] => _ = usual.initial.insert(shape.clone()),
+                [worker, _, _, ..] if workers.iter().all(|it| *it == worker) => {
+                    usual.exclusive.insert(shape.clone(), worker);
+                }
+                _ => {}
+            }
+        }
+        usual
+    }
+
+    /// Whether the jumps of a probe have made a worker start again, or take over from another.
+    fn is_upset(&self, application: &Application, probe: &History) -> bool {
+        let is_before = |it: &&Message| probe.jumps.first().is_none_or(|at| it.sent < *at);
+        let (before, after): (Vec<_>, Vec<_>) = changes(probe).partition(is_before);
+        let before = BTreeSet::from_iter(before.into_iter().map(|it| &it.shape));
+        let is_takeover = |it: &&Message| {
+            before.contains(&it.shape)
+                && (self.initial.contains(&it.shape)
+                    || self.exclusive.get(&it.shape).is_some_and(|worker| *worker != it.worker))
+        };
+        let mut workers = probe.workers.iter().enumerate();
+        workers.any(|(index, it)| it.starts > 1 && application.spec(index).every.is_none())
+            || after.iter().any(is_takeover)
+    }
+}
 
 /// What a look ahead has found.
 #[derive(Clone, Debug, Default)]
@@ -22,6 +81,8 @@ pub(super) struct RareWork {
     pub(super) cases: Vec<Case>,
     /// Why a pass would prove too little.
     pub(super) doubt: Option<String>,
+    /// How far it has looked, if that is less than an hour.
+    pub(super) warning: Option<String>,
 }
 
 /// The shape of a request, without the parts of random identifiers that happen to have no digit.
@@ -41,12 +102,15 @@ struct Hints {
     /// The kinds of work that first appear after the jump by hours, and after the jump by weeks.
     kinds: [BTreeSet<String>; 2],
     failure: Option<String>,
+    /// When the wait for an hour has reached its limits, if it has.
+    gave_up: Option<Time>,
 }
 
 fn probe(runner: &mut Runner<'_>, case: Case) -> Result<Hints, RealError> {
     let application = runner.application;
-    let history = runner.run_in(case, Mode::Probe)?.history;
-    let mut known = application.usual.get().cloned().unwrap_or_default();
+    let history = runner.run_in(case.clone(), Mode::Probe)?.history;
+    let usual = application.usual.get_or_init(Usual::default);
+    let mut known = usual.kinds.clone();
     let mut kinds = [(); 2].map(|()| BTreeSet::new());
     for request in history.messages().filter(|it| it.is_request) {
         let jumps = history.jumps.iter().filter(|at| **at <= request.sent).count();
@@ -54,7 +118,15 @@ fn probe(runner: &mut Runner<'_>, case: Case) -> Result<Hints, RealError> {
             kinds[jumps - 2].insert(kind(request));
         }
     }
-    Ok(Hints { kinds, failure: history.probe_failure })
+    let mut gave_up = None;
+    if history.probe_failure.is_none() && usual.is_upset(application, &history) {
+        let end = Time::ZERO + LONG_WAIT;
+        let wait = runner.run_in(case, Mode::Seek(end, end))?.history;
+        let work = wait.messages().filter(|it| application.is_work(it)).map(kind);
+        kinds[0].extend(work.filter(|it| !usual.kinds.contains(it)));
+        gave_up = Some(wait.end).filter(|at| *at < end && wait.has_work_left);
+    }
+    Ok(Hints { kinds, failure: history.probe_failure, gave_up })
 }
 
 /// The hints on which two probes agree, because a name that is random will not come again.
@@ -123,7 +195,7 @@ fn cases_of_jobs(
 }
 
 pub(super) fn look_ahead(runner: &mut Runner<'_>, seed: u64) -> Result<RareWork, RealError> {
-    let Hints { kinds, failure } = hints(runner, seed)?;
+    let Hints { kinds, failure, gave_up } = hints(runner, seed)?;
     // A jump can reset a timer, so a job that only the jump by weeks has shown may still be frequent.
     let all = runner.application.rare.get_or_init(|| &kinds[0] | &kinds[1]);
     let (cases, untested) = match all.is_empty() {
@@ -142,5 +214,12 @@ pub(super) fn look_ahead(runner: &mut Runner<'_>, seed: u64) -> Result<RareWork,
              all clocks ({why}); set a `duration` that includes every job"
         )
     });
-    Ok(RareWork { cases, doubt: untested.or(failure) })
+    let warning = gave_up.map(|at| {
+        format!(
+            "jobs that first run after more than {} minutes may have been missed, because a jump of the \
+             clocks restarts the workers' timers; if there is one, shorten its interval",
+            at.since(Time::ZERO).as_secs() / 60
+        )
+    });
+    Ok(RareWork { cases, doubt: untested.or(failure), warning })
 }

@@ -188,7 +188,7 @@ impl<'a> Runner<'a> {
                 (it.shape != old.message, it.worker != old.worker, it.sent.0.abs_diff(old.sent_ns))
             });
             if let Some(message) = nearest {
-                case.faults[index] = Fault::at(message, old.action, old.backoff);
+                case.faults[index] = old.moved_to(message);
             }
         }
         case.faults.sort_by_key(|fault| fault.sent_ns);

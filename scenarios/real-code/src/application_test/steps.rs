@@ -5,10 +5,9 @@
 //! not steps, unless a worker does nothing else.
 
 use super::application::Application;
-use super::case::LATE_LEAD;
 use super::driver::History;
 use super::traffic::{Effect, Message};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// If more steps than this occur once and begin with the same word, their other words are probably
 /// data, such as names. Only this many count: the first ones and the last ones.
@@ -33,29 +32,6 @@ pub(super) fn steps<'a>(application: &Application, history: &'a History) -> Vec<
     last_reads.retain(|_, read| steps.iter().all(|step| command(step) != command(read)));
     steps.extend(last_reads.into_values());
     distinct(steps, command)
-}
-
-/// The first request of each kind with which a worker starts, or wakes up and then changes something.
-pub(super) fn awakenings<'a>(application: &Application, history: &'a History) -> Vec<&'a Message> {
-    let (mut last, mut pending, mut seen, mut all) =
-        (BTreeMap::new(), BTreeMap::new(), BTreeSet::new(), Vec::new());
-    for message in history.messages().filter(|it| !application.spec(it.worker).reliable) {
-        let before = last.insert(message.worker, message.sent);
-        if message.is_request
-            && message.sent > history.start
-            && before.is_none_or(|at| message.sent.since(at) > LATE_LEAD)
-        {
-            pending.insert(message.worker, (message, before.is_none()));
-        }
-        if message.effect == Effect::Change
-            && message.is_conclusion()
-            && let Some((first, is_start)) = pending.remove(&message.worker)
-            && seen.insert((application.workers[message.worker].1, is_start, &message.shape))
-        {
-            all.push(first);
-        }
-    }
-    all
 }
 
 fn distinct(mut steps: Vec<&Message>, command: impl Fn(&Message) -> usize) -> Vec<&Message> {
@@ -94,6 +70,7 @@ mod tests {
             text: String::new(),
             shape,
             effect,
+            clock_reads: 0,
         };
         let replies = Vec::from_iter(shapes.into_iter().map(reply));
         let steps = distinct(replies.iter().collect(), |_| 0);

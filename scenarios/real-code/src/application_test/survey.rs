@@ -22,7 +22,7 @@ pub(super) const HORIZON: Duration = Duration::from_secs(7500);
 pub(super) const LEAD: Duration = Duration::from_secs(10);
 
 /// Faults are sized to outlast a period of the work, unless it is longer than this.
-const LONG_PERIOD: Ticks = 300 * SECOND;
+pub(super) const LONG_PERIOD: Ticks = 300 * SECOND;
 
 /// Sizes for the timeouts that cannot be seen, the most promising first.
 const MAGNITUDES: [Ticks; 4] = [35 * SECOND, 3 * SECOND, 320 * SECOND, 300];
@@ -50,7 +50,7 @@ pub(super) struct Survey {
 }
 
 /// The replies to the requests that may have changed something.
-fn changes(history: &History) -> impl DoubleEndedIterator<Item = &Message> {
+pub(super) fn changes(history: &History) -> impl DoubleEndedIterator<Item = &Message> {
     history.messages().filter(|it| it.is_conclusion() && it.effect == Effect::Change)
 }
 

@@ -35,6 +35,8 @@ pub(super) struct Message {
     /// The text without its values. That of a reply includes its request's.
     pub(super) shape: String,
     pub(super) effect: Effect,
+    /// How often the worker had read its wall clock when the message arrived.
+    pub(super) clock_reads: u64,
 }
 
 impl Message {

@@ -6,10 +6,11 @@ use super::baseline::{baseline, diagnose, unsurveyed_work};
 use super::case::{Case, MAX_EXTRA_ATTEMPTS};
 use super::config::{PROGRESS, RECOVERY};
 use super::outcome::Verdict;
-use super::plan::{relapses, single_faults, standard_cases};
-use super::rare::kind;
+use super::plan::{single_faults, standard_cases};
+use super::rare::Usual;
 use super::runner::{Run, Runner};
 use super::search::Search;
+use super::sequels::Sequels;
 use super::story::guarantee;
 use super::survey::Survey;
 use crate::RealError;
@@ -29,7 +30,9 @@ struct Workers<'a> {
     application: &'a Application,
     survey: Survey,
     search: Search,
+    /// The standard cases that can have sequels.
     standard: Vec<Case>,
+    sequels: Sequels,
     leader_changes: u64,
     /// Whether a check has failed to run.
     has_failed_check: bool,
@@ -87,8 +90,7 @@ fn plan<'a>(
     let (mut jobs, claim) = single_faults(application, &survey);
     runner.standard = standard_cases(&jobs);
     if !survey.has_ended && application.file.duration.or(application.file.warm_up).is_none() {
-        let messages = survey.start_up.iter().chain([&survey.history]).flat_map(|it| it.messages());
-        application.usual.get_or_init(|| messages.filter(|it| it.is_request).map(kind).collect());
+        application.usual.get_or_init(|| Usual::of(&survey));
         let case = Case { looks_ahead: true, ..Case::first(options.seed) };
         jobs.insert(runner.standard.len().min(BEFORE_LOOKING_AHEAD), Source::Standard.job(case));
     }
@@ -96,6 +98,7 @@ fn plan<'a>(
     let workload = Workers {
         application,
         unsurveyed_work: unsurveyed_work(application, &survey, &baseline.history),
+        sequels: Sequels::new(application, &survey.history),
         survey,
         search,
         standard: runner.standard.clone(),
@@ -147,11 +150,14 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
         let mut seen = Observation::default();
         let mut further = run.rare.cases.clone();
         if self.standard.iter().any(|case| case.faults == run.case.faults) {
-            further.extend(relapses(self.application, &run.case, &run.history));
+            let sequels = self.sequels.of(self.application, &run.case, &run.history);
+            self.standard.extend(sequels.iter().cloned());
+            further.extend(sequels);
         }
         tally.report.suite.planned += further.len() as u64;
         seen.follow_ups.extend(further.into_iter().map(|case| Source::Standard.job(case)));
         run.rare.doubt.iter().for_each(|doubt| tally.report.add_doubt(doubt));
+        run.rare.warning.iter().for_each(|warning| tally.warn(warning.clone()));
         for kind in run.case.faults.iter().flat_map(|it| it.kinds(self.application)) {
             self.missing_kinds.retain(|it| it != kind);
         }

@@ -120,6 +120,7 @@ impl<'a> Driver<'a> {
         }
         self.await_restarts()?;
         let healed = self.now();
+        self.history.healed = healed;
         if self.application.file.progress.is_some() {
             self.advance_with_checks(periodic, self.rounded(healed))?;
         }

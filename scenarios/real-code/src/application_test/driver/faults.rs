@@ -4,6 +4,7 @@ use super::{Driver, Entry};
 use crate::RealError;
 use crate::application_test::application::Application;
 use crate::application_test::case::{Fault, duration, ticks};
+use crate::application_test::survey::LONG_PERIOD;
 use crate::campaign::fault::{Action, seconds};
 use crate::campaign::injector::{Injection, Injector, Message};
 use locklab_protocols::time::Time;
@@ -18,6 +19,11 @@ pub(super) fn injector(application: &Application, seed: u64) -> Injector {
     Injector::new(names, application.slot(0), duration(1), seed)
 }
 
+/// When a fault stops waiting for reads of the clock, which a changed program may never make.
+fn end_of_watch(fault: &Fault) -> Time {
+    fault.start() + duration(LONG_PERIOD)
+}
+
 impl Driver<'_> {
     pub(super) fn arm_faults(&mut self) {
         self.armed.clone_from(&self.case.faults);
@@ -29,6 +35,7 @@ impl Driver<'_> {
         self.armed
             .iter()
             .map(Fault::start)
+            .chain(self.watching.iter().map(end_of_watch))
             .chain(self.injector.next_timer())
             .chain(self.shutdowns.iter().map(|it| it.due))
             .min()
@@ -38,12 +45,30 @@ impl Driver<'_> {
         while let Some(due) = self.armed.iter().position(|fault| fault.start() <= self.now()) {
             let fault = self.armed.remove(due);
             self.set_servers_idle(false);
-            self.inject(&fault);
+            if fault.after_clock_reads == 0 { self.inject(&fault) } else { self.watch_clock(fault) }
         }
+        let now = self.now();
+        self.watching.retain(|fault| end_of_watch(fault) > now);
         for (slot, text) in self.injector.fire_timers(self.machines.control())? {
             self.record(Entry::Fault(slot, text.to_owned()));
         }
         self.continue_shutdowns()
+    }
+
+    fn watch_clock(&mut self, fault: Fault) {
+        let node = NodeId(self.application.slot(fault.worker));
+        self.machines.world().watch_wall_clock(node, fault.after_clock_reads);
+        self.watching.retain(|other| other.worker != fault.worker);
+        self.watching.push(fault);
+    }
+
+    /// Injects the fault that has waited for this read, unless it has given up.
+    pub(super) fn clock_read(&mut self, slot: usize) {
+        let is_own = |fault: &Fault| self.application.slot(fault.worker) == slot;
+        if let Some(position) = self.watching.iter().position(is_own) {
+            let fault = self.watching.remove(position);
+            self.inject(&fault);
+        }
     }
 
     /// Drops a worker's packets, and reports the first as a hit of the fault `worker`.
@@ -60,7 +85,9 @@ impl Driver<'_> {
     }
 
     fn inject(&mut self, fault: &Fault) {
-        let &Fault { worker, peer, is_request, action, backoff, sent_ns, .. } = fault;
+        let &Fault {
+            worker, peer, is_request, action, backoff, sent_ns, after_clock_reads, ..
+        } = fault;
         let service = self.application.service_of(peer);
         let leader = self.leaders.iter().copied().find(|it| service.contains(it)).unwrap_or(peer);
         let (client, message) =
@@ -69,8 +96,12 @@ impl Driver<'_> {
             true => (action != Action::Reset).then_some(Message { is_request, peer: None }),
             false => message,
         };
+        let message = message.filter(|_| after_clock_reads == 0);
         let mut fault = Injection { action, client, service, leader, message, backoff };
         let (victim, mut text) = (fault.victim(), self.injector.describe(&fault));
+        if after_clock_reads > 0 {
+            text += ", just after it has read its clock";
+        }
         if let Action::Late(size) = action {
             fault.action = Action::Pause(size + ticks(Time(sent_ns).since(self.now())));
             let [pause, delay] = [fault.action.size(), size].map(|it| seconds(duration(it)));

@@ -27,8 +27,8 @@ type Attempt<T> = Result<Result<T, String>, RealError>;
 impl Driver<'_> {
     pub(super) fn check(&mut self, invariant: &Invariant) -> Result<Verdict, RealError> {
         let (start, verdict) = (self.now(), self.evaluate(invariant)?);
-        if invariant.every.is_some() && self.case.faults.is_empty() {
-            self.history.periodic_checks.push(start..=self.now());
+        if self.case.faults.is_empty() {
+            self.history.checks.push(start..=self.now());
         }
         Ok(verdict)
     }

@@ -61,6 +61,12 @@ pub(in super::super) struct Worker {
     pub(in super::super) last_failure: String,
 }
 
+impl Worker {
+    pub(in super::super) fn is_running(&self) -> bool {
+        !self.processes.is_empty()
+    }
+}
+
 impl Driver<'_> {
     /// When a worker's next process starts. A paused machine starts none.
     fn start_of(&self, index: usize) -> Option<Time> {

@@ -245,6 +245,7 @@ pub(super) fn name_requests(steps: &mut [Step], faults: &[Fault], targets: &[Fau
         let Some(line) = steps.iter_mut().find(is_own) else { continue };
         match (fault.action, answered.filter(|it| !it.is_empty())) {
             (Action::Late(_) | Action::Deploy(_), _) => {}
+            _ if fault.after_clock_reads > 0 => {}
             _ if fault.is_request => line.text.extend(text.map(|it| format!(": {it}"))),
             (Action::Delay(_), Some(request)) => line.text += &format!(": the reply to {request}"),
             _ => {}

@@ -44,6 +44,8 @@ pub(crate) enum Activity {
     Message(Delivery, Option<String>),
     /// A part of the reply to the caller's request, or `None` at its end.
     Reply(Option<Vec<u8>>),
+    /// The machine in this slot has made the read of its wall clock that is watched.
+    ClockRead(usize),
     Notice(Notice),
 }
 
@@ -176,6 +178,7 @@ impl Machines {
             Some(Event::Closed { request }) if self.request == Some(request) => {
                 Some(Activity::Reply(None))
             }
+            Some(Event::ClockRead { node }) => Some(Activity::ClockRead(node.0)),
             Some(event) => it.handle(event).map(|_| None)?,
             None => None,
         };
