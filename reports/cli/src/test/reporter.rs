@@ -124,8 +124,9 @@ impl<'a, S> Reporter<'a, S> {
         if done - before >= SAMPLE && !std::mem::replace(&mut state.is_estimated, true) {
             let rest = (now - since).mul_f64((planned - done) as f64 / (done - before) as f64);
             let seconds = (now + rest).as_secs() + 1;
-            self.status
-                .tell(&format!("at this pace, the {planned} standard cases take {seconds} s"));
+            self.status.tell(&format!(
+                "at this pace, the first {planned} standard cases take {seconds} s; long faults are slower"
+            ));
         }
     }
 }
