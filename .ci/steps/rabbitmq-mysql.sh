@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs RabbitMQ and MySQL. Checks that their example applications have their bugs found and replayed exactly,
-# and that the accounts of a Compose file work on them and on MariaDB.
+# that the accounts of a Compose file work on them and on MariaDB, and that the databases survive a power loss.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/tools.sh
@@ -25,6 +25,7 @@ expect() {
 }
 
 FORMS=0 scenarios/applications/run.sh celery-rabbitmq django-mysql || { tail --lines 40 "$WORK"/reports-*/*.txt && exit 1; }
+cargo thorough --locked -- a_durable_server
 cd "$WORK"
 for finding in reports-*/{celery-rabbitmq,django-mysql}-0/*/; do
     expect 1 'is still violated' replay "$finding"

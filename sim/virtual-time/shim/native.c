@@ -70,6 +70,18 @@ static void show_virtual_times(struct stat *status) {
     status->st_atim = status->st_ctim = *time;
 }
 
+static bool ends_with(const char *path, const char *suffix) {
+    size_t length = string_length(path), tail = string_length(suffix);
+    return length >= tail && strip_prefix(path + length - tail, suffix);
+}
+
+/* `/dev/shm` is stored on the same device as all other files, but must not seem so: MariaDB does not
+ * sync a log on that device. The suffixes are those of its stored paths: see `directory.rs`. */
+static void show_virtual_status(const char *path, struct stat *status) {
+    show_virtual_times(status);
+    if (path && (ends_with(path, "/.shm") || ends_with(path, "/dev/shm"))) status->st_dev++;
+}
+
 long execute(struct call call) {
     static char paths[2][2 * PATH_LIMIT]; /* Static, because signal stacks are small. */
     long *args = call.args;
@@ -80,9 +92,9 @@ long execute(struct call call) {
     long result = raw_syscall(call.number, args[0], args[1], args[2], args[3], args[4], args[5]);
     if (result == 0) switch (call.number) {
         case SYS_stat:
-        case SYS_lstat:
-        case SYS_fstat: show_virtual_times((struct stat *)args[1]); break;
-        case SYS_newfstatat: show_virtual_times((struct stat *)args[2]); break;
+        case SYS_lstat: show_virtual_status((char *)args[0], (struct stat *)args[1]); break;
+        case SYS_fstat: show_virtual_status(NULL, (struct stat *)args[1]); break;
+        case SYS_newfstatat: show_virtual_status((char *)args[1], (struct stat *)args[2]); break;
         }
     return result;
 }

@@ -127,6 +127,16 @@ fn a_mapping_that_is_made_during_a_run_loses_its_writes_too() {
 }
 
 #[test]
+fn shared_memory_is_not_on_the_device_of_the_disk() {
+    let (mut lab, [node, _]) = two_nodes(1);
+    let devices = "touch f; stat --format %d f /dev/shm | uniq | wc -l";
+    assert_eq!(lab.sh(node, devices), "2\n");
+    lab.sh(node, "touch /dev/shm/f");
+    assert_eq!(lab.sh(node, devices), "2\n");
+    assert_eq!(lab.sh(node, "find /dev/shm -type f -delete; ls /dev/shm"), "");
+}
+
+#[test]
 fn shared_memory_survives_a_crash_but_not_a_power_loss() {
     let (mut lab, [node, _]) = two_nodes(1);
     lab.world.sync_disk(node);
