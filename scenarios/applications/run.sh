@@ -17,7 +17,7 @@ locklab=$(command -v "${LOCKLAB:-$here/../../target/release/locklab}") ||
 work=${WORK:-$here/../../target/applications}
 reports=$work/reports-$(cksum < "$locklab" | cut -d' ' -f1)${RUNS:+-$RUNS}
 
-# What the report of each buggy form must say.
+# What the report of each buggy form must say. If two faults at one step show the bug, either thread may finish first.
 declare -A reasons=(
     [apscheduler]='returns the row'
     [bullmq]='BUG every-order-is-charged-once'
@@ -34,10 +34,10 @@ declare -A reasons=(
     [health-check]='does not serve it'
     [knex]='Migration table is already locked'
     [kubernetes-release-on-cancel]='allocated twice.* after a (graceful stop|rolling deploy)'
-    [liquibase-stale-lock]='no order in the last 30 s.* after a crash'
+    [liquibase-stale-lock]='no order in the last 30 s.* after a (crash|connection reset)'
     [redsync-failover]='the same number.* after a server partition'
     [river-periodic]='no report in the period'
-    [rq]='is lost.* after a crash'
+    [rq]='is lost, with status b.queued., after a (crash|connection reset)'
     [tokio-slow-call]='imported twice, after a delay of 6'
 )
 names=("$@")
