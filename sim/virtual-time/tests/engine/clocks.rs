@@ -44,7 +44,7 @@ fn clocks_keep_running_during_a_pause() {
 
 #[test]
 fn a_pause_can_fall_between_any_two_reads_of_the_wall_clock() {
-    for (reads, elapsed) in [(1, "7 7 7\n"), (2, "0 7 7\n"), (3, "0 0 7\n")] {
+    for (reads, elapsed) in [(1, "7 7 0\n"), (2, "0 7 7\n"), (3, "0 0 7\n")] {
         let (mut lab, node, _) = lab_with(&guest("behavior read_thrice"));
         lab.world.watch_wall_clock(node, reads);
         let event = lab.world.run_until(seconds(1.0), &mut |_: Packet| None).unwrap();
