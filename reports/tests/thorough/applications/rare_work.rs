@@ -81,6 +81,22 @@ fn a_job_is_found_although_every_jump_restarts_its_timer() {
 }
 
 #[test]
+fn a_job_is_found_although_every_jump_moves_it_to_another_worker() {
+    let project = Project::new(&[(WORK, "'bash worker.sh'\ncount = 2")]);
+    let script = "cd $SHARED_DIR; post() { bash $OLDPWD/http.sh POST /$1; }
+        while last=$EPOCHSECONDS; do
+            if [ -e led-by-2 ]; then leader=worker-2; else leader=worker-1; fi
+            if [ $leader = $HOSTNAME ]; then post heartbeat; : ${due:=$((last + 900))}; else due=; fi
+            sleep 30
+            if [ -z $due ]; then continue
+            elif ((EPOCHSECONDS - last > 60)); then sleep 1; rm led-by-2 || touch led-by-2
+            elif ((EPOCHSECONDS > due)) && mkdir done; then until post charge; do :; done; fi
+        done 2> /dev/null";
+    project.write("shop/worker.sh", script);
+    project.expect(TEST, 1, &["2 charges, after a connection reset"]);
+}
+
+#[test]
 fn a_job_that_the_first_jump_hides_is_not_taken_for_a_daily_one() {
     let job = "[[ $now = *01[12] ]] || \
                { until bash http.sh POST /charge; do :; done; touch $SHARED_DIR/done; }";

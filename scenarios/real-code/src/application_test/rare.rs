@@ -166,7 +166,10 @@ fn cases_at(
     survey.base.length_ms = length_ms;
     let mut cases = standard_cases(&single_faults(application, &survey).0);
     let is_at_job = |sent_ns| Time(sent_ns) + Duration::from_secs(1) >= first;
-    cases.retain(|case| case.faults.iter().all(|fault| is_at_job(fault.sent_ns)));
+    // No pause at a read of the clock is long enough to reach the job's next time.
+    cases.retain(|case| {
+        case.faults.iter().all(|it| is_at_job(it.sent_ns) && it.after_clock_reads == 0)
+    });
     cases.insert(0, survey.base);
     Ok((cases, times.into_keys().collect()))
 }

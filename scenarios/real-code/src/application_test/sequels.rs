@@ -21,8 +21,9 @@ pub(super) struct Sequels {
     /// The requests that a worker and all its copies send regularly without faults, by the worker and
     /// the kind of request. Each has its longest interval.
     habits: BTreeMap<(usize, String), Duration>,
-    /// The faults that have been repeated: their number in their case, their kind, and the lost request.
-    repeated: BTreeSet<(usize, &'static str, String)>,
+    /// The faults that have been repeated: their number in their case, their kind, whether they wait for
+    /// the clock, and the lost request.
+    repeated: BTreeSet<(usize, &'static str, bool, String)>,
 }
 
 /// The times of each worker's requests, by their kind.
@@ -93,8 +94,8 @@ impl Sequels {
             Some((history.messages().find(is_alike)?, lost.clone()))
         })?;
         let faults = case.faults.iter().cloned().chain([last.moved_to(message)]);
-        let is_new = self.repeated.insert((case.faults.len(), last.action.kind(), lost));
-        is_new.then(|| case.with_faults(faults.collect()))
+        let key = (case.faults.len(), last.action.kind(), last.after_clock_reads > 0, lost);
+        self.repeated.insert(key).then(|| case.with_faults(faults.collect()))
     }
 }
 
