@@ -48,7 +48,8 @@ fn a_second_rare_job_is_tested_too() {
         )
     };
     let retries = jobs("until bash http.sh POST /charge; do :; done");
-    project(720, &retries).expect(TEST, 1, &["2 charges, after a connection reset"]);
+    let test = TEST.replace("--runs 30", "--runs 45");
+    project(720, &retries).expect(&test, 1, &["2 charges, after a connection reset"]);
 }
 
 #[test]
