@@ -98,6 +98,14 @@ fn a_job_is_found_although_every_jump_moves_it_to_another_worker() {
 }
 
 #[test]
+fn a_wait_for_restarted_timers_that_is_too_costly_makes_the_test_inconclusive() {
+    let project = project(600, "[ $((now - last)) -lt 2 ] || exit 1");
+    let script = project.read("shop/worker.sh").replace("sleep 60", "seq 2500; sleep 60");
+    project.write("shop/worker.sh", &script);
+    project.expect(&format!("{TEST} --faults crash"), 3, &["minutes may have been missed"]);
+}
+
+#[test]
 fn a_job_that_the_first_jump_hides_is_not_taken_for_a_daily_one() {
     let job = "[[ $now = *01[12] ]] || \
                { until bash http.sh POST /charge; do :; done; touch $SHARED_DIR/done; }";

@@ -81,8 +81,6 @@ pub(super) struct RareWork {
     pub(super) cases: Vec<Case>,
     /// Why a pass would prove too little.
     pub(super) doubt: Option<String>,
-    /// How far it has looked, if that is less than an hour.
-    pub(super) warning: Option<String>,
 }
 
 /// The shape of a request, without the parts of random identifiers that happen to have no digit.
@@ -217,12 +215,12 @@ pub(super) fn look_ahead(runner: &mut Runner<'_>, seed: u64) -> Result<RareWork,
              all clocks ({why}); set a `duration` that includes every job"
         )
     });
-    let warning = gave_up.map(|at| {
+    let gave_up = gave_up.map(|at| {
         format!(
             "jobs that first run after more than {} minutes may have been missed, because a jump of the \
-             clocks restarts the workers' timers; if there is one, shorten its interval",
+             clocks restarts the workers' timers; set a `duration` that includes every job",
             at.since(Time::ZERO).as_secs() / 60
         )
     });
-    Ok(RareWork { cases, doubt: untested.or(failure), warning })
+    Ok(RareWork { cases, doubt: untested.or(failure).or(gave_up) })
 }

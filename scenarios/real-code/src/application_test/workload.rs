@@ -157,7 +157,6 @@ impl<'a> Workload<Runner<'a>> for Workers<'a> {
         tally.report.suite.planned += further.len() as u64;
         seen.follow_ups.extend(further.into_iter().map(|case| Source::Standard.job(case)));
         run.rare.doubt.iter().for_each(|doubt| tally.report.add_doubt(doubt));
-        run.rare.warning.iter().for_each(|warning| tally.warn(warning.clone()));
         for kind in run.case.faults.iter().flat_map(|it| it.kinds(self.application)) {
             self.missing_kinds.retain(|it| it != kind);
         }
