@@ -96,7 +96,7 @@ fn scheduler(if_overdue: &str, count: u32) -> Project {
     );
     let progress = "progress = 'cat $SHARED_DIR/log | wc -l'\nduration = '1s'\n[[endpoint]]";
     project(
-        "pause = true",
+        "pause = '25s'",
         &script,
         &[("[[endpoint]]", progress), (RESTART, &format!("count = {count}"))],
     )

@@ -213,14 +213,18 @@ impl Case {
         }
     }
 
-    /// Whether the application must tolerate these faults. Those with a limit add up.
+    /// Whether the application must tolerate these faults. Those with a limit add up, apart from the
+    /// pauses of different workers.
     pub(super) fn is_tolerated(&self, application: &Application) -> bool {
         let share = |fault: &Fault| match fault.limit(application) {
             None => f64::INFINITY,
             Some(MAX_SIZE) => 0.0,
             Some(limit) => f64::from(fault.action.size()) / f64::from(limit),
         };
-        self.faults.iter().map(share).sum::<f64>() <= 1.0
+        self.faults.iter().all(|own| {
+            let adds = |it: &&Fault| it.worker == own.worker || it.action.kind() != "pause";
+            self.faults.iter().filter(adds).map(share).sum::<f64>() <= 1.0
+        })
     }
 
     /// Checks that a case from a file can run with this application.
