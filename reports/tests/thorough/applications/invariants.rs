@@ -59,9 +59,9 @@ fn work_that_only_a_check_starts_is_not_passed_untested() {
     };
     let client =
         "[[worker]]\nname = 'client'\ncommand = 'while sleep 9; do touch $SHARED_DIR/job; done'";
-    for every in ["", "every = '5s'"] {
-        test(every, 3, &["only an invariant makes the workers send `POST", "reliable = true"]);
-        test(&format!("{every}\n{client}\nreliable = true"), 0, &[]);
+    for interval in ["", "every = '5s'"] {
+        test(interval, 3, &["only an invariant makes the workers send `POST", "reliable = true"]);
+        test(&format!("{interval}\n{client}\nreliable = true"), 0, &[]);
     }
 }
 
