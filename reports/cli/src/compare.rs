@@ -11,7 +11,7 @@ use super::report::Format;
 use super::require::Require;
 use super::run_budget::BudgetOptions;
 use super::stop::stop_runs_on_ctrl_c;
-use super::{named, note};
+use super::{named, note, questions};
 use clap::{Args, value_parser};
 use locklab_formats::advice::LimitTable;
 use locklab_formats::exit::Exit;
@@ -22,7 +22,6 @@ use locklab_formats::report::{
 };
 use locklab_formats::tables::{self, comparison, in_short};
 use locklab_formats::terminal::Terminal;
-use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -44,8 +43,8 @@ pub(super) struct Compare {
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
     /// Number of seeds per lock and scenario [default: 3; 20 with --scenario or --shard; 5 with
-    /// --adapter]. With the default of 3, unexpected or inconclusive results are
-    /// rerun with up to 20 seeds
+    /// --adapter]. With the default of 3, the scenarios of the summary table, and those with unexpected
+    /// or inconclusive results, get 20 seeds
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
     seeds: Option<u64>,
     /// First seed
@@ -102,7 +101,9 @@ impl Compare {
             (scenarios, !self.scenarios.is_empty()),
         )?;
         let (registry, scenarios) = (&chosen.registry, &chosen.scenarios[..]);
-        if let Some(left_out) = &chosen.left_out {
+        let has_table = self.scenarios.is_empty() && questions::fit_a_table(registry);
+        let prints_table = has_table && self.format == Format::Table;
+        if let Some(left_out) = chosen.left_out.as_ref().filter(|_| !prints_table) {
             note(self.quiet, left_out);
         }
         let json = self.json.as_deref().map(Output::at).transpose()?;
@@ -112,26 +113,32 @@ impl Compare {
         let stop = Arc::new(AtomicBool::new(false));
         stop_runs_on_ctrl_c(&stop)?;
         let limits = self.limits(registry).filter(|_| !stop.load(Ordering::Relaxed));
-        let prints_tables = matches!(self.format, Format::Table | Format::Details);
-        if let Some(limits) = limits.as_ref().filter(|_| prints_tables && self.shard.is_none()) {
+        let prints_limits = !prints_table && matches!(self.format, Format::Table | Format::Details);
+        if let Some(limits) = limits.as_ref().filter(|_| prints_limits && self.shard.is_none()) {
             output::print(&tables::limits(limits, terminal));
         }
         let found = run_until(&stop, registry, scenarios, seeds, self.quiet);
         let ran = ReportContext { registry, scenarios, seeds, calls: &calls };
         let mut report = Report { limits, ..Report::of(&found, &ran) };
         report.shard = self.shard.map(|Shard { number, of }| ReportShard { number, of, whole });
+        if has_table {
+            questions::state_configurations(&mut report, registry, self.numbers.numbers().lease);
+        }
         let (wants_files, wants_stories) = outputs.wants();
         if json.is_some() || wants_stories {
             report = report.with_failures(&ran);
         }
-        if wants_files {
+        if wants_stories && has_table {
+            outputs.write(&report.with_examples(&ran));
+        } else if wants_files {
             outputs.write(&report);
         }
         if let Some(json) = json {
             let text = report.to_json();
             json.write(|file| file.write_all(text.as_bytes()));
         }
-        Ok(self.print(report, terminal))
+        report.limits = report.limits.filter(|_| !prints_limits);
+        Ok(self.print(&report, terminal))
     }
 
     /// Measures the limits that open a comparison of the whole catalogue. Only the first shard
@@ -141,13 +148,14 @@ impl Compare {
         if !self.scenarios.is_empty() || library::any_in(registry) || !is_first {
             return None;
         }
-        let names = registry.names().into_iter().filter(|_| !self.named_locks().is_empty());
-        let named: Vec<_> = names.filter_map(|name| program::locks().entry(name).ok()).collect();
-        Some(LimitTable::measure(&named, &self.numbers.conditions()))
+        match self.named_locks().is_empty() && !questions::fit_a_table(registry) {
+            true => Some(LimitTable::measure(&[], &self.numbers.conditions())),
+            false => questions::limits(registry, &self.numbers),
+        }
     }
 
     /// Prints what follows the limits, and returns the exit code.
-    fn print(&self, report: Report, terminal: &Terminal) -> Exit {
+    fn print(&self, report: &Report, terminal: &Terminal) -> Exit {
         if let Some(partial) = report.partial {
             let missing = partial.of_runs - partial.runs;
             let text = "runs remaining; the reports are marked as partial";
@@ -167,12 +175,12 @@ impl Compare {
                  assume the default of 20";
             note(self.quiet, text);
         }
-        let exit = if report.partial.is_some() { Exit::Stopped } else { Exit::of(&report) };
+        let exit = if report.partial.is_some() { Exit::Stopped } else { Exit::of(report) };
         output::print(&match self.format {
-            Format::Table => in_short(&Report { limits: None, ..report }, terminal),
-            Format::Details => comparison(&Report { limits: None, ..report }, terminal),
+            Format::Table => in_short(report, terminal),
+            Format::Details => comparison(report, terminal),
             Format::Json => report.to_json(),
-            Format::Markdown => markdown(&report),
+            Format::Markdown => markdown(report),
         });
         exit
     }

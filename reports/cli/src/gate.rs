@@ -1,6 +1,7 @@
 //! `locklab gate`: compares results with a baseline and fails on regressions.
 
 mod paths;
+mod runs;
 mod test_reports;
 
 use super::error::CliError;
@@ -8,29 +9,28 @@ use super::jobs::Jobs;
 use super::join::Join;
 use super::named::library::LibraryOptions;
 use super::output::{self, Output};
-use super::play::play;
 use super::require::Require;
-use super::stop::end_on_ctrl_c;
-use super::{heading, named, note, parse_report, read_text, saved_test};
+use super::stop::{end_on_ctrl_c, stop_runs_on_ctrl_c};
+use super::{heading, note, parse_report, read_text, saved_test};
 use clap::Args;
-use locklab_formats::ReplayCommands;
 use locklab_formats::exit::Exit;
 use locklab_formats::gate::{
     Baseline, BaselineChange, ChangeReason, GateVerdict, Tolerances, check_whole,
 };
 use locklab_formats::junit::gate_junit;
 use locklab_formats::markdown::gate_markdown;
-use locklab_formats::report::{Report, ReportContext, ReportVerdict, Seeds};
+use locklab_formats::report::{Report, ReportVerdict};
 use locklab_formats::terminal::{Terminal, TextStyle};
 use locklab_formats::visible::visible_path;
-use locklab_scenarios::catalogue;
 use locklab_scenarios::program;
 use locklab_scenarios::registry::Registry;
-use locklab_scenarios::scenario::Scenario;
+use runs::Runner;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The number of passing changes that are listed without `--all`.
+/// The number of regressions, and of other changes, that are listed without `--all`.
 const MAX_LISTED: usize = 20;
 
 /// Compares results with a baseline and fails on regressions.
@@ -60,7 +60,8 @@ pub(super) struct Gate {
     /// missing baseline is created from the report, or from all built-in scenarios
     #[arg(long)]
     update: bool,
-    /// List all changes. By default, at most 20 non-failing changes are listed
+    /// List all changes, including undecided ones. By default, at most 20 regressions and 20 other
+    /// changes are listed
     #[arg(long)]
     all: bool,
     #[command(flatten)]
@@ -104,6 +105,7 @@ impl Gate {
         let junit = self.junit.as_deref().map(Output::at).transpose()?;
         let markdown = self.markdown.as_deref().map(Output::at).transpose()?;
         let Some(report) = self.results(baseline.as_ref(), input)? else {
+            note(false, "interrupted; nothing was compared");
             return Ok(Exit::Stopped);
         };
         let comparable = baseline.as_ref().filter(|old| !self.update || old.seeds == report.seeds);
@@ -167,13 +169,21 @@ impl Gate {
         baseline: Option<&Baseline>,
         input: Option<Input<'_>>,
     ) -> Result<Option<Report>, CliError> {
-        let mut report = match input {
-            Some(Input { path, text }) => parse_report(path, &text)?,
-            None => match self.simulate(baseline)? {
-                Some(report) => report,
-                None => return Ok(None),
-            },
+        let stop = Arc::new(AtomicBool::new(false));
+        let saved = input.map(|Input { path, text }| parse_report(path, &text)).transpose()?;
+        let registry = match &saved {
+            Some(report) => runs::simulated_locks(report)?,
+            None => {
+                let locks = self.locks(baseline)?;
+                stop_runs_on_ctrl_c(&stop)?;
+                locks
+            }
         };
+        let runner = Runner { registry, stop: &stop, quiet: self.quiet };
+        let mut report = saved.unwrap_or_else(|| runner.run(baseline));
+        if stop.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
         check_whole(&report).map_err(CliError::Asked)?;
         let is_decided = |verdict| matches!(verdict, ReportVerdict::Held | ReportVerdict::Broken);
         if self.update && !report.sampled().any(|cell| is_decided(cell.verdict)) {
@@ -188,63 +198,39 @@ impl Gate {
             )));
         }
         self.join.to(&mut report, self.quiet)?;
-        Ok(Some(report))
+        match baseline.filter(|_| !self.update) {
+            Some(baseline) => runner.examine(baseline, &mut report)?,
+            None => runner.complete(&mut report)?,
+        }
+        Ok((!stop.load(Ordering::Relaxed)).then_some(report))
     }
 
-    /// Runs the baseline's locks, scenarios and seeds; `None` if the run was interrupted.
-    fn simulate(&self, baseline: Option<&Baseline>) -> Result<Option<Report>, CliError> {
-        if baseline.is_some_and(|baseline| baseline.processes) {
+    /// Returns the baseline's locks that still exist. The others become regressions.
+    fn locks(&self, baseline: Option<&Baseline>) -> Result<Registry, CliError> {
+        let Some(baseline) = baseline else { return Ok(program::locks().clone()) };
+        if baseline.processes {
             return Err(CliError::Asked(format!(
                 "the baseline comes from real processes, which the gate does not start; run `{} \
                  real ... --json FILE`, then `gate --report FILE`",
                 program::call()
             )));
         }
-        let (registry, scenarios, calls) = match baseline {
-            Some(baseline) => self.load_inputs(baseline)?,
-            None => {
-                let scenarios = [catalogue::all(), program::locks().async_scenarios()].concat();
-                (program::locks().clone(), scenarios, ReplayCommands::default())
-            }
-        };
-        let seeds = baseline.map_or(Seeds::while_in_doubt(1), |baseline| baseline.seeds);
-        let found = play(&registry, &scenarios, seeds, self.quiet)?;
-        let context =
-            ReportContext { registry: &registry, scenarios: &scenarios, seeds, calls: &calls };
-        let report = Report::of(&found, &context);
-        if let Some(partial) = report.partial {
-            let (runs, all) = (partial.runs, partial.of_runs);
-            note(false, &format!("interrupted after {runs} of {all} runs; nothing was compared"));
-            return Ok(None);
-        }
-        Ok(Some(report))
-    }
-
-    /// The baseline's locks and scenarios that still exist. The others become regressions.
-    fn load_inputs(
-        &self,
-        baseline: &Baseline,
-    ) -> Result<(Registry, Vec<Scenario>, ReplayCommands), CliError> {
         let locks = self.library.add_to(program::locks().clone(), &baseline.protocols)?;
-        let mut calls = ReplayCommands::default();
         let exists = |name: &&String| {
             locks.entry(name).inspect_err(|why| note(self.quiet, &format!("{name}: {why}"))).is_ok()
         };
         let names: Vec<&String> = baseline.protocols.iter().filter(exists).collect();
-        let registry = locks.only(&names).map_err(CliError::asked)?;
-        let mut scenarios = Vec::new();
-        for known in &baseline.scenarios {
-            let name = known.path.as_deref().unwrap_or(&known.name);
-            match named::scenario(name, &registry, &mut calls) {
-                Ok(scenario) => scenarios.push(scenario),
-                Err(why) => output::tell(&format!("{}: {why}", known.name)),
-            }
-        }
-        Ok((registry, scenarios, calls))
+        locks.only(&names).map_err(CliError::asked)
     }
 
     fn page(&self, verdict: &GateVerdict<'_>, terminal: &Terminal) -> String {
         let mut page = self.changes(verdict.regressions(), verdict.other_changes(), terminal);
+        if self.all {
+            page += &self.section("Undecided", verdict.undecided(), terminal);
+        }
+        if let Some(note) = verdict.undecided_note().filter(|_| !self.update) {
+            let _ = writeln!(page, "{}", terminal.wrap(&note, 0));
+        }
         if let Some(violations) = verdict.expected_violations().summary() {
             let _ = writeln!(page, "{violations}.");
         }
@@ -257,18 +243,18 @@ impl Gate {
         others: &[BaselineChange],
         terminal: &Terminal,
     ) -> String {
-        let mut page = String::new();
-        if !regressions.is_empty() {
-            page += &heading(terminal, "Regressions");
-            page += &listed(regressions, terminal);
+        self.section("Regressions", regressions, terminal)
+            + &self.section("Other changes", others, terminal)
+    }
+
+    fn section(&self, title: &str, changes: &[BaselineChange], terminal: &Terminal) -> String {
+        if changes.is_empty() {
+            return String::new();
         }
-        if !others.is_empty() {
-            page += &heading(terminal, "Other changes");
-            let shown = if self.all { others.len() } else { others.len().min(MAX_LISTED) };
-            page += &listed(&others[..shown], terminal);
-            if shown < others.len() {
-                let _ = writeln!(page, "and {} more; `--all` shows them\n", others.len() - shown);
-            }
+        let shown = if self.all { changes.len() } else { changes.len().min(MAX_LISTED) };
+        let mut page = heading(terminal, title) + &listed(&changes[..shown], terminal);
+        if shown < changes.len() {
+            let _ = writeln!(page, "and {} more; `--all` shows them\n", changes.len() - shown);
         }
         page
     }

@@ -36,6 +36,7 @@ mod output;
 mod output_files;
 mod own_numbers;
 mod play;
+mod questions;
 #[cfg(unix)]
 mod real;
 mod replay;

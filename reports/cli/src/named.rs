@@ -12,12 +12,12 @@ use locklab_formats::terminal::many;
 use locklab_protocols::family::Description;
 use locklab_protocols::profiles::Product;
 use locklab_scenarios::any_lock::AnyLock;
-use locklab_scenarios::catalogue;
+use locklab_scenarios::catalogue::{self, guests};
 use locklab_scenarios::envelope::ScalableFault;
 use locklab_scenarios::limits::Trial;
-use locklab_scenarios::program;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::{KnownLocks, RunBudget, Scenario};
+use locklab_scenarios::{program, questions};
 use std::path::Path;
 
 /// The maximum number of reasons that an error lists.
@@ -66,11 +66,13 @@ pub(super) fn scenarios(
 ) -> Result<(Vec<Scenario>, ReplayCommands), CliError> {
     let mut calls = ReplayCommands::default();
     if names.is_empty() && library::any_in(registry) {
-        return scenarios(&library::STANDARD_SCENARIOS.map(str::to_owned), registry);
+        let of_table = crate::questions::scenarios(registry).into_iter().map(|it| it.name);
+        let names = library::STANDARD_SCENARIOS.map(str::to_owned).into_iter().chain(of_table);
+        return scenarios(&Vec::from_iter(names), registry);
     }
     if names.is_empty() {
         let dangers = [false, true].into_iter().flat_map(usual_dangers);
-        let all = catalogue::all().into_iter().chain(registry.async_scenarios());
+        let all = built_in_scenarios(registry).into_iter();
         let all = all.chain(dangers.map(|danger| danger.scenario));
         let all = all.map(|scenario| budgeted(scenario, registry));
         return Ok((all.collect::<Result<_, _>>()?, calls));
@@ -88,6 +90,12 @@ pub(super) fn scenarios(
         }
     }
     Ok((chosen, calls))
+}
+
+/// Returns the catalogue, and the scenarios of the table that `compare` prints.
+pub(super) fn built_in_scenarios(registry: &Registry) -> Vec<Scenario> {
+    let all = guests::catalogue_for(registry).into_iter();
+    all.chain(registry.async_scenarios()).chain(crate::questions::scenarios(registry)).collect()
 }
 
 /// Warns about each setting of a scenario file that one of these locks ignores or adjusts. The
@@ -245,15 +253,16 @@ pub(super) fn scenario_for_real_locks(
     find_scenario(name, &Registry::empty(), calls)
 }
 
-fn find_scenario(
+/// As [`scenario`], without warnings.
+pub(super) fn find_scenario(
     name: &str,
     registry: &Registry,
     calls: &mut ReplayCommands,
 ) -> Result<Scenario, CliError> {
     if let Ok(found) = catalogue::find(name) {
-        return budgeted(found, registry);
+        return budgeted(guests::admit(found, registry), registry);
     }
-    if let Some(found) = ScalableFault::find(name) {
+    if let Some(found) = ScalableFault::find(name).or_else(|| questions::find(name, None)) {
         return budgeted(found, registry);
     }
     if let Some(found) = registry.async_scenarios().into_iter().find(|found| found.name == name) {

@@ -7,6 +7,7 @@ use locklab_formats::advice::find_danger;
 use locklab_formats::{OVERRIDES_SUFFIX, ReplayCommands};
 use locklab_protocols::text::percent::Percent;
 use locklab_scenarios::envelope::ScalableFault;
+use locklab_scenarios::questions;
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::{LEASE, OwnNumbers, Scenario};
 use locklab_scenarios::sim::fault::FaultSpec;
@@ -101,6 +102,9 @@ impl OwnNumberOptions {
         calls.with_options(&options(&numbers));
         let changed = scenarios.into_iter().map(|scenario| {
             let call = calls.call(&scenario.name);
+            let resized = questions::find(&call, numbers.lease);
+            let expect = scenario.expect.clone();
+            let scenario = resized.map_or(scenario, |resized| Scenario { expect, ..resized });
             let mut changed = match ScalableFault::find(&call).or_else(|| find_danger(&call)) {
                 Some(_) => numbers.put_into_worst_case(scenario),
                 None => numbers.put_into(scenario),

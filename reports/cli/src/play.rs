@@ -31,6 +31,12 @@ pub(super) fn run_until(
     seeds: Seeds,
     quiet: bool,
 ) -> Comparison {
+    let suite = Suite::new(registry, scenarios, seeds.first..seeds.first + seeds.count);
+    run_suite(stop, suite.while_in_doubt(seeds.at_least), quiet)
+}
+
+/// Runs a suite until `stop` is set.
+pub(super) fn run_suite(stop: &AtomicBool, suite: Suite<'_>, quiet: bool) -> Comparison {
     let bar = bar(quiet);
     let on_progress = |progress: SuiteProgress<'_>| {
         if !bar.is_hidden() {
@@ -39,9 +45,7 @@ pub(super) fn run_until(
             bar.set_message(format!("{} in {}", progress.protocol, progress.scenario));
         }
     };
-    let suite = Suite::new(registry, scenarios, seeds.first..seeds.first + seeds.count);
-    let suite = suite.while_in_doubt(seeds.at_least).with_witnesses();
-    let comparison = suite.run(&on_progress, stop);
+    let comparison = suite.with_witnesses().run(&on_progress, stop);
     runs_are_made();
     bar.finish_and_clear();
     comparison

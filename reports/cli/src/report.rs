@@ -34,8 +34,7 @@ pub(super) struct Report {
 /// The format of printed results.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub(super) enum Format {
-    /// Terminal tables. If you run more than eight locks in all scenarios, only the summary and the
-    /// unexpected results are printed
+    /// A summary table and any unexpected results. For scenarios that you name, the same as `details`
     Table,
     /// All tables: guarantees, violations by scenario, and costs
     Details,

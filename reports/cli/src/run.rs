@@ -1,5 +1,7 @@
 //! `locklab run`: one lock in one scenario, with its story.
 
+mod cell;
+
 use super::error::CliError;
 use super::jobs::Jobs;
 use super::named::library::LibraryOptions;
@@ -39,7 +41,7 @@ use std::time::Duration;
 /// Runs one scenario with one lock.
 #[derive(Args, Debug)]
 pub(super) struct Run {
-    /// Built-in scenario name or path to a scenario file
+    /// Built-in scenario name, path to a scenario file, or a row in the table of `compare`
     scenario: String,
     /// Lock to run
     #[arg(value_name = "LOCK", required_unless_present_any = ["protocol", "adapter"], conflicts_with_all = ["protocol", "adapter"])]
@@ -160,7 +162,10 @@ impl Run {
         }
         let registry = self.library.select_one(named)?;
         let registry = registry.with_budget(self.budget).within(self.run_budget.budget());
-        let scenario = named::scenario(&self.scenario, &registry, &mut calls)?;
+        let Some((scenario, seed)) = self.select_run(&registry, terminal)? else {
+            return Ok(Exit::Fine);
+        };
+        let scenario = named::scenario(&scenario, &registry, &mut calls)?;
         let scenario = self
             .numbers
             .put_into(vec![self.require.for_scenarios()?.apply(scenario)], &registry, &mut calls)?
@@ -177,7 +182,7 @@ impl Run {
         let (registry, lock, scenario, calls) = (&registry, lock.as_ref(), &scenario, &calls);
         let pair = Pair { registry, name, lock, scenario, calls, within };
         let exit = match self.seeds {
-            None => self.once(&pair, &files, terminal),
+            None => self.once(&pair, seed, &files, terminal),
             Some(seeds) => self.several(&pair, seeds, &files, terminal),
         }?;
         for note in named::product_notes::notes(&registry.entries()[0], Some(scenario)) {
@@ -214,22 +219,28 @@ impl Run {
         Ok(from..=to)
     }
 
-    fn once(&self, pair: &Pair<'_>, files: &Files, terminal: &Terminal) -> Result<Exit, CliError> {
+    fn once(
+        &self,
+        pair: &Pair<'_>,
+        seed: u64,
+        files: &Files,
+        terminal: &Terminal,
+    ) -> Result<Exit, CliError> {
         let Pair { lock, scenario, calls, within, .. } = pair;
         let stop = Arc::new(AtomicBool::new(false));
         stop_runs_on_ctrl_c(&stop)?;
         let is_stopped = || stop.load(Ordering::Relaxed);
-        let run = RepeatableRun::new(|record| lock.run(scenario, self.seed, record));
+        let run = RepeatableRun::new(|record| lock.run(scenario, seed, record));
         if let Some(trace) = files.trace.as_ref().filter(|_| !is_stopped()) {
             trace.write_unless(&is_stopped, |mut file| trace::write(&run, within, &mut file));
         }
         let story = self.story(&run, pair, files.html.is_some());
         if let Some(html) = files.html.as_ref().filter(|_| !is_stopped()) {
-            let replay = calls.replay(&scenario.name, pair.name, self.seed);
+            let replay = calls.replay(&scenario.name, pair.name, seed);
             let names = (pair.name, scenario.name.as_str());
             let told = ReportFailure::of(&run, &story, names, replay);
-            let which = format!("seed {}", self.seed);
-            let other = self.with_other_fence(pair, names);
+            let which = format!("seed {seed}");
+            let other = Self::with_other_fence(pair, seed, names);
             let beside = other.as_ref().map(|other| match scenario.fencing {
                 Fencing::None => [(UNFENCED, &told), (FENCED, other)],
                 Fencing::Writes | Fencing::ReadsAndWrites => [(FENCED, &told), (UNFENCED, other)],
@@ -239,7 +250,7 @@ impl Run {
         }
         let outcome = run.outcome();
         let found = Comparison::of_one_run(*lock, scenario, outcome.clone());
-        let report = pair.report(&found, Seeds::all(self.seed, 1));
+        let report = pair.report(&found, Seeds::all(seed, 1));
         files.write_json(&report);
         if is_stopped() {
             note(false, "interrupted; the story and any remaining output files were not written");
@@ -266,8 +277,8 @@ impl Run {
 
     /// The same run with a fence, if it has none, or without; none if the lock gives no token for a fence to check.
     fn with_other_fence(
-        &self,
         pair: &Pair<'_>,
+        seed: u64,
         (protocol, name): (&str, &str),
     ) -> Option<ReportFailure> {
         let fencing = match pair.scenario.fencing {
@@ -277,7 +288,7 @@ impl Run {
         let other = pair.scenario.clone().fencing(fencing);
         let has_tokens = pair.lock.semantics().fenced;
         has_tokens.then(|| {
-            let run = RepeatableRun::new(|record| pair.lock.run(&other, self.seed, record));
+            let run = RepeatableRun::new(|record| pair.lock.run(&other, seed, record));
             let story = story::excerpt(&run, pair.within.clone());
             ReportFailure::of(&run, &story, (protocol, name), String::new())
         })

@@ -2,17 +2,18 @@
 //!
 //! Simulated runs are deterministic, so unchanged code gives unchanged results. But a change that
 //! shifts one message alters every run, and counts and latencies then move as they would with
-//! other seeds. The gate therefore separates two kinds of change:
+//! other seeds. The gate therefore fails only on evidence:
 //!
-//! - *Regressions* fail it: a new violation; a known violation that is no longer found; a rate
-//!   whose confidence interval no longer overlaps the old one; a metric that is worse by more than
-//!   its tolerance and its variation between runs; anything that is no longer run, exercised or
-//!   decided; and a changed or unexpected result of the model checker.
-//! - *Other changes* are listed and pass: improvements, additions, random variation, and changes
-//!   to promises or to the text of a scenario.
+//! - A newly violated promise or requirement, a missing lock or scenario, and a changed or
+//!   unexpected result of the model checker fail it at once.
+//! - A worse rate or cost fails it if the difference is statistically significant, given the number
+//!   of comparisons. A cost must also exceed its tolerance.
 //!
-//! Runs of real processes are not repeatable, so their rates are compared statistically. A broken
-//! promise, or the first violation of a safety guarantee, is a regression however rare it is.
+//! Improvements, additions, and changes to promises or to a scenario's text are listed and pass.
+//! Noise is not listed.
+//!
+//! Runs of real processes cannot be repeated, so there the first violation of any safety guarantee
+//! is a regression, however rare it is.
 //!
 //! [`Baseline::of`] makes a baseline from a report, and [`GateVerdict`] holds the result.
 
@@ -20,6 +21,7 @@ mod aliases;
 mod baseline;
 mod cells;
 mod change;
+mod evidence;
 mod gated_measure;
 mod measures;
 mod models;
@@ -40,8 +42,10 @@ pub use verdict::GateVerdict;
 
 use crate::ReplayCommands;
 use crate::report::{CellAssessment, Report, ReportCell, ReportMeasures};
+use evidence::{Assessment, Difference};
+use locklab_protocols::contract::Guarantee;
 use locklab_protocols::text::UsageError;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// One protocol in one scenario.
 type Pair<'a> = (&'a str, &'a str);
@@ -52,37 +56,68 @@ struct ReportIndex<'a> {
     cells: BTreeMap<Pair<'a>, Vec<&'a ReportCell>>,
 }
 
-/// Returns all changes from a baseline to a report, in the order of the baseline.
+/// The old and the new results of one lock in one scenario.
+struct ComparedPair<'a> {
+    baseline: &'a Baseline,
+    was: &'a BaselinePair,
+    is: &'a ReportMeasures,
+    calls: &'a ReplayCommands,
+}
+
+/// Returns the changes from a baseline to a report that are more than noise, in the order of the
+/// baseline. Those that have too few runs to be decided follow, as [`ChangeReason::Moved`].
 ///
 /// # Errors
 ///
 /// Fails if the two are not comparable: their seeds differ, or the report is incomplete.
 pub fn changes(baseline: &Baseline, report: &Report) -> Result<Vec<BaselineChange>, UsageError> {
+    let Assessment { mut confirmed, unconfirmed } = assess(baseline, report)?;
+    confirmed.extend(unconfirmed.iter().filter_map(Difference::undecided));
+    Ok(confirmed)
+}
+
+/// Returns the locks, each with a scenario, for which more runs might confirm a first regression.
+#[doc(hidden)]
+pub fn suspects(
+    baseline: &Baseline,
+    report: &Report,
+) -> Result<BTreeSet<(String, String)>, UsageError> {
+    let Assessment { confirmed, unconfirmed } = assess(baseline, report)?;
+    let pair = |change: BaselineChange| change.protocol.zip(change.scenario);
+    let failed = confirmed.into_iter().filter(|it| it.why.is_regression()).filter_map(pair);
+    let suspects = unconfirmed.into_iter().filter(Difference::is_suspect);
+    Ok(&BTreeSet::from_iter(suspects.filter_map(|it| pair(it.change))) - &failed.collect())
+}
+
+fn assess(baseline: &Baseline, report: &Report) -> Result<Assessment, UsageError> {
     fits(baseline, report)?;
     let baseline = baseline.in_current_units();
     let baseline = &*aliases::with_names_of(report, baseline);
-    let said = ReportIndex::of(report);
+    let index = ReportIndex::of(report);
     let mut calls = ReplayCommands::default();
     for scenario in &baseline.scenarios {
         if let Some(path) = &scenario.path {
             calls.by_path(&scenario.name, path);
         }
     }
-    let mut changes = of_the_whole(baseline, report);
+    let mut changes =
+        Vec::from_iter(of_definitions(baseline, report).into_iter().map(Difference::from));
     for scenario in &baseline.scenarios {
-        let gone = |pair: &&BaselinePair| !said.measures.contains_key(&pair.key());
+        let gone = |pair: &&BaselinePair| !index.measures.contains_key(&pair.key());
         let pairs: Vec<&BaselinePair> = (baseline.pairs.iter())
             .filter(|pair| pair.scenario == scenario.name && !is_inapplicable(pair, report))
             .collect();
         if !pairs.is_empty() && pairs.iter().all(gone) {
-            changes.push(BaselineChange::gone(None, &scenario.name));
+            changes.push(BaselineChange::gone(None, &scenario.name).into());
             continue;
         }
-        for pair in pairs {
-            if gone(&pair) {
-                changes.push(BaselineChange::gone(Some(&pair.protocol), &scenario.name));
-            } else {
-                changes.extend(of_pair(baseline, pair, &said, &calls));
+        for was in pairs {
+            match index.measures.get(&was.key()) {
+                None => {
+                    changes.push(BaselineChange::gone(Some(&was.protocol), &scenario.name).into())
+                }
+                Some(is) => changes
+                    .extend(ComparedPair { baseline, was, is, calls: &calls }.differences(&index)),
             }
         }
     }
@@ -91,11 +126,11 @@ pub fn changes(baseline: &Baseline, report: &Report) -> Result<Vec<BaselineChang
     for measures in &report.measures {
         let pair = (measures.protocol.as_str(), measures.scenario.as_str());
         if !known.contains_key(&pair) {
-            changes.extend(of_new_pair(pair, &said));
+            changes.extend(of_new_pair(pair, &index).into_iter().map(Difference::from));
         }
     }
-    changes.extend(models::of_models(baseline, report));
-    Ok(changes)
+    changes.extend(models::of_models(baseline, report).into_iter().map(Difference::from));
+    Ok(Assessment::of(changes, baseline.pairs.iter().map(|pair| pair.measures.len()).sum()))
 }
 
 /// Returns true if a pair exercised nothing in the baseline, and is now rejected before it runs.
@@ -147,7 +182,7 @@ fn fits(baseline: &Baseline, report: &Report) -> Result<(), String> {
 }
 
 /// Returns the changes to the version and to scenario definitions.
-fn of_the_whole(baseline: &Baseline, report: &Report) -> Vec<BaselineChange> {
+fn of_definitions(baseline: &Baseline, report: &Report) -> Vec<BaselineChange> {
     let mut changes = Vec::new();
     if baseline.version != report.version {
         changes.push(BaselineChange::version(&baseline.version, &report.version));
@@ -161,47 +196,33 @@ fn of_the_whole(baseline: &Baseline, report: &Report) -> Vec<BaselineChange> {
     changes
 }
 
-fn of_pair(
-    baseline: &Baseline,
-    pair: &BaselinePair,
-    said: &ReportIndex<'_>,
-    calls: &ReplayCommands,
-) -> Vec<BaselineChange> {
-    let mut changes = Vec::new();
-    let mut cells = said.cells.get(&pair.key()).cloned().unwrap_or_default();
-    for (guarantee, was) in &pair.cells {
-        let found = cells.iter().position(|cell| cell.guarantee == guarantee.name());
-        let is = found.map(|position| cells.remove(position));
-        if let Some(change) = is.and_then(|is| cells::of_new_witness(pair, was, is, baseline.seeds))
-        {
-            changes.push(change);
-            continue;
-        }
-        let by_chance = is.filter(|is| baseline.processes && cells::is_by_chance(pair, was, is));
-        match by_chance {
-            Some(is) => changes.extend(cells::of_chance(pair, was, is)),
-            None => changes.extend(cells::of_cell(pair, *guarantee, (was, is), calls)),
-        }
+impl ComparedPair<'_> {
+    fn differences(&self, index: &ReportIndex<'_>) -> Vec<Difference> {
+        let cells = index.cells.get(&self.was.key()).into_iter().flatten().copied();
+        let verdicts = Guarantee::ALL.into_iter().flat_map(|guarantee| {
+            let is = cells.clone().find(|cell| cell.guarantee == guarantee.name());
+            cells::differences(self, guarantee, is)
+        });
+        let metrics = GatedMeasure::ALL.into_iter().filter(|_| !self.baseline.processes);
+        verdicts.chain(metrics.filter_map(|metric| measures::difference(self, metric))).collect()
     }
-    changes.extend(cells.into_iter().filter_map(|cell| match baseline.predates(&cell.guarantee) {
-        true => cells::of_newer_guarantee(cell),
-        false => cells::of_new_cell(cell),
-    }));
-    if baseline.processes {
-        // There is no run that could be replayed.
-        let blind = changes.iter_mut().filter(|change| change.why == ChangeReason::Blind);
-        blind.for_each(|change| change.replay = None);
+
+    /// The numbers of runs in the baseline and in the report.
+    fn runs(&self) -> (u64, u64) {
+        (self.was.recorded_runs(self.baseline.seeds), self.is.runs)
     }
-    if let (false, Some(measures)) = (baseline.processes, said.measures.get(&pair.key())) {
-        changes.extend(measures::of_measures(pair, measures, &baseline.tolerances));
+
+    /// The command that repeats a run; `None` for real processes.
+    fn replay(&self, seed: u64) -> Option<String> {
+        let (lock, scenario) = self.was.key();
+        (!self.baseline.processes).then(|| self.calls.replay(scenario, lock, seed))
     }
-    changes
 }
 
 /// Reports a pair that is not in the baseline. It passes unless it has an unexpected violation.
-fn of_new_pair(pair: Pair<'_>, said: &ReportIndex<'_>) -> Vec<BaselineChange> {
+fn of_new_pair(pair: Pair<'_>, index: &ReportIndex<'_>) -> Vec<BaselineChange> {
     let (protocol, scenario) = pair;
-    let cells = said.cells.get(&pair).into_iter().flatten();
+    let cells = index.cells.get(&pair).into_iter().flatten();
     let wrong = cells.filter(|cell| cell.standing == CellAssessment::Regression);
     let wrong = wrong.filter_map(|cell| cells::of_new_cell(cell));
     std::iter::once(BaselineChange::new_pair(protocol, scenario)).chain(wrong).collect()

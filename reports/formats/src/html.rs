@@ -20,6 +20,7 @@ mod limits;
 mod load;
 mod lock_summary;
 mod models;
+mod outcomes;
 mod overview;
 mod places;
 mod products;

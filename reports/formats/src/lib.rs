@@ -20,6 +20,8 @@ pub mod junit;
 pub mod load;
 pub mod markdown;
 pub mod merge;
+#[doc(hidden)]
+pub mod outcomes;
 mod replay_commands;
 pub mod report;
 mod report_exit;

@@ -2,6 +2,7 @@
 //! the table of verdicts.
 
 mod gate;
+mod outcomes;
 mod test_report;
 
 pub use gate::gate_markdown;
@@ -13,6 +14,7 @@ use crate::checks;
 use crate::escaped::{escaped, write_command};
 use crate::exit::Exit;
 use crate::html::lock_summary;
+use crate::outcomes::OutcomeTable;
 use crate::report::{CellAssessment, ExpectedViolations, Report, ReportCell, ReportVerdict};
 use crate::tables::{not_run, progress};
 use crate::terminal::many;
@@ -53,6 +55,7 @@ pub fn markdown_with_errors(report: &Report, errors: &[String]) -> String {
     if runs == 0 && !errors.is_empty() {
         return page;
     }
+    OutcomeTable::of(report).iter().for_each(|table| outcomes::write(table, &mut page));
     let locks = many(report.protocols.len(), "lock");
     let scenarios = many(report.scenarios.len(), "scenario");
     let _ = writeln!(page, "{locks}, {scenarios}, {}: {}.\n", report.seeds, many(runs, "run"));

@@ -23,6 +23,7 @@
 
 mod about;
 mod cell;
+mod extend;
 mod failure;
 mod fault_text;
 mod layout;
@@ -45,6 +46,7 @@ pub use violations::ExpectedViolations;
 use crate::ReplayCommands;
 use crate::advice::LimitTable;
 use crate::checks::CheckedConfiguration;
+use crate::outcomes::OutcomeTable;
 use locklab_scenarios::suite::Comparison;
 use schemars::{JsonSchema, Schema, schema_for};
 use serde::{Deserialize, Serialize};
@@ -172,6 +174,18 @@ impl Report {
     pub fn with_failures(mut self, ran: &ReportContext<'_>) -> Self {
         self.failures = ReportFailure::all(&self, ran);
         self
+    }
+
+    /// Returns a copy for an HTML page, which also shows the cells of the table that have no failure.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_examples(&self, ran: &ReportContext<'_>) -> Self {
+        let table = OutcomeTable::of(self);
+        let wanted = BTreeSet::from_iter(table.iter().flat_map(OutcomeTable::example_runs));
+        let known = self.failures.iter().map(|it| (&it.protocol, &it.scenario, it.seed)).collect();
+        let mut report = self.clone();
+        report.failures.extend(ReportFailure::replay_all(&Vec::from_iter(&wanted - &known), ran));
+        report
     }
 
     /// The same, when it was real processes that were run, by this command.

@@ -1,8 +1,6 @@
 //! The name of a scenario in headings.
 
-/// Ends the name of a scenario whose values were overridden, so that its results are not mistaken
-/// for the original's.
-pub const OVERRIDES_SUFFIX: &str = "-own-numbers";
+pub use locklab_scenarios::scenario::OVERRIDES_SUFFIX;
 
 /// Returns a scenario's name for a heading: `calm`, or `calm (with overrides)`.
 pub fn scenario_title(name: &str) -> String {

@@ -16,6 +16,7 @@ pub mod live;
 mod measures;
 mod models;
 mod once;
+mod outcomes;
 mod summary_table;
 
 use crate::sheet;

@@ -169,5 +169,5 @@ fn witness_seeds_do_not_fail_the_gate() {
         (cell.verdict, cell.broken, cell.seed) = (ReportVerdict::Held, 0, None);
     }
     std::fs::write(&file, baseline.to_json()).expect("writable");
-    assert!(run("gate --baseline b.json").contains("outside the"));
+    assert!(run("gate --baseline b.json").contains("0 regressions, 0 other changes"));
 }

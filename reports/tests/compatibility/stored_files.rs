@@ -83,7 +83,8 @@ fn a_guarantee_that_a_baseline_predates_is_no_regression_unless_promised() {
     use locklab::report::CellAssessment::{AsExpected, Regression};
     assert_eq!(reason(FIRST, AsExpected), Some(ChangeReason::New));
     assert_eq!(reason(FIRST, Regression), Some(ChangeReason::Breaks));
-    assert_eq!(reason(SECOND, AsExpected), Some(ChangeReason::Breaks));
+    // Three runs on each side leave it undecided. The command then runs more seeds.
+    assert_eq!(reason(SECOND, AsExpected), Some(ChangeReason::Moved));
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! The comparison of every lock in every scenario, and the baseline that it is held against.
 
-use crate::program::{locklab, locklab_in, stderr, stdout};
+use crate::program::{locklab, stderr, stdout};
+use locklab::gate::{Baseline, changes};
+use locklab::report::Report;
 use std::path::{Path, PathBuf};
 use std::process::Output;
 use std::sync::OnceLock;
@@ -23,22 +25,23 @@ pub(crate) fn comparison() -> &'static Comparison {
     })
 }
 
-/// This tree gives the results that `reports/baseline.json` has. If a change is meant, run
-/// `locklab gate --baseline reports/baseline.json --update`, and read the difference.
+/// This is stricter than the gate: even an undecided difference fails. If it is intended, set
+/// `LOCKLAB_REWRITE=1` and review the diff of the baseline.
 #[test]
-fn this_tree_is_as_its_own_baseline_says() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("a workspace");
-    let compared = comparison();
-    assert_eq!(compared.output.status.code(), Some(0), "{}", stderr(&compared.output));
-    let report = compared.report.to_str().expect("a path of text");
-    let gate =
-        ["gate", "--baseline", "reports/baseline.json", "--json", report, "--quiet", "--all"];
-    let output = locklab_in(root, &gate);
-    assert_eq!(output.status.code(), Some(0), "{}{}", stdout(&output), stderr(&output));
-    // Nothing got worse. What is new is not watched until it is written down, and a changed text stays news until then.
-    if ["not in the baseline", "new definition"].iter().any(|news| stdout(&output).contains(news)) {
-        let rewrites = std::env::var_os("LOCKLAB_REWRITE").is_some();
-        assert!(rewrites, "{}LOCKLAB_REWRITE=1 adds what is new to the baseline", stdout(&output));
-        assert!(locklab_in(root, &[&gate[..], &["--update"]].concat()).status.success());
+fn all_locks_match_the_committed_baseline() {
+    let Comparison { output, report } = comparison();
+    assert_eq!(output.status.code(), Some(0), "{}{}", stdout(output), stderr(output));
+    let read = |path: &Path| std::fs::read_to_string(path).expect("a readable file");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("baseline.json");
+    let baseline = Baseline::from_json(&read(&file)).expect("a baseline");
+    let report = Report::from_json(&read(report)).expect("a report");
+    let mut changes = changes(&baseline, &report).expect("they are comparable");
+    if std::env::var_os("LOCKLAB_REWRITE").is_some() {
+        changes.retain(|change| change.why.is_regression());
+        if changes.is_empty() {
+            std::fs::write(file, Baseline::of(&report, baseline.tolerances).to_json())
+                .expect("writable");
+        }
     }
+    assert_eq!(Vec::from_iter(changes.iter().map(ToString::to_string)), [""; 0]);
 }

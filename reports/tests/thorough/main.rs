@@ -10,8 +10,10 @@ mod commands;
 mod comparison;
 mod fault_effects;
 mod fuzz;
+mod gate_evidence;
 mod hostile;
 mod long_run;
+mod outcomes;
 #[cfg(unix)]
 mod pages;
 mod paths;

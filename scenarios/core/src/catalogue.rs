@@ -1,6 +1,8 @@
 //! The catalogue of built-in scenarios, embedded in the binary.
 
 mod aliases;
+#[doc(hidden)]
+pub mod guests;
 
 pub use aliases::current_name;
 

@@ -11,7 +11,8 @@
 //! here, and a baseline detects changes to it.
 
 mod assessment;
-mod estimate;
+#[doc(hidden)]
+pub mod estimate;
 pub mod exercise;
 mod expectations;
 mod interval;
@@ -23,6 +24,7 @@ mod totals;
 mod witness;
 
 pub use assessment::Assessment;
+#[doc(inline)]
 pub use estimate::Estimate;
 pub use expectations::{Expectation, Expectations};
 pub use interval::{Interval, wilson};

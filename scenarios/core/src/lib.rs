@@ -18,6 +18,8 @@ pub mod limits;
 pub mod load;
 pub mod program;
 pub mod promise;
+#[doc(hidden)]
+pub mod questions;
 pub mod recorded_run;
 pub mod registry;
 pub mod scenario;

@@ -137,6 +137,8 @@ pub use exceptions::{Exceptions, add_exceptions};
 pub use lease::{LEASE, lease_setting};
 pub use lock::{COMMON, KnownLocks, LockSettings, SettingsTable, family_of, place_of_setting};
 pub use nodes::{ClientSettings, ServerSettings};
+#[doc(hidden)]
+pub use own_numbers::OVERRIDES_SUFFIX;
 pub use own_numbers::OwnNumbers;
 
 use crate::input::read_input;

@@ -10,6 +10,7 @@
 
 use crate::any_lock::AnyLock;
 use crate::judge::{Cell, Expectations, Judgement, MeasureRow, Totals, WITNESS_SEEDS, judge};
+use crate::questions;
 use crate::registry::Registry;
 use crate::scenario::Scenario;
 use locklab_protocols::contract::Guarantee;
@@ -68,6 +69,7 @@ pub struct Suite<'a> {
     weighty: fn(&Cell) -> bool,
     shard: (usize, usize),
     witnesses: bool,
+    selected: Option<&'a BTreeSet<(String, String)>>,
 }
 
 /// Runs every lock in every scenario on these seeds.
@@ -89,7 +91,24 @@ impl<'a> Suite<'a> {
     /// Creates a suite of every lock in every scenario, on these seeds.
     pub fn new(registry: &'a Registry, scenarios: &'a [Scenario], seeds: Range<u64>) -> Self {
         let (at_least, shard, witnesses) = (None, (0, 1), false);
-        Self { registry, scenarios, seeds, at_least, weighty: |_| false, shard, witnesses }
+        Self {
+            registry,
+            scenarios,
+            seeds,
+            at_least,
+            weighty: |_| false,
+            shard,
+            witnesses,
+            selected: None,
+        }
+    }
+
+    /// Restricts the suite to these locks, each with a scenario.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn only_pairs(mut self, pairs: &'a BTreeSet<(String, String)>) -> Self {
+        self.selected = Some(pairs);
+        self
     }
 
     /// Looks for a [witness](crate::judge::Witness) of each expected violation that the seeds miss.
@@ -157,13 +176,16 @@ impl<'a> Suite<'a> {
             if begin < end && pair.cells.iter().any(|cell| is_open(cell) && (self.weighty)(cell)) {
                 go_on(&mut pair, first(CLOSELY));
             }
-            if begin < end && !pair.is_clear() {
+            if begin < end && (!pair.is_clear() || questions::contains(&scenario.name)) {
                 go_on(&mut pair, end);
             }
             pair
         };
         let mut met: Vec<PlayedPair<'_>> = pairs.into_par_iter().map(meet).collect();
-        for _ in 0..LOOKS {
+        // The questions already look for these violations, without regard to the other locks.
+        let looks =
+            if self.scenarios.iter().any(|it| questions::contains(&it.name)) { 0 } else { LOOKS };
+        for _ in 0..looks {
             let likeliest = likeliest_to_break(&met, end);
             if begin >= end || likeliest.is_empty() {
                 break;
@@ -186,7 +208,10 @@ impl<'a> Suite<'a> {
     /// The pairs of this shard, in order.
     fn pairs(&self) -> Vec<(&'a Scenario, Box<dyn AnyLock>)> {
         let all = self.scenarios.iter().flat_map(|scenario| {
-            let entries = self.registry.entries().iter();
+            let entries = self.registry.entries().iter().filter(|entry| {
+                let pair = (entry.name().to_owned(), scenario.name.clone());
+                self.selected.is_none_or(|pairs| pairs.contains(&pair))
+            });
             entries.map(move |entry| (scenario, entry.build(scenario)))
         });
         let meets = all.filter(|(scenario, lock)| scenario.is_for(lock.as_ref()));

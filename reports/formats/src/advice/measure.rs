@@ -6,7 +6,7 @@ use super::{design, evidence};
 use crate::ReplayCommands;
 use locklab_protocols::contract::{Guarantee, Protocol};
 use locklab_protocols::model::ModelSize;
-use locklab_protocols::profiles::{self, Product};
+use locklab_protocols::profiles;
 use locklab_scenarios::limits::{Baseline, Conditions, Hazard, LimitSearch, NotTested, Witness};
 use locklab_scenarios::program;
 use locklab_scenarios::registry::RegisteredLock;
@@ -172,7 +172,8 @@ impl Failover {
         let mut replicated = profiles::deployments().iter().filter(|on| on.replicated);
         let can_have_replica =
             replicated.any(|on| on.runs_on.iter().any(|server| runs_on.contains(&server.as_str())));
-        let is_deployed = entry.product().and_then(Product::deployment).is_some();
+        // An algorithm has exactly the servers that it declares.
+        let is_deployed = entry.product().is_none_or(|product| product.deployment().is_some());
         let skipped = |reason: String| Self::Skipped(FaultOutcome::NotTested { reason });
         if search.is_exposed_to(Hazard::Failover) {
             Self::OwnServers

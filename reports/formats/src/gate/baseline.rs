@@ -140,9 +140,10 @@ impl fmt::Display for BaselineError {
 impl std::error::Error for BaselineError {}
 
 impl BaselinePair {
-    /// Returns the number of runs that its cells count in: as many as now, unless it says otherwise.
-    pub(super) fn runs_beside(&self, is: &ReportCell) -> u64 {
-        self.runs.unwrap_or(is.runs)
+    /// Returns its number of runs. An older baseline omits it, but its cells count those runs.
+    pub(super) fn recorded_runs(&self, seeds: Seeds) -> u64 {
+        let counted = self.cells.values().map(|cell| cell.counted_runs(seeds));
+        self.runs.unwrap_or_else(|| counted.fold(seeds.at_least.unwrap_or(seeds.count), u64::max))
     }
 
     pub(super) fn key(&self) -> Pair<'_> {

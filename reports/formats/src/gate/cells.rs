@@ -1,120 +1,165 @@
 //! Compares the verdict on a guarantee with the baseline.
 
-use super::baseline::{BaselineCell, BaselinePair};
+use super::ComparedPair;
+use super::baseline::BaselineCell;
 use super::change::{BaselineChange, ChangeReason, REQUIRED};
-use crate::ReplayCommands;
-use crate::report::{CellAssessment, ReportCell, ReportVerdict, Seeds};
+use super::evidence::{Difference, Evidence, Rate};
+use crate::report::ReportCell;
+use crate::report::ReportVerdict::{self, Broken, Held, NotExercised, Unknown};
 use locklab_protocols::contract::Guarantee;
-use locklab_scenarios::judge::{Interval, wilson};
 
-/// Returns the changes to a guarantee that is in the baseline. `is` is the report's cell, if any.
-pub(super) fn of_cell(
-    pair: &BaselinePair,
+/// The result of a guarantee that a baseline omits.
+const OMITTED: BaselineCell =
+    BaselineCell { verdict: NotExercised, held: 0, broken: 0, seed: None, promised: false };
+
+/// Returns the differences in one guarantee. `is` is the report's cell, if it has one.
+pub(super) fn differences(
+    pair: &ComparedPair<'_>,
     guarantee: Guarantee,
-    (was, is): (&BaselineCell, Option<&ReportCell>),
-    calls: &ReplayCommands,
-) -> Vec<BaselineChange> {
-    let change = |why| BaselineChange::of(pair.key(), guarantee.name(), why);
+    is: Option<&ReportCell>,
+) -> Vec<Difference> {
+    let change = |why| BaselineChange::of(pair.was.key(), guarantee.name(), why);
+    let was = pair.was.cells.get(&guarantee);
     let Some(is) = is else {
-        if was.verdict == ReportVerdict::NotExercised {
-            return Vec::new();
-        }
-        return vec![change(ChangeReason::NotExercised).between(known(was), "not in the report")];
+        let missing = |was: &BaselineCell| {
+            change(ChangeReason::NotExercised)
+                .between(was.verdict.name(), "not in the report")
+                .into()
+        };
+        return Vec::from_iter(was.filter(|was| was.verdict != NotExercised).map(missing));
     };
-    let mut changes: Vec<BaselineChange> = Vec::new();
-    let told = |why| change(why).between(known_of(was, pair.runs_beside(is)), found(is));
-    let replay = is.replay.clone();
-    use ReportVerdict::{Broken, Held, NotExercised, Unknown};
-    match (was.verdict, is.verdict) {
-        (Held | Unknown | NotExercised, Broken) => {
-            changes.push(told(ChangeReason::Breaks).replayed(replay));
-        }
-        (Held | Broken, Unknown) => {
-            changes.push(told(ChangeReason::Unknown).noted(is.reason.clone()))
-        }
-        (Held | Broken | Unknown, NotExercised) => {
-            changes.push(told(ChangeReason::NotExercised).noted(is.reason.clone()));
-        }
-        (Broken, Held) => {
-            let note = "the lock was fixed, or the scenario no longer triggers the violation";
-            let (protocol, scenario) = pair.key();
-            let before = was.seed.map(|seed| calls.replay(scenario, protocol, seed));
-            changes.push(told(ChangeReason::Blind).noted(note).replayed(before));
-        }
-        (Broken, Broken) => changes.extend(rate(pair, was, is, told)),
-        (Held, Held) => changes.extend(exercised(pair, was, is, told)),
-        (Unknown | NotExercised, Held) => changes.push(told(ChangeReason::Better)),
-        (NotExercised, Unknown) => changes.push(told(ChangeReason::New).noted(is.reason.clone())),
-        (Unknown, Unknown) | (NotExercised, NotExercised) => {}
+    if pair.baseline.predates(guarantee.name()) {
+        return Vec::from_iter(of_newer_guarantee(is).map(Difference::from));
     }
-    if was.promised != is.promised {
+    let cell = ComparedCell { pair, was: was.unwrap_or(&OMITTED), is };
+    let mut found = match cell.certain_regression() {
+        Some(why) => vec![cell.change(why).into()],
+        None => Vec::from_iter(cell.violations().into_iter().chain(cell.coverage())),
+    };
+    if was.is_some_and(|was| was.promised != is.promised) {
         let word = |promised| if promised { "promised" } else { "not promised" };
-        changes.push(change(ChangeReason::Promise).between(word(was.promised), word(is.promised)));
+        found.push(
+            change(ChangeReason::Promise).between(word(!is.promised), word(is.promised)).into(),
+        );
     }
-    changes
+    found
 }
 
-/// Returns true if random variation between runs of real processes explains the difference.
-///
-/// It never explains a broken promise or the first violation of a safety guarantee: a single run
-/// proves those. A missed `progress` deadline may be due to a busy machine.
-pub(super) fn is_by_chance(pair: &BaselinePair, was: &BaselineCell, is: &ReportCell) -> bool {
-    let is_safety = is.guarantee != Guarantee::Progress.name();
-    let is_new_violation = is_safety && was.broken == 0 && is.broken_runs > 0;
-    let overlap = |was, now| !apart(wilson(was, pair.runs_beside(is)), wilson(now, is.runs));
-    !is_new_violation
-        && is.standing != CellAssessment::Regression
-        && overlap(was.broken, is.broken_runs)
-        && overlap(was.held, is.held_runs)
+/// The old and the new result of one guarantee.
+struct ComparedCell<'a> {
+    pair: &'a ComparedPair<'a>,
+    was: &'a BaselineCell,
+    is: &'a ReportCell,
 }
 
-/// Describes a difference that is within random variation.
-pub(super) fn of_chance(
-    pair: &BaselinePair,
-    was: &BaselineCell,
-    is: &ReportCell,
-) -> Option<BaselineChange> {
-    let same = (was.held, was.broken) == (is.held_runs, is.broken_runs);
-    let change = BaselineChange::of(pair.key(), &is.guarantee, ChangeReason::Moved);
-    (!same).then(|| {
-        change
-            .between(known_of(was, pair.runs_beside(is)), found(is))
-            .noted("within random variation")
-    })
+impl ComparedCell<'_> {
+    /// Returns the regression that needs no statistics, if there is one.
+    fn certain_regression(&self) -> Option<ChangeReason> {
+        let Self { pair, was, is } = self;
+        // A lock cannot escape the gate by withdrawing its promise.
+        let was_promised = was.promised && is.expected != Some(Broken);
+        // Real processes cannot be rerun, and only a missed deadline may be due to a busy machine.
+        let is_real_harm = pair.baseline.processes && is.guarantee != Guarantee::Progress.name();
+        let is_demanded = is.is_complaint() && !pair.baseline.processes;
+        match (was.verdict, is.verdict) {
+            (Broken, Broken) => None,
+            (_, Broken) if is.is_alarm() || was_promised || is_real_harm => {
+                Some(ChangeReason::Breaks)
+            }
+            (Held | Broken, Unknown) if is_demanded => Some(ChangeReason::Unknown),
+            (Held, NotExercised) if is_demanded && was.held == pair.runs().0 => {
+                Some(ChangeReason::NotExercised)
+            }
+            _ => None,
+        }
+    }
+
+    /// The old and the new number of violations. A witness was searched for, and is not a sample.
+    fn broken(&self) -> (u64, u64) {
+        let old_witnesses = u64::from(self.was.is_witness(self.pair.baseline.seeds));
+        let new_witnesses = self.is.runs.saturating_sub(self.pair.is.runs);
+        (self.was.broken - old_witnesses, self.is.broken_runs.saturating_sub(new_witnesses))
+    }
+
+    /// Compares how often the guarantee is violated.
+    fn violations(&self) -> Option<Difference> {
+        let more = match self.was.verdict {
+            Broken => self.change(ChangeReason::RateMoved).noted("violated more often"),
+            Held | Unknown | NotExercised => self.change(ChangeReason::Breaks),
+        };
+        let fewer = match self.is.verdict {
+            Broken => self.change(ChangeReason::Better),
+            Held => self.change(ChangeReason::Blind),
+            Unknown | NotExercised => return None,
+        };
+        self.compare(self.broken(), more, fewer)
+    }
+
+    /// Compares how often a run decides the guarantee.
+    fn coverage(&self) -> Option<Difference> {
+        let fewer = match self.is.verdict {
+            Held => self.change(ChangeReason::RateMoved).noted("exercised less often"),
+            Unknown => self.change(ChangeReason::Unknown),
+            NotExercised => self.change(ChangeReason::NotExercised),
+            Broken => return None,
+        };
+        let more = if *self.was == OMITTED { ChangeReason::New } else { ChangeReason::Better };
+        let decided = (self.was.held.saturating_add(self.broken().0), self.is.held_runs);
+        self.compare(decided, self.change(more), fewer)
+    }
+
+    /// Tests two counts of runs. Returns `None` if all old and new runs agree.
+    fn compare(
+        &self,
+        hits: (u64, u64),
+        more: BaselineChange,
+        fewer: BaselineChange,
+    ) -> Option<Difference> {
+        let runs = self.pair.runs();
+        let (old, new) = (Rate { hits: hits.0, runs: runs.0 }, Rate { hits: hits.1, runs: runs.1 });
+        let (change, p_value) = if new.exceeds(old) {
+            (more, new.p_value_above(old))
+        } else if old.exceeds(new) {
+            (fewer, old.p_value_above(new))
+        } else {
+            (self.change(ChangeReason::Moved), 1.0)
+        };
+        let evidence = Evidence::Rate(p_value);
+        (hits != (0, 0) && hits != runs).then_some(Difference { change, evidence, runs })
+    }
+
+    fn change(&self, why: ChangeReason) -> BaselineChange {
+        let Self { pair, was, is } = self;
+        let before = describe(was.verdict, was.held, was.broken, pair.runs().0);
+        let change =
+            BaselineChange::of(pair.was.key(), &is.guarantee, why).between(before, found(is));
+        let undecided = is.first_unknown.as_ref().or(is.first_not_exercised.as_ref());
+        let replay = || is.replay.clone().or_else(|| pair.replay(undecided?.seed));
+        match why {
+            ChangeReason::Blind => change
+                .noted("the lock was fixed, or the scenario no longer triggers the violation")
+                .replayed(was.seed.and_then(|seed| pair.replay(seed))),
+            ChangeReason::Unknown | ChangeReason::NotExercised => {
+                change.noted(is.reason.clone()).replayed(replay())
+            }
+            _ => change.replayed(replay()),
+        }
+    }
 }
 
-/// Describes a guarantee that the baseline never exercised.
+/// Describes a guarantee that the baseline knows nothing about.
 pub(super) fn of_new_cell(is: &ReportCell) -> Option<BaselineChange> {
     let why = match is.verdict {
-        ReportVerdict::NotExercised => return None,
-        ReportVerdict::Broken => ChangeReason::Breaks,
-        ReportVerdict::Held | ReportVerdict::Unknown => ChangeReason::New,
+        NotExercised => return None,
+        Broken => ChangeReason::Breaks,
+        Held | Unknown => ChangeReason::New,
     };
     let change = BaselineChange::of((&is.protocol, &is.scenario), &is.guarantee, why);
     Some(change.between("not in the baseline", found(is)).replayed(is.replay.clone()))
 }
 
-/// An expected violation that the baseline's seeds still miss, and that a witness seed now shows.
-/// Earlier releases ran no witness seeds, so this is new information and not a regression.
-pub(super) fn of_new_witness(
-    pair: &BaselinePair,
-    was: &BaselineCell,
-    is: &ReportCell,
-    seeds: Seeds,
-) -> Option<BaselineChange> {
-    let is_new = was.broken == 0
-        && is.expected == Some(ReportVerdict::Broken)
-        && BaselineCell::of(is).is_witness(seeds);
-    is_new.then(|| {
-        let change = BaselineChange::of(pair.key(), &is.guarantee, ChangeReason::New);
-        change
-            .between(known(was), "broken")
-            .noted("expected, and found outside the baseline's seeds")
-    })
-}
-
 /// A guarantee that is newer than the baseline. A violation fails only if the report forbids it.
-pub(super) fn of_newer_guarantee(is: &ReportCell) -> Option<BaselineChange> {
+fn of_newer_guarantee(is: &ReportCell) -> Option<BaselineChange> {
     let change = of_new_cell(is)?.noted("the baseline predates this guarantee");
     Some(if is.is_alarm() { change } else { BaselineChange { why: ChangeReason::New, ..change } })
 }
@@ -126,66 +171,14 @@ pub(super) fn of_required(is: &ReportCell) -> BaselineChange {
     change.between(REQUIRED, found(is)).replayed(is.replay.clone())
 }
 
-/// Compares the violation rates of a guarantee that is violated in both.
-fn rate(
-    pair: &BaselinePair,
-    was: &BaselineCell,
-    is: &ReportCell,
-    told: impl Fn(ChangeReason) -> BaselineChange,
-) -> Option<BaselineChange> {
-    let (before, now) = (wilson(was.broken, pair.runs_beside(is)), wilson(is.broken_runs, is.runs));
-    let replay = is.replay.clone();
-    if apart(before, now) {
-        let way = match before.most < now.least {
-            true => "violated more often",
-            false => "violated less often: partly fixed, or harder to trigger",
-        };
-        let note = format!("{way}; {} before, {} now", percent(before), percent(now));
-        return Some(told(ChangeReason::RateMoved).noted(note).replayed(replay));
-    }
-    let same = was.broken == is.broken_runs && was.seed == is.first_broken_seed;
-    (!same).then(|| told(ChangeReason::Moved).replayed(replay))
-}
-
-/// Compares how often a guarantee that held in both was exercised.
-fn exercised(
-    pair: &BaselinePair,
-    was: &BaselineCell,
-    is: &ReportCell,
-    told: impl Fn(ChangeReason) -> BaselineChange,
-) -> Option<BaselineChange> {
-    let (before, now) = (wilson(was.held, pair.runs_beside(is)), wilson(is.held_runs, is.runs));
-    if now.most < before.least {
-        return Some(told(ChangeReason::RateMoved).noted("exercised less often"));
-    }
-    (was.held != is.held_runs).then(|| told(ChangeReason::Moved))
-}
-
-fn apart(one: Interval, other: Interval) -> bool {
-    one.most < other.least || other.most < one.least
-}
-
-fn percent(interval: Interval) -> String {
-    let whole = |millionths: u32| (millionths + 5_000) / 10_000;
-    format!("{} to {} %", whole(interval.least), whole(interval.most))
-}
-
-fn known(was: &BaselineCell) -> &'static str {
-    was.verdict.name()
-}
-
-fn known_of(was: &BaselineCell, runs: u64) -> String {
-    words(was.verdict, was.held, was.broken, runs)
-}
-
 fn found(is: &ReportCell) -> String {
-    words(is.verdict, is.held_runs, is.broken_runs, is.runs)
+    describe(is.verdict, is.held_runs, is.broken_runs, is.runs)
 }
 
-fn words(verdict: ReportVerdict, held: u64, broken: u64, runs: u64) -> String {
+fn describe(verdict: ReportVerdict, held: u64, broken: u64, runs: u64) -> String {
     match verdict {
-        ReportVerdict::Held => format!("held {held}/{runs}"),
-        ReportVerdict::Broken => format!("broken {broken}/{runs}"),
-        ReportVerdict::Unknown | ReportVerdict::NotExercised => verdict.name().to_owned(),
+        Held => format!("held {held}/{runs}"),
+        Broken => format!("broken {broken}/{runs}"),
+        Unknown | NotExercised => verdict.name().to_owned(),
     }
 }

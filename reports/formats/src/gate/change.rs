@@ -11,11 +11,11 @@ pub(super) const REQUIRED: &str = "required";
 pub enum ChangeReason {
     /// A guarantee is newly violated.
     Breaks,
-    /// A known violation is no longer found.
+    /// A frequent violation is no longer found.
     Blind,
-    /// The confidence intervals of the old and the new rate do not overlap.
+    /// A guarantee is violated significantly more often, or exercised significantly less often.
     RateMoved,
-    /// A metric is worse by more than its tolerance.
+    /// A metric is significantly worse, by more than its tolerance.
     Worse,
     /// Something is no longer run or exercised.
     NotExercised,
@@ -23,7 +23,7 @@ pub enum ChangeReason {
     Unknown,
     /// A result improved.
     Better,
-    /// A value changed within its tolerance or random variation.
+    /// A value changed, without evidence of a regression.
     Moved,
     /// A result is not in the baseline, or was not exercised there.
     New,

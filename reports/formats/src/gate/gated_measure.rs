@@ -1,6 +1,7 @@
 //! The metrics that the gate compares, and their tolerances.
 
-use crate::report::{Amount, ReportMeasures};
+use crate::report::{Amount, ReportMeasures, ReportRuns};
+use locklab_scenarios::judge::estimate::ratio;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -59,16 +60,15 @@ pub struct Tolerances {
 }
 
 impl Default for Tolerances {
-    /// Wide enough for other seeds to pass; see the tests of the gate.
     fn default() -> Self {
         Self {
             grants: 20,
             wait_median: 30,
-            wait_p99: 60,
+            wait_p99: 50,
             availability: 5,
             messages: 20,
             disk_writes: 20,
-            recovery: 100,
+            recovery: 50,
         }
     }
 }
@@ -110,8 +110,8 @@ impl GatedMeasure {
         let within = waits.and_then(|waits| waits.middle_run);
         match self {
             Self::Grants => {
-                let value = row.grants.saturating_mul(1000).checked_div(row.runs)?;
-                Some(BaselineMeasure { value, within: None })
+                let runs = Vec::from_iter(row.by_run.grants.iter().map(|grants| (*grants, 1)));
+                ratio(&runs).map(Amount::from).map(amount)
             }
             Self::WaitMedian => waits.map(|waits| BaselineMeasure {
                 value: waits.p50,
@@ -131,7 +131,34 @@ impl GatedMeasure {
         }
     }
 
-    /// Everything that a report says of a pair.
+    /// Returns its value in each run that has one, with the run's seed, in ascending order.
+    pub(super) fn sorted_samples(self, runs: &ReportRuns) -> Vec<(u64, u64)> {
+        let value = |run: usize| {
+            let permille = |part: &[u64], whole: &[u64]| {
+                part.get(run)?.saturating_mul(1000).checked_div(*whole.get(run)?)
+            };
+            match self {
+                Self::Grants => runs.grants.get(run).map(|grants| grants.saturating_mul(1000)),
+                Self::WaitMedian => runs.latency.get(run)?.map(|(p50, ..)| p50),
+                Self::WaitP99 => runs.latency.get(run)?.map(|(_, _, p99, _)| p99),
+                Self::Availability => permille(&runs.served, &runs.waited),
+                Self::Messages => permille(&runs.messages, &runs.grants),
+                Self::DiskWrites => permille(&runs.disk_writes, &runs.grants),
+                Self::Recovery => *runs.recovery.get(run)?,
+            }
+        };
+        let seeds = runs.seed.iter().enumerate();
+        let mut samples =
+            Vec::from_iter(seeds.filter_map(|(run, seed)| Some((value(run)?, *seed))));
+        samples.sort_unstable();
+        samples
+    }
+
+    pub(super) fn is_quantile(self) -> bool {
+        matches!(self, Self::WaitMedian | Self::WaitP99 | Self::Recovery)
+    }
+
+    /// Returns all metrics that are defined for a pair.
     pub(super) fn all_of(row: &ReportMeasures) -> BTreeMap<Self, BaselineMeasure> {
         Self::ALL.into_iter().filter_map(|gauge| Some((gauge, gauge.of(row)?))).collect()
     }

@@ -91,8 +91,7 @@ fn the_same_share_of_more_runs_is_no_other_rate() {
             (cell.held, cell.broken) = (cell.held.min(3), cell.broken.min(3));
         }
     });
-    assert!(changes.iter().any(|change| change.was == "broken 3/3"), "{changes:?}");
-    assert!(changes.iter().all(|change| change.why != ChangeReason::RateMoved), "{changes:?}");
+    assert_eq!(changes, []);
 }
 
 #[test]
@@ -130,12 +129,16 @@ fn a_guarantee_that_was_never_put_to_the_test_and_breaks() {
 }
 
 #[test]
-fn a_break_that_is_no_longer_found() {
-    let changes = told(|known_| {
-        let promised = known(known_, Guarantee::NoLostUpdate).promised;
-        *known(known_, Guarantee::NoLostUpdate) = BaselineCell { promised, ..cell(14, 6) };
-    });
-    let change = only(changes, "no-lost-update");
+fn a_vanished_violation_fails_only_if_it_was_frequent() {
+    let with = |broken: u64| {
+        told(|known_| {
+            let promised = known(known_, Guarantee::NoLostUpdate).promised;
+            *known(known_, Guarantee::NoLostUpdate) =
+                BaselineCell { promised, ..cell(20 - broken, broken) };
+        })
+    };
+    assert_eq!(with(2), []);
+    let change = only(with(6), "no-lost-update");
     assert_eq!(change.why, ChangeReason::Blind);
     assert_eq!((change.was.as_str(), &change.is[..5]), ("broken 6/20", "held "));
     // The seed that used to break it is the one to look at.
@@ -159,10 +162,8 @@ fn a_rate_that_moved_beyond_its_interval_and_one_that_moved_within() {
     };
     let change = only(with(3), "mutual-exclusion");
     assert_eq!(change.why, ChangeReason::RateMoved);
-    assert!(change.note.is_some_and(|note| note.starts_with("violated more often; 5 to 36 %")));
-    let change = only(with(now - 2), "mutual-exclusion");
-    assert_eq!(change.why, ChangeReason::Moved);
-    assert!(!change.why.is_regression());
+    assert!(change.note.is_some_and(|note| note.starts_with("violated more often")));
+    assert_eq!(with(now - 2), []);
 }
 
 #[test]
@@ -184,52 +185,57 @@ fn a_rate_of_tests_that_fell() {
     assert_eq!(change.note.as_deref(), Some("exercised less often"));
 }
 
+/// The changes if a metric was this percentage of its current value, with an interval of ± `margin` %.
+fn with_old_metric(metric: GatedMeasure, percent: u64, margin: Option<u64>) -> Vec<BaselineChange> {
+    told(|baseline| {
+        let old = pair(baseline).measures.get_mut(&metric).expect("it is known");
+        old.value = old.value * percent / 100;
+        let margin = margin.map(|margin| old.value * margin / 100);
+        old.within = margin.map(|it| (old.value.saturating_sub(it), old.value + it));
+    })
+}
+
 #[test]
-fn a_measure_worse_by_more_than_its_tolerance_and_one_within_it() {
-    for gauge in GatedMeasure::ALL {
-        let with = |factor: (u64, u64), within: Option<(u64, u64)>| {
-            told(|baseline| {
-                let measure = pair(baseline).measures.get_mut(&gauge).expect("it is known");
-                measure.value = measure.value * factor.0 / factor.1;
-                measure.within = within;
-            })
-        };
-        // What was known is a third of what is, or three times as much: worse one way, better
-        // the other. A lock is available all the time here, so less than that was better never.
-        let more = only(with((1, 3), None), gauge.name()).why;
-        let less = match gauge {
-            GatedMeasure::Availability => ChangeReason::Worse,
-            _ => only(with((3, 1), None), gauge.name()).why,
-        };
-        let worse = match gauge {
-            GatedMeasure::Grants => (less, more),
-            GatedMeasure::Availability => (less, more),
-            _ => (more, less),
-        };
-        assert_eq!(worse, (ChangeReason::Worse, ChangeReason::Better), "{gauge}");
-        let near = with((99, 100), None);
-        assert!(near.iter().all(|change| change.why == ChangeReason::Moved), "{gauge}: {near:?}");
-        // The runs scatter so much that it says nothing.
-        let scattered = only(with((1, 3), Some((0, u64::MAX))), gauge.name());
-        if gauge != GatedMeasure::Grants {
-            assert_eq!(scattered.why, ChangeReason::Moved, "{gauge}");
-        }
+fn a_metric_fails_only_beyond_both_its_tolerance_and_its_noise() {
+    for metric in GatedMeasure::ALL {
+        let (worse, better) = if metric.more_is_worse() { (2, 5000) } else { (300, 33) };
+        let change = only(with_old_metric(metric, worse, Some(5)), metric.name());
+        assert_eq!(change.why, ChangeReason::Worse, "{metric}");
+        assert!(change.replay.is_some());
+        assert_eq!(
+            only(with_old_metric(metric, better, Some(5)), metric.name()).why,
+            ChangeReason::Better
+        );
+        assert_eq!(with_old_metric(metric, 99, Some(0)), [], "{metric}");
+        assert_eq!(with_old_metric(metric, worse, Some(1_000_000)), [], "{metric}");
     }
+}
+
+#[test]
+fn a_baseline_without_an_interval_leaves_a_metric_undecided() {
+    let mut baseline = baseline();
+    let old = pair(&mut baseline);
+    old.runs = Some(3);
+    old.cells.values_mut().for_each(|it| (it.held, it.broken) = (it.held.min(3), it.broken.min(3)));
+    old.measures.insert(GatedMeasure::WaitMedian, BaselineMeasure { value: 1, within: None });
+    let verdict = GateVerdict::new(Some(&baseline), &REPORT, &[]).expect("comparable");
+    assert!(verdict.is_green() && verdict.other_changes().is_empty());
+    let note = verdict.undecided_note().expect("a note");
+    assert!(note.starts_with("The baseline is too small to decide 1 difference"), "{note}");
 }
 
 #[test]
 fn availability_that_falls() {
     let mut report = REPORT.clone();
     let row = report.measures.iter_mut().find(|row| (&*row.protocol, &*row.scenario) == PLACE);
-    let row = row.expect("it is there");
-    let amount = row.availability_permille.as_mut().expect("somebody waited");
-    (amount.value, amount.within) = (amount.value - 60, None);
+    let amount = row.expect("it is there").availability_permille.as_mut().expect("a client waited");
+    (amount.value, amount.within) = (940, Some((938, 942)));
     let change = only(changes(&baseline(), &report).expect("comparable"), "availability");
     assert_eq!(change.why, ChangeReason::Worse);
 }
 
 #[test]
-fn a_measure_that_can_no_longer_be_told() {
+fn a_metric_that_is_no_longer_defined_fails() {
     let mut report = REPORT.clone();
     let row = report.measures.iter_mut().find(|row| (&*row.protocol, &*row.scenario) == PLACE);
     row.expect("it is there").recovery = None;
@@ -382,39 +388,43 @@ fn of_real_processes_only_that_counts_which_chance_does_not_explain() {
         only(changes(&baseline, &live).expect("they fit"), "mutual-exclusion").why
     };
     assert!(broken > 10, "it breaks in most runs: {broken}");
-    assert_eq!(told(20 - (broken - 1), broken - 1), ChangeReason::Moved);
+    assert_eq!(changes(&real(&live, Some(cell(21 - broken, broken - 1))), &live), Ok(Vec::new()));
     assert_eq!(told(20, 0), ChangeReason::Breaks);
     let simulated = baseline();
     assert!(changes(&simulated, &live).is_err(), "the two are not of a kind");
 }
 
-/// The reason for the change when a guarantee that always held in the baseline of real processes
-/// is violated in one run of 20.
-fn one_new_violation(guarantee: &str, standing: CellAssessment) -> ChangeReason {
-    let mut live = REPORT.clone().of_processes("locklab real");
-    let baseline = real(&live, None);
-    let is_it = |cell: &&mut ReportCell| {
-        [&cell.protocol, &cell.scenario, &cell.guarantee] == ["ttl", "calm", guarantee]
-    };
-    let cell = live.cells.iter_mut().find(is_it).expect("it is there");
+/// Returns true if the gate fails when a guarantee that always held is violated in one run of 20.
+/// `promised` is whether the lock promised it before, and whether it does now.
+fn one_violation_fails(mut report: Report, guarantee: &str, promised: [bool; 2]) -> bool {
+    let is_it =
+        |it: &ReportCell| [&it.protocol, &it.scenario, &it.guarantee] == ["ttl", "calm", guarantee];
+    let index = report.cells.iter().position(is_it).expect("it is there");
+    report.cells[index].promised = promised[0];
+    let baseline = Baseline::of(&report, Tolerances::default());
+    let cell = &mut report.cells[index];
     (cell.verdict, cell.held_runs, cell.broken_runs) = (ReportVerdict::Broken, 19, 1);
-    (cell.first_broken_seed, cell.standing) = (Some(4), standing);
-    only(changes(&baseline, &live).expect("they fit"), guarantee).why
+    (cell.first_broken_seed, cell.promised) = (Some(4), promised[1]);
+    cell.standing =
+        if promised[1] { CellAssessment::Regression } else { CellAssessment::AsExpected };
+    changes(&baseline, &report).expect("they fit").iter().any(|it| it.why == ChangeReason::Breaks)
 }
 
 #[test]
-fn random_variation_never_explains_a_new_safety_violation() {
-    for guarantee in ["mutual-exclusion", "no-lost-update", "token-order"] {
-        for standing in [CellAssessment::AsExpected, CellAssessment::Regression] {
-            assert_eq!(one_new_violation(guarantee, standing), ChangeReason::Breaks);
-        }
+fn one_violation_fails_if_the_guarantee_is_or_was_promised() {
+    for promised in [[false, false], [true, false], [false, true], [true, true]] {
+        let fails = one_violation_fails(REPORT.clone(), "token-order", promised);
+        assert_eq!(fails, promised.contains(&true), "{promised:?}");
     }
 }
 
 #[test]
-fn random_variation_explains_a_missed_deadline_unless_progress_is_promised() {
-    assert_eq!(one_new_violation("progress", CellAssessment::AsExpected), ChangeReason::Moved);
-    assert_eq!(one_new_violation("progress", CellAssessment::Regression), ChangeReason::Breaks);
+fn with_real_processes_only_an_unpromised_deadline_may_be_missed_by_chance() {
+    let live = || REPORT.clone().of_processes("locklab real");
+    for guarantee in ["mutual-exclusion", "no-lost-update", "token-order", "progress"] {
+        assert_eq!(one_violation_fails(live(), guarantee, [false; 2]), guarantee != "progress");
+        assert!(one_violation_fails(live(), guarantee, [true; 2]));
+    }
 }
 
 #[test]

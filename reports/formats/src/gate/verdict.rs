@@ -1,7 +1,8 @@
 //! The gate's verdict on a report, shared by the terminal, Markdown and JUnit output.
 
 use super::change::{BaselineChange, ChangeReason, REQUIRED};
-use super::{Baseline, cells, changes};
+use super::evidence::{Assessment, FEW_RUNS};
+use super::{Baseline, assess, cells};
 use crate::report::{ExpectedViolations, Report, ReportCell, ReportVerdict};
 use crate::terminal::many;
 use crate::visible::visible_record;
@@ -15,6 +16,9 @@ pub struct GateVerdict<'a> {
     report: Cow<'a, Report>,
     regressions: Vec<BaselineChange>,
     other_changes: Vec<BaselineChange>,
+    undecided: Vec<BaselineChange>,
+    /// The smallest number of baseline runs behind an undecided difference.
+    baseline_runs: Option<u64>,
 }
 
 impl<'a> GateVerdict<'a> {
@@ -23,7 +27,7 @@ impl<'a> GateVerdict<'a> {
     ///
     /// # Errors
     ///
-    /// As [`changes`].
+    /// As [`changes`](super::changes).
     pub fn new(
         baseline: Option<&Baseline>,
         report: &'a Report,
@@ -31,17 +35,24 @@ impl<'a> GateVerdict<'a> {
     ) -> Result<Self, UsageError> {
         let report = visible_record(report);
         let all =
-            baseline.map(|baseline| changes(&visible_record(baseline), &report)).transpose()?;
+            baseline.map(|baseline| assess(&visible_record(baseline), &report)).transpose()?;
+        let Assessment { confirmed, mut unconfirmed } = all.unwrap_or_default();
         let (mut regressions, mut other_changes): (Vec<_>, Vec<_>) =
-            all.into_iter().flatten().partition(|change| change.why.is_regression());
+            confirmed.into_iter().partition(|change| change.why.is_regression());
         for cell in report.sampled().filter(|cell| violates_requirement(cell, required)) {
             if !regressions.iter().any(|change| change.is_about(cell)) {
                 other_changes.retain(|change| !change.is_about(cell));
+                unconfirmed.retain(|it| !it.change.is_about(cell));
                 regressions.push(cells::of_required(cell));
             }
         }
         regressions.extend(never_exercised(&report, required));
-        Ok(Self { report, regressions, other_changes })
+        // Violations first, then rates, then costs. A vanished violation may be a fix.
+        regressions.sort_by_key(|change| (change.why == ChangeReason::Blind, change.why));
+        let (undecided, runs): (Vec<_>, Vec<u64>) =
+            unconfirmed.iter().filter_map(|it| Some((it.undecided()?, it.runs.0))).unzip();
+        let baseline_runs = runs.into_iter().min();
+        Ok(Self { report, regressions, other_changes, undecided, baseline_runs })
     }
 
     /// The report that was judged.
@@ -57,6 +68,30 @@ impl<'a> GateVerdict<'a> {
     /// The changes that pass.
     pub fn other_changes(&self) -> &[BaselineChange] {
         &self.other_changes
+    }
+
+    /// The changes for the worse that the runs can neither confirm nor dismiss. They pass.
+    #[doc(hidden)]
+    pub fn undecided(&self) -> &[BaselineChange] {
+        &self.undecided
+    }
+
+    /// Explains the undecided changes, if there are any.
+    #[doc(hidden)]
+    pub fn undecided_note(&self) -> Option<String> {
+        let (runs, count) = (self.baseline_runs?, many(self.undecided.len(), "difference"));
+        let remedy = match runs < self.report.seeds.count {
+            true => "Run `gate --update` on the accepted code to record more",
+            false => "Record the baseline and the report with more seeds",
+        };
+        let cause = match runs < FEW_RUNS {
+            true => format!(
+                "The baseline is too small to decide {count}: it has as few as {} per scenario",
+                many(runs, "run")
+            ),
+            false => format!("There are too few runs to decide {count}"),
+        };
+        Some(format!("{cause}. {remedy}. `gate --all` lists the differences."))
     }
 
     /// Returns true if there is no regression.

@@ -8,12 +8,12 @@ use crate::advice::{LimitTable, LockLimits};
 use crate::terminal::TextStyle;
 use maud::{Markup, html};
 
-/// Renders the section.
-pub(super) fn section(table: &LimitTable) -> Markup {
+/// Renders the section. It begins with the short answer if it is the first on its page.
+pub(super) fn section(table: &LimitTable, is_first: bool) -> Markup {
     let products: Vec<&LockLimits> = table.products.iter().collect();
     html! {
         section id="limits" {
-            div class="hero" {
+            @if is_first { div class="hero" {
                 div class="takeaways" {
                     h1 { "Is this lock safe?" }
                     @for takeaway in table.takeaways() {
@@ -22,7 +22,7 @@ pub(super) fn section(table: &LimitTable) -> Markup {
                     }
                 }
                 (chart::figure(&table.products))
-            }
+            } }
             h2 { "Limits of each product" }
             p class="dim" {
                 "Without fencing, at the worst timing. Select a result to see the run behind it."
@@ -44,13 +44,13 @@ pub(super) fn limits_table(locks: &[&LockLimits]) -> Markup {
             } }
             tbody { @for limits in locks { tr {
                 th scope="row" {
-                    a href=(format!("#{}", anchor(limits))) title=(limits.about) { (limits.lock) }
+                    a href=(format!("#{}", anchor(&limits.lock))) title=(limits.about) { (limits.lock) }
                     " " small { (context(limits)) }
                 }
                 @for (heading, (style, text)) in HEADINGS.into_iter().zip(cells(limits)) {
                     td data-label=(heading) {
                         @if matches!(style, TextStyle::Bad | TextStyle::Notable) {
-                            a class=(class(style)) href=(format!("#{}", anchor(limits))) { (text) }
+                            a class=(class(style)) href=(format!("#{}", anchor(&limits.lock))) { (text) }
                         } @else {
                             span class=(class(style)) { (text) }
                         }
@@ -86,7 +86,7 @@ pub(super) fn evidence(locks: &[&LockLimits]) -> Markup {
         details class="evidence" {
             summary { "Replay commands and caveats for each lock" }
             @for limits in locks {
-                h3 id=(anchor(limits)) { (limits.lock) }
+                h3 id=(anchor(&limits.lock)) { (limits.lock) }
                 p class="dim" {
                     (prose(&limits.about)) "."
                     @if let Some(status) = &limits.validation { " Evidence: " (status) "." }
@@ -112,8 +112,8 @@ fn context(limits: &LockLimits) -> String {
     parts.into_iter().flatten().collect::<Vec<_>>().join(" \u{b7} ")
 }
 
-fn anchor(limits: &LockLimits) -> String {
-    format!("limits-{}", limits.lock.replace(|c: char| !c.is_ascii_alphanumeric(), "-"))
+pub(super) fn anchor(lock: &str) -> String {
+    format!("limits-{}", lock.replace(|c: char| !c.is_ascii_alphanumeric(), "-"))
 }
 
 fn class(style: TextStyle) -> &'static str {

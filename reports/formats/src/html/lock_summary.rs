@@ -101,7 +101,13 @@ impl<'a> Seen<'a> {
                 many(calm.len(), "scenario")
             );
             let point = SummaryPoint { tone: Rating::Good, text, scenarios: Vec::new() };
-            (unless_twice("Suitable for avoiding duplicate work."), point)
+            let headline = match self.skipped_a_double_run() {
+                true => {
+                    "Not assessed for avoiding duplicate work, because it did not run a scenario in which another lock ran a job twice."
+                }
+                false => "Suitable for avoiding duplicate work.",
+            };
+            (unless_twice(headline), point)
         } else {
             let text = "It had conflicting holders even without faults.".to_owned();
             let point = SummaryPoint { tone: Rating::Bad, text, scenarios: broken };
@@ -111,6 +117,14 @@ impl<'a> Seen<'a> {
                 point,
             )
         }
+    }
+
+    /// Returns true if another lock ran a job twice in a scenario that did not test this one for it.
+    fn skipped_a_double_run(&self) -> bool {
+        let own = self.cells("no-double-run");
+        let mut all =
+            self.report.sampled().filter(|it| it.guarantee == "no-double-run" && is_broken(it));
+        all.any(|cell| own.iter().all(|(_, scenario)| scenario.name != cell.scenario))
     }
 
     /// Reports the scenarios in which a scheduled job ran twice.

@@ -4,7 +4,8 @@ use super::lease_note::lease_note;
 use super::lock_summary::lock_summary;
 use super::products::products;
 use super::summary_point::Rating;
-use super::{address, command, costs, limits, models, moment, pair_link, places, prose};
+use super::{address, command, costs, limits, models, moment, outcomes, pair_link, places, prose};
+use crate::outcomes::OutcomeTable;
 use crate::report::{CellSource, Report, ReportCell, ReportVerdict};
 use crate::tables::{not_run, progress, verdict_count};
 use crate::terminal::many;
@@ -15,11 +16,15 @@ use std::collections::BTreeMap;
 const QUESTION: &str = "Did results match expectations?";
 
 pub(super) fn body(report: &Report) -> Markup {
+    let table = OutcomeTable::of(report);
+    let detail =
+        html! { section id="detail" class="panel" hidden tabindex="-1" aria-live="polite" {} };
     html! {
         header class="bar" {
             div {
                 nav aria-label="Sections" {
                     strong { "Locklab" }
+                    @if table.is_some() { a href="#outcomes" { "Outcomes" } }
                     @if report.limits.is_some() { a href="#limits" { "Limits" } }
                     a href="#expectations" { "Expectations" }
                     a href="#verdicts" { "Summaries" }
@@ -33,9 +38,13 @@ pub(super) fn body(report: &Report) -> Markup {
             }
         }
         main id="content" {
-            @if let Some(table) = &report.limits { (limits::section(table)) }
-            section id="expectations" { (expectations(report)) }
-            section id="detail" class="panel" hidden tabindex="-1" aria-live="polite" {}
+            @if let Some(table) = &table { (outcomes::section(table)) (detail) }
+            @if let Some(limits) = &report.limits { (limits::section(limits, table.is_none())) }
+            section id="expectations" {
+                @if table.is_some() || report.limits.is_some() { h2 { (QUESTION) } } @else { h1 { (QUESTION) } }
+                (expectations(report))
+            }
+            @if table.is_none() { (detail) }
             (verdicts(report))
             (matrix(report))
             (places::section(report))
@@ -68,7 +77,6 @@ fn expectations(report: &Report) -> Markup {
         CellSource::Simulation | CellSource::Live => pair_link(&cell.protocol, &cell.scenario),
     };
     html! {
-        @if report.limits.is_some() { h2 { (QUESTION) } } @else { h1 { (QUESTION) } }
         p {
             (many(report.protocols.len(), "lock")) " tested in " (many(report.scenarios.len(), "scenario"))
             @if report.is_of_processes() {
@@ -278,19 +286,20 @@ fn matrix(report: &Report) -> Markup {
 }
 
 fn failures(report: &Report) -> Markup {
+    let failures = report.failures.iter().filter(|run| !run.breaks.is_empty());
     html! {
         section id="failures" {
             h2 { "Example runs" }
             p class="dim" {
                 "The first run with a violation for each lock and scenario, with its story and \
-                 timeline (" (many(report.failures.len(), "run")) ")."
+                 timeline (" (many(failures.clone().count(), "run")) ")."
             }
             @if report.failures.is_empty() {
                 p { "This report includes no runs with a violation." }
             }
             @for protocol in &report.protocols {
                 @let of_it: Vec<_> =
-                    report.failures.iter().filter(|one| one.protocol == protocol.name).collect();
+                    failures.clone().filter(|one| one.protocol == protocol.name).collect();
                 @if !of_it.is_empty() {
                     details {
                         summary { b { (protocol.name) } " (" (of_it.len()) ")" }

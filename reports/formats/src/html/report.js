@@ -4,6 +4,7 @@
 const VERDICTS = [["held", "\u2713 held"], ["broken", "! broken"], ["unknown", "? unknown"], ["none", "\u2013 not exercised"]];
 const STANDINGS = ["", "unexpected", "expected result not observed", "inconclusive"];
 const detail = document.getElementById("detail");
+const START = document.getElementById("outcomes") ? "#outcomes" : "#matrix";
 const scenarioName = (row) => DATA.scenarios[row[1]]?.[0];
 const protocolName = (row) => DATA.protocols[row[0]];
 const guaranteeName = (at) => DATA.guarantees[at]?.[0] ?? "?";
@@ -154,8 +155,9 @@ function showRun(protocol, scenario, seed) {
     html("span", { class: "text" }, text)));
   const place = html("div", { id: "diagram" });
   return [`${protocol} in ${DATA.titles[s]}, seed ${seed}`, [description(p, s),
-    html("div", { class: "banner bad" }, "Violated in this run:", html("ul", null, broke)),
-    command(replay(p, s, seed)), html("h3", null, "Events around the violation"), place,
+    broke.length > 0 ? html("div", { class: "banner bad" }, "Violated in this run:", html("ul", null, broke))
+      : html("p", { class: "banner good" }, "No guarantee was violated in this run."),
+    command(replay(p, s, seed)), html("h3", null, broke.length > 0 ? "Events around the violation" : "Events"), place,
     html("details", drawn ? null : { open: "" }, html("summary", null, "Full story of the run"),
       html("ol", { class: "story" }, story)),
     html("p", null, link(`All results for ${protocol} in ${DATA.titles[s]}`, "pair", protocol, scenario))],
@@ -178,7 +180,7 @@ function open() {
   fill(detail);
   if (!show) return;
   const [title, body, after] = show(...parts);
-  fill(detail, html("header", null, html("h2", null, title), html("a", { href: "#matrix", id: "close" }, "Close")), body);
+  fill(detail, html("header", null, html("h2", null, title), html("a", { href: START, id: "close" }, "Close")), body);
   after?.();
   const chosen = [...document.querySelectorAll("a.cell")].find((cell) => cell.getAttribute("href") === location.hash);
   chosen?.setAttribute("aria-current", "true");

@@ -17,6 +17,7 @@ pub fn gate_markdown(verdict: &GateVerdict<'_>) -> String {
     };
     let mut page = format!("## {headline}\n\n{}.\n\n", verdict.counts());
     list(verdict.regressions(), &mut page);
+    page.extend(verdict.undecided_note().map(|note| format!("{WARNING} {note}\n\n")));
     expected_violations(&expected, &mut page);
     if !verdict.other_changes().is_empty() {
         page.push_str("<details><summary>Other changes</summary>\n\n");

@@ -6,11 +6,12 @@ use locklab_protocols::profiles;
 use locklab_protocols::stable_hash::StableHasher;
 use locklab_protocols::text::UsageError;
 use locklab_protocols::time::nanos;
-use locklab_scenarios::promise;
+use locklab_scenarios::catalogue::guests::{MAX_COMPARED, missing_capability};
 use locklab_scenarios::registry::{RegisteredLock, Registry};
 use locklab_scenarios::scenario::{Scenario, SettingsTable};
 use locklab_scenarios::sim::fault::Tier;
 use locklab_scenarios::sim::fault::{Fault, FaultDuration};
+use locklab_scenarios::{catalogue, promise};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -240,6 +241,12 @@ impl ReportContext<'_> {
             for entry in self.registry.entries() {
                 let lock = entry.build(scenario);
                 let Some(why) = scenario.why_not_for(lock.as_ref()) else { continue };
+                let is_built_in = catalogue::contains(&self.calls.call(&scenario.name));
+                let is_explained = is_built_in && self.registry.entries().len() <= MAX_COMPARED;
+                let why = is_explained
+                    .then(|| missing_capability(scenario, entry))
+                    .flatten()
+                    .unwrap_or(why);
                 let protocol = entry.name().to_owned();
                 match not_run[first..].iter_mut().find(|known| known.why == why) {
                     Some(known) => known.protocols.push(protocol),

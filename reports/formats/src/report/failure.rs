@@ -97,7 +97,14 @@ impl ReportFailure {
             let run = (&cell.protocol, &cell.scenario, cell.first_broken_seed?);
             seen.insert(run).then_some(run)
         });
-        let runs: Vec<(&String, &String, u64)> = first.collect();
+        Self::replay_all(&Vec::from_iter(first), ran)
+    }
+
+    /// Replays runs, each given as its lock, scenario and seed.
+    pub(super) fn replay_all(
+        runs: &[(&String, &String, u64)],
+        ran: &ReportContext<'_>,
+    ) -> Vec<Self> {
         let tell = |(protocol, name, seed): &(&String, &String, u64)| {
             let scenario = ran.scenarios.iter().find(|known| known.name == **name)?;
             let lock = ran.registry.build(protocol, scenario).ok()?;

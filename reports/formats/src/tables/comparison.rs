@@ -2,13 +2,16 @@
 
 use super::findings::wrong_cells;
 use super::harms::harms;
+use super::outcomes::outcomes;
 use super::{SummaryTable, detail, findings, glance, limits, measures, models};
 use crate::advice::DANGER;
+use crate::outcomes::OutcomeTable;
 use crate::report::{Report, ReportMeasures, ReportNotRun, ReportPartial, ReportVerdict};
 use crate::report_exit::has_untested_lock;
 use crate::terminal::{Terminal, TextStyle, many, percent};
 use crate::visible::visible_record;
 use crate::{checks, scenario_title};
+use locklab_scenarios::catalogue::guests::MAX_COMPARED;
 use locklab_scenarios::search::failure_rate_at_most;
 use std::collections::BTreeMap;
 
@@ -64,28 +67,56 @@ pub fn comparison(report: &Report, terminal: &Terminal) -> String {
     page
 }
 
-/// So many locks a person reads through. The tables of more fill a thousand lines, and scroll the answers away.
-const READABLE: usize = 8;
-
-/// The page of a report at a terminal, as far as people read it: of many locks the answers, and what is not as it should be.
+/// The default output of a comparison. For the whole catalogue, it has the table of outcomes, or
+/// with many locks their limits, and the unexpected results.
 pub fn in_short(report: &Report, terminal: &Terminal) -> String {
     let shown = &*visible_record(report);
+    if let Some(table) = OutcomeTable::of(shown) {
+        return outcomes(&table, terminal) + &conclusion(shown, terminal);
+    }
     let is_catalogue = report.scenarios.iter().any(|scenario| scenario.name.starts_with(DANGER))
         && report.scenarios.len() > 2 * FEW
         && report.partial.is_none();
-    if !is_catalogue || report.protocols.len() <= READABLE || !report.checks.is_empty() {
+    if !is_catalogue || report.protocols.len() <= MAX_COMPARED || !report.checks.is_empty() {
         return comparison(report, terminal);
     }
     let table = SummaryTable::of(shown);
     let wrong = wrong_cells(&table, &shown.calls(), terminal);
     let left_out = not_run(shown).into_iter().chain(cut_short(shown));
     let left_out: String = left_out.map(|line| terminal.wrap(&line, 4) + "\n").collect();
-    let more = "For every guarantee and scenario, with costs and replay commands, use `--html FILE`, \
-         `--format details` or `--protocol LOCK`.";
+    let more = "For every guarantee and scenario, with costs and replay commands, use `--html FILE` or \
+         `--format details`. To compare up to eight locks side by side, name them.";
     let limits = shown.limits.as_ref().map(|table| limits(table, terminal)).unwrap_or_default();
     let heading = terminal.paint(TextStyle::Bold, "Did results match expectations?");
     let (more, summary) = (terminal.wrap(more, 0), summary(&table, terminal));
     format!("{limits}{heading}\n{left_out}{more}\n{wrong}\n{summary}\n")
+}
+
+/// Returns what follows the table of outcomes: any unexpected results, and one line on all runs.
+fn conclusion(report: &Report, terminal: &Terminal) -> String {
+    let mut page = wrong_cells(&SummaryTable::of(report), &report.calls(), terminal);
+    if !report.checks.is_empty() {
+        page += &format!("\n{}", models(report, terminal));
+    }
+    let (runs, scenarios) = (many(report.runs(), "run"), many(report.scenarios.len(), "scenario"));
+    let text =
+        format!("{runs} of {scenarios}; {}. `--format details` shows them all.", outcome(report));
+    page + &terminal.wrap(&text, 0) + "\n"
+}
+
+/// Says whether the results match the promises and expectations.
+fn outcome(report: &Report) -> String {
+    match (report.sampled().filter(|cell| cell.is_complaint()).count(), report.partial) {
+        (0, None) if report.asks_nothing() => "no guarantee is promised here".to_owned(),
+        (0, None) if has_untested_lock(report) => "INCONCLUSIVE: a lock was not tested".to_owned(),
+        (0, None) if report.expected_violations().summary().is_some() => {
+            "no unexpected results".to_owned()
+        }
+        (0, None) => "all results are as expected".to_owned(),
+        (0, Some(_)) => "no unexpected results so far".to_owned(),
+        (1, _) => "1 result is UNEXPECTED".to_owned(),
+        (count, _) => format!("{count} results are UNEXPECTED"),
+    }
 }
 
 /// The scenarios in which costs are shown.
@@ -192,17 +223,7 @@ pub(crate) fn verdict_count(report: &Report) -> String {
 fn summary(table: &SummaryTable<'_>, terminal: &Terminal) -> String {
     let report = table.report;
     let runs = report.runs();
-    let complaints = report.sampled().filter(|cell| cell.is_complaint()).count();
-    let violations = report.expected_violations().summary();
-    let outcome = match (complaints, report.partial) {
-        (0, None) if report.asks_nothing() => "no guarantee is promised here".to_owned(),
-        (0, None) if has_untested_lock(report) => "INCONCLUSIVE: a lock was not tested".to_owned(),
-        (0, None) if violations.is_some() => "no unexpected results".to_owned(),
-        (0, None) => "all results are as expected".to_owned(),
-        (0, Some(_)) => "no unexpected results so far".to_owned(),
-        (1, _) => "1 result is UNEXPECTED".to_owned(),
-        _ => format!("{complaints} results are UNEXPECTED"),
-    };
+    let (outcome, violations) = (outcome(report), report.expected_violations().summary());
     let seeds = match (report.is_of_processes(), report.partial) {
         (true, _) => "live".to_owned(),
         (false, None) => report.seeds.to_string(),

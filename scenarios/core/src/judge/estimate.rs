@@ -36,15 +36,21 @@ const T: [u64; 30] = [
 /// The same for more degrees of freedom than are listed: that of 30, which is on the safe side.
 const T_OF_MANY: u64 = 2_043;
 
+/// Thousandths of Student's t for the 95 % interval of a mean; `None` with fewer than two runs.
+pub fn t_permille(runs: u64) -> Option<u64> {
+    let index = usize::try_from(runs.checked_sub(2)?).ok()?;
+    Some(T.get(index).copied().unwrap_or(T_OF_MANY))
+}
+
 /// Thousandths of the sum of the first over the sum of the second; each pair is a run. `None` if
 /// the second sum is zero.
-pub(super) fn ratio(runs: &[(u64, u64)]) -> Option<Estimate> {
+pub fn ratio(runs: &[(u64, u64)]) -> Option<Estimate> {
     let whole = |number: u64| i128::from(number);
     let above: i128 = runs.iter().map(|(above, _)| whole(*above)).sum();
     let below: i128 = runs.iter().map(|(_, below)| whole(*below)).sum();
     let value = (above * 1000).checked_div(below)?;
     let count = runs.len() as u128;
-    let within = (count >= 2).then(|| {
+    let within = t_permille(runs.len() as u64).map(|t| {
         // How far each run is from what the ratio makes of it, in thousandths.
         let rest = |(a, b): &(u64, u64)| {
             (whole(*a) * 1000).saturating_sub(whole(*b).saturating_mul(value)).unsigned_abs()
@@ -52,7 +58,6 @@ pub(super) fn ratio(runs: &[(u64, u64)]) -> Option<Estimate> {
         let squares = runs.iter().map(|run| rest(run).saturating_pow(2));
         let squares = squares.fold(0, u128::saturating_add);
         let spread = (squares.saturating_mul(count) / (count - 1)).isqrt() + 1;
-        let t = T.get(runs.len() - 2).copied().unwrap_or(T_OF_MANY);
         let below = u128::try_from(below).unwrap_or(1);
         let half = saturated(spread.saturating_mul(u128::from(t)).div_ceil(1000 * below));
         let value = saturated(value.unsigned_abs());
@@ -81,20 +86,20 @@ fn saturated(number: u128) -> u64 {
 /// of which nothing can be said with 95 % confidence. They are sorted here.
 pub(super) fn middle(mut runs: Vec<u64>) -> Option<(u64, u64)> {
     runs.sort_unstable();
-    let skipped = skipped(runs.len() as u64)?;
+    let skipped = runs_beyond_median_bound(runs.len() as u64)?;
     let from = usize::try_from(skipped).ok()?;
     Some((runs[from], runs[runs.len() - 1 - from]))
 }
 
 /// The number of sorted values that may be left out at either end, so that what is left holds
 /// the middle with 95 % confidence.
-fn skipped(count: u64) -> Option<u64> {
+pub fn runs_beyond_median_bound(count: u64) -> Option<u64> {
     if count < 6 {
         return None;
     }
     if count > 100 {
         // Half of them, less 1.96 standard deviations of a fair coin, rounded outwards.
-        let deviations = (count * 9604).isqrt() + 1;
+        let deviations = count.checked_mul(9604)?.isqrt() + 1;
         return Some((count * 50).saturating_sub(deviations) / 100 - 1);
     }
     // The chance that at most `k` of the values are below the middle is a sum of binomials over

@@ -32,8 +32,8 @@
 use crate::any_lock::AnyLock;
 use crate::any_lock::applicability::why_inapplicable;
 use crate::catalogue;
-use crate::promise;
 use crate::scenario::{ExpectedVerdict, KnownLocks, Scenario};
+use crate::{promise, questions};
 use locklab_protocols::application::{Arrivals, Purpose};
 use locklab_protocols::contract::{Assumption, Guarantee, Semantics};
 use locklab_protocols::spec::Goal;
@@ -54,7 +54,7 @@ pub enum Demand {
 
 /// The demand on this scenario for a guarantee that the lock promises there.
 pub fn demand(guarantee: Guarantee, lock: &dyn AnyLock, scenario: &Scenario) -> Demand {
-    if !can_be_tried(guarantee, lock, scenario) {
+    if !can_be_tried(guarantee, lock, scenario) || is_unpredicted(lock.name(), &scenario.name) {
         Demand::Nothing
     } else if scenario
         .faults
@@ -71,11 +71,17 @@ pub fn demand(guarantee: Guarantee, lock: &dyn AnyLock, scenario: &Scenario) -> 
     }
 }
 
-/// Returns true for a lock of somebody's own in a scenario of the catalogue: its times are made for the
-/// locks on the shelf. What it puts to the test there is told, and nothing is demanded.
+/// Returns true if a built-in scenario was not timed for this lock, as for any user's lock. What it
+/// exercises is then reported, but not required.
 pub fn is_a_stranger(lock: &str, scenario: &str) -> bool {
     let is_async = catalogue::ASYNC.iter().any(|(name, _)| *name == scenario);
-    KnownLocks::shelf().get(lock).is_none() && (is_async || catalogue::contains(scenario))
+    is_unpredicted(lock, scenario)
+        || KnownLocks::shelf().get(lock).is_none() && (is_async || catalogue::contains(scenario))
+}
+
+/// Returns true if a scenario runs on this lock only for the sake of a comparison.
+fn is_unpredicted(lock: &str, scenario: &str) -> bool {
+    questions::contains(scenario) || catalogue::guests::is_guest(lock, scenario)
 }
 
 /// Returns true if a guarantee means anything with this workload: one on jobs asks for some.

@@ -1,6 +1,7 @@
 //! One fault at one timing, as a scenario whose name is enough to rebuild it.
 
 use super::Conditions;
+use crate::questions::Question;
 use crate::scenario::{ClientSettings, Scenario, at, crash, pause};
 use crate::story::span;
 use locklab_protocols::contract::{Fencing, Trigger};
@@ -218,6 +219,22 @@ impl Trial {
     /// Returns the fault's duration, or the distance of a clock jump.
     pub fn size(&self) -> Duration {
         self.size
+    }
+
+    /// Returns the row of the comparison that has its fault, if one does.
+    #[doc(hidden)]
+    pub fn question(&self) -> Option<Question> {
+        use Injection::*;
+        Some(match self.injection {
+            Nothing | Rollout => return None,
+            Pause => Question::HolderPauses,
+            HolderLoss => Question::HolderCrashes,
+            HolderCut => Question::HolderPartitioned,
+            LeaderSplit | MinoritySplit | ServerCut | SplitBrain => Question::ServersPartitioned,
+            LeaderRestart | QuorumRestart | MemberRestart | FullRestart => Question::ServerRestarts,
+            LeaderLoss | SlowElection | ServerLoss | UnreplicatedLoss => Question::ServerLost,
+            ServerClockJump | ClientClockJump => Question::ClockJumps,
+        })
     }
 
     /// Returns how long the holder is paused in addition to the fault, if it is.

@@ -13,6 +13,10 @@ use locklab_sim::fault::{ClockRate, FaultDuration, FaultSpec, StrikeTime, Target
 use locklab_sim::network::Delay;
 use std::time::Duration;
 
+/// Ends the name of a scenario whose values were overridden, so that its results are not mistaken
+/// for the original's.
+pub const OVERRIDES_SUFFIX: &str = "-own-numbers";
+
 /// The number of critical sections that may pass before a fault is injected.
 const SECTIONS: u32 = 5;
 

@@ -1,0 +1,95 @@
+//! The scenarios behind the table of `compare`, and the run behind each of its cells.
+
+use crate::error::CliError;
+use crate::named::{self, library};
+use crate::own_numbers::OwnNumberOptions;
+use locklab_formats::ReplayCommands;
+use locklab_formats::advice::LimitTable;
+use locklab_formats::outcomes::Answer;
+use locklab_formats::report::{Report, ReportContext, Seeds};
+use locklab_formats::terminal::many;
+use locklab_protocols::contract::Fencing;
+use locklab_scenarios::catalogue::guests::MAX_COMPARED;
+use locklab_scenarios::program;
+use locklab_scenarios::questions::{self, COST, Question};
+use locklab_scenarios::registry::{RegisteredLock, Registry};
+use locklab_scenarios::scenario::Scenario;
+use locklab_scenarios::story::span;
+use locklab_scenarios::suite::Suite;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+/// The settings besides the lease that decide the outcome of a fault.
+const DECISIVE_SETTINGS: [&str; 3] = ["persist", "expiry", "keepalive"];
+
+/// Returns true if these locks are few enough for one table.
+pub(super) fn fit_a_table(locks: &Registry) -> bool {
+    locks.entries().len() <= MAX_COMPARED
+}
+
+/// Returns the scenarios of the table; none if the locks are too many.
+pub(super) fn scenarios(locks: &Registry) -> Vec<Scenario> {
+    let all = Question::ALL.into_iter().flat_map(|question| scenarios_of(question, locks));
+    if fit_a_table(locks) { all.chain(questions::find(COST, None)).collect() } else { Vec::new() }
+}
+
+fn scenarios_of(question: Question, locks: &Registry) -> impl Iterator<Item = Scenario> {
+    let has_library = library::any_in(locks);
+    let has_tokens =
+        locks.entries().iter().any(|it| it.build(&Scenario::default()).semantics().fenced);
+    let cases = question.cases(None).into_iter().filter(move |case| case.is_basic || !has_library);
+    cases.map(|case| case.scenario).filter(move |it| has_tokens || it.fencing == Fencing::None)
+}
+
+/// Measures the limits of these locks at the worst timing; `None` if one is a real library.
+pub(super) fn limits(locks: &Registry, overrides: &OwnNumberOptions) -> Option<LimitTable> {
+    let entries = locks.names().into_iter().map(|name| program::locks().entry(name).ok());
+    Some(LimitTable::measure(&entries.collect::<Option<Vec<_>>>()?, &overrides.conditions()))
+}
+
+/// Begins the description of each lock in a report with its configuration.
+pub(super) fn state_configurations(report: &mut Report, locks: &Registry, lease: Option<Duration>) {
+    let has_servers_row = !library::any_in(locks);
+    for (described, lock) in report.protocols.iter_mut().zip(locks.entries()) {
+        let configuration = configuration(lock, lease, has_servers_row);
+        described.about = format!("{configuration}; {}", described.about);
+    }
+}
+
+fn configuration(entry: &RegisteredLock, lease: Option<Duration>, has_servers_row: bool) -> String {
+    let lock = entry.build(&Scenario::default());
+    let servers = (!has_servers_row).then(|| many(lock.servers(), "server"));
+    let kind = if lock.semantics().renews { "renewed" } else { "fixed" };
+    let lease = match entry.default_lease().map(|default| lease.unwrap_or(default)) {
+        Some(lease) => format!("{kind} {} lease", span(lease)),
+        None => "no lease setting".to_owned(),
+    };
+    let settings = entry.description().settings.iter();
+    let settings = settings.filter(|it| DECISIVE_SETTINGS.contains(&&*it.key));
+    let settings = settings.map(|it| format!("{} = {}", it.key, it.default));
+    Vec::from_iter(servers.into_iter().chain([lease]).chain(settings)).join(", ")
+}
+
+/// Computes one cell as `compare` does by default. The registry has one lock.
+pub(super) fn answer(
+    question: Question,
+    registry: &Registry,
+    overrides: &OwnNumberOptions,
+) -> Result<(Answer, ReplayCommands), CliError> {
+    let (all, mut calls) = named::scenarios(&[], registry)?;
+    let mut scenarios = overrides.put_into(all, registry, &mut calls)?;
+    let own = Vec::from_iter(scenarios_of(question, registry).map(|scenario| scenario.name));
+    scenarios.retain(|scenario| {
+        let name = calls.call(&scenario.name);
+        name == COST || own.contains(&name) || question.related_scenarios().contains(&&*name)
+    });
+    let seeds = match library::any_in(registry) {
+        true => Seeds::all(1, library::DEFAULT_SEEDS),
+        false => Seeds::while_in_doubt(1),
+    };
+    let suite = Suite::new(registry, &scenarios, 1..1 + seeds.count).while_in_doubt(seeds.at_least);
+    let found = suite.with_witnesses().run(&|_| {}, &AtomicBool::new(false));
+    let context = ReportContext { registry, scenarios: &scenarios, seeds, calls: &calls };
+    let report = Report { limits: limits(registry, overrides), ..Report::of(&found, &context) };
+    Ok((Answer::of(&report, registry.names()[0], question), calls))
+}
