@@ -69,6 +69,8 @@ pub mod catalogue;
 mod check;
 mod checked;
 mod cuts;
+#[doc(hidden)]
+pub mod defaults;
 mod expander;
 mod explore;
 pub mod fencing;

@@ -6,6 +6,7 @@
 
 use crate::catalogue;
 use crate::check::{CheckReport, Limits, check_with};
+use crate::defaults::derived_models;
 use crate::explore::Explorer;
 use crate::one_client;
 use crate::reduction::Reductions;
@@ -220,7 +221,8 @@ fn boxed(config: ModelConfig<Erased>) -> Box<dyn ModelCheck> {
 
 /// Returns the default checks: the configurations of these locks and of the storage alone. If a
 /// number of servers is given, single-server protocols are skipped. Unless a number of clients is
-/// given, deeper configurations with one client are derived from those that limit the faults.
+/// given, deeper configurations with one client are derived from those that limit the faults. A
+/// lock without configurations gets one with one fault.
 pub fn model_checks(locks: &[Description], size: ModelSize) -> Vec<Box<dyn ModelCheck>> {
     let is_there = |config: &ModelConfig<Erased>| {
         locks.iter().any(|lock| lock.name == config.setting.protocol.name())
@@ -233,6 +235,8 @@ pub fn model_checks(locks: &[Description], size: ModelSize) -> Vec<Box<dyn Model
         configs
     };
     let of_locks = of_families(locks, of_family).into_iter().filter(is_there);
+    let of_locks =
+        of_locks.chain(locks.iter().filter_map(|it| derived_models(it, size).into_iter().next()));
     let of_storage = catalogue::storage_configs(size);
     of_locks.chain(of_storage.iter().map(ModelConfig::erased)).map(boxed).collect()
 }

@@ -1,10 +1,12 @@
 //! Random walks, which go far beyond the exhaustive bounds but prove nothing.
 //!
-//! A walk picks uniformly among the enabled steps until none is left, a guarantee is violated, or
+//! A walk picks at random among the enabled steps until none is left, a guarantee is violated, or
 //! the length limit is reached. Each walk's randomness is derived from its index and the seed with
 //! a stable hash, so any walk can be reproduced on its own. (stateright's simulation checker does
 //! not number its walks, may change its generator between releases, and checks the time only once
 //! per second.)
+
+mod mix;
 
 use crate::action::SystemAction;
 use crate::cuts::Bound;
@@ -14,7 +16,7 @@ use locklab_core::contract::{Guarantee, Protocol};
 use locklab_core::model::Bounds;
 use locklab_core::model::ModelConfig;
 use locklab_core::spec::{Goal, Verdict};
-use locklab_core::stable_hash::StableHasher;
+use mix::Mix;
 
 /// The number of walks after which interned components are discarded, to bound memory use.
 const FORGET_EVERY: u64 = 1 << 12;
@@ -154,14 +156,12 @@ fn one<P: Protocol>(
     walks: WalkLimits,
     number: u64,
 ) -> (Vec<SystemAction>, Option<Guarantee>) {
-    let mut state = model.begin();
+    let (mut state, mix) = (model.begin(), Mix::new(walks.seed, number));
     let (mut way, mut moves) = (Vec::new(), Vec::new());
     while way.len() < walks.longest {
         moves.clear();
         model.actions_of(&state, &mut moves);
-        let Some(choices) = std::num::NonZeroU64::new(moves.len() as u64) else { break };
-        let drawn = StableHasher::hash_of(&(walks.seed, number, way.len() as u64));
-        let action = moves[(drawn % choices) as usize];
+        let Some(action) = mix.pick(model, &state, &mut moves, way.len()) else { break };
         let Some(next) = model.successor(&state, action) else { break };
         way.push(action);
         state = next.state;

@@ -41,7 +41,8 @@
 //! # A complete example
 //!
 //! This minimal lock has one server, which grants the lock to the first client that requests it
-//! until that client releases it. The test suite finds both of its flaws: a crashed owner keeps the
+//! until that client releases it. It declares no [promises](Protocol::promises), so it is tested
+//! for the basic ones. A comparison also shows two flaws that those allow: a crashed owner keeps the
 //! lock forever, and the server reuses tokens after a crash.
 //!
 //! ```
@@ -113,6 +114,7 @@
 //! announces its mode separately from the acquire, so the events and messages of a plain lock do
 //! not mention modes.
 
+mod default_promises;
 mod effects;
 mod erased;
 mod event;
@@ -130,6 +132,8 @@ mod protocol;
 pub(crate) mod scripted;
 mod server_view;
 mod session_event;
+#[doc(hidden)]
+pub mod step_rules;
 
 pub use effects::{Effect, EffectList, Effects, Span, TimerExpiry};
 pub(crate) use erased::TypedServers;

@@ -1,11 +1,13 @@
 //! `locklab check`: every interleaving of a small system, within bounds.
 
 mod artifacts;
+mod beyond;
 mod exhaustive;
 mod timed;
 mod walks;
 
 use super::error::CliError;
+use super::jobs::Jobs;
 use super::note;
 use super::output;
 use clap::{ArgGroup, Args, value_parser};
@@ -64,6 +66,8 @@ pub(super) struct Check {
     /// Write a JSON report to FILE
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) jobs: Jobs,
     /// Do not print progress, notes or counterexamples
     #[arg(long, short)]
     quiet: bool,
@@ -184,7 +188,7 @@ impl Check {
     }
 
     fn limits(&self) -> Limits {
-        let threads = std::thread::available_parallelism().map_or(1, usize::from);
+        let threads = rayon::current_num_threads();
         let states = usize::from(self.million_states) * 1_000_000;
         Limits { threads, breadth: states.min(MAX_BREADTH), states }
     }

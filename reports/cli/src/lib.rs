@@ -300,7 +300,7 @@ fn done(arguments: Arguments) -> Result<Exit, CliError> {
         Some(Command::Mutants(mutants)) => mutants.run(&terminal),
         Some(Command::Trial) => trial::run(),
         Some(Command::Merge(merge)) => merge.run(&terminal),
-        Some(Command::Check(check)) => check.run(&terminal),
+        Some(Command::Check(check)) => check.jobs.limit(|| check.run(&terminal)),
         Some(Command::Explore(explore)) => explore.run(),
         #[cfg(unix)]
         Some(Command::Live(live)) => live.run(&terminal),

@@ -25,7 +25,7 @@ pub use theorem::THEOREM;
 
 use crate::exit::Exit;
 use crate::terminal::many;
-use locklab_models::{CheckOutcome, LandmarkResult, ModelCheck};
+use locklab_models::{CheckOutcome, LandmarkResult, ModelCheck, WalkReport, WalkViolation};
 use locklab_protocols::contract::{Guarantee, Protocol, Sharing};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -199,6 +199,32 @@ fn bounds(subject: &dyn ModelCheck) -> String {
 }
 
 impl CheckedConfiguration {
+    /// Records the violation that random walks found, if any. Its states are the steps of the walks.
+    #[doc(hidden)]
+    pub fn of_walk(subject: &dyn ModelCheck, walked: &WalkReport) -> Option<Self> {
+        let WalkViolation { guarantee, reason, story, .. } = walked.broken.clone()?;
+        let outcome = CheckOutcome::Broken { reason, story, route: Vec::new() };
+        let sharing = subject.system().lock.semantics().sharing;
+        Some(Self {
+            protocol: subject.protocol().to_owned(),
+            about: format!("random walks with {}", subject.about()),
+            bounds: subject.bounds().to_string(),
+            cuts: vec![BoundHits { bound: "any".to_owned(), moves: walked.cuts }],
+            states: walked.moves,
+            generated: walked.moves,
+            guarantees: vec![CheckedGuarantee::of(guarantee, &outcome, &[], sharing)],
+            missed: Vec::new(),
+            landmarks: Vec::new(),
+        })
+    }
+
+    /// The names of the guarantees that are violated although they should hold.
+    #[doc(hidden)]
+    pub fn unexpected_violations(&self) -> impl Iterator<Item = &str> {
+        let broken = self.guarantees.iter().filter(|it| it.verdict == CheckVerdict::Broken);
+        broken.filter(|it| it.expected != CheckVerdict::Broken).map(|it| it.guarantee.as_str())
+    }
+
     /// The result of a check of this configuration.
     pub fn of(subject: &dyn ModelCheck, report: &locklab_models::CheckReport) -> Self {
         let count = |states: usize| u64::try_from(states).unwrap_or(u64::MAX);

@@ -21,6 +21,7 @@ use super::promise::Promise;
 use super::protocol::{AgreementResult, Protocol, Role, Semantics, ServerStates, Servers};
 use crate::application::Scheduler;
 use crate::id::{ClientId, LockId, NodeId, Owner, ServerId};
+use node::RuleCheck;
 use std::any::{Any, TypeId};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -36,6 +37,7 @@ pub struct Erased {
     own: BTreeMap<NodeId, Self>,
     /// The name that replaces the protocol's own.
     name: Option<&'static str>,
+    rules: RuleCheck,
 }
 
 /// The kind of a node of a lock protocol.
@@ -248,7 +250,14 @@ impl<P: Portable> AnyProtocol for P {
 impl Erased {
     /// Erases the types of a protocol.
     pub fn new<P: Portable>(protocol: P) -> Self {
-        Self { usual: Arc::new(protocol), own: BTreeMap::new(), name: None }
+        Self { usual: Arc::new(protocol), own: BTreeMap::new(), name: None, rules: RuleCheck::Off }
+    }
+
+    /// Checks each step of its servers against their [rules](super::step_rules).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn checking_steps(self) -> Self {
+        Self { rules: RuleCheck::Followed, ..self }
     }
 
     /// Renames the protocol, for example after the product that it models.
@@ -344,6 +353,7 @@ impl Protocol for Erased {
                 own.usual.register_client(client, &mut server);
             }
         }
+        server.1 = self.rules;
         server
     }
 
@@ -385,7 +395,12 @@ impl Protocol for Erased {
         by: ServerId,
         facts: &mut Facts,
     ) -> AgreementResult {
-        self.usual.agreement(servers, by, facts)
+        match servers.get(by).map(|server| server.1) {
+            Some(RuleCheck::Broken(rule)) => {
+                AgreementResult::Broken(format!("a step of {by} breaks the rule that {rule}"))
+            }
+            _ => self.usual.agreement(servers, by, facts),
+        }
     }
 
     fn semantics(&self) -> Semantics {

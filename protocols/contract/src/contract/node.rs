@@ -20,6 +20,10 @@ pub trait Node: Clone + Eq + Hash + Debug + Send + Sync + 'static {
     /// The state that survives a crash; `()` for a node without persistent state.
     type Disk: Disk;
 
+    /// The rules that the model checker applies to each step of a server.
+    #[doc(hidden)]
+    const STEP_RULES: &'static [super::step_rules::StepRule<Self>] = &[];
+
     /// Handles one input and appends the resulting effects, in order.
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>);
 

@@ -92,8 +92,20 @@ pub trait Protocol: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {
 
     /// Returns the protocol's promises. For a guarantee that holds under alternative sets of
     /// assumptions, return one promise per set.
+    ///
+    /// By default, a lock promises the safety that its [semantics](Self::semantics) imply, on any
+    /// network:
+    ///
+    /// - The servers never record conflicting owners.
+    /// - Two clients never hold the lock at once. If it has a lease, this assumes exact clocks and
+    ///   no client pauses.
+    /// - If it is fenced, its tokens increase, and no update of fenced data is lost.
+    ///
+    /// These assume that synced writes survive a crash or, if the servers have no disk, that they
+    /// do not crash. Progress is not among them, because it depends on the lock's timeouts. To
+    /// promise nothing, return an empty list.
     fn promises(&self) -> Vec<Promise> {
-        Vec::new()
+        super::default_promises::of(self)
     }
 
     /// Checks protocol-specific invariants after every server step, using the running servers'

@@ -11,7 +11,7 @@ impl<P: Portable> ModelConfig<P> {
         let Self { setting, servers, bounds, constraint, prelude, alike, readings, .. } = self;
         let SystemConfig { protocol, clients, workload, fencing } = setting;
         let setting = SystemConfig {
-            protocol: Erased::new(protocol.clone()),
+            protocol: Erased::new(protocol.clone()).checking_steps(),
             clients: *clients,
             workload: workload.clone(),
             fencing: *fencing,

@@ -76,6 +76,7 @@ mod overload;
 mod promises;
 mod read;
 mod replication;
+mod rules;
 mod server;
 pub mod service;
 mod settings;

@@ -3,6 +3,7 @@
 use super::disk::RaftDisk;
 use super::message::RaftMessage;
 use super::server::{Outbox, RaftServer, RaftTimer};
+use locklab_contract::contract::step_rules::StepRule;
 use locklab_contract::contract::{Effects, Input, InputOf, Node};
 use locklab_contract::id::{ClientId, Incarnation, NodeId, ServerId};
 
@@ -10,6 +11,8 @@ impl Node for RaftServer {
     type Message = RaftMessage;
     type Timer = RaftTimer;
     type Disk = RaftDisk;
+
+    const STEP_RULES: &'static [StepRule<Self>] = super::rules::RULES;
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
         let mut out = Outbox::default();

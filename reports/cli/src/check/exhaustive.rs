@@ -1,5 +1,6 @@
 //! `locklab check` without `--timed` or `--walk`: the fencing theorem and the locks' configurations.
 
+use super::beyond::Beyond;
 use super::{Check, Watch, artifacts, chosen};
 use crate::error::CliError;
 use crate::note;
@@ -19,7 +20,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 const LEGEND: &str = "The fencing column shows whether checking tokens on reads and writes prevents \
     lost updates. Each lock is checked in several configurations. The states column is their total. \
     The clients, acquires and faults columns show the bounds of one main configuration; \
-    counterexamples may come from other configurations. `--details` prints each configuration, with \
+    counterexamples may come from other configurations, or from random walks beyond all bounds. \
+    Clocks are not modelled, so a mistake in measuring a lease goes unnoticed; `search` tests those. \
+    `--details` prints each configuration, with \
     its other guarantees and its counterexamples.";
 
 /// Returns the instances of the theorem: two with all premises, and one without each.
@@ -80,12 +83,19 @@ impl Check {
             report.checks.push(checked);
             results.push((subject, found));
         }
+        let (size, missing) = (self.size.size()?, total - report.checks.len());
+        let checked =
+            locks.iter().filter(|lock| checks.iter().any(|it| it.protocol() == lock.name));
+        for lock in checked.take_while(|_| is_running()) {
+            Beyond { check: self, lock, size, stop: &stop, table: &mut table, report: &mut report }
+                .run();
+        }
         if !is_running() {
             // A row would claim more than the finished configurations show.
             report.checks.iter().for_each(|checked| self.print_page(checked, terminal));
-            let missing = total - report.checks.len();
-            let text =
-                format!("interrupted with {missing} checks remaining; no report was written");
+            let text = format!(
+                "interrupted with {missing} checks and the walks remaining; no report was written"
+            );
             note(false, &text);
             return Ok(Exit::Stopped);
         }

@@ -31,6 +31,9 @@ struct Row {
     finding: Finding,
     /// The guarantees that have a counterexample with the default settings.
     violated: BTreeSet<String>,
+    /// The guarantees that have a counterexample in any configuration that expects none.
+    unexpected: BTreeSet<String>,
+    notes: Vec<String>,
     /// The other settings with which fencing is known to be unsafe.
     unsafe_with: Vec<String>,
     /// The other settings or workloads that were searched, and whether fencing was decided for each.
@@ -173,6 +176,12 @@ impl FencingTable {
         row.add(checked, (found, model.clients()), bounds, restrictions);
     }
 
+    /// Adds a clause about a lock that already has a row.
+    #[doc(hidden)]
+    pub fn add_note(&mut self, lock: &str, note: String) {
+        self.row(lock, None).notes.push(note);
+    }
+
     fn row(&mut self, lock: &str, has_tokens: Option<bool>) -> &mut Row {
         let position = self.rows.iter().position(|row| row.lock == lock).unwrap_or_else(|| {
             self.rows.push(Row {
@@ -180,6 +189,8 @@ impl FencingTable {
                 has_tokens,
                 finding: Finding::Nothing,
                 violated: BTreeSet::new(),
+                unexpected: BTreeSet::new(),
+                notes: Vec::new(),
                 unsafe_with: Vec::new(),
                 variants: Vec::new(),
                 bounds: Default::default(),
@@ -227,6 +238,10 @@ impl Row {
         bounds: [String; 3],
         restrictions: Vec<&'static str>,
     ) {
+        // Whatever is violated, the lock does not work as its other results assume.
+        let finding =
+            if checked.unexpected_violations().count() > 0 { Finding::Unsafe } else { finding };
+        self.unexpected.extend(checked.unexpected_violations().map(str::to_owned));
         self.states = self.states.saturating_add(checked.states);
         self.finding = self.finding.max(finding);
         let rank = (finding, rank, checked.states);
@@ -244,30 +259,38 @@ impl Row {
 
     fn verdict(&self) -> (&'static str, TextStyle) {
         match (self.finding, self.has_tokens) {
-            (_, None) => ("-", TextStyle::Plain),
+            (_, None) if self.unexpected.is_empty() => ("-", TextStyle::Plain),
             (Finding::Unsafe, _) => ("UNSAFE", TextStyle::Bad),
             (Finding::Unknown, _) => ("unknown", TextStyle::Notable),
-            (_, Some(false)) => ("no tokens", TextStyle::Plain),
-            (Finding::Safe, Some(true)) => ("safe", TextStyle::Good),
+            (_, Some(false) | None) => ("no tokens", TextStyle::Plain),
+            (Finding::Safe, _) if self.lock == THEOREM => ("proved", TextStyle::Good),
+            (Finding::Safe, Some(true)) => ("no violation within bounds", TextStyle::Good),
             (Finding::Nothing, Some(true)) => ("unchecked", TextStyle::Notable),
         }
     }
 
     fn cells(&self) -> [String; 6] {
         let [clients, acquires, faults] = self.bounds.clone();
-        let (lock, verdict) = (self.lock.clone(), self.verdict().0.to_owned());
+        let (lock, mut verdict) = (self.lock.clone(), self.verdict().0.to_owned());
+        if !self.unexpected.is_empty() {
+            verdict +=
+                &format!(" ({})", Vec::from_iter(self.unexpected.iter().cloned()).join(", "));
+        }
         [lock, verdict, clients, acquires, faults, self.states.to_string()]
     }
 
     fn notes(&self) -> Vec<String> {
-        let mut notes = Vec::new();
+        let mut notes = Vec::from_iter(self.notes.iter().map(|it| format!("{}: {it}.", self.lock)));
         // The fencing column does not apply to a lock without tokens.
         if self.has_tokens == Some(false) && !self.violated.is_empty() {
             let violated = Vec::from_iter(self.violated.iter().map(String::as_str)).join(", ");
             notes.push(format!("{}: counterexamples were found for {violated}.", self.lock));
         }
         if (self.finding, self.has_tokens) == (Finding::Safe, Some(false)) {
-            notes.push(format!("{}: fencing is safe if tokens are enabled.", self.lock));
+            notes.push(format!(
+                "{}: if tokens are enabled, fencing has no violation within bounds.",
+                self.lock
+            ));
         }
         if self.finding == Finding::Safe && self.covers_server_crash == Some(false) {
             notes.push(format!("{}: server crashes were not checked.", self.lock));
@@ -291,98 +314,4 @@ impl Row {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use locklab_models::Limits;
-    use locklab_protocols::family::Family;
-    use locklab_protocols::locks::semaphore;
-    use locklab_protocols::locks::ttl::Ttl;
-    use locklab_protocols::model::{CrashingNodes, ModelConfig, ModelSize};
-    use locklab_protocols::redis::SyncPolicy;
-
-    fn table(configs: &[ModelConfig<Ttl>], breadth: usize) -> String {
-        let mut table = FencingTable::default();
-        for subject in configs.iter().map(ModelConfig::erased) {
-            let report = subject.check(Limits { threads: 1, breadth, states: 1 }, &mut |_| true);
-            table.add(&subject, &CheckedConfiguration::of(&subject, &report), Some(true));
-        }
-        table.text(&Terminal::plain(100))
-    }
-
-    #[test]
-    fn a_safe_row_says_if_no_server_crashed() {
-        for (crashing, is_noted) in [(CrashingNodes::Clients, true), (CrashingNodes::All, false)] {
-            let config = ModelConfig::up_to_faults(Ttl::default(), 2, 1).with_one_crash(crashing);
-            let text = table(&[config], 100_000);
-            assert_eq!(text.contains("ttl: server crashes were not checked."), is_noted, "{text}");
-        }
-    }
-
-    #[test]
-    fn a_safe_row_names_the_variants_whose_data_was_not_checked() {
-        let safe = ModelConfig::up_to_faults(Ttl::default(), 2, 1);
-        let checked = safe.clone().named("a variant");
-        let skipped = checked.clone().ignoring(&[Guarantee::NoLostUpdate]);
-        let note = "ttl: no-lost-update was not checked with a variant.";
-        assert!(table(&[safe.clone(), skipped.clone()], 100_000).contains(note));
-        assert!(!table(&[safe, checked, skipped], 100_000).contains(note));
-    }
-
-    #[test]
-    fn a_row_without_tokens_lists_its_violations() {
-        let subject = semaphore::Locks::models(ModelSize::default()).remove(0).erased();
-        let report = subject.check(Limits { threads: 1, breadth: 1_000, states: 1 }, &mut |_| true);
-        let mut table = FencingTable::default();
-        table.add(&subject, &CheckedConfiguration::of(&subject, &report), Some(false));
-        let text = table.text(&Terminal::plain(100));
-        assert!(
-            text.contains("semaphore: counterexamples were found for grant-exclusion"),
-            "{text}"
-        );
-    }
-
-    #[test]
-    fn counted_faults_are_named_unless_every_kind_is_allowed() {
-        let any = || ModelConfig::up_to_faults(Ttl::default(), 2, 2);
-        for (config, expected) in [
-            (any(), "up to 2 (any kind)"),
-            (any().with_timers_only(), "up to 2 (timeouts)"),
-            (any().with_one_late_message(), "up to 2 (timeouts, late messages)"),
-            (any().with_one_crash(CrashingNodes::Clients), "up to 2 (timeouts, client crashes)"),
-            (any().with_bounds(|bounds| bounds.crashes = 0), "up to 2 (timeouts, message faults)"),
-        ] {
-            assert_eq!(faults(&config.bounds).0, expected);
-        }
-    }
-
-    #[test]
-    fn the_theorems_row_says_that_abandoned_messages_are_excluded() {
-        let (mut table, model) = (FencingTable::default(), FencingModel::new(2, 0));
-        table.add_theorem(&model, &CheckedConfiguration::of_theorem(&model, &model.check()));
-        let text = table.text(&Terminal::plain(100));
-        assert!(text.contains("all but abandoned messages"), "{text}");
-    }
-
-    #[test]
-    fn only_an_exhaustive_search_behind_a_full_fence_is_called_safe() {
-        let crash = |lock| ModelConfig::up_to_faults(lock, 2, 1).with_one_crash(CrashingNodes::All);
-        let safe = crash(Ttl::default());
-        let mut forgetful = Ttl::default();
-        forgetful.settings.persist = SyncPolicy::Never;
-        let repeats = crash(forgetful);
-        let known = repeats.clone().violating(&FENCING).violating(&[Guarantee::LeaseKept]);
-        let mut unfenced = safe.clone();
-        unfenced.setting.fencing = Fencing::Writes;
-        for (configs, breadth, expected) in [
-            (vec![safe.clone()], 100_000, "ttl   safe "),
-            (vec![safe.clone()], 10, "ttl   unknown "),
-            (vec![unfenced], 100_000, "ttl   unchecked "),
-            (vec![safe.clone(), known.clone()], 100_000, "ttl   UNSAFE "),
-            (vec![safe.clone(), repeats.named("no disk")], 100_000, "ttl   UNSAFE "),
-            (vec![safe, known.named("no disk")], 100_000, "ttl: fencing is UNSAFE with no disk."),
-        ] {
-            let text = table(&configs, breadth);
-            assert!(text.contains(expected), "no `{expected}` in:\n{text}");
-        }
-    }
-}
+mod tests;

@@ -4,6 +4,7 @@ use super::value::{ErasedChange, ErasedDisk, Value};
 use crate::contract::effects::{EffectList, Effects};
 use crate::contract::node::{Disk, Input, InputOf, Node, OperatorAct};
 use crate::contract::portable::Serializable;
+use crate::contract::step_rules::Step;
 use crate::id::{LockId, NodeId};
 use std::any::{Any, type_name};
 use std::fmt::{self, Debug};
@@ -11,7 +12,15 @@ use std::hash::{Hash, Hasher};
 
 /// A server or a client of some protocol. It compares, hashes, prints and steps as the typed node
 /// does.
-pub struct ErasedNode(Box<dyn AnyNode>);
+pub struct ErasedNode(Box<dyn AnyNode>, pub(super) RuleCheck);
+
+/// Whether the steps of a node are checked against its rules, and with what result.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum RuleCheck {
+    Off,
+    Followed,
+    Broken(&'static str),
+}
 
 type ErasedEffects = EffectList<Value, Value, ErasedChange>;
 
@@ -19,7 +28,7 @@ trait AnyNode: Any + Debug + Send + Sync {
     fn copy(&self) -> Box<dyn AnyNode>;
     fn equals(&self, other: &dyn AnyNode) -> bool;
     fn hash_into(&self, hasher: &mut dyn Hasher);
-    fn step(&mut self, input: Input<Value, Value>, fx: &mut ErasedEffects);
+    fn step(&mut self, input: Input<Value, Value>, fx: &mut ErasedEffects, rules: &mut RuleCheck);
     fn ask_owner(&mut self, lock: LockId, fx: &mut ErasedEffects);
     fn closed_connections(&self) -> Vec<(NodeId, Value)>;
     fn uses_disk(&self) -> bool;
@@ -47,7 +56,7 @@ where
         self.hash(&mut hasher);
     }
 
-    fn step(&mut self, input: Input<Value, Value>, fx: &mut ErasedEffects) {
+    fn step(&mut self, input: Input<Value, Value>, fx: &mut ErasedEffects, rules: &mut RuleCheck) {
         let input: InputOf<N> = match input {
             Input::Started(incarnation) => Input::Started(incarnation),
             Input::Message { from, body } => Input::Message { from, body: body.typed() },
@@ -57,7 +66,14 @@ where
             Input::Drawn(drawn) => Input::Drawn(drawn),
         };
         let mut typed = Effects::<N>::default();
+        let is_checked = *rules == RuleCheck::Followed && !N::STEP_RULES.is_empty();
+        let recorded = is_checked.then(|| (self.clone(), input.clone()));
         Node::step(self, input, &mut typed);
+        if let Some((before, input)) = recorded
+            && let Some(rule) = Step::new(&before, &input, self, &typed).broken_rule()
+        {
+            *rules = RuleCheck::Broken(rule);
+        }
         erase::<N>(typed, fx);
     }
 
@@ -105,7 +121,7 @@ impl ErasedNode {
                 Disk: Disk<Change: Serializable> + Serializable,
             >,
     {
-        Self(Box::new(node))
+        Self(Box::new(node), RuleCheck::Off)
     }
 
     /// Returns the typed node.
@@ -125,7 +141,7 @@ impl Node for ErasedNode {
     type Disk = ErasedDisk;
 
     fn step(&mut self, input: InputOf<Self>, fx: &mut Effects<Self>) {
-        self.0.step(input, fx);
+        self.0.step(input, fx, &mut self.1);
     }
 
     fn ask_owner(&mut self, lock: LockId, fx: &mut Effects<Self>) {
@@ -147,13 +163,13 @@ impl Node for ErasedNode {
 
 impl Clone for ErasedNode {
     fn clone(&self) -> Self {
-        Self(self.0.copy())
+        Self(self.0.copy(), self.1)
     }
 }
 
 impl PartialEq for ErasedNode {
     fn eq(&self, other: &Self) -> bool {
-        self.0.equals(&*other.0)
+        self.1 == other.1 && self.0.equals(&*other.0)
     }
 }
 
@@ -162,6 +178,9 @@ impl Eq for ErasedNode {}
 impl Hash for ErasedNode {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.0.hash_into(state);
+        if let RuleCheck::Broken(rule) = self.1 {
+            rule.hash(state);
+        }
     }
 }
 

@@ -1,0 +1,116 @@
+//! What `check` adds to a lock's own configurations: models for a lock that has none, and walks
+//! beyond the bounds. Both check only what the lock promises, under the faults that it allows.
+
+use crate::state::MOST_NODES;
+use crate::walk::{WalkLimits, WalkReport, beyond, walk};
+use locklab_core::contract::{Assumption, Erased, Guarantee, Promise, Protocol};
+use locklab_core::family::Description;
+use locklab_core::model::{CrashingNodes, ModelConfig, ModelSize};
+
+/// The largest number of faults in a derived model.
+const MAX_FAULTS: u8 = 8;
+
+/// The number of servers in the walks of a lock whose size is configurable.
+const MORE_SERVERS: usize = 5;
+
+/// The number of steps after which a walk ends. Later steps rarely have a fault left.
+const WALK_STEPS: usize = 400;
+
+/// Returns models with one fault, two faults and so on; none if the lock has its own models.
+pub fn derived_models(lock: &Description, size: ModelSize) -> Vec<ModelConfig<Erased>> {
+    if !own_models(lock, ModelSize::default()).is_empty() {
+        return Vec::new();
+    }
+    let built = lock.build.and_then(|build| build(lock, &Default::default(), size.servers).ok());
+    let fits = |it: &Erased| {
+        it.servers() + size.clients() < MOST_NODES && size.servers.is_none_or(|n| n == it.servers())
+    };
+    let Some(protocol) = built.filter(fits) else { return Vec::new() };
+    let config = |faults| {
+        let config =
+            ModelConfig::up_to_faults(protocol.clone().checking_steps(), size.clients(), faults);
+        // Each further fault multiplies the states, so the deeper models have fewer acquires.
+        let config =
+            if faults > 2 { config.with_acquires(1, size.clients() as u8) } else { config };
+        within_promises(config.checking(Guarantee::Agreement))
+    };
+    (1..=MAX_FAULTS).filter_map(config).collect()
+}
+
+fn own_models(lock: &Description, size: ModelSize) -> Vec<ModelConfig<Erased>> {
+    let mut models = (lock.models)(size);
+    models.retain(|model| model.setting.protocol.name() == lock.name);
+    models
+}
+
+/// Returns the lock's models with wider bounds, and also with more servers if it can have them.
+pub fn walk_models(lock: &Description, size: ModelSize) -> Vec<ModelConfig<Erased>> {
+    let of_size = |size| {
+        own_models(lock, size).into_iter().chain(derived_models(lock, size).into_iter().take(1))
+    };
+    let mut models = Vec::from_iter(of_size(size));
+    if lock.chooses_servers && size == ModelSize::default() {
+        let larger = of_size(ModelSize { servers: Some(MORE_SERVERS), ..size });
+        models.extend(
+            larger.filter(|it| it.setting.protocol.servers() + it.setting.clients < MOST_NODES),
+        );
+    }
+    let widened = |model: &ModelConfig<Erased>| {
+        // More faults could reach a violation that another model of the same system expects.
+        let siblings = models.iter().filter(|other| {
+            (other.servers.is_none() || other.servers == model.servers)
+                && other.setting.fencing >= model.setting.fencing
+        });
+        let expected = Vec::from_iter(siblings.flat_map(|other| other.breaks.clone()));
+        within_promises(beyond(model).ignoring(&expected))
+    };
+    models.iter().filter_map(widened).collect()
+}
+
+/// Walks for about this many steps, with a fixed seed, unless `go_on` returns false.
+pub fn walk_steps(
+    model: &ModelConfig<Erased>,
+    steps: u64,
+    go_on: &mut dyn FnMut(&WalkReport) -> bool,
+) -> WalkReport {
+    let limits = WalkLimits { seed: 1, most: steps, longest: WALK_STEPS };
+    let more: &mut dyn FnMut(&WalkReport) -> bool =
+        &mut |so_far| so_far.moves < steps && go_on(so_far);
+    walk(model, limits, more)
+}
+
+/// Restricts a model to the lock's promises; `None` if nothing remains to be checked.
+fn within_promises(mut model: ModelConfig<Erased>) -> Option<ModelConfig<Erased>> {
+    let promises = model.setting.protocol.promises();
+    let of = |guarantee: Guarantee| -> Vec<&Promise> {
+        // Without time, `lease-kept` is mutual exclusion among clients whose leases have not expired.
+        let promised =
+            if guarantee == Guarantee::LeaseKept { Guarantee::MutualExclusion } else { guarantee };
+        promises.iter().filter(|promise| promise.guarantee == promised).collect()
+    };
+    let needs =
+        |guarantee, assumption| of(guarantee).iter().all(|it| it.assumes.contains(&assumption));
+    // A model cannot tell a late message from a lost one or from a partition.
+    model
+        .watch
+        .retain(|it| !needs(*it, Assumption::NoPartition) && !needs(*it, Assumption::NoLoss));
+    let is_assumed = |assumption| model.watch.iter().any(|it| needs(*it, assumption));
+    let bounds = &mut model.bounds;
+    if is_assumed(Assumption::NoDuplication) {
+        bounds.duplicates = 0;
+    }
+    if is_assumed(Assumption::DisksKeepUnsyncedWrites) {
+        bounds.power_failures = 0;
+    }
+    let servers =
+        bounds.crashing != CrashingNodes::Clients && !is_assumed(Assumption::ServersStayUp);
+    let clients =
+        bounds.crashing != CrashingNodes::Servers && !is_assumed(Assumption::ClientsStayUp);
+    match (servers, clients) {
+        (true, true) => {}
+        (true, false) => bounds.crashing = CrashingNodes::Servers,
+        (false, true) => bounds.crashing = CrashingNodes::Clients,
+        (false, false) => bounds.crashes = 0,
+    }
+    (!model.watch.is_empty()).then_some(model)
+}

@@ -1,0 +1,117 @@
+//! Each test takes a correct step, and then falsifies its input or its result.
+
+use super::*;
+use crate::raft::log::{LogEntry, Term};
+use crate::raft::message::{Election, RequestVote};
+use crate::raft::{Raft, RaftTimer};
+use locklab_contract::prelude::{Effects, InputOf, Node, Protocol};
+use std::sync::Arc;
+
+#[derive(Clone)]
+struct Taken {
+    before: RaftServer,
+    input: InputOf<RaftServer>,
+    after: RaftServer,
+    effects: Effects<RaftServer>,
+}
+
+impl Taken {
+    fn new(before: &RaftServer, input: InputOf<RaftServer>) -> Self {
+        let (mut after, mut effects) = (before.clone(), Effects::<RaftServer>::default());
+        after.step(input.clone(), &mut effects);
+        assert_eq!(Step::new(before, &input, &after, &effects).broken_rule(), None);
+        Self { before: before.clone(), input, after, effects }
+    }
+
+    #[track_caller]
+    fn breaks(&self, rule: &str, falsify: impl FnOnce(&mut Self)) {
+        let mut it = self.clone();
+        falsify(&mut it);
+        let broken = Step::new(&it.before, &it.input, &it.after, &it.effects).broken_rule();
+        assert!(broken.is_some_and(|broken| broken.contains(rule)), "{broken:?}");
+    }
+}
+
+fn follower() -> RaftServer {
+    Raft { servers: 3, ..Raft::default() }.server(ServerId(1), &Default::default())
+}
+
+fn message(body: RaftMessage) -> InputOf<RaftServer> {
+    Input::Message { from: ServerId(2).into(), body }
+}
+
+fn vote(term: u64, pre_vote: bool) -> InputOf<RaftServer> {
+    message(RaftMessage::Vote(Vote { term: Term(term), granted: true, pre_vote }))
+}
+
+fn election() -> Taken {
+    let campaign = Taken::new(&follower(), Input::Fired(RaftTimer::Election));
+    Taken::new(&Taken::new(&campaign.after, vote(1, true)).after, vote(1, false))
+}
+
+fn append(term: u64, after: u64, entry_term: u64) -> InputOf<RaftServer> {
+    message(RaftMessage::AppendEntries(AppendEntries {
+        term: Term(term),
+        prev_log_index: Index(after),
+        prev_log_term: Term(0),
+        entries: vec![Arc::new(LogEntry { term: Term(entry_term), proposal: Proposal::NoOp })],
+        leader_commit: Index(0),
+        round: 1,
+    }))
+}
+
+#[test]
+fn a_stale_vote_or_an_unsynced_entry_cannot_make_a_leader() {
+    election().breaks("votes of its own term", |it| it.input = vote(0, false));
+    election().breaks("synced", |it| drop(it.effects.drain()));
+}
+
+#[test]
+fn a_vote_is_given_once_and_only_for_a_current_log() {
+    let request = |last| {
+        let (last_log_index, last_log_term) = (Index(last), Term(last));
+        let kind = Election::Transfer;
+        message(RaftMessage::RequestVote(RequestVote {
+            term: Term(2),
+            last_log_index,
+            last_log_term,
+            kind,
+        }))
+    };
+    let voted = Taken::new(&election().after, request(1));
+    voted.breaks("up to date", |it| it.input = request(0));
+    voted.breaks("at most one vote", |it| it.before.kept.current_term = Term(2));
+}
+
+#[test]
+fn a_commit_needs_acknowledgements_of_the_current_term() {
+    let reply = |term| {
+        message(RaftMessage::Appended(Appended {
+            term: Term(term),
+            round: 1,
+            result: Ok(Index(1)),
+        }))
+    };
+    let leader = election().after;
+    Taken::new(&leader, reply(1)).breaks("acknowledged in this term", |it| it.input = reply(0));
+    Taken::new(&leader, reply(0)).breaks("a majority has", |it| it.after.commit_index = Index(1));
+}
+
+#[test]
+fn a_follower_does_only_what_its_leaders_message_supports() {
+    let appended = Taken::new(&follower(), append(1, 0, 1));
+    appended.breaks("acknowledges only", |it| it.input = append(1, 5, 1));
+    appended.breaks("its leader has committed", |it| it.after.commit_index = Index(1));
+    Taken::new(&appended.after, append(2, 0, 2))
+        .breaks("conflicts", |it| it.input = append(2, 0, 1));
+}
+
+#[test]
+fn membership_changes_only_through_the_log_and_after_a_commit() {
+    let idle = Taken::new(&election().after, Input::Fired(RaftTimer::Reconfigure));
+    let fewer = || [ServerId(1), ServerId(2)].into();
+    idle.breaks("latest configuration", |it| it.after.configuration.1 = fewer());
+    idle.breaks("membership changes", |it| {
+        it.after.leader().expect("it leads").proposals.push(Proposal::Configuration(fewer()));
+    });
+}

@@ -1,0 +1,99 @@
+use super::*;
+use locklab_models::Limits;
+use locklab_protocols::family::Family;
+use locklab_protocols::locks::semaphore;
+use locklab_protocols::locks::ttl::Ttl;
+use locklab_protocols::model::{CrashingNodes, ModelConfig, ModelSize};
+use locklab_protocols::redis::SyncPolicy;
+
+fn table(configs: &[ModelConfig<Ttl>], breadth: usize) -> String {
+    let mut table = FencingTable::default();
+    for subject in configs.iter().map(ModelConfig::erased) {
+        let report = subject.check(Limits { threads: 1, breadth, states: 1 }, &mut |_| true);
+        table.add(&subject, &CheckedConfiguration::of(&subject, &report), Some(true));
+    }
+    table.text(&Terminal::plain(100))
+}
+
+#[test]
+fn a_safe_row_says_if_no_server_crashed() {
+    for (crashing, is_noted) in [(CrashingNodes::Clients, true), (CrashingNodes::All, false)] {
+        let config = ModelConfig::up_to_faults(Ttl::default(), 2, 1).with_one_crash(crashing);
+        let text = table(&[config], 100_000);
+        assert_eq!(text.contains("ttl: server crashes were not checked."), is_noted, "{text}");
+    }
+}
+
+#[test]
+fn a_safe_row_names_the_variants_whose_data_was_not_checked() {
+    let safe = ModelConfig::up_to_faults(Ttl::default(), 2, 1);
+    let checked = safe.clone().named("a variant");
+    let skipped = checked.clone().ignoring(&[Guarantee::NoLostUpdate]);
+    let note = "ttl: no-lost-update was not checked with a variant.";
+    assert!(table(&[safe.clone(), skipped.clone()], 100_000).contains(note));
+    assert!(!table(&[safe, checked, skipped], 100_000).contains(note));
+}
+
+#[test]
+fn a_row_without_tokens_lists_its_violations() {
+    let subject = semaphore::Locks::models(ModelSize::default()).remove(0).erased();
+    let report = subject.check(Limits { threads: 1, breadth: 1_000, states: 1 }, &mut |_| true);
+    let mut table = FencingTable::default();
+    table.add(&subject, &CheckedConfiguration::of(&subject, &report), Some(false));
+    let text = table.text(&Terminal::plain(100));
+    assert!(text.contains("semaphore: counterexamples were found for grant-exclusion"), "{text}");
+}
+
+#[test]
+fn counted_faults_are_named_unless_every_kind_is_allowed() {
+    let any = || ModelConfig::up_to_faults(Ttl::default(), 2, 2);
+    for (config, expected) in [
+        (any(), "up to 2 (any kind)"),
+        (any().with_timers_only(), "up to 2 (timeouts)"),
+        (any().with_one_late_message(), "up to 2 (timeouts, late messages)"),
+        (any().with_one_crash(CrashingNodes::Clients), "up to 2 (timeouts, client crashes)"),
+        (any().with_bounds(|bounds| bounds.crashes = 0), "up to 2 (timeouts, message faults)"),
+    ] {
+        assert_eq!(faults(&config.bounds).0, expected);
+    }
+}
+
+#[test]
+fn the_theorems_row_says_that_abandoned_messages_are_excluded() {
+    let (mut table, model) = (FencingTable::default(), FencingModel::new(2, 0));
+    table.add_theorem(&model, &CheckedConfiguration::of_theorem(&model, &model.check()));
+    let text = table.text(&Terminal::plain(100));
+    assert!(text.contains("all but abandoned messages"), "{text}");
+}
+
+#[test]
+fn only_an_exhaustive_search_behind_a_full_fence_passes() {
+    let crash = |lock| ModelConfig::up_to_faults(lock, 2, 1).with_one_crash(CrashingNodes::All);
+    let safe = crash(Ttl::default());
+    let mut forgetful = Ttl::default();
+    forgetful.settings.persist = SyncPolicy::Never;
+    let repeats = crash(forgetful);
+    let known = repeats.clone().violating(&FENCING).violating(&[Guarantee::LeaseKept]);
+    let mut unfenced = safe.clone();
+    unfenced.setting.fencing = Fencing::Writes;
+    for (configs, breadth, expected) in [
+        (vec![safe.clone()], 100_000, "ttl   no violation within bounds "),
+        (vec![safe.clone()], 10, "ttl   unknown "),
+        (
+            vec![
+                safe.clone(),
+                ModelConfig::up_to_faults(Ttl::default(), 2, 1)
+                    .checking(Guarantee::MutualExclusion),
+            ],
+            100_000,
+            "ttl   UNSAFE (mutual-exclusion) ",
+        ),
+        (vec![unfenced], 100_000, "ttl   unchecked "),
+        (vec![safe.clone(), known.clone()], 100_000, "ttl   UNSAFE "),
+        (vec![safe.clone(), repeats.named("no disk")], 100_000, "ttl   UNSAFE "),
+        (vec![safe, known.named("no disk")], 100_000, "ttl: fencing is UNSAFE with no disk."),
+    ] {
+        let text = table(&configs, breadth);
+        assert!(text.contains(expected), "no `{expected}` in:\n{text}");
+    }
+}
