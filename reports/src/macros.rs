@@ -29,6 +29,9 @@ macro_rules! locks {
 /// test has its own name (`cargo test holder_paused::my_lock`). With the default harness they run
 /// as a single test. With `locks` alone, the tests are the built-in scenarios.
 ///
+/// Each lock also gets a [search](crate::FaultTests::search) of random scenarios, which saves its
+/// failures in `locklab-regressions/`.
+///
 /// ```no_run
 /// locklab::fault_tests! {
 ///     // As in `locks!`.
@@ -37,24 +40,27 @@ macro_rules! locks {
 ///     scenarios: "tests/faults",
 ///     // The scenarios that come with Locklab, too, if you like.
 ///     catalogue: true,
+///     // The number of random scenarios, if not the default.
+///     search: 2000,
 /// }
 /// ```
 #[macro_export]
 macro_rules! fault_tests {
-    (locks: [$($locks:tt)*] $(, catalogue: true)? $(,)?) => {
-        $crate::fault_tests!(@generate [$($locks)*] [] [true]);
+    (locks: [$($locks:tt)*] $(, catalogue: true)? $(, search: $runs:literal)? $(,)?) => {
+        $crate::fault_tests!(@generate [$($locks)*] [] [true] [$($runs)?]);
     };
-    (locks: [$($locks:tt)*], scenarios: $folder:literal $(, catalogue: $catalogue:literal)? $(,)?) => {
-        $crate::fault_tests!(@generate [$($locks)*] [$folder] [$($catalogue)?]);
+    (locks: [$($locks:tt)*], scenarios: $folder:literal $(, catalogue: $catalogue:literal)? $(, search: $runs:literal)? $(,)?) => {
+        $crate::fault_tests!(@generate [$($locks)*] [$folder] [$($catalogue)?] [$($runs)?]);
     };
-    (@generate [$($locks:tt)*] [$($folder:literal)?] [$($catalogue:literal)?]) => {
+    (@generate [$($locks:tt)*] [$($folder:literal)?] [$($catalogue:literal)?] [$($runs:literal)?]) => {
         fn fault_tests() -> $crate::FaultTests {
             let locks = $crate::locks![$($locks)*];
             $crate::scenarios::program::knows(locks.clone());
             let tests = $crate::FaultTests::of(locks);
             $(let tests = tests.folder(concat!(env!("CARGO_MANIFEST_DIR"), "/", $folder));)?
             $(let tests = if $catalogue { tests.catalogue() } else { tests };)?
-            tests
+            let runs: &[u64] = &[$($runs)?];
+            tests.search(runs.first().copied(), concat!(env!("CARGO_MANIFEST_DIR"), "/locklab-regressions"))
         }
 
         #[allow(dead_code)]

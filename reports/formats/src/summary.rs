@@ -12,7 +12,7 @@ use crate::merge::Shard;
 use crate::terminal::{Terminal, many};
 use locklab_protocols::spec::Goal;
 use locklab_scenarios::search::{FaultCoverage, SearchFindings, failure_rate_at_most};
-use locklab_scenarios::sim::fault::FaultSpec;
+use locklab_scenarios::sim::fault::{FaultKind, FaultSpec, RenewalLoss};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -155,6 +155,9 @@ const OF_SOME_LOCKS: [Goal; 7] = [
     Goal::StaleWriteRejected,
 ];
 
+/// The replies that a lock need never give. One that gives them does so in many runs.
+const OPTIONAL_REPLIES: [Goal; 3] = [Goal::Refused, Goal::UnknownOutcome, Goal::LossTold];
+
 /// After this many runs, a goal that was never reached is assumed unreachable for these locks.
 const ENOUGH_RUNS_FOR_GOALS: u64 = 2_000;
 
@@ -283,18 +286,19 @@ impl Summary {
             never.push("a fault-free run".to_owned());
         }
         let can_be_reached = |row: &&GoalRow| {
-            self.runs < ENOUGH_RUNS_FOR_GOALS
-                || !OF_SOME_LOCKS.iter().any(|goal| goal.name() == row.goal)
+            let is_in = |goals: &[Goal]| goals.iter().any(|goal| goal.name() == row.goal);
+            let enough = if is_in(&OPTIONAL_REPLIES) { ENOUGH_RUNS } else { ENOUGH_RUNS_FOR_GOALS };
+            self.runs < enough || !is_in(&OF_SOME_LOCKS)
         };
         let idle = self.protocols.iter().filter(|row| row.runs == 0 && self.runs > 0);
         never.extend(idle.map(|row| row.protocol.clone()));
         let goals = self.goals.iter().filter(|row| row.runs == 0).filter(can_be_reached);
         never.extend(goals.map(|row| row.goal.clone()));
         // A search generates no fault that cannot affect its locks. If a clock fault had no effect
-        // in this many runs, the locks use no wall clock.
+        // in this many runs, the locks use no wall clock. If no renewal was lost, they mark none.
         let can_be_felt = |row: &&FaultRow| {
             let of_clocks = FaultSpec::named(&row.kind).is_some_and(|kind| kind.needs_wall_clock);
-            self.runs < ENOUGH_RUNS || row.drawn > 0 && !of_clocks
+            self.runs < ENOUGH_RUNS || row.drawn > 0 && !of_clocks && row.kind != RenewalLoss::NAME
         };
         let faults = self.faults.iter().filter(|row| row.bit == 0).filter(can_be_felt);
         never.extend(faults.map(|row| row.kind.clone()));
@@ -428,6 +432,10 @@ mod tests {
         );
         blind.runs = ENOUGH_RUNS;
         assert_eq!(blind.never(), ["loss"]);
+        let mut silent = blind.clone();
+        silent.faults[0].kind = RenewalLoss::NAME.to_owned();
+        silent.goals.push(GoalRow { goal: Goal::Refused.name().to_owned(), runs: 0 });
+        assert!(silent.never().is_empty(), "a lock need not refuse, or mark its renewals");
         blind.faults[0].drawn = 0;
         assert!(blind.never().is_empty(), "no lock of the search can feel it");
         let goals = [Goal::Contention, Goal::LeaseExpired];

@@ -10,17 +10,22 @@
 //! names, filters, `--list`, `--exact` and `--test-threads`. With [`SEED`] set, a test executes
 //! only that run and prints its story.
 
+mod search;
+
 use crate::any_lock::AnyLock;
 use crate::judge::{Cell, Expectations, Judgement, Totals, judge};
 use crate::promise::violated_assumption;
+use crate::recorded_run::{RecordedRun, RepeatableRun};
 use crate::registry::{RegisteredLock, Registry};
-use crate::scenario::{Exceptions, KnownLocks, Scenario};
-use crate::{catalogue, single_run};
+use crate::scenario::{Exceptions, ExpectedVerdict, KnownLocks, Scenario};
+use crate::{artifact, catalogue, story};
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
 use locklab_protocols::contract::Guarantee;
-use locklab_sim::{Recording, RunOutcome};
+use locklab_sim::Recording;
+use search::Search;
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -39,12 +44,17 @@ const SEEDS_FOR_RARE_BREAKS: u64 = 20;
 /// The number of runs of a scenario's fault-free control.
 const CALM_SEEDS: u64 = 5;
 
+/// The likely cause if a fault affects a lock whose declarations say that it cannot.
+const UNDECLARED: &str = "help: if the lock uses a wall clock, add `Assumption::ClocksJumpAtMost` (for clients, \
+    `ClientClocksJumpAtMost`) to the promises that depend on it; otherwise, check its `semantics`";
+
 /// A test suite for some locks.
 #[derive(Clone, Debug)]
 pub struct FaultTests {
     locks: Registry,
     scenarios: Vec<Source>,
     seeds: u64,
+    search: Option<Search>,
 }
 
 /// A scenario, or a file that could not be loaded.
@@ -53,7 +63,7 @@ type Source = Result<Scenario, (String, String)>;
 impl FaultTests {
     /// Creates an empty suite for these locks.
     pub fn of(locks: Registry) -> Self {
-        Self { locks, scenarios: Vec::new(), seeds: SEEDS }
+        Self { locks, scenarios: Vec::new(), seeds: SEEDS, search: None }
     }
 
     /// Adds the scenario files (`*.toml`) in this directory. An unreadable file, or a directory
@@ -109,9 +119,19 @@ impl FaultTests {
         Self { seeds: seeds.max(1), ..self }
     }
 
+    /// Adds a test that searches random scenarios for each lock, with a fixed seed. It shrinks a
+    /// failure and saves it under `saved`, and replays the failures there before it searches.
+    ///
+    /// By default it makes 500 runs, or 100 for an async lock. With zero, the test is ignored.
+    #[must_use]
+    pub fn search(self, runs: Option<u64>, saved: impl Into<PathBuf>) -> Self {
+        Self { search: Some(Search { runs, saved: saved.into() }), ..self }
+    }
+
     /// Runs the tests that the command line selects.
     pub fn main(self) -> ExitCode {
-        libtest_mimic::run(&Arguments::from_args(), self.trials()).exit_code()
+        let arguments = Arguments::from_args();
+        libtest_mimic::run(&arguments, self.trials(arguments.list)).exit_code()
     }
 
     /// Runs all tests, for a test binary that already has a harness.
@@ -121,11 +141,11 @@ impl FaultTests {
     /// Panics if a test fails.
     pub fn run_all(self) {
         let arguments = Arguments { test_threads: None, ..Arguments::default() };
-        let failed = libtest_mimic::run(&arguments, self.trials()).num_failed;
+        let failed = libtest_mimic::run(&arguments, self.trials(false)).num_failed;
         assert_eq!(failed, 0, "tests failed; set `harness = false` to run them one by one");
     }
 
-    fn trials(self) -> Vec<Trial> {
+    fn trials(self, is_listing: bool) -> Vec<Trial> {
         if let Err(error) = self.locks.check_build() {
             return vec![Trial::test("build_flags", move || Err(Failed::from(error)))];
         }
@@ -134,7 +154,7 @@ impl FaultTests {
             let scenario = match source {
                 Ok(scenario) if !names.insert(scenario.name.clone()) => {
                     let why = format!("there are two scenarios with the name `{}`", scenario.name);
-                    let name = format!("{}_again", words(&scenario.name));
+                    let name = format!("{}_again", test_name(&scenario.name));
                     trials.push(Trial::test(name, move || Err(Failed::from(why))));
                     continue;
                 }
@@ -146,12 +166,18 @@ impl FaultTests {
             };
             let locks = self.locks.entries().iter().filter(|lock| is_for(&scenario, lock));
             let before = trials.len();
-            trials.extend(locks.map(|lock| trial(Arc::clone(&scenario), lock.clone(), self.seeds)));
+            trials.extend(locks.map(|lock| {
+                // nextest takes a test for passed unless the list already says that it is ignored.
+                let is_ignored = is_listing && exercises_nothing(&scenario, lock, self.seeds);
+                trial(Arc::clone(&scenario), lock.clone(), self.seeds).with_ignored_flag(is_ignored)
+            }));
             if trials.len() == before {
                 let why = why_for_none(&scenario, &self.locks);
-                trials.push(Trial::test(words(&scenario.name), move || Err(Failed::from(why))));
+                trials.push(Trial::test(test_name(&scenario.name), move || Err(Failed::from(why))));
             }
         }
+        let alone = self.locks.names().into_iter().filter_map(|name| self.locks.only(&[name]).ok());
+        trials.extend(alone.filter_map(|lock| Some(self.search.as_ref()?.trial(lock))));
         trials
     }
 }
@@ -166,11 +192,11 @@ fn files(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
 }
 
 fn name_of(path: &Path) -> String {
-    words(&path.file_stem().unwrap_or_default().to_string_lossy())
+    test_name(&path.file_stem().unwrap_or_default().to_string_lossy())
 }
 
 /// A name as that of a test: `gc_pause_past_lease`.
-fn words(name: &str) -> String {
+fn test_name(name: &str) -> String {
     name.replace('-', "_")
 }
 
@@ -187,13 +213,13 @@ fn why_for_none(scenario: &Scenario, locks: &Registry) -> String {
 }
 
 fn trial(scenario: Arc<Scenario>, entry: RegisteredLock, seeds: u64) -> Trial {
-    let name = format!("{}::{}", words(&scenario.name), words(entry.name()));
+    let name = format!("{}::{}", test_name(&scenario.name), test_name(entry.name()));
     let test = name.clone();
     Trial::ignorable_test(name, move || match selected_seed()? {
         Some(seed) => test_one_seed(&scenario, &entry, seed),
         None => test_all_seeds(&scenario, &entry, seeds).map_err(|complaint| {
-            let replay = replay(&test, complaint.seed);
-            let (story, _) = narrate(&scenario, &entry, complaint.seed);
+            let replay = format!("{SEED}={} {} --nocapture", complaint.seed, command(&test));
+            let (story, _) = narrate(&scenario, &entry, complaint.seed, true);
             Failed::from(format!("{}\n\nseed {}:\n{story}{replay}", complaint.text, complaint.seed))
         }),
     })
@@ -206,13 +232,32 @@ fn selected_seed() -> Result<Option<u64>, Failed> {
     Ok(Some(seed))
 }
 
-/// One run, as its story and its verdicts.
-fn narrate(scenario: &Scenario, entry: &RegisteredLock, seed: u64) -> (String, Vec<Cell>) {
+/// Returns true if the test would end as ignored. One run usually shows that it would not.
+fn exercises_nothing(scenario: &Scenario, entry: &RegisteredLock, seeds: u64) -> bool {
+    let is_ignored =
+        |seeds| matches!(test_all_seeds(scenario, entry, seeds), Ok(Completion::Ignored { .. }));
+    // A panic belongs to the test, and must not fail the list.
+    KnownLocks::shelf().get(entry.name()).is_none()
+        && catch_unwind(AssertUnwindSafe(|| is_ignored(1) && is_ignored(seeds))).unwrap_or(false)
+}
+
+/// Returns the story and the verdicts of one run. A short story ends at an unexpected violation.
+fn narrate(
+    scenario: &Scenario,
+    entry: &RegisteredLock,
+    seed: u64,
+    is_short: bool,
+) -> (String, Vec<Cell>) {
     let lock = entry.build(scenario);
-    let run = single_run::run(lock.as_ref(), scenario, seed);
-    let totals = Totals::of(RunOutcome::clone(&run));
+    let run = RepeatableRun::new(|record| lock.run(scenario, seed, record));
+    let totals = Totals::of(run.outcome().clone());
     let cells = judge(&Expectations::of(lock.as_ref(), scenario), &totals);
-    let mut text = format!("{}\n", run.story());
+    let failed = cells
+        .iter()
+        .find(|it| is_short && it.verdict == Judgement::Broken && !it.assessment.is_fine());
+    let mut text = failed
+        .map_or_else(|| artifact::story(&run), |it| story::failure(&run, it.guarantee))
+        + "\n";
     for cell in cells.iter().filter(|it| it.verdict == Judgement::Broken && it.assessment.is_fine())
     {
         let guarantee = cell.guarantee;
@@ -232,7 +277,7 @@ fn test_one_seed(
     entry: &RegisteredLock,
     seed: u64,
 ) -> Result<Completion, Failed> {
-    let (story, cells) = narrate(scenario, entry, seed);
+    let (story, cells) = narrate(scenario, entry, seed, false);
     print!("{} in {}, seed {seed}\n\n{story}", entry.name(), scenario.name);
     let mut violations = Vec::new();
     for cell in &cells {
@@ -269,13 +314,13 @@ fn completion(scenario: &Scenario, entry: &RegisteredLock, cells: &[Cell]) -> Co
     }
 }
 
-/// The command that repeats one run of a test.
-fn replay(test: &str, seed: u64) -> String {
+/// The command that runs one test.
+fn command(test: &str) -> String {
     let program = env::args().next().unwrap_or_default();
     let stem = Path::new(&program).file_stem().unwrap_or_default().to_string_lossy().into_owned();
     // Cargo puts a hash behind the name.
     let target = stem.rsplit_once('-').map_or(stem.as_str(), |(name, _)| name);
-    format!("{SEED}={seed} cargo test --test {target} -- --exact {test} --nocapture")
+    format!("cargo test --test {target} -- --exact {test}")
 }
 
 /// The reason why a test fails, and the seed of a run that shows it.
@@ -329,6 +374,11 @@ fn complaint(cells: &[Cell]) -> Option<Complaint> {
         let Cell { guarantee, runs, broken_runs, .. } = cell;
         let why = cell.assessment.why();
         match broken_runs {
+            0 if cell.verdict == Judgement::Held
+                && cell.expected == Some(ExpectedVerdict::NotExercised) =>
+            {
+                format!("{why}\n  {UNDECLARED}")
+            }
             0 if why.contains(guarantee.name()) => why.to_owned(),
             0 => format!("{guarantee}: {why}"),
             _ => format!("{why}\n  violated in {broken_runs} of {runs} runs"),

@@ -18,6 +18,7 @@
 mod clients;
 mod effect;
 mod excerpt;
+mod failure;
 mod faults;
 mod fold;
 mod message_label;
@@ -32,6 +33,7 @@ mod writer;
 
 pub use effect::fault_effect;
 pub use excerpt::excerpt;
+pub(crate) use failure::failure;
 pub use message_label::message_label;
 pub use words::span;
 

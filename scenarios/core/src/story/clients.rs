@@ -75,11 +75,11 @@ impl StoryWriter<'_> {
                 let text = match open == Some(at) {
                     true if has_ended => {
                         format!(
-                            "returns from the release without contacting the servers; its grant of {lock} had already ended"
+                            "returns from the release without waiting for the servers; its grant of {lock} had already ended"
                         )
                     }
                     true => format!(
-                        "returns from the release without contacting the servers, so {lock} may stay locked until its lease expires"
+                        "returns from the release without waiting for the servers, so {lock} may stay locked until its lease expires"
                     ),
                     false => format!("does not know whether its release of {lock} succeeded"),
                 };

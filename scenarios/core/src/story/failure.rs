@@ -1,0 +1,128 @@
+//! The short story of one violation, with the messages that led to it.
+//!
+//! A safety violation involves two grants, and whatever made the servers give up the first. The
+//! story shows the messages behind those. For any other violation, it shows the last messages.
+
+use super::{LineKind, StoryDetail, StoryLine, tell_each};
+use crate::recorded_run::RecordedRun;
+use locklab_protocols::contract::{Event, Guarantee, LeaseEvent, LockEvent};
+use locklab_protocols::id::{LockId, NodeId};
+use locklab_protocols::spec::Verdict;
+use locklab_protocols::time::Time;
+use locklab_sim::outcome::{TraceEntry, TraceEvent};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// The number of messages that are shown for one grant, or for the releases after it.
+const MESSAGES: usize = 6;
+
+/// The number of other lines before the violation, and of faults before those.
+const LINES: (usize, usize) = (18, 6);
+
+/// The number of characters that are shown of one message.
+const MESSAGE_LENGTH: usize = 140;
+
+/// A delivered message, with its position in the trace.
+type Delivery = (u64, StoryLine);
+
+/// Returns the story of a run up to its violation of this guarantee, in about 40 lines.
+pub(crate) fn failure(run: &dyn RecordedRun, guarantee: Guarantee) -> String {
+    let Some(&Verdict::Broken { at, .. }) = run.outcome().verdicts.get(&guarantee) else {
+        return crate::artifact::story(run);
+    };
+    let mut messages = Messages::default();
+    run.hear(&mut |entry| {
+        if entry.at <= at {
+            messages.observe(entry);
+        }
+    });
+    let (mut last, mut faults, mut omitted) = (VecDeque::new(), VecDeque::new(), 0);
+    tell_each(run, StoryDetail::Brief, Time::ZERO..=at, &mut |line| {
+        let old = push(&mut last, line, LINES.0);
+        let old = old.and_then(|it| {
+            if it.mark == LineKind::Fault { push(&mut faults, it, LINES.1) } else { Some(it) }
+        });
+        omitted += usize::from(old.is_some());
+    });
+    let shown = messages.decisive(guarantee).into_iter().map(|(_, line)| line);
+    let mut lines = Vec::from_iter(shown.chain(faults).chain(last));
+    lines.sort_by_key(|line| line.at);
+    let text = format!(
+        "only the decisive messages are shown{}",
+        if omitted > 0 { ", and only the last events" } else { "" }
+    );
+    lines.insert(0, StoryLine { at: Time::ZERO, node: None, text, mark: LineKind::Fold });
+    lines.iter().map(|line| format!("{line}\n")).collect()
+}
+
+/// Appends an item, and removes and returns the oldest if there are too many.
+fn push<T>(queue: &mut VecDeque<T>, item: T, limit: usize) -> Option<T> {
+    queue.push_back(item);
+    (queue.len() > limit).then(|| queue.pop_front()).flatten()
+}
+
+#[derive(Default)]
+struct Messages {
+    count: u64,
+    /// The last messages to or from each node.
+    recent: BTreeMap<NodeId, VecDeque<Delivery>>,
+    /// The node that is handling the last of its messages, and not a timer.
+    handling: BTreeSet<NodeId>,
+    /// The last two grants of each lock: the messages before each, and those that released a lease after it.
+    grants: BTreeMap<LockId, VecDeque<Vec<Delivery>>>,
+    last_granted: Option<LockId>,
+}
+
+impl Messages {
+    fn observe(&mut self, TraceEntry { at, what }: &TraceEntry) {
+        match what {
+            TraceEvent::Delivered { from, to, message, sent }
+                if ![from, to].contains(&&NodeId::Storage) =>
+            {
+                let mut body: String = message.chars().take(MESSAGE_LENGTH).collect();
+                body += if body.len() < message.len() { "..." } else { "" };
+                let text = format!("receives from {from}, sent at {sent}: {body}");
+                let line = StoryLine { at: *at, node: Some(*to), text, mark: LineKind::Event };
+                self.count += 1;
+                self.handling.insert(*to);
+                for node in [from, to] {
+                    push(
+                        self.recent.entry(*node).or_default(),
+                        (self.count, line.clone()),
+                        MESSAGES,
+                    );
+                }
+            }
+            TraceEvent::Fired { node, .. } => _ = self.handling.remove(node),
+            TraceEvent::Seen(seen) => {
+                let recent = self.recent.get(&seen.node).into_iter().flatten();
+                match seen.event {
+                    Event::Lock(LockEvent::Granted { lock, .. }) => {
+                        push(self.grants.entry(lock).or_default(), recent.cloned().collect(), 2);
+                        self.last_granted = Some(lock);
+                    }
+                    Event::Lease(LeaseEvent::Released { lock, .. })
+                        if self.handling.contains(&seen.node) =>
+                    {
+                        let cause = recent.rev().find(|(_, line)| line.node == Some(seen.node));
+                        let grant = self.grants.get_mut(&lock).and_then(VecDeque::back_mut);
+                        if let Some(grant) = grant.filter(|it| it.len() < 2 * MESSAGES) {
+                            grant.extend(cause.cloned());
+                        }
+                    }
+                    _ => {}
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn decisive(mut self, guarantee: Guarantee) -> BTreeSet<Delivery> {
+        use Guarantee::{FencedWrites, MutualExclusion, NoLostUpdate, TokenOrder};
+        if matches!(guarantee, MutualExclusion | TokenOrder | FencedWrites | NoLostUpdate) {
+            let grants = self.last_granted.and_then(|lock| self.grants.remove(&lock));
+            return grants.into_iter().flatten().flatten().collect();
+        }
+        let all = BTreeSet::from_iter(self.recent.into_values().flatten());
+        all.into_iter().rev().take(2 * MESSAGES).collect()
+    }
+}
