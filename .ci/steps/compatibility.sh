@@ -11,6 +11,7 @@ tests=$PWD/reports/tests/compatibility
 second=$tests/fixtures/9b66d742
 third=$tests/fixtures/ed974457
 fourth=$tests/fixtures/2e3c9c46
+fifth=$tests/fixtures/124b1e5b
 python=$PWD/target/compatibility-python
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -39,8 +40,8 @@ api() {
     local crate crates=()
     while read -r crate; do
         crates+=(--extern "$crate=$(library "$crate")")
-    done < <(grep --only-matching 'use locklab_[a-z_]*' "$fourth/api.rs" | cut -d ' ' -f 2 | sort --unique)
-    compile --crate-type lib --emit metadata --error-format short "${crates[@]}" "$fourth/api.rs"
+    done < <(grep --only-matching 'use locklab_[a-z_]*' "$fifth/api.rs" | cut -d ' ' -f 2 | sort --unique)
+    compile --crate-type lib --emit metadata --error-format short "${crates[@]}" "$fifth/api.rs"
 }
 
 row_lock() (
@@ -121,6 +122,8 @@ kits() (
 
 slow_tests() {
     need python3
+    need redis-server redis-server
+    need pg_ctlcluster postgresql
     need_virtual_time
     cargo test --locked --profile "$profile" --test compatibility -- --ignored
 }

@@ -20,9 +20,11 @@ const SECOND: &str = "9b66d742";
 const THIRD: &str = "ed974457";
 /// The fourth release: all of its interfaces are supported. Its fixtures add to those of the third.
 const FOURTH: &str = "2e3c9c46";
+/// The fifth release: all of its interfaces are supported. Its fixtures add to those of the fourth.
+const FIFTH: &str = "124b1e5b";
 /// The releases that have a fixture of every format of the simulator.
 const RELEASES: [&str; 2] = [FIRST, SECOND];
-const ALL_RELEASES: [&str; 4] = [FIRST, SECOND, THIRD, FOURTH];
+const ALL_RELEASES: [&str; 5] = [FIRST, SECOND, THIRD, FOURTH, FIFTH];
 
 fn fixture(release: &str, path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))

@@ -3,7 +3,7 @@
 
 #![cfg(unix)]
 
-use crate::{FOURTH, THIRD, copy, fixture, json, locklab, read, scratch};
+use crate::{FIFTH, FOURTH, THIRD, copy, fixture, json, locklab, read, scratch};
 use locklab::scenarios::real::application_test::ApplicationArtifact;
 use locklab::scenarios::real::library_test::TestArtifact;
 use locklab::scenarios::real::{Adapter, Recipe};
@@ -52,9 +52,15 @@ fn library_cases_open_without_loss() {
 
 #[test]
 fn an_application_case_opens_without_loss() {
-    let directory = fixture(FOURTH, "findings/application");
-    let artifact = ApplicationArtifact::load(&directory).expect("a valid case");
-    assert_keeps_values("", &json(directory.join("application-case.json")), &json!(artifact));
+    for (release, name) in [
+        (FOURTH, "application"),
+        (FIFTH, "shop-paid-at-most-once"),
+        (FIFTH, "accounts-one-payment"),
+    ] {
+        let directory = fixture(release, "findings").join(name);
+        let artifact = ApplicationArtifact::load(&directory).expect("a valid case");
+        assert_keeps_values("", &json(directory.join("application-case.json")), &json!(artifact));
+    }
 }
 
 #[test]
@@ -175,6 +181,36 @@ mod with_python {
         assert_eq!(report.reason_for("the-faults-are-limited"), Some("a warning"));
         // This needs the server's `ports`, `setup` and `real_paths`.
         assert_eq!(read(file("toy-lock/setup.txt")).split(' ').next(), Some("7123"));
+    }
+
+    #[test]
+    #[ignore = "needs Redis; .ci/steps/compatibility.sh runs it"]
+    fn an_application_with_the_further_keys_keeps_its_verdicts_and_its_finding() {
+        let directory = scratch(FIFTH, &["shop", "findings", "application-baseline.json"]);
+        let (finding, twice) = ("findings/shop-paid-at-most-once", "got 2 requests");
+        assert_verdict(&directory, &format!("replay {finding} --adapter shop"), 1, twice);
+        assert_verdict(
+            &directory,
+            &format!("run {finding}/scenario.toml --adapter shop"),
+            1,
+            twice,
+        );
+        let test =
+            "test shop --env TO=/charge --faults stop --jobs 1 --runs 8 --time 10m --json new.json";
+        assert_verdict(&directory, test, 1, "Found 1 bug");
+        let gate =
+            locklab(&directory, "gate --baseline application-baseline.json --report new.json");
+        assert_eq!(gate.code, 0, "{gate:?}");
+        let [old, new] = ["application-baseline.json", "new.json"]
+            .map(|it| crate::json_keys::shape(&read(directory.path().join(it))));
+        assert_eq!(Vec::from_iter(old.difference(&new)), [""; 0]);
+    }
+
+    #[test]
+    #[ignore = "needs PostgreSQL; .ci/steps/compatibility.sh runs it"]
+    fn an_sql_invariant_uses_the_account_of_its_server() {
+        let command = "replay findings/accounts-one-payment --adapter accounts";
+        assert_verdict(&scratch(FIFTH, &["accounts", "findings"]), command, 1, "`shop@orders`");
     }
 
     #[test]
