@@ -20,8 +20,8 @@ git grep --null --files-with-matches --extended-regexp '^(#!.*sh|# shellcheck sh
 # actionlint reads a composite action only through a workflow that uses it, inside a repository.
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-mkdir -p "$scratch/.git" "$scratch/.github/workflows"
-cp -R reports/ci/action "$scratch/action"
+mkdir -p "$scratch/.git" "$scratch/.github/workflows" "$scratch/locklab/reports/ci"
+cp -R reports/ci/action "$scratch/locklab/reports/ci"
 cp reports/ci/*.yml reports/packaging/release.yml reports/examples/row-lock/ci.yml "$scratch/.github/workflows"
 cat > "$scratch/.github/workflows/uses-the-action.yml" <<'YAML'
 on: pull_request
@@ -30,7 +30,7 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - id: gate
-        uses: ./action
+        uses: ./locklab/reports/ci/action
         with: { baseline: b.json, compare: --seeds 1, locklab: locklab, name: one, comment: "false", token: none }
       - run: echo "${{ steps.gate.outputs.folder }} ${{ steps.gate.outputs.artifact }}"
 YAML

@@ -1,10 +1,11 @@
-# A GitHub Action that runs `locklab test` on an adapter, or gates `locklab compare` on a baseline, and publishes the verdict.
+# A GitHub Action that runs `locklab test` on an application or an adapter, or gates `locklab compare` on a baseline, and publishes the verdict.
 # Use `OWNER/locklab/reports/ci/action@COMMIT`, or `./reports/ci/action` in a clone of this repository.
 name: Locklab
 description: Injects faults into locks, and fails if the results are worse than a baseline.
 inputs:
   test:
-    description: The arguments for `locklab test`, such as `./my-lock --time 5m`. Its findings are uploaded
+    description: >-
+      The arguments for `locklab test`, such as `./my-app --time 5m`. They can have quotes and span lines. Its findings are uploaded
     default: ""
   baseline:
     description: The baseline file in your repository, written by `locklab gate --update`. It is optional with `test`
@@ -18,6 +19,9 @@ inputs:
       The command to run as `locklab`, such as `cargo run --release --` in a crate with its own locks. By default,
       Locklab is built from this repository
     default: ""
+  install-only:
+    description: Only build Locklab and put it on the path, for the later steps of the job
+    default: "false"
   name:
     description: >-
       The name of the uploaded artifact; by default `locklab-` and a random suffix. Runs with different names or
@@ -44,9 +48,10 @@ runs:
       if: inputs.locklab == ''
       shell: bash
       run: |
-        cd "$GITHUB_ACTION_PATH/../../.."
-        hash=$(find . \( -name '*.rs' -o -name '*.toml' -o -name Cargo.lock \) -not -path './target/*' -print0 | sort -z | xargs -0 sha256sum | sha256sum)
-        echo "hash=${hash%% *}" >> "$GITHUB_OUTPUT"
+        hash=$("$GITHUB_ACTION_PATH/sources.sh")
+        # A program that was built on a newer image may need a newer C library.
+        echo "hash=${ImageOS:-}-$hash" >> "$GITHUB_OUTPUT"
+        echo "$HOME/.cache/locklab/bin" >> "$GITHUB_PATH"
     - id: built
       if: inputs.locklab == ''
       uses: actions/cache@v4
@@ -57,6 +62,7 @@ runs:
       shell: bash
       run: cargo install --locked --path "$GITHUB_ACTION_PATH/../.." --root ~/.cache/locklab
     - id: gate
+      if: inputs.install-only != 'true'
       shell: bash
       env:
         LOCKLAB: ${{ inputs.locklab }}
@@ -64,14 +70,7 @@ runs:
         ARGUMENTS: ${{ inputs.test || inputs.compare }}
         RUN: ${{ inputs.test && 'test' || 'compare' }}
         NAME: ${{ inputs.name }}
-      run: |
-        # Artifact names must be unique within a workflow run, which may use this action several times.
-        out=$(mktemp -d "$RUNNER_TEMP/locklab-XXXXXXXX")
-        echo "folder=$out" >> "$GITHUB_OUTPUT"
-        echo "artifact=${NAME:-$(basename "$out")}" >> "$GITHUB_OUTPUT"
-        export LOCKLAB="${LOCKLAB:-$HOME/.cache/locklab/bin/locklab}"
-        read -ra arguments <<< "$ARGUMENTS"
-        "$GITHUB_ACTION_PATH/gate.sh" "$BASELINE" "$out" "${arguments[@]}"
+      run: '"$GITHUB_ACTION_PATH/run.sh"'
     - if: always() && steps.gate.outputs.folder != ''
       shell: bash
       env:
