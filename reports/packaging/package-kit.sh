@@ -7,6 +7,7 @@
 #     reports/packaging/package-kit.sh go                      an archive of the module
 #
 # PROFILE selects the cargo profile of the wheel (default: dist).
+# On Linux, the wheel is for manylinux_2_28. That needs Zig as the linker: pip install 'maturin[zig]'.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 case ${1:-} in
@@ -25,7 +26,16 @@ require_version() {
 }
 
 case $kit in
-    python) maturin build --profile "${PROFILE:-dist}" --out "$out" "$@" ;;
+    python)
+        if [ "$(uname)" = Linux ]; then
+            if { python3 -m ziglang version || zig version; } > /dev/null 2>&1; then
+                set -- --zig --compatibility manylinux_2_28 "$@"
+            else
+                echo "warning: without Zig, the wheel needs this machine's glibc; run pip install 'maturin[zig]'" >&2
+            fi
+        fi
+        maturin build --profile "${PROFILE:-dist}" --out "$out" "$@"
+        ;;
     node)
         require_version package.json "\"version\": \"$version\""
         npm pack --silent --pack-destination "$out"

@@ -3,14 +3,14 @@
 #
 #     reports/packaging/package.sh [TARGET]      writes target/packages/locklab-VERSION-TARGET.tar.gz and its checksum
 #
-# PROFILE selects the cargo profile (default: dist).
+# PROFILE selects the cargo profile (default: dist). PROGRAM names a program that is already built.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 target=${1:-$(rustc -vV | sed -n 's/^host: //p')}
 profile=${PROFILE:-dist}
-cargo build --locked --profile "$profile" ${1:+--target "$1"} --bin locklab
+[ -n "${PROGRAM:-}" ] || cargo build --locked --profile "$profile" ${1:+--target "$1"} --bin locklab
 case $profile in dev) directory=debug ;; *) directory=$profile ;; esac
-program=target/${1:+$1/}$directory/locklab
+program=${PROGRAM:-target/${1:+$1/}$directory/locklab}
 
 version=$("$program" --version)
 name=locklab-${version#locklab }-$target

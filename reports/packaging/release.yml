@@ -11,16 +11,24 @@ jobs:
     strategy:
       matrix:
         include:
-          - { on: ubuntu-22.04, target: x86_64-unknown-linux-gnu }
-          - { on: ubuntu-22.04-arm, target: aarch64-unknown-linux-gnu }
+          - { on: ubuntu-24.04, target: x86_64-unknown-linux-gnu }
+          - { on: ubuntu-24.04-arm, target: aarch64-unknown-linux-gnu }
           - { on: macos-latest, target: aarch64-apple-darwin }
     runs-on: ${{ matrix.on }}
     steps:
       - uses: actions/checkout@v4
       - run: rustup update stable && rustup target add ${{ matrix.target }}
-      - run: reports/packaging/package.sh ${{ matrix.target }}
-      - run: pipx install 'maturin>=1.9,<2'
+      - run: |
+          python3 -m venv "$RUNNER_TEMP/tools"
+          "$RUNNER_TEMP/tools/bin/pip" install 'maturin[zig]>=1.9,<2'
+          echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
       - run: reports/packaging/package-kit.sh python --target ${{ matrix.target }} --strip
+      - if: runner.os == 'Linux'
+        run: ls target/packages/locklab-*-manylinux_2_28_*.whl
+      # The archive has the wheel's program, so it does not depend on the runner's glibc either.
+      - run: |
+          pip install --no-index target/packages/locklab-*.whl
+          PROGRAM=$RUNNER_TEMP/tools/bin/locklab reports/packaging/package.sh ${{ matrix.target }}
       - uses: actions/upload-artifact@v4
         with: { name: "package-${{ matrix.target }}", path: target/packages/* }
   kits:
