@@ -17,6 +17,8 @@ mod catalogue;
 mod config;
 mod context;
 mod driver;
+#[doc(hidden)]
+pub mod env_file;
 mod exception;
 mod focus;
 mod invariant;
